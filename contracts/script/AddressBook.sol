@@ -18,7 +18,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[25] memory names = [
+        string[33] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -43,7 +43,15 @@ abstract contract AddressBook is Deployer, Parameters {
             "MarketLens",
             "SlarkLicense",
             "SlarkRegistry",
-            "ChallengeManager"
+            "ChallengeManager",
+            "RewardRules",
+            "StakeRewards",
+            "LicenseRewards",
+            "Penalties",
+            "EraManager",
+            "Timelock",
+            "NetworkGovernor",
+            "Guardian"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

@@ -10,6 +10,7 @@ import {ILeaseBook} from "../src/interfaces/ILeaseBook.sol";
 import {IMatchTaskManager} from "../src/interfaces/IMatchTaskManager.sol";
 import {IOperatorRegistry} from "../src/interfaces/IOperatorRegistry.sol";
 import {IOrderBook} from "../src/interfaces/IOrderBook.sol";
+import {IStakingManager} from "../src/interfaces/IStakingManager.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
 import {LeaseAccess} from "../src/market/LeaseAccess.sol";
 import {LeaseBook} from "../src/market/LeaseBook.sol";
@@ -32,6 +33,7 @@ import {DevDollar} from "../src/token/DevDollar.sol";
 import {SPON} from "../src/token/SPON.sol";
 import {BlsVerifier} from "../src/verify/BlsVerifier.sol";
 import {AddressBook} from "./AddressBook.sol";
+import {DeployEras} from "./DeployEras.sol";
 import {DeploySlark} from "./DeploySlark.sol";
 
 /// @title  Deploy: deploys the whole market, and skips contracts that exist already
@@ -39,7 +41,7 @@ import {DeploySlark} from "./DeploySlark.sol";
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
-contract Deploy is DeploySlark, AddressBook {
+contract Deploy is DeploySlark, DeployEras, AddressBook {
     /// Role for suspending providers and setting their measured attributes.
     uint64 private constant VERIFIER = 1;
 
@@ -50,6 +52,11 @@ contract Deploy is DeploySlark, AddressBook {
         uint256 startBlock = block.number;
         _deployAll();
         _setUpDevnet();
+        if (_canSeize()) {
+            _deploySlark(_addr("AccessManager"));
+            _deployRewards();
+            _deployGovernance();
+        }
         _transferAdmin();
         vm.stopBroadcast();
         _writeAddressBook(startBlock, wasDeployed);
@@ -79,10 +86,14 @@ contract Deploy is DeploySlark, AddressBook {
         if (ILeaseBook(_addr("LeaseBook")).wiring().arbiter == _addr("Arbiter")) {
             _deployArbiter(authority);
             _deployLens();
-            _deploySlark(authority);
         }
         _deploySubnets();
         _deployQuorum(authority);
+    }
+
+    /// @dev A StakingManager of an earlier release lacks what challenges and rewards need.
+    function _canSeize() private view returns (bool ok) {
+        (ok,) = _addr("StakingManager").staticcall(abi.encodeCall(IStakingManager.seizedOf, (0)));
     }
 
     /// @dev Governance, SPON, and the market's tokens and terms.
@@ -153,13 +164,9 @@ contract Deploy is DeploySlark, AddressBook {
     ///      interrupted deployment sets up the role when it is repeated.
     function _deployArbiter(address authority) private {
         if (_addr("Arbiter").code.length != 0) return;
-        AccessManager manager = AccessManager(authority);
-        bytes4[] memory selectors = new bytes4[](2);
-        (selectors[0], selectors[1]) = (ProviderRegistry.setSuspended.selector, ProviderRegistry.setVerified.selector);
-        manager.labelRole(VERIFIER, "verifier");
-        manager.setTargetFunctionRole(_addr("ProviderRegistry"), selectors, VERIFIER);
-        manager.grantRole(VERIFIER, _addr("Arbiter"), 0);
-        manager.grantRole(VERIFIER, admin(_deployer), 0);
+        _createRole(VERIFIER, "verifier", _addr("Arbiter"));
+        _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setSuspended.selector);
+        _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setVerified.selector);
         _deployOnce(
             "Arbiter",
             type(Arbiter).creationCode,

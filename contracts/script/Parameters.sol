@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {CommonBase} from "forge-std/Base.sol";
 
+import {NetworkGovernor} from "../src/governance/NetworkGovernor.sol";
 import {IDrandRandomness} from "../src/interfaces/IDrandRandomness.sol";
 import {ISubnetGovernor} from "../src/interfaces/ISubnetGovernor.sol";
 import {TermsWord} from "../src/lib/TermsWord.sol";
@@ -177,6 +178,31 @@ abstract contract Parameters is CommonBase {
             threshold: uint16(vm.envOr("SUBNET_THRESHOLD", uint256(100))),
             quorum: uint16(vm.envOr("SUBNET_QUORUM", uint256(3000)))
         });
+    }
+
+    /// @notice Wei that may be minted for each era: 60,480 SPON a week (ST-12).
+    function emission() internal view returns (uint256) {
+        return vm.envOr("EMISSION", 60_480e18 * eraLength() / 1 weeks);
+    }
+
+    /// @notice Votes of the network: a day to read, five to vote; 10,000 SPON to propose, 2% of all SPON as quorum.
+    function voting() internal view returns (NetworkGovernor.Settings memory) {
+        return NetworkGovernor.Settings({
+            votingDelay: uint32(vm.envOr("VOTING_DELAY", uint256(1 days))),
+            votingPeriod: uint32(vm.envOr("VOTING_PERIOD", Math.min(5 days, unbonding()))),
+            quorumBp: uint16(vm.envOr("VOTING_QUORUM", uint256(200))),
+            proposalThreshold: uint96(vm.envOr("PROPOSAL_THRESHOLD", uint256(10_000e18)))
+        });
+    }
+
+    /// @notice Seconds from the queueing of a proposal to its execution.
+    function timelockDelay() internal view returns (uint256) {
+        return vm.envOr("TIMELOCK_DELAY", uint256(2 days));
+    }
+
+    /// @notice Account that may pause entry into the market.
+    function guardian(address deployer) internal view returns (address) {
+        return vm.envOr("GUARDIAN", admin(deployer));
     }
 
     function sponPrice() internal view returns (uint256) {

@@ -25,6 +25,8 @@ interface IFoundationDelegation {
     function reclaim(uint256 provider, uint256 shares) external returns (uint256 request);
     /// @notice Pays unbonded stake to the foundation; anyone may call.
     function withdraw(uint256 request) external returns (uint256 tokens);
+    /// @notice Pays the rewards that were claimed for this contract to the foundation; anyone may call.
+    function forwardRewards() external returns (uint256 tokens);
 
     /// @notice Leased part of the capacity in bp, of units or of GPUs, whichever is higher; 0 for an unknown provider.
     function utilisationOf(uint256 provider) external view returns (uint256);

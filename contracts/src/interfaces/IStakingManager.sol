@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+/// @notice A staker's shares at the end of an era in which they changed.
+struct ShareCheckpoint {
+    uint256 era;
+    uint256 nonce; // of the pool; shares with an earlier one were lost
+    uint256 shares;
+    uint256 unstaked; // shares that it held at the era's start and unstaked in it
+}
+
 /// @title  StakingManager: one stake pool per provider, slashed in constant time (SP-3, SP-4, SP-51)
 /// @notice Amounts in SPON wei. A pool is {tokens, shares, thawing tokens, thawing shares, nonce}. Own stake and
 ///         delegations are shares of the pool. A slash reduces the value of all shares at once and never reverts.
@@ -18,6 +26,7 @@ interface IStakingManager {
     event Redelegated(uint256 indexed from, uint256 indexed to, address indexed staker, uint256 tokens, uint256 until);
     event StakeWithdrawn(uint256 indexed provider, address indexed staker, uint256 indexed request, uint256 tokens);
     event StakeSlashed(uint256 indexed provider, uint256 tokens, address indexed by, bytes32 reason);
+    event SeizedReleased(uint256 indexed provider, address indexed payee, uint256 paid, uint256 burnt);
     event RewardAdded(uint256 indexed provider, uint256 tokens);
     event TierStakeSet(uint256 indexed tier, uint256 tokens);
 
@@ -52,8 +61,9 @@ interface IStakingManager {
     ///         they would buy fewer than `minShares`. Until then the stake counts for neither provider.
     function redelegate(uint256 from, uint256 to, uint256 shares, uint256 minShares) external returns (uint256 request);
     function withdraw(uint256 request) external returns (uint256 tokens);
-    /// @notice Slashers only (constructor wiring). Burns min(tokens, slashable tokens), from active and thawing stake
-    ///         in proportion. If less than a millionth of a wei per share would remain, the remainder is burnt too.
+    /// @notice Slashers only (constructor wiring). Burns min(tokens, slashable tokens), from active stake, thawing
+    ///         stake and unclaimed rewards in proportion. If less than a millionth of a wei per share would remain, the
+    ///         remainder is burnt too.
     function slash(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
     /// @notice `slash` that pays up to half of the slashed tokens to the caller, to compensate a loss and to reward the
     ///         reporter of the fault.
@@ -64,6 +74,16 @@ interface IStakingManager {
         returns (uint256 slashed, uint256 reward);
     /// @notice `slash` that does not count as a slash in the profile, for hours of downtime and the like.
     function penalise(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
+    /// @notice `slash`, or `penalise` unless `marked`, that holds the tokens until it is known whom the provider harmed.
+    ///         They never return to the stakers.
+    function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed);
+    /// @notice Slashers only. Of min(tokens, seized tokens), pays `wanted` but at most half, and burns the rest.
+    function releaseSeized(uint256 provider, uint256 tokens, address payee, uint256 wanted) external;
+    /// @notice Deposits the caller's tokens as unclaimed rewards, which are slashed with the provider's stake.
+    /// @return shares that the caller can redeem at any time
+    /// @return nonce of these shares; a total loss increments it
+    function depositUnclaimed(uint256 provider, uint256 tokens) external returns (uint256 shares, uint256 nonce);
+    function redeemUnclaimed(uint256 provider, uint256 shares, address to) external returns (uint256 tokens);
     /// @notice Distributes tokens evenly over an era's length to all shares, so that a short delegation earns little;
     ///         anyone may call. While there are no shares, the reward waits and is added to the owner's next stake.
     function addReward(uint256 provider, uint256 tokens) external;
@@ -80,6 +100,18 @@ interface IStakingManager {
     function sharesAt(uint256 provider, address staker, uint256 era) external view returns (uint256);
     /// @notice All shares of the pool at the end of a past era.
     function totalSharesAt(uint256 provider, uint256 era) external view returns (uint256);
+    /// @notice Shares that were held from the start to the end of a past era, DEAD_SHARES included, and their nonce.
+    function sharesThroughout(uint256 provider, uint256 era) external view returns (uint256 shares, uint256 nonce);
+    /// @notice A staker's checkpoints, the oldest at position 0; all fields are 0 after the last one.
+    function checkpointOf(uint256 provider, address staker, uint32 position)
+        external
+        view
+        returns (ShareCheckpoint memory);
+    function unclaimedOf(uint256 provider) external view returns (uint112 tokens, uint112 shares, uint32 nonce);
+    /// @return wei of active stake, thawing stake and unclaimed rewards
+    function slashableOf(uint256 provider) external view returns (uint256);
+    /// @return wei that were seized and not released yet
+    function seizedOf(uint256 provider) external view returns (uint256);
     function tokensFor(uint256 provider, uint256 shares) external view returns (uint256);
     /// @return tokens active tokens, including this era's delegations
     /// @return shares number of active shares

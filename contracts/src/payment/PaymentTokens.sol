@@ -52,6 +52,7 @@ contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
         // At most 18, checked in `_listToken`.
         // forge-lint: disable-next-line(unsafe-typecast)
         emit TokenEnabled(token, asset, uint8(decimals));
+        emit PriceSet(token, price);
     }
 
     /// @inheritdoc IPaymentTokens
@@ -125,6 +126,7 @@ contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
         _idOf[asset] = token + 1;
         _storeToken(token, flags, decimals, price);
         emit TokenEnabled(token, asset, decimals);
+        emit PriceSet(token, price);
     }
 
     /// @dev Limits the change to a factor of two from the price at the start of the current period.

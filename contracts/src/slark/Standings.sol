@@ -143,11 +143,11 @@ abstract contract Standings is IChallengeManager {
         return (standing & FAILURES) | SUSPENDED;
     }
 
-    /// @dev Includes unbonding stake: otherwise a provider could unstake after its first failure.
+    /// @dev Includes unbonding stake: otherwise a provider could unstake after its first failure. The era's record
+    ///      later names the tenants that are compensated from the seized tokens.
     function _slash(uint256 slot, uint256 provider) private {
-        (uint256 active,, uint256 thawing,) = IStakingManager(STAKING).poolOf(provider);
-        uint256 tokens = (active + thawing) * SLASH_BP / BP;
-        bytes memory call = abi.encodeCall(IStakingManager.slash, (provider, tokens, SLASH_REASON));
+        uint256 tokens = IStakingManager(STAKING).slashableOf(provider) * SLASH_BP / BP;
+        bytes memory call = abi.encodeCall(IStakingManager.seize, (provider, tokens, SLASH_REASON, true));
         if (tokens != 0 && _tryExecute(STAKING, SLASH_GAS, call)) {
             emit ProviderPunished(provider, slot, FAILURES, tokens);
         }

@@ -88,6 +88,12 @@ contract FoundationDelegation is IFoundationDelegation {
     }
 
     /// @inheritdoc IFoundationDelegation
+    function forwardRewards() external returns (uint256 tokens) {
+        tokens = TOKEN.balanceOf(address(this));
+        TOKEN.safeTransfer(foundation, tokens);
+    }
+
+    /// @inheritdoc IFoundationDelegation
     function utilisationOf(uint256 provider) public view returns (uint256) {
         Profile profile = REGISTRY.profile(provider);
         if (Profile.unwrap(profile) == 0) return 0;

@@ -4,27 +4,24 @@ pragma solidity ^0.8.37;
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {Checkpoints} from "@openzeppelin/contracts/utils/structs/Checkpoints.sol";
 
-import {IStakingManager} from "../interfaces/IStakingManager.sol";
-import {EraClock} from "./EraClock.sol";
+import {IStakingManager, ShareCheckpoint} from "../interfaces/IStakingManager.sol";
+import {StakingBase} from "./StakingBase.sol";
 
-/// @title  StakeHistory: shares of each staker at the end of past eras, for votes (SP-38)
+/// @title  StakeHistory: shares of each staker at the end of past eras, for votes and rewards (SP-4, SP-38)
 /// @notice Checkpoints include the pool's nonce, because shares from before a total loss are worth nothing. Only past
 ///         eras can be queried, so the answers are final.
-abstract contract StakeHistory is IStakingManager {
+abstract contract StakeHistory is StakingBase {
     using Checkpoints for Checkpoints.Trace208;
     using SafeCast for uint256;
 
     uint256 private constant NONCE = 112;
 
-    EraClock internal immutable CLOCK;
-
     /// By era: shares 112 | nonce 32.
     mapping(uint256 provider => Checkpoints.Trace208) private _totals;
     mapping(uint256 provider => mapping(address staker => Checkpoints.Trace208)) private _held;
-
-    constructor(EraClock clock) {
-        CLOCK = clock;
-    }
+    /// Shares that were held at the start of an era and unstaked in it. They earn nothing of that era.
+    mapping(uint256 provider => mapping(uint256 era => uint256)) private _totalUnstaked;
+    mapping(uint256 provider => mapping(address staker => mapping(uint256 era => uint256))) private _unstaked;
 
     /// @inheritdoc IStakingManager
     function sharesAt(uint256 provider, address staker, uint256 era) external view returns (uint256) {
@@ -35,6 +32,37 @@ abstract contract StakeHistory is IStakingManager {
     /// @inheritdoc IStakingManager
     function totalSharesAt(uint256 provider, uint256 era) external view returns (uint256) {
         return _sharesIn(_at(_totals[provider], era));
+    }
+
+    /// @inheritdoc IStakingManager
+    function sharesThroughout(uint256 provider, uint256 era) external view returns (uint256 shares, uint256 nonce) {
+        uint256 start = _at(_totals[provider], era - 1);
+        nonce = _at(_totals[provider], era) >> NONCE;
+        if (start >> NONCE == nonce) shares = _sharesIn(start) - _totalUnstaked[provider][era];
+    }
+
+    /// @inheritdoc IStakingManager
+    function checkpointOf(uint256 provider, address staker, uint32 position)
+        external
+        view
+        returns (ShareCheckpoint memory point)
+    {
+        Checkpoints.Trace208 storage trace = _held[provider][staker];
+        if (position >= trace.length()) return point;
+        Checkpoints.Checkpoint208 memory stored = trace.pos(position);
+        (point.era, point.nonce, point.shares) = (stored._key, stored._value >> NONCE, _sharesIn(stored._value));
+        point.unstaked = _unstaked[provider][staker][point.era];
+    }
+
+    /// @param remaining shares that the staker has now
+    function _recordUnstake(uint256 provider, address staker, uint256 nonce, uint256 remaining) internal {
+        uint256 era = _era();
+        uint256 start = _at(_held[provider][staker], era - 1);
+        if (start >> NONCE != nonce) return;
+        uint256 kept = _sharesIn(start) - _unstaked[provider][staker][era];
+        if (remaining >= kept) return;
+        _unstaked[provider][staker][era] += kept - remaining;
+        _totalUnstaked[provider][era] += kept - remaining;
     }
 
     function _checkpointTotal(uint256 provider, uint256 era, uint256 nonce, uint256 shares) internal {
@@ -50,7 +78,7 @@ abstract contract StakeHistory is IStakingManager {
     }
 
     function _at(Checkpoints.Trace208 storage trace, uint256 era) private view returns (uint256) {
-        uint256 current = CLOCK.current();
+        uint256 current = _era();
         if (era >= current) revert StakingManager_EraNotOver(era, current);
         return trace.upperLookupRecent(era.toUint48());
     }

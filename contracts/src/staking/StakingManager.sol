@@ -9,7 +9,10 @@ import {SPON} from "../token/SPON.sol";
 import {EraClock} from "./EraClock.sol";
 import {RewardStream, RewardStreams} from "./RewardStream.sol";
 import {SharePool, SharePools} from "./SharePool.sol";
+import {SlashRecords} from "./SlashRecords.sol";
 import {StakeHistory} from "./StakeHistory.sol";
+import {StakingBase} from "./StakingBase.sol";
+import {UnclaimedRewards} from "./UnclaimedRewards.sol";
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
@@ -22,7 +25,7 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 ///         The first deposit into an empty pool leaves DEAD_SHARES that belong to nobody, and tokens sent by a plain
 ///         transfer are not counted. So nobody can raise the price of a share so far that another deposit is rounded to
 ///         nothing.
-contract StakingManager is StakeHistory, AccessManaged {
+contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessManaged {
     using ProfileWord for Profile;
     using RewardStreams for RewardStream;
     using SafeCast for uint256;
@@ -59,14 +62,8 @@ contract StakingManager is StakeHistory, AccessManaged {
     ///      limits rounding losses.
     uint256 public constant DEAD_SHARES = 1e15;
     uint256 private constant TIERS = 7;
-    uint256 private constant ERAS_PER_MARK = 30;
 
-    SPON private immutable TOKEN;
     IStakeRegistry private immutable REGISTRY;
-    address private immutable SLASHER_0;
-    address private immutable SLASHER_1;
-    address private immutable SLASHER_2;
-    address private immutable SLASHER_3;
 
     /// @inheritdoc IStakingManager
     uint256 public immutable unbondingTime;
@@ -80,8 +77,6 @@ contract StakingManager is StakeHistory, AccessManaged {
     mapping(uint256 provider => RewardStream) private _rewards;
     /// Rewards received while there were no shares; they are added to the owner's next stake.
     mapping(uint256 provider => uint256) private _waiting;
-    /// Era from which the next expiry of a slash is counted: that of the last slash or of the last expiry.
-    mapping(uint256 provider => uint256 era) private _markedIn;
 
     /// @param unbondingTime_ seconds, longer than an era
     /// @param slashers LeaseBook and Arbiter, or for operators MatchTaskManager; unused entries are zero
@@ -92,14 +87,12 @@ contract StakingManager is StakeHistory, AccessManaged {
         EraClock clock,
         uint256 unbondingTime_,
         address[4] memory slashers
-    ) StakeHistory(clock) AccessManaged(authority) {
+    ) StakingBase(token, clock) SlashRecords(slashers) AccessManaged(authority) {
         if (unbondingTime_ <= clock.LENGTH()) {
             revert StakingManager_BadUnbondingTime(unbondingTime_, clock.LENGTH());
         }
-        TOKEN = token;
         REGISTRY = registry;
         unbondingTime = unbondingTime_;
-        (SLASHER_0, SLASHER_1, SLASHER_2, SLASHER_3) = (slashers[0], slashers[1], slashers[2], slashers[3]);
 
         uint256[TIERS] memory defaults = [uint256(500e18), 400e18, 300e18, 200e18, 150e18, 100e18, 50e18]; // SP-6
         for (uint256 i; i < TIERS; ++i) {
@@ -202,6 +195,13 @@ contract StakingManager is StakeHistory, AccessManaged {
     }
 
     /// @inheritdoc IStakingManager
+    // slither-disable-next-line reentrancy-no-eth
+    function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed) {
+        slashed = _slash(provider, tokens, reason, marked ? 1 : 0);
+        _addSeized(provider, slashed);
+    }
+
+    /// @inheritdoc IStakingManager
     function addReward(uint256 provider, uint256 tokens) external {
         if (tokens == 0) revert StakingManager_ZeroAmount();
         _requireKnown(provider);
@@ -236,6 +236,11 @@ contract StakingManager is StakeHistory, AccessManaged {
     function upcomingRewardOf(uint256 provider) external view returns (uint256 tokens) {
         tokens = _waiting[provider] + _rewards[provider].left;
         if (_hasHolders(provider)) tokens -= _rewards[provider].due();
+    }
+
+    /// @inheritdoc IStakingManager
+    function slashableOf(uint256 provider) external view returns (uint256) {
+        return _activeTokens(provider) + _pools[provider].thawing.tokens + unclaimedOf[provider].tokens;
     }
 
     /// @inheritdoc IStakingManager
@@ -300,7 +305,7 @@ contract StakingManager is StakeHistory, AccessManaged {
     /// @dev Removes the tokens from the pools. The caller burns or pays them.
     /// @param marks number of slashes to add to the profile, 0 or 1
     function _slash(uint256 provider, uint256 tokens, bytes32 reason, uint256 marks) private returns (uint256 slashed) {
-        if (!_isSlasher(msg.sender)) revert StakingManager_NotSlasher(msg.sender);
+        _onlySlasher();
         _collectRewards(provider);
         slashed = _slashPools(provider, tokens);
         if (slashed == 0) return 0;
@@ -316,30 +321,26 @@ contract StakingManager is StakeHistory, AccessManaged {
         REGISTRY.setStake(provider, counted, counted >= required, false, marks);
     }
 
-    /// @dev Slashes active and thawing stake in proportion.
+    /// @dev Slashes active stake, thawing stake and unclaimed rewards in proportion.
     function _slashPools(uint256 provider, uint256 tokens) private returns (uint256 slashed) {
         Pool storage pool = _pools[provider];
         uint256 active = pool.active.tokens;
-        uint256 total = active + pool.thawing.tokens;
-        slashed = Math.min(tokens, total);
-        if (slashed == 0) return 0;
+        uint256 staked = active + pool.thawing.tokens;
+        uint256 total = staked + unclaimedOf[provider].tokens;
+        tokens = Math.min(tokens, total);
+        if (tokens == 0) return 0;
 
-        uint256 fromActive = Math.mulDiv(slashed, active, total);
-        slashed = pool.thawing.slash(slashed - fromActive);
+        // Rounded up: otherwise each slash could halve the price of shares in a pool of two wei of rewards.
+        uint256 fromStake = Math.ceilDiv(tokens * staked, total);
+        if (fromStake != tokens) slashed = unclaimedOf[provider].slash(tokens - fromStake);
+        if (fromStake == 0) return slashed;
+        uint256 fromActive = fromStake * active / staked;
+        slashed += pool.thawing.slash(fromStake - fromActive);
         slashed += pool.active.slash(fromActive);
         if (pool.active.shares == 0) {
             pool.pending = 0;
-            _checkpointTotal(provider, CLOCK.current(), pool.active.nonce, 0);
+            _checkpointTotal(provider, _era(), pool.active.nonce, 0);
         }
-    }
-
-    /// @param marksBefore number of slashes in the registry
-    /// @return marks number that still counts, plus `added`
-    function _updateMarks(uint256 provider, uint256 marksBefore, uint256 added) private returns (uint256 marks) {
-        (marks, _markedIn[provider]) = _remainingMarks(provider, marksBefore);
-        if (added == 0) return marks;
-        _markedIn[provider] = CLOCK.current();
-        return marks + added;
     }
 
     /// @dev The tokens were already transferred to this contract.
@@ -359,6 +360,7 @@ contract StakingManager is StakeHistory, AccessManaged {
         holding = _refresh(provider, staker);
         shares = _sharesFor(provider, tokens);
         if (shares == 0) revert StakingManager_TooFewShares(0, 1);
+        if (_pools[provider].active.shares == 0) _createSlashRecord(provider);
         _pools[provider].active.deposit(tokens);
         holding.shares += shares.toUint112();
         _writeCheckpoints(provider, staker, holding);
@@ -382,6 +384,7 @@ contract StakingManager is StakeHistory, AccessManaged {
 
         tokens = pool.active.redeem(shares);
         _writeCheckpoints(provider, msg.sender, holding);
+        _recordUnstake(provider, msg.sender, holding.nonce, holding.shares);
         uint256 until = block.timestamp + unbondingTime;
         request = ++_requestCount;
         _requests[request] = Request({
@@ -406,7 +409,7 @@ contract StakingManager is StakeHistory, AccessManaged {
             holding.shares = 0;
             holding.pending = 0;
         }
-        uint32 era = CLOCK.current().toUint32();
+        uint32 era = _era().toUint32();
         if (pool.era != era) (pool.era, pool.pending) = (era, 0);
         if (holding.era != era) (holding.era, holding.pending) = (era, 0);
     }
@@ -430,18 +433,9 @@ contract StakingManager is StakeHistory, AccessManaged {
         REGISTRY.setStake(provider, counted, sufficient, toppedUp, marks);
     }
 
-    /// @param marks number of slashes in the registry
-    /// @return left number that still counts in this era
-    /// @return from era from which the next expiry is counted
-    function _remainingMarks(uint256 provider, uint256 marks) private view returns (uint256 left, uint256 from) {
-        from = _markedIn[provider];
-        uint256 ended = (CLOCK.current() - from) / ERAS_PER_MARK;
-        return (marks > ended ? marks - ended : 0, from + ended * ERAS_PER_MARK);
-    }
-
     function _countedStake(uint256 provider) private view returns (uint256) {
         Pool storage pool = _pools[provider];
-        uint256 pending = pool.era == CLOCK.current() ? pool.pending : 0;
+        uint256 pending = pool.era == _era() ? pool.pending : 0;
         return tokensFor(provider, pool.active.shares - pending);
     }
 
@@ -479,10 +473,5 @@ contract StakingManager is StakeHistory, AccessManaged {
 
     function _requireKnown(uint256 provider) private view {
         if (Profile.unwrap(REGISTRY.profile(provider)) == 0) revert StakingManager_UnknownProvider(provider);
-    }
-
-    function _isSlasher(address caller) private view returns (bool) {
-        return caller != address(0)
-            && (caller == SLASHER_0 || caller == SLASHER_1 || caller == SLASHER_2 || caller == SLASHER_3);
     }
 }

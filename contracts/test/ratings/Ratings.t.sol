@@ -97,7 +97,7 @@ contract RatingsTest is Test {
         ratings.rate(1, 4);
     }
 
-    function test_onlyWhatIsPaidCounts() public {
+    function test_SP9_onlyWhatIsPaidCounts() public {
         address tenant = _lease(1, 1 hours - 1);
         vm.expectRevert(abi.encodeWithSelector(IRatings.Ratings_TooShort.selector, 1, 1 hours - 1, 1 hours));
         vm.prank(tenant);
@@ -124,7 +124,7 @@ contract RatingsTest is Test {
     }
 
     /// Even if the wallet changes its owner after each rating.
-    function test_oneWalletStandsOnceAmongTheTen() public {
+    function test_SP9_oneWalletStandsOnceAmongTheTen() public {
         address tenant = _lease(1, 1 hours);
         vm.prank(tenant);
         ratings.rate(1, 5);
@@ -145,7 +145,7 @@ contract RatingsTest is Test {
 
     /// The two slots give the same result as the last ten entries of a list of all ratings.
     /// forge-config: default.fuzz.runs = 64
-    function testFuzz_averageOfTheLastTen(uint8[25] memory stars) public {
+    function testFuzz_SP9_averageOfTheLastTen(uint8[25] memory stars) public {
         for (uint256 i; i < stars.length; ++i) {
             address tenant = _lease(i + 1, 1 hours);
             uint256 given = stars[i] % 6;

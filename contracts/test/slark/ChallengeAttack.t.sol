@@ -141,7 +141,7 @@ contract ChallengeAttack is ChallengeBase {
 
     /// If a provider cannot be punished, the others are.
     function test_aPunishmentThatReverts() public {
-        vm.mockCallRevert(address(staking), abi.encodeWithSelector(IStakingManager.slash.selector, 1), "no");
+        vm.mockCallRevert(address(staking), abi.encodeWithSelector(IStakingManager.seize.selector, 1), "no");
         vm.mockCallRevert(address(registry), abi.encodeWithSelector(IProviderRegistry.setSuspended.selector, 1), "no");
         for (uint256 i; i < 3; ++i) {
             _report(_endSlot(), bytes.concat(_result(1, Outcome.Failed), _result(2, Outcome.Failed)));

@@ -115,7 +115,7 @@ contract SlarkLicenseTest is SlarkBase {
 
     // ---------------------------------------------------------------- transfers
 
-    function test_transfer_RevertIf_Locked() public {
+    function test_SP48_transfer_RevertIf_Locked() public {
         licenses.grant(alice, 1);
         uint256 until = block.timestamp + LOCK_TIME;
         vm.prank(alice);

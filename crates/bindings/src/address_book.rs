@@ -75,6 +75,30 @@ pub struct AddressBook {
     /// Read access to the market's data as structs; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub market_lens: Option<Address>,
+    /// Tables of tiers and the emission schedule; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reward_rules: Option<Address>,
+    /// Closed eras and their records; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub era_manager: Option<Address>,
+    /// Rewards of providers and delegators; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stake_rewards: Option<Address>,
+    /// Earnings of Slark licenses; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub license_rewards: Option<Address>,
+    /// Penalties and restitution; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub penalties: Option<Address>,
+    /// Votes of the network; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network_governor: Option<Address>,
+    /// Carries out what votes decided; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timelock: Option<Address>,
+    /// Pauses entry into the market; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guardian: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -200,6 +224,14 @@ impl AddressBook {
             ("slarkRegistry", self.slark_registry),
             ("challengeManager", self.challenge_manager),
             ("marketLens", self.market_lens),
+            ("rewardRules", self.reward_rules),
+            ("eraManager", self.era_manager),
+            ("stakeRewards", self.stake_rewards),
+            ("licenseRewards", self.license_rewards),
+            ("penalties", self.penalties),
+            ("networkGovernor", self.network_governor),
+            ("timelock", self.timelock),
+            ("guardian", self.guardian),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

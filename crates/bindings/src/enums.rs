@@ -20,6 +20,11 @@ pub mod skip {
     pub const OVER_LIMIT: u8 = 3;
     pub const REFUSED: u8 = 4;
 }
+pub mod auto_claim {
+    pub const OFF: u8 = 0;
+    pub const PAY: u8 = 1;
+    pub const RESTAKE: u8 = 2;
+}
 pub mod subnet_action {
     pub const SET_TERMS: u8 = 0;
     pub const EXPEL: u8 = 1;

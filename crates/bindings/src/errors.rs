@@ -1,5 +1,6 @@
 //! Decodes reverts of contracts into messages for people: what failed, why, and what to do about it.
 
+mod eras;
 mod market;
 mod other;
 mod provider;
@@ -13,11 +14,13 @@ use alloy::primitives::{Bytes, hex};
 use alloy::sol_types::{Panic, Revert, SolError, SolInterface};
 use alloy::transports::{RpcError, TransportErrorKind};
 
+use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
-    IArbiter, IBlsVerifier, IChallengeManager, IDrandRandomness, IEscrow, IFizzRegistry,
-    IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy, IMatchTaskManager, IOperatorRegistry,
-    IOrderBook, IPaymentTokens, IProviderAccount, IProviderRegistry, IRandomness, IRatings, ISlarkLicense,
-    ISlarkRegistry, IStakingManager, ISubnetGovernor,
+    IArbiter, IBlsVerifier, IChallengeManager, IDrandRandomness, IEraManager, IEscrow, IFizzRegistry,
+    IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy,
+    IMatchTaskManager, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount,
+    IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards,
+    IStakingManager, ISubnetGovernor,
 };
 use crate::tokens::{IERC20, IERC721};
 
@@ -134,6 +137,14 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IChallengeManager::IChallengeManagerErrors => slark::challenges,
         IFizzRegistry::IFizzRegistryErrors => subnet::registry,
         ISubnetGovernor::ISubnetGovernorErrors => subnet::governor,
+        IEraManager::IEraManagerErrors => eras::manager,
+        IRewardRules::IRewardRulesErrors => eras::rules,
+        IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,
+        ILicenseRewards::ILicenseRewardsErrors => |_| None,
+        IPenalties::IPenaltiesErrors => |_| None,
+        IGuardian::IGuardianErrors => eras::guardian,
+        INetworkGovernor::INetworkGovernorErrors => eras::governor,
+        IAccessManager::IAccessManagerErrors => eras::roles,
         IERC20::IERC20Errors => other::tokens,
         IERC721::IERC721Errors => slark::token,
         IRandomness::IRandomnessErrors => other::randomness,

@@ -2,7 +2,7 @@
 
 alloy::sol! {
     #![sol(all_derives)]
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct BidView {
         uint256 provider;
         uint256 fizz;
@@ -13,7 +13,42 @@ alloy::sol! {
         uint256 stake;
         uint256 region;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct EmissionStep {
+        uint32 fromEra;
+        uint96 perEra;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct EraRules {
+        uint64 hourlyGwei;
+        uint32 stakePerUnit;
+        uint32 reporterCap;
+        uint16 reporterBp;
+        uint16 maxPenaltyBp;
+        uint16 bonusBp;
+        uint16 complianceBp;
+        uint16[4] split;
+        uint16[4] streaks;
+        uint16[7] uptime;
+        uint16[7] completion;
+        uint16[7] responseMs;
+        uint16[7] rating;
+        uint16[7] trust;
+        uint16[3] compute;
+        uint16[3] disk;
+        uint16[10] gpu;
+        uint16[4] connectivity;
+        uint16[6] accuracy;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct EraSummary {
+        uint32 era;
+        uint64 lastSlot;
+        uint32 records;
+        bytes32 root;
+        uint128[3] totals;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Fizz {
         address owner;
         uint32 provider;
@@ -23,7 +58,7 @@ alloy::sol! {
         bytes32 pin;
         bytes32 nextPin;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct FizzOffer {
         uint256 capacity;
         uint64 core;
@@ -31,7 +66,12 @@ alloy::sol! {
         uint64 gibStorage;
         uint64 gpu;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Harm {
+        uint64 lease;
+        uint32 secs;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct LeaseView {
         uint256 lease;
         uint8 state;
@@ -48,20 +88,27 @@ alloy::sol! {
         uint256 locked;
         uint256 version;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct LicenseEra {
+        uint32 license;
+        address owner;
+        uint16 accuracy;
+        uint64 work;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Match {
         uint256 order;
         uint256 bid;
         bytes32[] proof;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Network {
         bytes key;
         uint40 genesis;
         uint40 period;
         uint40 delay;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct OrderView {
         uint256 order;
         uint8 state;
@@ -80,7 +127,26 @@ alloy::sol! {
         uint256 matchFee;
         uint256 bids;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct ProviderEra {
+        uint32 provider;
+        uint8 tier;
+        uint16 attributes;
+        uint32 capacity;
+        uint32 stake;
+        uint8 rewardedHours;
+        uint16 uptime;
+        uint16 completion;
+        uint16 responseMs;
+        uint16 rating;
+        uint128 fees;
+        uint8 outages;
+        uint8 deployedDownHours;
+        uint128 lostFees;
+        uint128 seized;
+        Harm[] harms;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct ProviderRecord {
         address hotKey;
         uint16 region;
@@ -92,7 +158,7 @@ alloy::sol! {
         bytes32 pin;
         string endpoint;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct ProviderView {
         uint256 provider;
         address owner;
@@ -110,7 +176,7 @@ alloy::sol! {
         uint256 countedStake;
         uint256 owed;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Quorum {
         uint32 era;
         uint32 point;
@@ -118,7 +184,7 @@ alloy::sol! {
         bytes signature;
         bytes nonSigners;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Quote {
         uint256 lease;
         uint16 version;
@@ -127,7 +193,7 @@ alloy::sol! {
         uint80 rate;
         uint40 expiry;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Result {
         bytes32 orderHash;
         bytes32 closeHash;
@@ -135,20 +201,20 @@ alloy::sol! {
         uint256 policy;
         uint256 setEra;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Rules {
         uint40 votingPeriod;
         uint40 grace;
         uint16 threshold;
         uint16 quorum;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Sale {
         address asset;
         uint96 price;
         uint32 left;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Share {
         uint32 operator;
         uint32 setEra;
@@ -156,14 +222,21 @@ alloy::sol! {
         bytes32 root;
         bytes signature;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct ShareCheckpoint {
+        uint256 era;
+        uint256 nonce;
+        uint256 shares;
+        uint256 unstaked;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Spec {
         uint256 resources;
         bytes32 manifestHash;
         uint256 providers;
         bytes groups;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct SubnetProposal {
         uint32 provider;
         uint32 snapshot;
@@ -176,12 +249,12 @@ alloy::sol! {
         uint112 yes;
         uint112 no;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct SubnetTerms {
         uint16 share;
         uint88 minDelegation;
     }
-    #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Terms {
         uint48 wallet;
         uint16 token;
@@ -190,6 +263,13 @@ alloy::sol! {
         uint16 region;
         uint24 requirements;
         uint8 flags;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct TierProgress {
+        uint32 era;
+        uint8 tier;
+        uint16 above;
+        uint16 below;
     }
     #[sol(rpc)]
     interface IArbiter {
@@ -213,7 +293,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IChallengeManager {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address clock;
             address operators;
@@ -257,8 +337,28 @@ alloy::sol! {
         function submit(bytes memory header, bytes memory signature) external returns (bytes32 seed);
     }
     #[sol(rpc)]
+    interface IEraManager {
+        error EraManager_BadProof(uint256 era);
+        error EraManager_Closed(uint256 era, uint256 latest);
+        error EraManager_EraNotOver(uint256 era, uint256 current);
+        error EraManager_RecordsPending(uint256 era, uint256 records, uint256 until);
+        error EraManager_WrongSet(uint256 era, uint256 setEra);
+        event EraClosed(uint256 indexed era, EraSummary summary, uint128[3] funds, uint256 foundation, uint256 minted, uint256 burnt);
+        event LicenseEraApplied(uint256 indexed license, uint256 indexed era, address indexed owner, uint256 accuracy, uint256 reward, uint256 tier);
+        event ProviderEraApplied(uint256 indexed provider, uint256 indexed era, ProviderEra record, uint256 liveness, uint256 bonus, uint256 penalty, uint256 tier);
+        function applyLicenses(LicenseEra[] memory records, bytes32[][] memory proofs) external;
+        function applyProviders(ProviderEra[] memory records, bytes32[][] memory proofs) external;
+        function carried(uint256 class) external view returns (uint128);
+        function close(EraSummary memory summary, Quorum memory quorum) external;
+        function latest() external view returns (EraSummary memory summary, uint128[3] memory funds, uint128[3] memory left, uint256 pending);
+        function licenseProgress(uint256 license) external view returns (TierProgress memory);
+        function providerProgress(uint256 provider) external view returns (TierProgress memory);
+        function reporterShares() external view returns (uint256);
+        function summaryDigest(EraSummary memory summary) external view returns (bytes32);
+    }
+    #[sol(rpc)]
     interface IEscrow {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address orderBook;
             address leaseBook;
@@ -375,12 +475,26 @@ alloy::sol! {
         event FoundationRepaid(uint256 indexed request, uint256 tokens);
         function committedUntil(uint256 provider) external view returns (uint256);
         function delegate(uint256 provider, uint256 tokens, uint256 minShares) external returns (uint256 shares);
+        function forwardRewards() external returns (uint256 tokens);
         function foundation() external view returns (address);
         function reclaim(uint256 provider, uint256 shares) external returns (uint256 request);
         function term() external view returns (uint256);
         function threshold() external view returns (uint256);
         function utilisationOf(uint256 provider) external view returns (uint256);
         function withdraw(uint256 request) external returns (uint256 tokens);
+    }
+    #[sol(rpc)]
+    interface IGuardian {
+        error Guardian_NotAllowed(address caller);
+        error Guardian_WrongState(bool paused);
+        event EntryPaused(address by);
+        event EntryResumed(address by);
+        event GuardianSet(address guardian);
+        function guardian() external view returns (address);
+        function pause() external;
+        function paused() external view returns (bool);
+        function resume() external;
+        function setGuardian(address account) external;
     }
     #[sol(rpc)]
     interface ILeaseAccess {
@@ -395,7 +509,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface ILeaseBook {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address orderBook;
             address escrow;
@@ -467,6 +581,16 @@ alloy::sol! {
         function wiring() external view returns (Wiring memory);
     }
     #[sol(rpc)]
+    interface ILicenseRewards {
+        error LicenseRewards_NotEraManager(address caller);
+        event LicenseRewardsClaimed(address indexed owner, uint256 paid, uint256 provider, uint256 delegated);
+        event ProviderChosen(address indexed owner, uint256 provider);
+        function choose(uint256 provider) external;
+        function claim(address owner) external;
+        function credit(address owner, uint256 tokens) external;
+        function earningsOf(address owner) external view returns (uint112 liquid, uint112 toDelegate, uint32 provider);
+    }
+    #[sol(rpc)]
     interface IMarketLens {
         function bids(uint256 order) external view returns (BidView[] memory);
         function leases(uint256 from, uint256 count) external view returns (LeaseView[] memory);
@@ -484,7 +608,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IMatchTaskManager {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address orders;
             address leases;
@@ -525,7 +649,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IOperatorRegistry {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address clock;
             address staking;
@@ -625,7 +749,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IOrderBook {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address escrow;
             address leaseBook;
@@ -698,6 +822,16 @@ alloy::sol! {
         function tokenCount() external view returns (uint256);
         function tokenWord(uint256 token) external view returns (uint256);
         function unitsFor(uint256 token, uint256 cents) external view returns (uint256);
+    }
+    #[sol(rpc)]
+    interface IPenalties {
+        error Penalties_BadShare(uint256 bp);
+        error Penalties_NotEraManager(address caller);
+        event Compensated(uint256 indexed lease, address indexed tenant, uint256 secs, uint256 tokens);
+        event Punished(uint256 indexed provider, uint256 slashed, address reporter, uint256 share, string evidence);
+        function compensated(uint256 lease) external view returns (uint256);
+        function punish(uint256 provider, uint256 bp, address reporter, Harm[] memory harms, string memory evidence) external;
+        function settleEra(uint256 provider, uint256 penalty, uint256 seized, Harm[] memory harms) external returns (uint256 taken, uint256 share);
     }
     #[sol(rpc)]
     interface IProviderAccount {
@@ -787,6 +921,20 @@ alloy::sol! {
         function restakedOf(address operator) external view returns (uint256);
     }
     #[sol(rpc)]
+    interface IRewardRules {
+        error RewardRules_OutOfBounds(string what);
+        event Attested(uint256 indexed provider, uint256 attributes);
+        event EmissionSet(EmissionStep[] steps);
+        event RulesSet(uint256 indexed fromEra, EraRules rules);
+        function attest(uint256 provider, uint16 attributes) external;
+        function attested(uint256 provider) external view returns (uint16 attributes);
+        function emission() external view returns (EmissionStep[] memory);
+        function emissionAt(uint256 era) external view returns (uint256);
+        function rulesAt(uint256 era) external view returns (EraRules memory);
+        function setEmission(EmissionStep[] memory steps) external;
+        function setRules(EraRules memory rules) external;
+    }
+    #[sol(rpc)]
     interface ISlarkLicense {
         error SlarkLicense_BadSale(string what);
         error SlarkLicense_BadTier(uint256 tier);
@@ -811,7 +959,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface ISlarkRegistry {
-        #[sol(extra_derives(serde::Serialize, serde::Deserialize))]
+        #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
             address clock;
             address licenses;
@@ -900,6 +1048,23 @@ alloy::sol! {
         function setStake(uint256 id, uint256 stake, bool sufficient, bool toppedUp, uint256 slashes) external;
     }
     #[sol(rpc)]
+    interface IStakeRewards {
+        error StakeRewards_BadCommission(uint256 bp);
+        error StakeRewards_NotEraManager(address caller);
+        error StakeRewards_NotOwner(uint256 provider, address caller);
+        event AutoClaimSet(uint256 indexed provider, address indexed staker, uint8 mode);
+        event CommissionSet(uint256 indexed provider, uint256 fromEra, uint256 bp);
+        event RewardsClaimed(uint256 indexed provider, address indexed staker, uint256 tokens, bool restaked);
+        event RewardsShared(uint256 indexed provider, uint256 indexed era, address owner, uint256 commission, uint256 tokens, uint256 shares, uint256 nonce);
+        function autoClaimOf(uint256 provider, address staker) external view returns (uint8);
+        function claim(uint256 provider, address staker) external returns (uint256 tokens);
+        function claimable(uint256 provider, address staker) external view returns (uint256 tokens, bool more);
+        function commissionAt(uint256 provider, uint256 era) external view returns (uint256 bp);
+        function setAutoClaim(uint256 provider, uint8 mode) external;
+        function setCommission(uint256 provider, uint256 bp) external;
+        function share(uint256 provider, uint256 era, uint256 tokens) external;
+    }
+    #[sol(rpc)]
     interface IStakingManager {
         error StakingManager_BadUnbondingTime(uint256 unbondingTime, uint256 eraLength);
         error StakingManager_EraNotOver(uint256 era, uint256 current);
@@ -916,6 +1081,7 @@ alloy::sol! {
         event Delegated(uint256 indexed provider, address indexed delegator, uint256 tokens, uint256 shares, uint256 fromEra);
         event Redelegated(uint256 indexed from, uint256 indexed to, address indexed staker, uint256 tokens, uint256 until);
         event RewardAdded(uint256 indexed provider, uint256 tokens);
+        event SeizedReleased(uint256 indexed provider, address indexed payee, uint256 paid, uint256 burnt);
         event StakeSlashed(uint256 indexed provider, uint256 tokens, address indexed by, bytes32 reason);
         event StakeWithdrawn(uint256 indexed provider, address indexed staker, uint256 indexed request, uint256 tokens);
         event Staked(uint256 indexed provider, address indexed staker, uint256 tokens, uint256 shares);
@@ -923,20 +1089,28 @@ alloy::sol! {
         event UnbondingStarted(uint256 indexed provider, address indexed staker, uint256 indexed request, uint256 tokens, uint256 until);
         function DEAD_SHARES() external view returns (uint256);
         function addReward(uint256 provider, uint256 tokens) external;
+        function checkpointOf(uint256 provider, address staker, uint32 position) external view returns (ShareCheckpoint memory);
         function delegate(uint256 provider, uint256 tokens, uint256 minShares) external returns (uint256 shares);
         function delegateFor(uint256 provider, address staker, uint256 tokens, uint256 minShares) external returns (uint256 shares);
+        function depositUnclaimed(uint256 provider, uint256 tokens) external returns (uint256 shares, uint256 nonce);
         function marksOf(uint256 provider) external view returns (uint256 marks);
         function owedOf(uint256 provider) external view returns (uint256);
         function penalise(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
         function permitAndStake(uint256 provider, uint256 tokens, uint256 deadline, uint8 v, bytes32 r, bytes32 s) external returns (uint256 shares);
         function poolOf(uint256 provider) external view returns (uint256 tokens, uint256 shares, uint256 thawing, uint256 thawingShares);
+        function redeemUnclaimed(uint256 provider, uint256 shares, address to) external returns (uint256 tokens);
         function redelegate(uint256 from, uint256 to, uint256 shares, uint256 minShares) external returns (uint256 request);
+        function releaseSeized(uint256 provider, uint256 tokens, address payee, uint256 wanted) external;
         function requestOf(uint256 request) external view returns (address staker, uint256 provider, uint256 target, uint256 tokens, uint256 until);
+        function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed);
+        function seizedOf(uint256 provider) external view returns (uint256);
         function setTierStake(uint256 tier, uint256 tokens) external;
         function sharesAt(uint256 provider, address staker, uint256 era) external view returns (uint256);
         function sharesOf(uint256 provider, address staker) external view returns (uint256);
+        function sharesThroughout(uint256 provider, uint256 era) external view returns (uint256 shares, uint256 nonce);
         function slash(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
         function slashForReward(uint256 provider, uint256 tokens, bytes32 reason, uint256 wanted) external returns (uint256 slashed, uint256 reward);
+        function slashableOf(uint256 provider) external view returns (uint256);
         function stake(uint256 provider, uint256 tokens) external returns (uint256 shares);
         function stakeOf(uint256 provider) external view returns (uint256 own, uint256 counted);
         function sync(uint256 provider) external;
@@ -944,6 +1118,7 @@ alloy::sol! {
         function tokensFor(uint256 provider, uint256 shares) external view returns (uint256);
         function totalSharesAt(uint256 provider, uint256 era) external view returns (uint256);
         function unbondingTime() external view returns (uint256);
+        function unclaimedOf(uint256 provider) external view returns (uint112 tokens, uint112 shares, uint32 nonce);
         function unstake(uint256 provider, uint256 shares) external returns (uint256 request);
         function upcomingRewardOf(uint256 provider) external view returns (uint256 tokens);
         function withdraw(uint256 request) external returns (uint256 tokens);

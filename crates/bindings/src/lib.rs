@@ -3,6 +3,8 @@
 
 pub mod address_book;
 pub mod errors;
+#[allow(missing_docs, unreachable_pub, clippy::all)]
+mod governance;
 pub mod light_nodes;
 pub mod view_range;
 pub mod words;
@@ -11,6 +13,7 @@ pub use address_book::{AddressBook, AddressBookError};
 pub use errors::{DecodedRevert, explain, revert_from_call, revert_from_rpc};
 #[allow(deprecated)]
 pub use errors::{Explained, revert_in, revert_of};
+pub use governance::{IAccessManager, INetworkGovernor};
 pub use light_nodes::light_nodes;
 pub use view_range::view_range;
 pub use words::{

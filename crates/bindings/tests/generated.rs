@@ -183,7 +183,7 @@ fn render(interfaces: BTreeMap<String, JsonAbi>) -> Result<String, Box<dyn Error
         printed.push((structs, rest));
     }
     let is_shared = |name: &str| bodies.get(name).is_some_and(|bodies| bodies.len() == 1);
-    let derives = "#[sol(extra_derives(serde::Serialize, serde::Deserialize))]";
+    let derives = "#[derive(serde::Serialize, serde::Deserialize)]";
     let mut text = String::from("alloy::sol! {\n#![sol(all_derives)]\n\n");
     for body in bodies.iter().filter(|(name, _)| is_shared(name)).flat_map(|(_, bodies)| bodies) {
         writeln!(text, "{derives}\n{body}\n")?;

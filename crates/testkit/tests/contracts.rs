@@ -105,7 +105,7 @@ async fn restricted_functions_reject_other_callers() {
                     continue;
                 }
                 let mut input = hex::decode(selector.as_str().unwrap()).unwrap();
-                input.resize(4 + 32 * 32, 0);
+                input.resize(4 + 32 * 128, 0);
                 let call = TransactionRequest::default()
                     .from(Address::repeat_byte(9))
                     .to(to.parse().unwrap())

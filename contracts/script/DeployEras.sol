@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
+import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
+
+import {Guardian} from "../src/governance/Guardian.sol";
+import {NetworkGovernor} from "../src/governance/NetworkGovernor.sol";
+import {IArbiter} from "../src/interfaces/IArbiter.sol";
+import {IEraManager} from "../src/interfaces/IEraManager.sol";
+import {IPaymentTokens} from "../src/interfaces/IPaymentTokens.sol";
+import {IPenalties} from "../src/interfaces/IPenalties.sol";
+import {IProviderRegistry} from "../src/interfaces/IProviderRegistry.sol";
+import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
+import {EraManager} from "../src/rewards/EraManager.sol";
+import {LicenseRewards} from "../src/rewards/LicenseRewards.sol";
+import {Penalties} from "../src/rewards/Penalties.sol";
+import {RewardRules} from "../src/rewards/RewardRules.sol";
+import {StakeRewards} from "../src/rewards/StakeRewards.sol";
+import {SPON} from "../src/token/SPON.sol";
+import {Deployer} from "./Deployer.sol";
+import {Parameters} from "./Parameters.sol";
+
+/// @title  DeployEras: the contracts of rewards, penalties and votes, and their roles
+abstract contract DeployEras is Deployer, Parameters {
+    /// Roles of the AccessManager; `cli/src/commands/admin_governance.rs` hands them over.
+    uint64 private constant MINTER = 2;
+    uint64 private constant TIER_SETTER = 3;
+    uint64 private constant PAUSER = 4;
+
+    /// @dev Does nothing in a market without challenges. EraManager is deployed last, so that an interrupted deployment
+    ///      sets up its roles when it is repeated.
+    function _deployRewards() internal {
+        address eras = _addr("EraManager");
+        if (eras.code.length != 0 || _addr("ChallengeManager").code.length == 0) return;
+        address authority = _addr("AccessManager");
+        _deployOnce("RewardRules", type(RewardRules).creationCode, abi.encode(authority, _addr("EraClock"), emission()));
+        _deployOnce(
+            "StakeRewards",
+            type(StakeRewards).creationCode,
+            abi.encode(_addr("EraClock"), _addr("Spon"), _addr("StakingManager"), _addr("ProviderRegistry"), eras)
+        );
+        _deployOnce(
+            "LicenseRewards",
+            type(LicenseRewards).creationCode,
+            abi.encode(_addr("Spon"), _addr("StakingManager"), eras)
+        );
+        _deployOnce("Penalties", type(Penalties).creationCode, abi.encode(authority, _penaltyWiring()));
+        IArbiter(_addr("Arbiter")).appoint(_addr("Penalties"));
+        _createRole(MINTER, "minter", eras);
+        _allow(MINTER, "Spon", SPON.mint.selector);
+        _createRole(TIER_SETTER, "tier setter", eras);
+        _allow(TIER_SETTER, "ProviderRegistry", IProviderRegistry.setTrustTier.selector);
+        _allow(TIER_SETTER, "SlarkRegistry", ISlarkRegistry.setTier.selector);
+        _deployOnce("EraManager", type(EraManager).creationCode, abi.encode(_eraWiring()));
+    }
+
+    /// @dev The timelock has no rights until the administrator hands them over.
+    function _deployGovernance() internal {
+        if (_addr("Guardian").code.length != 0) return;
+        address[] memory governor = new address[](1);
+        governor[0] = _addr("NetworkGovernor");
+        _deployOnce(
+            "Timelock",
+            type(TimelockController).creationCode,
+            abi.encode(timelockDelay(), governor, governor, address(0))
+        );
+        _deployOnce(
+            "NetworkGovernor",
+            type(NetworkGovernor).creationCode,
+            abi.encode(_addr("Spon"), _addr("StakingManager"), _addr("EraClock"), _addr("Timelock"), voting())
+        );
+        _createRole(PAUSER, "pauser", _addr("Guardian"));
+        _allow(PAUSER, "PaymentTokens", IPaymentTokens.disableToken.selector);
+        _allow(PAUSER, "PaymentTokens", IPaymentTokens.enableToken.selector);
+        _allow(PAUSER, "ProviderRegistry", IProviderRegistry.setAutoApproval.selector);
+        _deployOnce(
+            "Guardian",
+            type(Guardian).creationCode,
+            abi.encode(_addr("AccessManager"), _addr("PaymentTokens"), _addr("ProviderRegistry"), guardian(_deployer))
+        );
+    }
+
+    /// @dev Governance keeps the same rights.
+    function _createRole(uint64 role, string memory label, address holder) internal {
+        AccessManager manager = AccessManager(_addr("AccessManager"));
+        manager.labelRole(role, label);
+        manager.grantRole(role, holder, 0);
+        manager.grantRole(role, admin(_deployer), 0);
+    }
+
+    function _allow(uint64 role, string memory target, bytes4 selector) internal {
+        bytes4[] memory selectors = new bytes4[](1);
+        selectors[0] = selector;
+        AccessManager(_addr("AccessManager")).setTargetFunctionRole(_addr(target), selectors, role);
+    }
+
+    function _penaltyWiring() private view returns (IPenalties.Wiring memory) {
+        return IPenalties.Wiring({
+            clock: _addr("EraClock"),
+            token: _addr("Spon"),
+            arbiter: _addr("Arbiter"),
+            staking: _addr("StakingManager"),
+            leases: _addr("LeaseBook"),
+            escrow: _addr("Escrow"),
+            paymentTokens: _addr("PaymentTokens"),
+            rules: _addr("RewardRules"),
+            eras: _addr("EraManager")
+        });
+    }
+
+    function _eraWiring() private view returns (IEraManager.Wiring memory) {
+        return IEraManager.Wiring({
+            clock: _addr("EraClock"),
+            token: _addr("Spon"),
+            rules: _addr("RewardRules"),
+            registry: _addr("ProviderRegistry"),
+            staking: _addr("StakingManager"),
+            operators: _addr("SlarkRegistry"),
+            stakeRewards: _addr("StakeRewards"),
+            licenseRewards: _addr("LicenseRewards"),
+            penalties: _addr("Penalties"),
+            foundation: foundation(_deployer)
+        });
+    }
+}

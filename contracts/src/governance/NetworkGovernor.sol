@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {Governor} from "@openzeppelin/contracts/governance/Governor.sol";
+import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
+import {GovernorCountingSimple} from "@openzeppelin/contracts/governance/extensions/GovernorCountingSimple.sol";
+import {GovernorTimelockControl} from "@openzeppelin/contracts/governance/extensions/GovernorTimelockControl.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
+
+import {IStakingManager} from "../interfaces/IStakingManager.sol";
+import {BP} from "../lib/Bill.sol";
+import {EraClock} from "../staking/EraClock.sol";
+import {SPON} from "../token/SPON.sol";
+
+/// @title  NetworkGovernor: OpenZeppelin's Governor, in which SPON that is staked with providers votes (SP-52)
+/// @notice Stakes have no total per account, so a voter names its pools: `params` is abi.encode(uint256[]) of ascending
+///         provider ids. Shares count that it held when the snapshot's era began and still holds, at their present
+///         value. A vote is not longer than the unbonding time, so no token votes twice. Other settings require a new
+///         governor, which a vote makes the timelock's proposer.
+contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
+    struct Settings {
+        uint32 votingDelay; // seconds
+        uint32 votingPeriod; // seconds
+        uint16 quorumBp; // of SPON's supply; votes for a proposal and abstentions count
+        uint96 proposalThreshold; // wei
+    }
+
+    error NetworkGovernor_BadSettings();
+    error NetworkGovernor_UnsortedPools();
+    /// Refused, so that an account that named no pools can vote again.
+    error NetworkGovernor_NoVotes(address voter);
+
+    SPON private immutable TOKEN;
+    IStakingManager private immutable STAKING;
+    uint256 private immutable GENESIS;
+    uint256 private immutable ERA_LENGTH;
+
+    Settings private _settings;
+
+    constructor(SPON token, IStakingManager staking, EraClock eras, TimelockController timelock_, Settings memory s)
+        Governor("Ionosphere")
+        GovernorTimelockControl(timelock_)
+    {
+        if (s.votingPeriod == 0 || s.votingPeriod > staking.unbondingTime() || s.quorumBp == 0 || s.quorumBp > BP) {
+            revert NetworkGovernor_BadSettings();
+        }
+        (TOKEN, STAKING, GENESIS, ERA_LENGTH) = (token, staking, eras.GENESIS(), eras.LENGTH());
+        _settings = s;
+    }
+
+    /// @notice `propose` for an account that has the threshold in the pools of `params`.
+    function proposeWithParams(
+        address[] memory targets,
+        uint256[] memory values,
+        bytes[] memory calldatas,
+        string memory description,
+        bytes memory params
+    ) external returns (uint256) {
+        if (!_isValidDescriptionForProposer(msg.sender, description)) {
+            revert GovernorRestrictedProposer(msg.sender);
+        }
+        uint256 votes = _getVotes(msg.sender, clock(), params);
+        if (votes < proposalThreshold()) {
+            revert GovernorInsufficientProposerVotes(msg.sender, votes, proposalThreshold());
+        }
+        return _propose(targets, values, calldatas, description, msg.sender);
+    }
+
+    function clock() public view override returns (uint48) {
+        return SafeCast.toUint48(block.timestamp);
+    }
+
+    // Name required by ERC-6372.
+    function CLOCK_MODE() public pure override returns (string memory) {
+        return "mode=timestamp";
+    }
+
+    function votingDelay() public view override returns (uint256) {
+        return _settings.votingDelay;
+    }
+
+    function votingPeriod() public view override returns (uint256) {
+        return _settings.votingPeriod;
+    }
+
+    function proposalThreshold() public view override returns (uint256) {
+        return _settings.proposalThreshold;
+    }
+
+    function quorum(uint256 timepoint) public view override returns (uint256) {
+        return TOKEN.getPastTotalSupply(timepoint) * _settings.quorumBp / BP;
+    }
+
+    function _getVotes(address account, uint256 timepoint, bytes memory params)
+        internal
+        view
+        override
+        returns (uint256 votes)
+    {
+        if (params.length == 0) return 0;
+        uint256[] memory pools = abi.decode(params, (uint256[]));
+        uint256 eraBefore = (timepoint - GENESIS) / ERA_LENGTH;
+        for (uint256 i; i < pools.length; ++i) {
+            uint256 pool = pools[i];
+            if (i != 0 && pool <= pools[i - 1]) revert NetworkGovernor_UnsortedPools();
+            uint256 shares = Math.min(STAKING.sharesAt(pool, account, eraBefore), STAKING.sharesOf(pool, account));
+            votes += STAKING.tokensFor(pool, shares);
+        }
+    }
+
+    function _countVote(uint256 id, address account, uint8 support, uint256 weight, bytes memory params)
+        internal
+        override(Governor, GovernorCountingSimple)
+        returns (uint256)
+    {
+        if (weight == 0) revert NetworkGovernor_NoVotes(account);
+        return super._countVote(id, account, support, weight, params);
+    }
+
+    // ---------------------------------------------------------------- overrides that Solidity requires
+
+    function state(uint256 id) public view override(Governor, GovernorTimelockControl) returns (ProposalState) {
+        return super.state(id);
+    }
+
+    function proposalNeedsQueuing(uint256 id) public view override(Governor, GovernorTimelockControl) returns (bool) {
+        return super.proposalNeedsQueuing(id);
+    }
+
+    function _queueOperations(
+        uint256 id,
+        address[] memory to,
+        uint256[] memory values,
+        bytes[] memory data,
+        bytes32 hash
+    ) internal override(Governor, GovernorTimelockControl) returns (uint48) {
+        return super._queueOperations(id, to, values, data, hash);
+    }
+
+    function _executeOperations(
+        uint256 id,
+        address[] memory to,
+        uint256[] memory values,
+        bytes[] memory data,
+        bytes32 hash
+    ) internal override(Governor, GovernorTimelockControl) {
+        super._executeOperations(id, to, values, data, hash);
+    }
+
+    function _cancel(address[] memory to, uint256[] memory values, bytes[] memory data, bytes32 hash)
+        internal
+        override(Governor, GovernorTimelockControl)
+        returns (uint256)
+    {
+        return super._cancel(to, values, data, hash);
+    }
+
+    function _executor() internal view override(Governor, GovernorTimelockControl) returns (address) {
+        return super._executor();
+    }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+/// @title  Guardian: pauses entry into the market in an emergency, without a vote (SP-52)
+/// @notice A pause disables all payment tokens and auto-approval: no deposits, no orders, no new providers. Running
+///         leases, withdrawals, cash-outs, unstaking, claims and votes do not depend on either.
+interface IGuardian {
+    event GuardianSet(address guardian);
+    event EntryPaused(address by);
+    event EntryResumed(address by);
+
+    error Guardian_NotAllowed(address caller);
+    error Guardian_WrongState(bool paused);
+
+    /// @notice Governance only; zero for none.
+    function setGuardian(address account) external;
+    /// @notice The guardian or governance.
+    function pause() external;
+    /// @notice The guardian or governance: enables what the pause disabled.
+    function resume() external;
+
+    function guardian() external view returns (address);
+    function paused() external view returns (bool);
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
+
+import {IEraManager, LicenseEra, ProviderEra, TierProgress} from "../interfaces/IEraManager.sol";
+import {ILicenseRewards} from "../interfaces/ILicenseRewards.sol";
+import {IPenalties} from "../interfaces/IPenalties.sol";
+import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
+import {EraRules} from "../interfaces/IRewardRules.sol";
+import {ISlarkRegistry} from "../interfaces/ISlarkRegistry.sol";
+import {IStakeRewards} from "../interfaces/IStakeRewards.sol";
+import {IStakingManager} from "../interfaces/IStakingManager.sol";
+import {Guarded} from "../lib/Guarded.sol";
+import {ProfileWord} from "../lib/ProfileWord.sol";
+import {Profile} from "../lib/Types.sol";
+import {SPON} from "../token/SPON.sol";
+import {EraBudgets} from "./EraBudgets.sol";
+import {RewardMath} from "./RewardMath.sol";
+
+/// @title  EraManager: turns the records of an era into rewards, penalties and tiers (SP-7, SP-46 to SP-50)
+/// @notice See IEraManager. Immutable code, wired by constructor. Changes of tiers are guarded: a license without consent
+///         or without a free place, or a role that governance withdrew, stops no reward.
+contract EraManager is EraBudgets {
+    using ProfileWord for Profile;
+    using RewardMath for EraRules;
+    using SafeCast for uint256;
+    using SafeERC20 for SPON;
+
+    uint256 private constant WORST_TRUST_TIER = 7;
+    uint256 private constant BEST_LICENSE_TIER = 6;
+    uint256 private constant TIER_GAS = 500_000;
+
+    IProviderRegistry private immutable REGISTRY;
+    IStakingManager private immutable STAKING;
+    IStakeRewards private immutable STAKE_REWARDS;
+    ILicenseRewards private immutable LICENSE_REWARDS;
+    IPenalties private immutable PENALTIES;
+
+    mapping(uint256 provider => TierProgress) private _providers;
+    mapping(uint256 license => TierProgress) private _licenses;
+
+    constructor(Wiring memory w) EraBudgets(w) {
+        (REGISTRY, STAKING) = (IProviderRegistry(w.registry), IStakingManager(w.staking));
+        (STAKE_REWARDS, LICENSE_REWARDS) = (IStakeRewards(w.stakeRewards), ILicenseRewards(w.licenseRewards));
+        PENALTIES = IPenalties(w.penalties);
+    }
+
+    /// @inheritdoc IEraManager
+    // slither-disable-next-line reentrancy-no-eth
+    function applyProviders(ProviderEra[] calldata records, bytes32[][] calldata proofs) external {
+        uint256 era = _summary.era;
+        EraRules memory rules = RULES.rulesAt(era);
+        for (uint256 i; i < records.length; ++i) {
+            if (_providers[records[i].provider].era == era) continue;
+            _accept(abi.encode(records[i]), proofs[i]);
+            _applyProvider(rules, records[i]);
+        }
+    }
+
+    /// @inheritdoc IEraManager
+    // slither-disable-next-line reentrancy-no-eth
+    function applyLicenses(LicenseEra[] calldata records, bytes32[][] calldata proofs) external {
+        uint256 era = _summary.era;
+        EraRules memory rules = RULES.rulesAt(era);
+        for (uint256 i; i < records.length; ++i) {
+            LicenseEra calldata r = records[i];
+            if (_licenses[r.license].era == era) continue;
+            _accept(abi.encode(r), proofs[i]);
+            uint256 reward = _spend(LICENSES, r.work);
+            emit LicenseEraApplied(r.license, era, r.owner, r.accuracy, reward, _updateLicenseTier(rules, r));
+            TOKEN.safeTransfer(address(LICENSE_REWARDS), reward);
+            LICENSE_REWARDS.credit(r.owner, reward);
+        }
+    }
+
+    /// @inheritdoc IEraManager
+    function providerProgress(uint256 provider) external view returns (TierProgress memory) {
+        return _providers[provider];
+    }
+
+    /// @inheritdoc IEraManager
+    function licenseProgress(uint256 license) external view returns (TierProgress memory) {
+        return _licenses[license];
+    }
+
+    function _applyProvider(EraRules memory rules, ProviderEra calldata r) private {
+        uint256 hour = rules.hourly(r);
+        uint256 liveness = _spend(LIVENESS, hour * r.rewardedHours);
+        uint256 bonus = _spend(BONUS, rules.bonus(r));
+        uint256 penalty = rules.penalty(r, _scaled(LIVENESS, hour), STAKING.slashableOf(r.provider));
+        if (penalty != 0 || r.seized != 0) {
+            uint256 share;
+            (penalty, share) = PENALTIES.settleEra(r.provider, penalty, r.seized, r.harms);
+            reporterShares += share;
+        }
+        if (liveness + bonus != 0) {
+            TOKEN.safeTransfer(address(STAKE_REWARDS), liveness + bonus);
+            STAKE_REWARDS.share(r.provider, _summary.era, liveness + bonus);
+        }
+        // Delegations of the era count from now on.
+        STAKING.sync(r.provider);
+        emit ProviderEraApplied(r.provider, _summary.era, r, liveness, bonus, penalty, _updateTrustTier(rules, r));
+    }
+
+    /// @dev Moves only into a tier whose stake the provider has, so that it can still bid.
+    function _updateTrustTier(EraRules memory rules, ProviderEra calldata r) private returns (uint256 tier) {
+        tier = REGISTRY.profile(r.provider).trustTier();
+        TierProgress storage p = _providers[r.provider];
+        _count(p, tier, tier > 1 && rules.meets(r, tier - 1), tier < WORST_TRUST_TIER && !rules.meets(r, tier));
+        uint256 next = p.above >= rules.streaks[0] ? tier - 1 : p.below >= rules.streaks[1] ? tier + 1 : tier;
+        if (next == tier) return tier;
+        (, uint256 stake) = STAKING.stakeOf(r.provider);
+        if (stake < STAKING.tierStake(next)) return tier;
+        return _move(p, next, address(REGISTRY), abi.encodeCall(IProviderRegistry.setTrustTier, (r.provider, next)));
+    }
+
+    function _updateLicenseTier(EraRules memory rules, LicenseEra calldata r) private returns (uint256 tier) {
+        tier = ISlarkRegistry(OPERATORS).tierOf(r.license);
+        TierProgress storage p = _licenses[r.license];
+        bool isAbove = tier < BEST_LICENSE_TIER && r.accuracy > rules.accuracy[tier];
+        _count(p, tier, isAbove, tier > 1 && r.accuracy <= rules.accuracy[tier - 1]);
+        uint256 next = p.above >= rules.streaks[2] ? tier + 1 : p.below >= rules.streaks[3] ? tier - 1 : tier;
+        if (next == tier) return tier;
+        return _move(p, next, OPERATORS, abi.encodeCall(ISlarkRegistry.setTier, (r.license, next)));
+    }
+
+    /// @dev Counting begins again after a closed era without a record, and after somebody else changed the tier.
+    function _count(TierProgress storage p, uint256 tier, bool isAbove, bool isBelow) private {
+        if (p.era != _previousEra || p.tier != tier) (p.above, p.below) = (0, 0);
+        (p.era, p.tier) = (_summary.era, tier.toUint8());
+        (p.above, p.below) = (isAbove ? _increment(p.above) : 0, isBelow ? _increment(p.below) : 0);
+    }
+
+    /// @return the tier afterwards
+    function _move(TierProgress storage p, uint256 tier, address registry, bytes memory call)
+        private
+        returns (uint256)
+    {
+        if (Guarded.tryCall(registry, TIER_GAS, call)) {
+            (p.tier, p.above, p.below) = (tier.toUint8(), 0, 0);
+        }
+        return p.tier;
+    }
+
+    function _increment(uint256 eras) private pure returns (uint16) {
+        return Math.min(eras + 1, type(uint16).max).toUint16();
+    }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
+import {ProviderEra} from "../interfaces/IEraManager.sol";
+import {EraRules} from "../interfaces/IRewardRules.sol";
+import {BP} from "../lib/Bill.sol";
+
+/// @title  RewardMath: rewards and penalties of a provider's era, in wei (SP-5, SP-6, SP-8, SP-49, SP-50)
+/// @notice `crates/rewards/src/math.rs` computes the same; a test compares them on random records.
+library RewardMath {
+    /// @notice Liveness reward of an hour. It is linear in capacity and stake, so splitting a machine gains nothing.
+    function hourly(EraRules memory rules, ProviderEra calldata r) internal pure returns (uint256) {
+        uint256 trust = rules.trust[r.tier - 1];
+        if (trust == 0) return 0;
+        uint256 capacity = Math.min(r.capacity, uint256(r.stake) * 1000 / rules.stakePerUnit);
+        // Thousandths of a unit, hundredths of a multiplier, and gwei.
+        return capacity * (trust + _attributeMultiplier(rules, r.attributes)) * rules.hourlyGwei * 1e4;
+    }
+
+    function bonus(EraRules memory rules, ProviderEra calldata r) internal pure returns (uint256) {
+        if (rules.trust[r.tier - 1] == 0) return 0;
+        return r.fees * (rules.bonusBp + _standards(r.attributes) * rules.complianceBp) / BP;
+    }
+
+    /// @param hour liveness reward of an hour, within the era's budget
+    /// @param slashable the provider's stake and unclaimed rewards
+    function penalty(EraRules memory rules, ProviderEra calldata r, uint256 hour, uint256 slashable)
+        internal
+        pure
+        returns (uint256)
+    {
+        uint256 tokens = hour * r.outages + Math.max(hour * r.deployedDownHours, r.lostFees);
+        return Math.min(tokens, slashable * rules.maxPenaltyBp / BP);
+    }
+
+    /// @notice Whether the era meets all that a trust tier asks for, but for the stake.
+    function meets(EraRules memory rules, ProviderEra calldata r, uint256 tier) internal pure returns (bool) {
+        uint256 i = tier - 1;
+        if (tier == 1 && _standards(r.attributes) == 0) return false;
+        return r.uptime > rules.uptime[i] && r.completion > rules.completion[i] && r.responseMs < rules.responseMs[i]
+            && r.rating > rules.rating[i];
+    }
+
+    function _attributeMultiplier(EraRules memory rules, uint256 attributes) private pure returns (uint256 sum) {
+        uint256 tier = attributes & 3;
+        if (tier != 0) sum += rules.compute[tier - 1];
+        tier = (attributes >> 2) & 3;
+        if (tier != 0) sum += rules.disk[tier - 1];
+        tier = (attributes >> 4) & 15;
+        if (tier != 0) sum += rules.gpu[tier - 1];
+        tier = (attributes >> 8) & 7;
+        if (tier != 0) sum += rules.connectivity[tier - 1];
+    }
+
+    function _standards(uint256 attributes) private pure returns (uint256) {
+        return ((attributes >> 11) & 1) + ((attributes >> 12) & 1) + ((attributes >> 13) & 1);
+    }
+}

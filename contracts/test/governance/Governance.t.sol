@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {IGovernor} from "@openzeppelin/contracts/governance/IGovernor.sol";
+import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
+
+import {NetworkGovernor} from "../../src/governance/NetworkGovernor.sol";
+import {IEscrow} from "../../src/interfaces/IEscrow.sol";
+import {IGuardian} from "../../src/interfaces/IGuardian.sol";
+import {TokenWord} from "../../src/lib/TokenWord.sol";
+import {Built} from "../Built.sol";
+import {EraBase} from "../rewards/EraBase.sol";
+
+/// Alice has 3% of all SPON staked, Bob 1%; the quorum is 2%. Each proposal switches auto-approval off.
+contract GovernanceTest is EraBase {
+    NetworkGovernor private votes;
+    IGuardian private guardian;
+    address[] private targets;
+    bytes[] private calls;
+    bytes private pools = abi.encode(32, 1, 1);
+
+    function setUp() public override {
+        super.setUp();
+        address[] memory governorAt = new address[](1);
+        governorAt[0] = vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 1);
+        address timelock = address(new TimelockController(2 days, governorAt, governorAt, address(0)));
+        votes = NetworkGovernor(payable(makeGovernor(timelock, 5 days, 200)));
+        guardian = IGuardian(Built.make("Guardian", abi.encode(manager, tokens, registry, keeper)));
+        _allow(timelock, address(registry), registry.setAutoApproval.selector);
+        _allow(address(guardian), address(tokens), tokens.enableToken.selector);
+        _allow(address(guardian), address(tokens), tokens.disableToken.selector);
+        targets.push(address(registry));
+        calls.push(abi.encodeCall(registry.setAutoApproval, (false)));
+        _delegate(alice, 300_000e18);
+        _delegate(bob, 100_000e18);
+        _nextEra();
+    }
+
+    function makeGovernor(address timelock, uint256 period, uint256 quorum) public returns (address) {
+        return
+            Built.make(
+                "NetworkGovernor", abi.encode(spon, staking, clock, timelock, 1 hours, period, quorum, 10_000e18)
+            );
+    }
+
+    function _propose() private returns (uint256 id) {
+        vm.prank(bob);
+        id = votes.proposeWithParams(targets, new uint256[](1), calls, "", pools);
+        skip(1 hours + 1);
+    }
+
+    function _cast(uint256 id, address voter, uint8 support) private returns (uint256) {
+        vm.prank(voter);
+        return votes.castVoteWithReasonAndParams(id, support, "", pools);
+    }
+
+    function test_SP52_aMajorityDecidesAfterTheTimelock() public {
+        uint256 id = _propose();
+        assertEq(_cast(id, alice, 1), 300_000e18);
+        _cast(id, bob, 0);
+        skip(5 days);
+        votes.queue(targets, new uint256[](1), calls, keccak256(""));
+        vm.expectPartialRevert(TimelockController.TimelockUnexpectedOperationState.selector);
+        votes.execute(targets, new uint256[](1), calls, keccak256(""));
+        skip(2 days);
+        votes.execute(targets, new uint256[](1), calls, keccak256(""));
+        assertFalse(registry.autoApproval());
+    }
+
+    function test_aProposalWithoutAQuorumIsDefeated() public {
+        uint256 id = _propose();
+        _cast(id, bob, 1);
+        skip(5 days);
+        assertEq(uint256(votes.state(id)), uint256(IGovernor.ProposalState.Defeated));
+    }
+
+    function test_proposersNeedStake() public {
+        vm.expectPartialRevert(IGovernor.GovernorInsufficientProposerVotes.selector);
+        votes.proposeWithParams(targets, new uint256[](1), calls, "", pools);
+        vm.expectPartialRevert(IGovernor.GovernorInsufficientProposerVotes.selector);
+        votes.propose(targets, new uint256[](1), calls, "");
+        string memory reserved = string.concat("#proposer=", vm.toString(alice));
+        vm.expectPartialRevert(IGovernor.GovernorRestrictedProposer.selector);
+        votes.proposeWithParams(targets, new uint256[](1), calls, reserved, pools);
+    }
+
+    function test_stakeVotesOnceAndOnlyIfItWasAndIsThere() public {
+        uint256 id = _propose();
+        _delegate(stranger, 1_000_000e18);
+        _nextEra();
+        vm.expectPartialRevert(NetworkGovernor.NetworkGovernor_NoVotes.selector);
+        _cast(id, stranger, 1);
+        vm.startPrank(alice);
+        vm.expectPartialRevert(NetworkGovernor.NetworkGovernor_NoVotes.selector);
+        votes.castVote(id, 1);
+        vm.expectPartialRevert(NetworkGovernor.NetworkGovernor_UnsortedPools.selector);
+        votes.castVoteWithReasonAndParams(id, 1, "", abi.encode(32, 2, 1, 1));
+        staking.unstake(1, 250_000e18);
+        vm.stopPrank();
+        assertEq(_cast(id, alice, 1), 50_000e18);
+        vm.expectPartialRevert(IGovernor.GovernorAlreadyCastVote.selector);
+        _cast(id, alice, 1);
+    }
+
+    function test_settingsHaveBounds() public {
+        uint24[2][4] memory table = [[uint24(0), 1], [7 days + 1, 1], [1 days, 0], [1 days, 10_001]];
+        for (uint256 i; i < table.length; ++i) {
+            vm.expectRevert(NetworkGovernor.NetworkGovernor_BadSettings.selector);
+            this.makeGovernor(bob, table[i][0], table[i][1]);
+        }
+    }
+
+    function test_theGuardianPausesEntryAndNeverExit() public {
+        _runEra(_perfect());
+        uint256 lease = _active();
+        skip(1 hours);
+        vm.prank(keeper);
+        guardian.pause();
+        assertEq(_providerWith(2, _record(_hotKey(2)), 0), 0);
+        vm.startPrank(tenant);
+        vm.expectPartialRevert(bytes4(keccak256("OrderBook_TokenDisabled(uint256)")));
+        orders.createOrder(_terms(), _spec());
+        vm.expectPartialRevert(IEscrow.Escrow_TokenDisabled.selector);
+        escrow.deposit(wallet, DOLLAR, 1);
+
+        leases.close(lease);
+        escrow.withdraw(wallet, DOLLAR, _free(), tenant);
+        vm.startPrank(alice);
+        uint256 request = staking.unstake(1, 300_000e18);
+        skip(7 days);
+        leases.settle(lease);
+        escrow.cashOut(1, DOLLAR);
+        assertEq(staking.withdraw(request), 300_000e18);
+        assertGt(rewards.claim(1, alice), 0);
+        assertEq(_free() + _net(1), 0);
+
+        vm.startPrank(governor);
+        tokens.enableToken(address(spon), 1e8);
+        guardian.resume();
+        assertTrue(registry.autoApproval() && TokenWord.isEnabled(tokens.tokenWord(DOLLAR)));
+    }
+
+    function test_theGuardianEnablesOnlyWhatItDisabled() public {
+        vm.startPrank(governor);
+        tokens.disableToken(0);
+        registry.setAutoApproval(false);
+        guardian.setGuardian(bob);
+        vm.startPrank(keeper);
+        vm.expectPartialRevert(IGuardian.Guardian_NotAllowed.selector);
+        guardian.pause();
+        vm.startPrank(bob);
+        guardian.pause();
+        vm.expectPartialRevert(IGuardian.Guardian_WrongState.selector);
+        guardian.pause();
+        guardian.resume();
+        assertFalse(registry.autoApproval() || TokenWord.isEnabled(tokens.tokenWord(0)));
+    }
+}

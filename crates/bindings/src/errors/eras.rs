@@ -1,0 +1,76 @@
+//! Messages for errors of eras, rewards and votes.
+
+use iono_primitives::money::format_decimal;
+
+use super::Message;
+use crate::governance::{IAccessManager, INetworkGovernor};
+use crate::interfaces::{IEraManager, IGuardian, IRewardRules, IStakeRewards};
+
+const STAKE_HINT: &str = "SPON that is staked with a provider votes from the next era on";
+
+pub(super) fn manager(error: &IEraManager::IEraManagerErrors) -> Option<Message> {
+    use IEraManager::IEraManagerErrors as E;
+    Some(match error {
+        E::EraManager_EraNotOver(e) => (format!("era {} is not over", e.era), "wait for its end"),
+        E::EraManager_Closed(e) => (format!("the eras up to {} are closed", e.latest), ""),
+        E::EraManager_RecordsPending(e) => (
+            format!("{} records of era {} can be applied until {} (unix seconds)", e.records, e.era, e.until),
+            "apply them first, or wait",
+        ),
+        E::EraManager_WrongSet(e) => {
+            (format!("the operators of era {} cannot close era {}", e.setEra, e.era), "")
+        }
+        E::EraManager_BadProof(e) => {
+            (format!("this is no record of era {}, the latest closed one", e.era), "")
+        }
+    })
+}
+
+pub(super) fn rules(error: &IRewardRules::IRewardRulesErrors) -> Option<Message> {
+    let IRewardRules::IRewardRulesErrors::RewardRules_OutOfBounds(e) = error;
+    Some(match e.what.as_str() {
+        "fromEra" => ("a step of the schedule is in an era that has begun".to_owned(), "let it begin later"),
+        what => (format!("{what} is out of bounds"), "docs/rewards.md has the limits"),
+    })
+}
+
+pub(super) fn stake_rewards(error: &IStakeRewards::IStakeRewardsErrors) -> Option<Message> {
+    let IStakeRewards::IStakeRewardsErrors::StakeRewards_NotOwner(e) = error else { return None };
+    Some((format!("{} does not own provider {}", e.caller, e.provider), "use the owner's key"))
+}
+
+pub(super) fn guardian(error: &IGuardian::IGuardianErrors) -> Option<Message> {
+    use IGuardian::IGuardianErrors as E;
+    Some(match error {
+        E::Guardian_NotAllowed(e) => (format!("{} is not the guardian", e.caller), "use the guardian's key"),
+        E::Guardian_WrongState(e) if e.paused => ("entry is paused already".to_owned(), ""),
+        E::Guardian_WrongState(_) => ("entry is not paused".to_owned(), ""),
+    })
+}
+
+pub(super) fn governor(error: &INetworkGovernor::INetworkGovernorErrors) -> Option<Message> {
+    use INetworkGovernor::INetworkGovernorErrors as E;
+    Some(match error {
+        E::GovernorAlreadyCastVote(e) => (format!("{} has voted already", e.voter), ""),
+        E::GovernorInsufficientProposerVotes(e) => {
+            let [has, needs] = [e.votes, e.threshold].map(|wei| format_decimal(wei, 18));
+            (format!("a proposer needs the votes of {needs} SPON, and {} has {has}", e.proposer), STAKE_HINT)
+        }
+        E::GovernorUnexpectedProposalState(e) if e.expected.is_zero() => {
+            ("the same proposal was made before".to_owned(), "give it another title")
+        }
+        E::GovernorUnexpectedProposalState(_) => {
+            ("the proposal's state does not allow this".to_owned(), "`iono gov list` shows what comes next")
+        }
+        E::NetworkGovernor_NoVotes(e) => (format!("{} has no votes on this proposal", e.voter), STAKE_HINT),
+        E::TimelockUnexpectedOperationState(_) => (
+            "the proposal has not waited for the timelock's delay".to_owned(),
+            "`iono gov list` shows what comes next",
+        ),
+    })
+}
+
+pub(super) fn roles(error: &IAccessManager::IAccessManagerErrors) -> Option<Message> {
+    let IAccessManager::IAccessManagerErrors::AccessManagerUnauthorizedAccount(e) = error;
+    Some((format!("{} is not allowed to do this", e.caller), "use the administrator's key"))
+}

@@ -1,0 +1,47 @@
+//! The parts of OpenZeppelin's contracts of governance that the programs use.
+
+alloy::sol! {
+    #![sol(all_derives)]
+
+    /// `NetworkGovernor`, with the error of its timelock.
+    #[sol(rpc)]
+    interface INetworkGovernor {
+        event ProposalCreated(
+            uint256 id, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas,
+            uint256 voteStart, uint256 voteEnd, string description
+        );
+        event VoteCastWithParams(
+            address indexed voter, uint256 id, uint8 support, uint256 weight, string reason, bytes params
+        );
+
+        error GovernorAlreadyCastVote(address voter);
+        error GovernorInsufficientProposerVotes(address proposer, uint256 votes, uint256 threshold);
+        error GovernorUnexpectedProposalState(uint256 id, uint8 current, bytes32 expected);
+        error NetworkGovernor_NoVotes(address voter);
+        error TimelockUnexpectedOperationState(bytes32 operation, bytes32 expected);
+
+        function proposeWithParams(
+            address[] targets, uint256[] values, bytes[] calldatas, string description, bytes params
+        ) external returns (uint256);
+        function castVoteWithReasonAndParams(uint256 id, uint8 support, string reason, bytes params)
+            external returns (uint256);
+        function queue(address[] targets, uint256[] values, bytes[] calldatas, bytes32 descriptionHash)
+            external returns (uint256);
+        function execute(address[] targets, uint256[] values, bytes[] calldatas, bytes32 descriptionHash)
+            external payable returns (uint256);
+        function state(uint256 id) external view returns (uint8);
+        function proposalVotes(uint256 id) external view returns (uint256 no, uint256 yes, uint256 abstain);
+        function proposalEta(uint256 id) external view returns (uint256);
+        function quorum(uint256 timepoint) external view returns (uint256);
+    }
+
+    /// Roles that may call the functions of governance.
+    #[sol(rpc)]
+    interface IAccessManager {
+        error AccessManagerUnauthorizedAccount(address caller, uint64 role);
+
+        function grantRole(uint64 role, address account, uint32 delay) external;
+        function revokeRole(uint64 role, address account) external;
+        function hasRole(uint64 role, address account) external view returns (bool isMember, uint32 delay);
+    }
+}
