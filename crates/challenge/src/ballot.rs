@@ -52,7 +52,7 @@ pub struct BallotEntry {
     pub provider: ProviderId,
     /// What the operator found.
     pub vote: Vote,
-    /// Milliseconds until it answered.
+    /// Milliseconds that a request to it takes.
     pub response_ms: u16,
     /// Mbit/s from the provider.
     pub download: u16,

@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn high_tiers_challenge_good_providers() {
+    fn sp46_high_tiers_challenge_good_providers() {
         let licenses = [[9, 0, 0, 0, 0, 0], [0, 0, 1, 0, 0, 0], [0, 0, 0, 0, 0, 1]];
         let mut fixture = Fixture::new(&licenses, 1);
         let mut members = |trust_tier: u8| {

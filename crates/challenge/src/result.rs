@@ -44,7 +44,7 @@ pub struct ProviderResult {
     pub agreeing: u8,
     /// Percentage of its registered CPU, memory, disk and GPUs that it had to prove.
     pub asked: [u8; 4],
-    /// Milliseconds until it answered; at most 4,095.
+    /// Milliseconds that a request to it takes; at most 4,095.
     pub response_ms: u16,
     /// Mbit/s from the provider.
     pub download: u16,

@@ -150,6 +150,19 @@ impl Compute {
     }
 }
 
+impl Connectivity {
+    /// The tier for speeds in Mbit/s (SP-5).
+    #[must_use]
+    pub fn of(download: u16, upload: u16) -> Self {
+        match (download, upload) {
+            (5_000.., 5_000..) => Self::Ultra,
+            (500.., 400..) => Self::High,
+            (100.., 75..) => Self::Medium,
+            _ => Self::Low,
+        }
+    }
+}
+
 impl Attributes {
     /// The 14 bits as stored on chain.
     #[must_use]
@@ -212,6 +225,32 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    /// The paper has no tier for a score of exactly 50,000, or for 1 to 5 Gbit/s; there the lower one holds.
+    #[test]
+    fn sp5_tiers_of_compute_and_connectivity() {
+        for (score, threads, tier) in [
+            (19_999, 48, Compute::Basic),
+            (19_999, 49, Compute::General),
+            (20_000, 8, Compute::General),
+            (50_000, 128, Compute::General),
+            (50_001, 8, Compute::Hpc),
+        ] {
+            assert_eq!(Compute::of(score, threads), tier, "{score}, {threads}");
+        }
+        for (download, upload, tier) in [
+            (99, 75, Connectivity::Low),
+            (9_000, 74, Connectivity::Low),
+            (100, 75, Connectivity::Medium),
+            (499, 400, Connectivity::Medium),
+            (500, 400, Connectivity::High),
+            (1_000, 800, Connectivity::High),
+            (5_000, 4_999, Connectivity::High),
+            (5_000, 5_000, Connectivity::Ultra),
+        ] {
+            assert_eq!(Connectivity::of(download, upload), tier, "{download}/{upload}");
+        }
+    }
 
     #[test]
     fn words_and_bits_are_those_of_the_contracts() {

@@ -112,8 +112,9 @@ mod tests {
         text.parse().unwrap()
     }
 
+    /// The paper has no band from $5,000 to $7,500; there the lower one holds.
     #[test]
-    fn tiers_follow_the_price_bands() {
+    fn sp5_tiers_follow_the_price_bands() {
         for (text, tier) in [
             ("", 1),
             ("voodoo2", 10),

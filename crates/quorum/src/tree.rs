@@ -1,6 +1,6 @@
 //! A Merkle tree that OpenZeppelin's `MerkleProof` verifies: the two hashes of a pair are sorted before hashing.
-//! The last node of a level with an odd number of nodes moves up unchanged. A leaf is the hash of 224 bytes and an
-//! inner node of 64, so that neither can be mistaken for the other.
+//! The last node of a level with an odd number of nodes moves up unchanged. A leaf is the hash of more than 64 bytes and
+//! an inner node of 64, so that neither can be mistaken for the other.
 
 use alloy::primitives::{B256, keccak256};
 

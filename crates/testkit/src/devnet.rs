@@ -125,7 +125,11 @@ impl Devnet {
         Self::with_book(anvil, book).await
     }
 
-    async fn with_book(anvil: Anvil, mut book: AddressBook) -> Result<Self> {
+    /// A chain on which the market is deployed.
+    ///
+    /// # Errors
+    /// When the chain does not answer.
+    pub async fn with_book(anvil: Anvil, mut book: AddressBook) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         book.chain_id = alloy::providers::Provider::get_chain_id(anvil.provider()).await?;
         fs::write(dir.path().join("addresses.json"), serde_json::to_vec_pretty(&book)?)?;

@@ -15,6 +15,7 @@ pub mod faults;
 pub mod guide;
 pub mod installed_unit;
 pub mod lab;
+mod leases;
 pub mod match_results;
 mod operators;
 pub mod paths;
@@ -24,6 +25,7 @@ pub mod proxy;
 pub mod public_rpc;
 pub mod refund;
 pub mod registry;
+pub mod slark_quorum;
 mod stakes;
 
 pub use anvil::Anvil;
@@ -39,6 +41,7 @@ pub use proxy::Proxy;
 pub use public_rpc::{Fault, PublicRpc};
 pub use refund::Refund;
 pub use registry::Registry;
+pub use slark_quorum::SlarkQuorum;
 
 use std::future::Future;
 use std::time::{Duration, Instant};

@@ -48,7 +48,7 @@ fn circles_are_found() {
 }
 
 fn packages(root: &Path) -> Vec<String> {
-    let folders = ["bench", "cli", "e2e", "crates/*", "operator/*", "provider/*"];
+    let folders = ["bench", "cli", "e2e", "crates/*", "operator/*", "provider/*", "slark/*"];
     let found = folders.iter().flat_map(|pattern| match pattern.strip_suffix("/*") {
         None => vec![(*pattern).to_owned()],
         Some(parent) => {

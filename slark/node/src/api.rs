@@ -1,5 +1,6 @@
-//! HTTP interface of an operator: receives ballots and proposed reports, and shows the slots that are under way. It is
-//! public, so a body may only be as long as the slots need, and counts only with its operator's signature.
+//! HTTP interface of an operator: receives ballots and proposed reports, signs eras, and shows slots and records. It is
+//! public, so a body may only be as long as the slots need, and a ballot or report counts only with its operator's
+//! signature.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,10 +9,11 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use anyhow::Result;
 use axum::extract::{Path, Request, State};
-use axum::http::StatusCode;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use iono_bindings::EraSummary;
 use iono_challenge::Ballot;
 use iono_operator_node::server::{self, Limits, refuse};
 use iono_slots::now;
@@ -51,6 +53,8 @@ pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, shutdown: &Shutdown) ->
     let routes = Router::new()
         .route("/v1/ballots", post(receive_ballot))
         .route("/v1/reports", post(receive_proposal))
+        .route("/v1/eras", post(sign_era))
+        .route("/v1/eras/latest", get(latest_era))
         .route("/v1/status", get(status))
         .route("/v1/slots/{slot}", get(slot_status))
         .with_state(node);
@@ -126,6 +130,28 @@ fn check_proposal(node: &Node, slot: &ActiveSlot, proposal: &Proposal) -> Result
         ));
     }
     Ok(())
+}
+
+/// Anybody gets the signature of the summary that follows from the chain's logs.
+async fn sign_era(State(node): State<Arc<Node>>, request: Request) -> Result<Json<ReportShare>, Refusal> {
+    let summary: EraSummary = read(request, LIMITS.body_bytes).await?;
+    let due = node.eras.borrow().due.clone().filter(|due| due.records.summary == summary);
+    let due = due.ok_or_else(|| {
+        Refusal::new(
+            StatusCode::NOT_FOUND,
+            "unknown_era",
+            "this is not the summary of the era that is due here",
+        )
+    })?;
+    Ok(Json(ReportShare { signature: due.signature(&node.key).to_bytes().into() }))
+}
+
+async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, Refusal> {
+    let closed = node.eras.borrow().closed.clone();
+    let closed = closed.ok_or_else(|| {
+        Refusal::new(StatusCode::NOT_FOUND, "unknown_era", "the records of no closed era are known here")
+    })?;
+    Ok(([(header::CONTENT_TYPE, "application/json")], closed.json.clone()).into_response())
 }
 
 async fn status(State(node): State<Arc<Node>>) -> Response {

@@ -8,6 +8,7 @@ use alloy::primitives::B256;
 use alloy::sol_types::SolEvent as _;
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
+use iono_rewards::Ledger;
 use iono_slots::Deployment;
 use iono_store::{LogQuery, SharedStore, StoreError, StoredLog};
 
@@ -32,10 +33,13 @@ pub(crate) struct Reported {
 pub(crate) struct ChainState {
     pub(crate) network: Network,
     pub(crate) leases: Leases,
+    pub(crate) ledger: Ledger,
     /// The newest reports by slot.
     pub(crate) reports: BTreeMap<u64, Arc<Reported>>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
+    /// Unix seconds of the last block that was followed; 0 in states that were derived from the store.
+    pub(crate) time: u64,
     next: u64,
 }
 
@@ -45,10 +49,16 @@ impl ChainState {
         self.next == block
     }
 
+    /// Whether the logs of this block are applied.
+    pub(crate) fn includes(&self, block: u64) -> bool {
+        self.next > block
+    }
+
     /// Applies the logs of all blocks up to `last`, in the chain's order.
     pub(crate) fn apply(&mut self, deployment: &Deployment, logs: &[StoredLog], last: u64) {
         for StoredLog { block, log, .. } in logs {
             self.network.apply(&deployment.book, &deployment.slots, log, *block);
+            self.ledger.apply(&deployment.book, &deployment.slots, &self.network, log);
             if log.address == deployment.lease_book {
                 self.leases.apply(&deployment.slots, log);
             }

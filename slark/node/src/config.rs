@@ -33,6 +33,9 @@ pub(crate) struct Config {
     /// What it does besides its challenges.
     #[serde(default)]
     pub(crate) challenges: ChallengesConfig,
+    /// What it does after an era.
+    #[serde(default)]
+    pub(crate) eras: ErasConfig,
     /// Logs, metrics and health.
     #[serde(default)]
     pub(crate) telemetry: TelemetryConfig,
@@ -72,6 +75,22 @@ pub(crate) struct ChallengesConfig {
 impl Default for ChallengesConfig {
     fn default() -> Self {
         Self { drand: None, settle_leases: true }
+    }
+}
+
+/// The `[eras]` table.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct ErasConfig {
+    /// Whether to send the transactions that close eras, apply their records and claim for others.
+    pub(crate) keeper: bool,
+    /// Whole SPON from which a claim for somebody else is worth its gas.
+    pub(crate) min_claim: u32,
+}
+
+impl Default for ErasConfig {
+    fn default() -> Self {
+        Self { keeper: true, min_claim: 1 }
     }
 }
 

@@ -61,7 +61,7 @@ impl ChainFollower {
         self.follower.commit(update, &[]).await?;
         fail_point("slark.after_commit");
         match update {
-            Update::Blocks { from, to, logs, .. } => {
+            Update::Blocks { from, to, logs, timestamp, .. } => {
                 // Not the next one after a re-org, or when the store failed meanwhile.
                 if !self.state.borrow().is_before(*from) {
                     self.state.send_replace(self.history.before(*from).await?);
@@ -69,7 +69,7 @@ impl ChainFollower {
                 let deployment = &self.node.deployment;
                 self.state.send_modify(|state| {
                     state.apply(deployment, logs, to.number);
-                    state.is_current = update.is_caught_up();
+                    (state.is_current, state.time) = (update.is_caught_up(), *timestamp);
                 });
                 Ok(update.is_caught_up().then_some(to.number))
             }

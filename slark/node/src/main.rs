@@ -1,6 +1,6 @@
 //! `slark`: checks that providers have the hardware that they registered, and that they are online. Each hour the
-//! operators challenge a part of the providers, count their votes, and report the results to `ChallengeManager`. See
-//! docs/slark.md.
+//! operators challenge a part of the providers, count their votes, and report the results to `ChallengeManager`. After
+//! each era they sign its records, from which rewards and tiers follow. See docs/slark.md.
 
 mod anchor;
 mod api;
@@ -8,11 +8,14 @@ mod args;
 mod ballot;
 mod chain_state;
 mod check;
+mod claims;
 mod config;
+mod eras;
 mod follow;
 mod init;
 mod journal;
 mod judgement;
+mod keeper;
 mod leases;
 mod node;
 mod observation;
@@ -24,6 +27,7 @@ mod run;
 mod secrets;
 mod seeds;
 mod settlement;
+mod signatures;
 mod signing;
 mod slot;
 mod slot_work;
@@ -55,6 +59,10 @@ const FAIL_POINTS: &[&str] = &[
     "slark.after_report",
     "slark.before_settle",
     "slark.after_settle",
+    "slark.before_close",
+    "slark.after_close",
+    "slark.after_apply",
+    "slark.after_claim",
 ];
 
 #[tokio::main]

@@ -3,15 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy::primitives::{B256, U256};
 use alloy::providers::DynProvider;
 use iono_bls::SecretKey;
 use iono_chain::Sender;
 use iono_operator_node::peers::Peers;
+use iono_quorum::aggregators;
 use iono_slots::Deployment;
 use iono_store::SharedStore;
 use tokio::sync::{Semaphore, watch};
 
 use crate::chain_state::ChainState;
+use crate::eras::Eras;
 use crate::secrets::Secrets;
 use crate::slot::ActiveSlots;
 
@@ -33,6 +36,8 @@ pub(crate) struct Node {
     pub(crate) peers: Peers,
     /// The newest state of the contracts.
     pub(crate) state: watch::Receiver<ChainState>,
+    /// The records that follow from it.
+    pub(crate) eras: watch::Receiver<Eras>,
     pub(crate) slots: ActiveSlots,
     pub(crate) limits: Limits,
     /// Held while a report is signed, so that there is one for each turn.
@@ -84,6 +89,12 @@ impl Node {
         // An error means that the daemon is ending.
         state.wait_for(is_ready).await.ok()?;
         self.number()
+    }
+
+    /// The operators of an era in the sequence in which they send what anybody may send; another one in each era.
+    pub(crate) fn turns_in(&self, era: u32) -> Vec<u32> {
+        let set = self.state.borrow().network.operators.set_at(era);
+        set.map(|set| aggregators(&set, B256::from(U256::from(era)))).unwrap_or_default()
     }
 
     /// Waits until a slot's report is on the chain.

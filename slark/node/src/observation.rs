@@ -28,7 +28,7 @@ pub(crate) struct Observation {
     /// For the answer to the question.
     pub(crate) answer: Option<Receipt>,
     pub(crate) judgement: Option<Judgement>,
-    /// Milliseconds until the answer to the question came.
+    /// Milliseconds that the fastest request before the question took.
     pub(crate) response_ms: u16,
     /// Mbit/s from the provider.
     pub(crate) download: u16,

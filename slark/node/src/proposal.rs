@@ -20,11 +20,11 @@ pub(crate) struct Proposal {
     pub(crate) signature: Bytes,
 }
 
-/// Answer to a [`Proposal`].
+/// Answer to a [`Proposal`], and to the summary of an era.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct ReportShare {
-    /// BLS signature of the report's digest in EIP-2537's encoding, 128 bytes.
+    /// BLS signature of its digest in EIP-2537's encoding, 128 bytes.
     pub(crate) signature: Bytes,
 }
 

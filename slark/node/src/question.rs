@@ -166,7 +166,8 @@ impl<'a> Question<'a> {
                 Ok(Err(_)) | Err(_) => return Attempt::Unreachable,
             };
         let response = asked.elapsed();
-        let response_ms = u16::try_from(response.as_millis()).unwrap_or(u16::MAX);
+        // Without the seconds of work on the answer, which are the same for all providers.
+        let response_ms = u16::try_from(round_trip.as_millis()).unwrap_or(u16::MAX);
         let Some(receipt) = check.receipt(nonce, keccak256(&text), signature) else {
             return Attempt::Judged(Judgement::failed(&puzzle.size));
         };

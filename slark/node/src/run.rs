@@ -9,6 +9,7 @@ use iono_bindings::AddressBook;
 use iono_chain::{Follower, Rpc, Sender};
 use iono_operator_node::drand::{self, Drand};
 use iono_operator_node::peers::Peers;
+use iono_rewards::Ledger;
 use iono_slots::Deployment;
 use iono_store::SharedStore;
 use iono_telemetry::{Check, Health, Shutdown, check_fail_points, fail_point};
@@ -19,11 +20,12 @@ use crate::anchor::AnchorKeeper;
 use crate::chain_state::{ChainState, History};
 use crate::config::{Config, DRAND_SETTING};
 use crate::follow::ChainFollower;
+use crate::keeper::Keeper;
 use crate::node::{Limits, Node, PEER_TIMEOUT};
 use crate::secrets::Secrets;
 use crate::seeds::Seeds;
 use crate::slot::ActiveSlots;
-use crate::{FAIL_POINTS, api, settlement};
+use crate::{FAIL_POINTS, api, eras, settlement};
 
 /// How long running tasks may take at shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -53,11 +55,13 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let uses_drand = drand::is_used(rpc.provider(), deployment.randomness).await?;
     drand::check_config(uses_drand, drand.is_some(), DRAND_SETTING)?;
 
-    let contracts =
+    let mut contracts =
         vec![deployment.domain.manager, deployment.registry, book.provider_registry, deployment.lease_book];
+    contracts.extend(Ledger::contracts(&book));
     let follower = Follower::new(&rpc, store.clone(), &config.chain, book.start_block, contracts).await?;
     let (history, state) = load_state(&store, &deployment, &follower).await?;
     let (state, state_receiver) = watch::channel(state);
+    let eras = eras::start(deployment.clone(), state_receiver.clone(), &shutdown);
     let node = Arc::new(Node {
         deployment,
         key,
@@ -67,6 +71,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         sender,
         peers: Peers::new(PEER_TIMEOUT)?,
         state: state_receiver,
+        eras,
         slots: ActiveSlots::default(),
         limits: Limits::default(),
         signing: tokio::sync::Mutex::default(),
@@ -76,6 +81,16 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     shutdown.spawn("secrets", anchors.run(shutdown.token()));
     if config.challenges.settle_leases {
         shutdown.spawn("settlement", settlement::run(node.clone(), shutdown.token()));
+    }
+    match book.era_manager {
+        Some(manager) if config.eras.keeper => {
+            shutdown.spawn(
+                "keeper",
+                Keeper::new(node.clone(), manager, config.eras.min_claim).run(shutdown.token()),
+            );
+        }
+        Some(_) => {}
+        None => tracing::info!("this market has no rewards, so no eras are closed"),
     }
     tracing::info!(account = %node.sender.address(), operator = node.number(), "slark running");
     fail_point("slark.started");

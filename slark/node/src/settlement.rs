@@ -4,12 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::U256;
 use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::ILeaseBook;
 use iono_primitives::LeaseId;
-use iono_quorum::aggregators;
 use iono_slots::now;
 use iono_telemetry::fail_point;
 use tokio_util::sync::CancellationToken;
@@ -33,24 +32,16 @@ pub(crate) async fn run(node: Arc<Node>, token: CancellationToken) {
 
 async fn settle_due(node: &Node) -> Result<()> {
     let Some(operator) = node.current_number().await else { return Ok(()) };
-    let Some(place) = place_of(node, operator) else { return Ok(()) };
     let slots = &node.deployment.slots;
+    let turns = node.turns_in(slots.era(slots.at(now())));
+    let Some(place) = turns.iter().position(|other| *other == operator) else { return Ok(()) };
     // Each operator waits a turn longer than the one before it.
-    let delay = node.deployment.holdback + place * slots.times(slots.at(now())).turn;
+    let delay = node.deployment.holdback + place as u64 * slots.times(slots.at(now())).turn;
     let leases = node.state.borrow().leases.to_settle(now().saturating_sub(delay));
     for batch in leases.chunks(MAX_LEASES) {
         settle(node, batch).await?;
     }
     Ok(())
-}
-
-/// Place of this operator among those of the present era; another one in each era.
-fn place_of(node: &Node, operator: u32) -> Option<u64> {
-    let slots = &node.deployment.slots;
-    let era = slots.era(slots.at(now()));
-    let set = node.state.borrow().network.operators.set_at(era)?;
-    let sequence = aggregators(&set, B256::from(U256::from(era)));
-    sequence.iter().position(|other| *other == operator).map(|place| place as u64)
 }
 
 async fn settle(node: &Node, leases: &[LeaseId]) -> Result<()> {

@@ -29,6 +29,7 @@ pub(crate) struct Status {
     head: u64,
     operator: Option<OperatorStatus>,
     slot: PresentSlot,
+    closed_era: Option<ClosedEraStatus>,
     /// The newest reports on the chain, the last slot first.
     reports: Vec<ReportSummary>,
 }
@@ -61,6 +62,16 @@ struct PresentSlot {
     /// known.
     providers: Option<usize>,
     challenged: Option<usize>,
+}
+
+/// The latest closed era.
+#[derive(Debug, Serialize)]
+struct ClosedEraStatus {
+    number: u32,
+    records: u32,
+    applied: usize,
+    /// SPON that this operator's licenses earned for their owners.
+    earned: String,
 }
 
 /// A slot's results on the chain.
@@ -118,6 +129,15 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
         head: provider.get_block_number().await?,
         operator: number.and_then(|number| OperatorStatus::new(number, &state, slot.era, &secrets)),
         slot,
+        closed_era: state.ledger.closed.as_ref().map(|closed| ClosedEraStatus {
+            number: closed.summary.era,
+            records: closed.summary.records,
+            applied: closed.providers.len() + closed.licenses.len(),
+            earned: format_decimal(
+                U256::from(number.map_or(0, |number| state.ledger.earnings_of(number))),
+                18,
+            ),
+        }),
         reports: state.reports.iter().rev().map(|(slot, report)| summary(*slot, report)).collect(),
     })
 }
@@ -168,6 +188,10 @@ impl fmt::Display for Status {
         write!(f, "slot         {number} of era {era}")?;
         if let (Some(providers), Some(challenged)) = (providers, challenged) {
             write!(f, ": checks {providers} providers, {challenged} of them with a puzzle")?;
+        }
+        if let Some(ClosedEraStatus { number, records, applied, earned }) = &self.closed_era {
+            write!(f, "\nclosed era   {number}: {applied} of {records} records are applied")?;
+            write!(f, "\nearnings     {earned} SPON in it, for the owners of this operator's licenses")?;
         }
         for ReportSummary { slot, passed, failed, down } in &self.reports {
             write!(f, "\nreport       slot {slot}: {passed} passed, {failed} failed, {down} were down")?;

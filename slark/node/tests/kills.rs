@@ -8,11 +8,13 @@ mod support;
 use std::sync::Arc;
 
 use alloy::primitives::U256;
-use iono_bindings::{ILeaseBook, IOrderBook};
+use iono_bindings::{IERC20, IEraManager, ILicenseRewards, IProviderRegistry, IStakeRewards, enums};
+use iono_bls::SecretKey;
 use iono_challenge::Outcome;
-use iono_primitives::{LeaseId, Rate};
+use iono_primitives::LeaseId;
 use iono_slots::{now, sleep_until};
-use iono_testkit::{Refund, eventually};
+use iono_testkit::slark_quorum::result;
+use iono_testkit::{Devnet, ProviderSetup, Refund, SlarkQuorum, events, eventually};
 use serde_json::json;
 use support::provider::{Behaviour, TestProvider};
 use support::{Market, Node, SLOT, TIMEOUT};
@@ -37,6 +39,9 @@ const SLOT_POINTS: [&str; 7] = [
 ];
 /// Reached once the holdback of a slot of downtime is over.
 const SETTLEMENT: [&str; 2] = ["slark.before_settle", "slark.after_settle"];
+/// Reached in this sequence after an era.
+const ERA_POINTS: [&str; 4] =
+    ["slark.before_close", "slark.after_close", "slark.after_apply", "slark.after_claim"];
 /// Seconds after which a lease's time is settled: a slot, and time for its report.
 const HOLDBACK: u64 = 2 * SLOT;
 
@@ -50,21 +55,6 @@ async fn kill_at(node: &Node, points: &[&str]) {
     }
 }
 
-/// A running lease of a provider.
-async fn lease(market: &Market, provider: &TestProvider) -> LeaseId {
-    let (net, tenant) = (&market.net, market.net.anvil.key(4));
-    let (wallet, rate) =
-        (net.wallet(&tenant, 1_000_000_000).await.unwrap(), Rate::from_hourly("0.1").unwrap());
-    let order = net.order(&tenant, wallet, rate).await.unwrap();
-    net.bid(&provider.hot, order, rate).await.unwrap();
-    net.anvil.mine(3).await.unwrap();
-    let resolve = IOrderBook::resolveCall { order: order.into() };
-    net.send(&net.anvil.key(5), net.book.order_book, resolve).await.unwrap();
-    let lease = U256::from(order.0);
-    net.send(&provider.hot, net.book.lease_book, ILeaseBook::confirmCall { lease }).await.unwrap();
-    LeaseId(order.0)
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn one_report_and_one_refund_after_every_kill() {
     let market = Arc::new(Market::new(HOLDBACK).await);
@@ -73,7 +63,7 @@ async fn one_report_and_one_refund_after_every_kill() {
     let node = market.node(1).await;
     kill_at(&node, &START).await;
     market.begin().await;
-    let lease = lease(&market, &silent).await;
+    let lease = market.net.rent(&market.net.anvil.key(4), &silent.hot, "0.1", 1).await.unwrap();
 
     // After the questions of the present slot.
     let slot = market.next_slot();
@@ -135,6 +125,52 @@ async fn a_reorg_of_the_first_block_begins_the_slot_again() {
     assert_eq!(report.seed, again.seed);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_era_is_paid_once_after_every_kill() {
+    let market = Market::on(Devnet::start().await.unwrap()).await;
+    let (net, node) = (&market.net, market.node(1).await);
+    let (book, chain, owner) = (&net.book, net.anvil.provider(), net.anvil.key(1));
+    let provider = net.provider(&ProviderSetup::new(owner.clone(), net.anvil.key(2))).await.unwrap().into();
+    let promote = IProviderRegistry::setTrustTierCall { provider, tier: U256::ONE };
+    net.send(&net.admin(), book.provider_registry, promote).await.unwrap();
+    let pay = IStakeRewards::setAutoClaimCall { provider, mode: enums::auto_claim::PAY };
+    net.send(&owner, book.stake_rewards.unwrap(), pay).await.unwrap();
+    net.send(&node.owner, book.license_rewards.unwrap(), ILicenseRewards::chooseCall { provider })
+        .await
+        .unwrap();
+    let quorum = SlarkQuorum::begin(net, vec![SecretKey::derive(&[1; 32])]).await.unwrap();
+    for _ in 0..24 {
+        quorum.end_slot(&[result(1, Outcome::Verified)]).await.unwrap();
+    }
+
+    kill_at(&node, &ERA_POINTS).await;
+    let daemon = node.start(None);
+    let spon = IERC20::new(book.spon, chain);
+    // Ten-thousandths of a SPON; a claim is rounded down.
+    let balance = async |account| {
+        Some(spon.balanceOf(account).call().await.ok()?.to::<u128>().div_ceil(10_u128.pow(14)))
+    };
+    let paid = async || balance(node.owner.address()).await.filter(|paid| *paid != 0);
+    let paid = eventually("the claims", TIMEOUT, paid)
+        .await
+        .unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
+    assert_eq!(paid, 1_728_000, "a fifth of the licenses' 864 SPON");
+    assert_eq!(balance(owner.address()).await, Some(16_928), "23 hours × 16 units × 0.002 SPON × 2.3");
+    let closed = events::all::<IEraManager::EraClosed>(chain, book.era_manager.unwrap()).await.unwrap();
+    assert_eq!(closed.len(), 1);
+    let published = node.get("/v1/eras/latest").await.unwrap();
+    assert_eq!(published["summary"]["root"], closed[0].event.summary.root.to_string());
+    let status = &node.json("status").await["closed_era"];
+    assert_eq!((&status["applied"], &status["earned"]), (&json!(2), &json!("864")));
+    // It signs nothing but the era that is due.
+    let request =
+        reqwest::Client::new().post(format!("{}/v1/eras", node.endpoint)).json(&closed[0].event.summary);
+    assert_eq!(request.send().await.unwrap().status(), 404);
+    for point in ERA_POINTS {
+        iono_testkit::faults::record("slark", point, &json!({ "eras_closed": 1, "paid": true })).unwrap();
+    }
+}
+
 #[tokio::test]
 async fn every_fail_point_has_a_test() {
     let mut slark = tokio::process::Command::new(env!("CARGO_BIN_EXE_slark"));
@@ -142,7 +178,7 @@ async fn every_fail_point_has_a_test() {
     let mut listed: Vec<String> = serde_json::from_slice(&output.stdout).unwrap();
     // Those of the sender and the follower are tested with the matchmaker.
     listed.retain(|point| point.starts_with("slark."));
-    let mut tested: Vec<_> = [&START[..], &SLOT_POINTS, &SETTLEMENT].concat();
+    let mut tested: Vec<_> = [&START[..], &SLOT_POINTS, &SETTLEMENT, &ERA_POINTS].concat();
     listed.sort();
     tested.sort_unstable();
     assert_eq!(listed, tested);

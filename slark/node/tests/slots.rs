@@ -6,9 +6,10 @@ mod support;
 
 use std::sync::Arc;
 
+use iono_bindings::IEraManager::ProviderEraApplied;
 use iono_challenge::Outcome;
 use iono_quorum::aggregators;
-use iono_testkit::{Daemon, eventually};
+use iono_testkit::{Daemon, events, eventually};
 use support::Market;
 use support::provider::{Behaviour, TestProvider};
 
@@ -21,7 +22,7 @@ async fn a_quorum_reports_what_providers_have_also_when_the_first_in_turn_is_dea
     }
     let mut nodes = Vec::new();
     for index in 1..=4 {
-        nodes.push(market.node(index).await);
+        nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
     }
     let mut daemons: Vec<Daemon> = nodes.iter().map(|node| node.start(None)).collect();
     for (node, daemon) in nodes.iter().zip(&daemons) {
@@ -54,4 +55,14 @@ async fn a_quorum_reports_what_providers_have_also_when_the_first_in_turn_is_dea
     daemons[dead].kill().await.unwrap();
     let report = market.until_reported(slot, &daemons).await;
     assert_eq!(report.signed, 30, "{report:?}");
+
+    // None of them is a keeper, so a node without a license closes the era with what they measured.
+    let (net, slots) = (&market.net, &market.deployment.slots);
+    net.anvil.set_time(slots.start(slots.first_of_era(plan.era + 1) + 1)).await.unwrap();
+    let _keeper = market.unregistered_node(5, "", net.anvil.key(9)).await.start(None);
+    let is_honest = |event: &ProviderEraApplied| event.record.provider == providers[0].id.0;
+    let applied = async || events::last(net.anvil.provider(), net.book.era_manager?, is_honest).await.ok();
+    let record = eventually("the era's records", support::TIMEOUT, applied).await.unwrap().event.record;
+    assert!(record.uptime > 0 && record.capacity > 0, "{record:?}");
+    assert!(record.responseMs < 2_000, "the work on an answer is no part of it: {record:?}");
 }

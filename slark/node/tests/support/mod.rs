@@ -34,6 +34,7 @@ pub struct Market {
 /// The configuration of a node and its operator's number.
 pub struct Node {
     pub number: u32,
+    pub owner: PrivateKeySigner,
     pub config: PathBuf,
     pub ready: String,
     pub endpoint: String,
@@ -77,11 +78,17 @@ impl Market {
     pub async fn node_with(&self, index: u8, settings: &str) -> Node {
         let (key, secret) = (PrivateKeySigner::random(), SecretKey::derive(&[index; 32]));
         let number = self.net.slark_operator(&key, &secret).await.unwrap();
-        let listen = format!("127.0.0.1:{}", free_port().unwrap());
-        let endpoint = format!("http://{listen}");
-        let call = IOperatorSets::announceCall { operator: U256::from(number), url: endpoint.clone() };
+        let node = Node { number, ..self.unregistered_node(index, settings, key.clone()).await };
+        let call = IOperatorSets::announceCall { operator: U256::from(number), url: node.endpoint.clone() };
         self.net.send(&key, self.deployment.registry, call).await.unwrap();
+        node
+    }
 
+    /// The files of a node whose key is not that of an operator.
+    pub async fn unregistered_node(&self, index: u8, settings: &str, key: PrivateKeySigner) -> Node {
+        let (secret, listen) =
+            (SecretKey::derive(&[index; 32]), format!("127.0.0.1:{}", free_port().unwrap()));
+        let endpoint = format!("http://{listen}");
         let dir = self.net.dir().join(format!("node-{index}"));
         std::fs::create_dir_all(&dir).unwrap();
         let file = |name: &str| dir.join(name).display().to_string();
@@ -105,7 +112,7 @@ impl Market {
         );
         let config = dir.join("slark.toml");
         std::fs::write(&config, text).unwrap();
-        Node { number, config, ready: format!("http://{telemetry}/readyz"), endpoint }
+        Node { number: 0, owner: key, config, ready: format!("http://{telemetry}/readyz"), endpoint }
     }
 
     /// Waits until an operator has committed to its secrets.

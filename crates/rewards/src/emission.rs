@@ -1,0 +1,146 @@
+//! The emission schedules of the papers, as steps by era (ST-10, ST-12, SB-5).
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::aliases::U96;
+use iono_bindings::EmissionStep;
+
+use crate::math::{SPON, mul_div};
+
+const WEEK: u64 = 7 * 86_400;
+const YEAR: u64 = 365 * 86_400;
+/// Seconds of one of STASpace's blocks.
+const BLOCK: u64 = 15;
+/// STASpace's periods: thousands of blocks, and hundredths of a token for each block.
+const STASPACE: [(u64, u64); 11] = [
+    (650, 800),
+    (350, 800),
+    (500, 750),
+    (500, 700),
+    (500, 650),
+    (500, 600),
+    (1_000, 500),
+    (2_000, 400),
+    (2_000, 250),
+    (2_000, 225),
+    (2_000, 200),
+];
+/// 45% of SPON's cap.
+const SPACEBOOK_POOL: u128 = 450_000_000 * SPON;
+
+/// A schedule of one of the papers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Preset {
+    /// 60,480 SPON a week, without an end.
+    Weekly,
+    /// 48 million SPON in eleven periods of together 5.7 years.
+    Staspace,
+    /// 450 million SPON in ten years; each year has a tenth of the first less than the one before.
+    Spacebook,
+}
+
+impl Preset {
+    /// The steps from an era on, for eras of so many seconds. An era in two periods gets its part of both.
+    #[must_use]
+    pub fn steps(self, first_era: u32, era_length: u64) -> Vec<EmissionStep> {
+        // Seconds, and the emission in them.
+        let periods: Vec<(u64, u128)> = match self {
+            Self::Weekly => {
+                return vec![step(first_era, mul_div(60_480 * SPON, era_length.into(), WEEK.into()))];
+            }
+            Self::Staspace => STASPACE
+                .map(|(blocks, each)| (blocks * 1_000 * BLOCK, u128::from(blocks * each) * 10 * SPON))
+                .into(),
+            Self::Spacebook => (1..=10).rev().map(|weight| (YEAR, SPACEBOOK_POOL * weight / 55)).collect(),
+        };
+        let (mut changes, mut end) = (BTreeSet::from([0]), 0);
+        for (length, _) in &periods {
+            end += length;
+            changes.extend([end / era_length, end.div_ceil(era_length)]);
+        }
+        let step_at = |era: u64| {
+            let emission = between(&periods, era * era_length, (era + 1) * era_length);
+            step(first_era.saturating_add(era as u32), emission)
+        };
+        let mut steps: Vec<_> = changes.into_iter().map(step_at).collect();
+        steps.dedup_by_key(|step| step.perEra);
+        steps
+    }
+}
+
+fn between(periods: &[(u64, u128)], from: u64, until: u64) -> u128 {
+    let (mut start, mut sum) = (0, 0);
+    for (length, emission) in periods.iter().copied() {
+        let seconds = until.min(start + length).saturating_sub(from.max(start));
+        sum += mul_div(emission, seconds.into(), length.into());
+        start += length;
+    }
+    sum
+}
+
+fn step(era: u32, emission: u128) -> EmissionStep {
+    EmissionStep { fromEra: era, perEra: U96::saturating_from(emission) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(steps: &[EmissionStep], era: u32) -> u128 {
+        steps.iter().rfind(|step| step.fromEra <= era).unwrap().perEra.to()
+    }
+
+    fn total(steps: &[EmissionStep]) -> u128 {
+        assert!(steps.len() <= 64 && at(steps, u32::MAX) == 0);
+        steps
+            .windows(2)
+            .map(|pair| u128::from(pair[1].fromEra - pair[0].fromEra) * pair[0].perEra.to::<u128>())
+            .sum()
+    }
+
+    /// The paper's first period begins with block 1, which would make the sum 8 short of its 48 million. Ionosphere
+    /// has no miners, so the schedule has the sum of the three parts.
+    #[test]
+    fn st10_eleven_periods_sum_to_48_million() {
+        let by_block = Preset::Staspace.steps(0, BLOCK);
+        let mut before = 8 * SPON;
+        for (block, miner, staking, development) in [
+            (1, 650, 0, 150),
+            (650_000, 500, 150, 150),
+            (1_000_000, 400, 200, 150),
+            (1_500_000, 350, 250, 100),
+            (2_000_000, 300, 300, 50),
+            (2_500_000, 280, 280, 40),
+            (3_000_000, 230, 230, 40),
+            (4_000_000, 185, 175, 40),
+            (6_000_000, 120, 100, 30),
+            (8_000_000, 110, 85, 30),
+            (10_000_000, 100, 70, 30),
+            (12_000_000, 0, 0, 0),
+        ] {
+            let each = (miner + staking + development) * SPON / 100;
+            assert_eq!([at(&by_block, block - 1), at(&by_block, block)], [before, each], "block {block}");
+            before = each;
+        }
+        for length in [BLOCK, 1_440, 86_400, WEEK] {
+            assert_eq!(total(&Preset::Staspace.steps(9, length)), 48_000_000 * SPON, "{length}");
+        }
+    }
+
+    #[test]
+    fn st12_a_week_has_40320_slots_of_one_and_a_half() {
+        assert_eq!(Preset::Weekly.steps(1, BLOCK), [step(1, SPON * 3 / 2)]);
+        assert_eq!(Preset::Weekly.steps(1, WEEK), [step(1, 40_320 * SPON * 3 / 2)]);
+    }
+
+    /// The paper has ten billion tokens, SPON one. It names a yearly decay without its rate. Its other 20, 15, 15 and 5%
+    /// are allocations with locks, which no era emits.
+    #[test]
+    fn sb5_the_pool_is_45_percent_over_ten_years() {
+        let steps = Preset::Spacebook.steps(1, 86_400);
+        let pool = 1_000_000_000 * SPON * (100 - 20 - 15 - 15 - 5) / 100;
+        assert!(pool - total(&steps) <= 3_650, "each era is rounded down");
+        assert!(steps.iter().map(|step| step.fromEra).eq((0..=10).map(|year| 1 + 365 * year)));
+        assert!(steps.windows(2).all(|pair| pair[1].perEra < pair[0].perEra));
+    }
+}

@@ -1,0 +1,214 @@
+//! Derives the records of eras from the contracts' logs. Logs have no times, so an event belongs to the slot of the
+//! next report. An era's records therefore never change after its last report, and all operators get the same.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use alloy::primitives::{Address, Log, U256};
+use alloy::sol_types::{SolEvent as _, SolEventInterface as _};
+use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent, SlotReported};
+use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;
+use iono_bindings::ILeaseBook::ILeaseBookEvents as LeaseEvent;
+use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
+use iono_bindings::IRewardRules::IRewardRulesEvents as RulesEvent;
+use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as LicenseEvent;
+use iono_bindings::enums::auto_claim;
+use iono_bindings::{AddressBook, EraRules, EraSummary, ILicenseRewards, IPaymentTokens, IStakeRewards};
+use iono_challenge::{Network, OperatorVotes, ProviderResult, Slots};
+use iono_primitives::ProviderId;
+
+use crate::leases::Leases;
+use crate::licenses::Licenses;
+use crate::provider_hours::{self, ProviderHistory, ProviderHour};
+use crate::records::EraRecords;
+
+/// Eras before that of the newest report that are still closed.
+const LATE_ERAS: u32 = 7;
+
+/// A slot with a report.
+#[derive(Debug, Clone)]
+struct Hour {
+    providers: Vec<(u32, ProviderHour)>,
+    votes: Vec<OperatorVotes>,
+}
+
+/// The latest closed era.
+#[derive(Debug, Clone)]
+pub struct ClosedEra {
+    /// What the operators signed.
+    pub summary: EraSummary,
+    /// Providers whose records are applied.
+    pub providers: BTreeSet<u32>,
+    /// Licenses whose records are applied, with their rewards.
+    pub licenses: BTreeMap<u32, u128>,
+}
+
+/// What the logs say about the latest eras.
+#[derive(Debug, Clone, Default)]
+pub struct Ledger {
+    /// `None` before the first era is closed.
+    pub closed: Option<ClosedEra>,
+    /// Providers and stakers for whom keepers claim.
+    pub claiming_stakers: BTreeSet<(u32, Address)>,
+    /// Owners of licenses for whom keepers claim.
+    pub claiming_owners: BTreeSet<Address>,
+    /// By first era.
+    rules: BTreeMap<u32, EraRules>,
+    /// By slot, from the latest closed era on.
+    hours: BTreeMap<u64, Arc<Hour>>,
+    newest_slot: u64,
+    providers: BTreeMap<u32, ProviderHistory>,
+    leases: Leases,
+    licenses: Licenses,
+}
+
+impl Ledger {
+    /// The contracts whose logs it needs besides `LeaseBook`'s and those of a [`Network`]; none in a market without rewards.
+    pub fn contracts(book: &AddressBook) -> impl Iterator<Item = Address> {
+        let prices = book.era_manager.map(|_| book.payment_tokens);
+        [prices, book.era_manager, book.reward_rules, book.stake_rewards, book.license_rewards]
+            .into_iter()
+            .flatten()
+    }
+
+    /// Applies one log, in the chain's order, after `network` has. `None` for a log that is ignored.
+    pub fn apply(&mut self, book: &AddressBook, slots: &Slots, network: &Network, log: &Log) -> Option<()> {
+        let from = Some(log.address);
+        if log.address == book.era_manager? {
+            self.apply_era(slots, EraEvent::decode_log(log).ok()?.data)?;
+        } else if log.address == book.lease_book {
+            self.leases.apply(LeaseEvent::decode_log(log).ok()?.data)?;
+        } else if log.address == book.payment_tokens {
+            let event = IPaymentTokens::PriceSet::decode_log(log).ok()?;
+            self.leases.set_price(event.token.saturating_to(), event.price);
+        } else if log.address == book.provider_registry {
+            let provider = match ProviderEvent::decode_log(log).ok()?.data {
+                ProviderEvent::ProviderRegistered(e) => e.provider,
+                ProviderEvent::RecordChanged(e) => e.provider,
+                _ => return None,
+            };
+            self.history(provider).note_capacity(network.provider(ProviderId(provider.saturating_to()))?);
+        } else if from == book.slark_registry {
+            self.licenses.apply(&LicenseEvent::decode_log(log).ok()?.data);
+        } else if from == book.challenge_manager {
+            match ChallengeEvent::decode_log(log).ok()?.data {
+                ChallengeEvent::SlotReported(e) => self.add_report(slots, network, &e),
+                ChallengeEvent::ProviderPunished(e) if e.slashed.is_zero() => return None,
+                ChallengeEvent::ProviderPunished(e) => self.add_slash(e.provider, e.slashed)?,
+            }
+        } else if from == book.reward_rules {
+            match RulesEvent::decode_log(log).ok()?.data {
+                RulesEvent::RulesSet(e) => _ = self.rules.insert(e.fromEra.saturating_to(), e.rules),
+                RulesEvent::Attested(e) => self.history(e.provider).attested = e.attributes.saturating_to(),
+                RulesEvent::EmissionSet(_) => return None,
+            }
+        } else if from == book.stake_rewards {
+            let event = IStakeRewards::AutoClaimSet::decode_log(log).ok()?;
+            let staker = (event.provider.saturating_to(), event.staker);
+            match event.mode {
+                auto_claim::OFF => self.claiming_stakers.remove(&staker),
+                _ => self.claiming_stakers.insert(staker),
+            };
+        } else if from == book.license_rewards {
+            self.claiming_owners.insert(ILicenseRewards::ProviderChosen::decode_log(log).ok()?.owner);
+        }
+        Some(())
+    }
+
+    /// The records of the oldest era that can be closed at a unix time: the report of its last slot is there, or is
+    /// more than a slot late. An era without any report is never closed.
+    #[must_use]
+    pub fn due(&self, slots: &Slots, time: u64) -> Option<EraRecords> {
+        let closed = self.closed.as_ref().map_or(0, |closed| closed.summary.era);
+        let era = slots.era(*self.hours.range(slots.first_of_era(closed + 1)..).next()?.0);
+        let next = slots.first_of_era(era + 1);
+        if self.newest_slot + 1 < next && slots.at(time) <= next {
+            return None;
+        }
+        self.records(slots, era, *self.hours.range(..next).next_back()?.0)
+    }
+
+    /// The records of the latest closed era; `None` if the operators signed others than follow from the logs.
+    #[must_use]
+    pub fn closed_records(&self, slots: &Slots) -> Option<EraRecords> {
+        let summary = &self.closed.as_ref()?.summary;
+        self.records(slots, summary.era, summary.lastSlot).filter(|records| records.summary == *summary)
+    }
+
+    /// What the licenses that an operator used have earned in the latest closed era.
+    #[must_use]
+    pub fn earnings_of(&self, operator: u32) -> u128 {
+        let Some(closed) = &self.closed else { return 0 };
+        self.licenses
+            .used_by(operator, closed.summary.era)
+            .filter_map(|license| closed.licenses.get(&license))
+            .sum()
+    }
+
+    fn records(&self, slots: &Slots, era: u32, last_slot: u64) -> Option<EraRecords> {
+        let hours = self.hours.range(slots.first_of_era(era)..).take_while(|(slot, _)| **slot <= last_slot);
+        let hours: Vec<&Hour> = hours.map(|(_, hour)| &**hour).collect();
+        let mut by_provider: BTreeMap<u32, Vec<&ProviderHour>> = BTreeMap::new();
+        for (provider, hour) in hours.iter().flat_map(|hour| &hour.providers) {
+            by_provider.entry(*provider).or_default().push(hour);
+        }
+        let providers =
+            by_provider.iter().filter_map(|(id, own)| provider_hours::record(*id, own, hours.len()));
+        let licenses = self.licenses.records(era, hours.iter().flat_map(|hour| &hour.votes));
+        let (_, rules) = self.rules.range(..=era).next_back()?;
+        Some(EraRecords::new(era, last_slot, rules, providers.collect(), licenses))
+    }
+
+    fn add_report(&mut self, slots: &Slots, network: &Network, report: &SlotReported) {
+        let slot = report.slot.saturating_to();
+        // As in the contract, a report that comes after that of a later slot only stops the billing.
+        if slot <= self.newest_slot {
+            return;
+        }
+        self.newest_slot = slot;
+        let results = report.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
+        let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
+        let mut activity = self.leases.end_slot(&(slots.start(slot)..slots.start(slot + 1)));
+        let providers = network.providers().filter_map(|(id, listed)| {
+            let activity = activity.remove(&id.0).unwrap_or_default();
+            Some((
+                id.0,
+                self.providers.entry(id.0).or_default().add_slot(listed, results.get(&id), &activity)?,
+            ))
+        });
+        let votes = report.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
+        self.hours.insert(slot, Arc::new(Hour { providers: providers.collect(), votes }));
+        self.hours = self.hours.split_off(&slots.first_of_era(slots.era(slot).saturating_sub(LATE_ERAS)));
+    }
+
+    /// The event follows that of the newest report.
+    fn add_slash(&mut self, provider: U256, slashed: U256) -> Option<()> {
+        let harms = self.history(provider).take_harms();
+        let providers = &mut Arc::make_mut(self.hours.get_mut(&self.newest_slot)?).providers;
+        let (_, hour) = providers.iter_mut().find(|(id, _)| U256::from(*id) == provider)?;
+        (hour.seized, hour.harms) = (slashed.saturating_to(), harms);
+        Some(())
+    }
+
+    fn apply_era(&mut self, slots: &Slots, event: EraEvent) -> Option<()> {
+        match event {
+            EraEvent::EraClosed(e) => {
+                self.hours = self.hours.split_off(&slots.first_of_era(e.summary.era));
+                self.closed = Some(ClosedEra {
+                    summary: e.summary,
+                    providers: BTreeSet::new(),
+                    licenses: BTreeMap::new(),
+                });
+            }
+            EraEvent::ProviderEraApplied(e) => _ = self.closed.as_mut()?.providers.insert(e.record.provider),
+            EraEvent::LicenseEraApplied(e) => {
+                _ = self.closed.as_mut()?.licenses.insert(e.license.saturating_to(), e.reward.saturating_to())
+            }
+        }
+        Some(())
+    }
+
+    fn history(&mut self, provider: U256) -> &mut ProviderHistory {
+        self.providers.entry(provider.saturating_to()).or_default()
+    }
+}

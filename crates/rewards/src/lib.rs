@@ -1,0 +1,16 @@
+//! Eras (SP-5 to SP-8, SP-46 to SP-51): their records as a pure function of the contracts' logs, and the arithmetic of
+//! `contracts/src/rewards`. Amounts are in wei of SPON. No I/O. See docs/rewards.md.
+
+mod budget;
+pub mod emission;
+mod leases;
+mod ledger;
+mod licenses;
+pub mod math;
+mod provider_hours;
+mod records;
+pub mod tiers;
+
+pub use budget::{Budget, Class, Funds};
+pub use ledger::{ClosedEra, Ledger};
+pub use records::{EraRecords, Proven, totals};

@@ -1,0 +1,108 @@
+//! Requirements of trust tiers, promotion and demotion (SP-6, SP-7); the same results as `EraManager.sol`.
+
+use iono_bindings::{EraRules, ProviderEra};
+
+use crate::math::standards;
+
+/// The tier of newcomers; 1 is the best.
+pub const WORST: u8 = 7;
+/// The response time of a provider that has never passed a challenge.
+pub const NO_RESPONSE: u16 = u16::MAX;
+/// The rating of a provider without any, in hundredths of a star.
+const UNRATED: u16 = 300;
+
+/// What a tier asks for in each era.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Measure {
+    /// Basis points of the hours.
+    Uptime,
+    /// Basis points of the leases that ended.
+    Completion,
+    /// Milliseconds.
+    Response,
+    /// Hundredths of a star.
+    Rating,
+    /// Attested standards of compliance.
+    Audit,
+}
+
+/// A measure beside the bound that it has to be better than.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Requirement {
+    /// What is measured.
+    pub measure: Measure,
+    /// The provider's value.
+    pub value: u16,
+    /// The tier's bound.
+    pub bound: u16,
+}
+
+impl Requirement {
+    /// Whether the value is better than the bound.
+    #[must_use]
+    pub fn is_met(self) -> bool {
+        if self.measure == Measure::Response { self.value < self.bound } else { self.value > self.bound }
+    }
+}
+
+/// The rating in a profile, in hundredths of a star.
+#[must_use]
+pub fn rating(stored: u16) -> u16 {
+    stored.checked_sub(1).unwrap_or(UNRATED)
+}
+
+/// All requirements of a tier but its stake.
+#[must_use]
+pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8) -> Vec<Requirement> {
+    let index = usize::from(tier.clamp(1, WORST) - 1);
+    let all = [
+        (Measure::Uptime, record.uptime, rules.uptime[index]),
+        (Measure::Completion, record.completion, rules.completion[index]),
+        (Measure::Response, record.responseMs, rules.responseMs[index]),
+        (Measure::Rating, record.rating, rules.rating[index]),
+    ];
+    let audit = (tier == 1).then_some((Measure::Audit, standards(record) as u16, 0));
+    all.into_iter()
+        .chain(audit)
+        .map(|(measure, value, bound)| Requirement { measure, value, bound })
+        .collect()
+}
+
+/// A provider's tier, with the eras in a row in which it met the next one, or missed its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The trust tier.
+    pub tier: u8,
+    above: u16,
+    below: u16,
+}
+
+impl Progress {
+    /// A provider that has just entered a tier.
+    #[must_use]
+    pub fn new(tier: u8) -> Self {
+        Self { tier, above: 0, below: 0 }
+    }
+
+    /// Counts an era. A provider moves only into a tier that it has the stake for.
+    pub fn count(&mut self, rules: &EraRules, record: &ProviderEra, has_stake_for: impl Fn(u8) -> bool) {
+        // The registry lowers a tier as soon as the stake falls short.
+        if let Some(tier) =
+            (self.tier..=WORST).find(|tier| has_stake_for(*tier)).filter(|tier| *tier != self.tier)
+        {
+            *self = Self::new(tier);
+        }
+        let tier = self.tier;
+        let meets = |tier| requirements(rules, record, tier).into_iter().all(Requirement::is_met);
+        self.above = if tier > 1 && meets(tier - 1) { self.above.saturating_add(1) } else { 0 };
+        self.below = if tier < WORST && !meets(tier) { self.below.saturating_add(1) } else { 0 };
+        let next = if self.above >= rules.streaks[0] {
+            tier - 1
+        } else {
+            tier + u8::from(self.below >= rules.streaks[1])
+        };
+        if next != tier && has_stake_for(next) {
+            *self = Self::new(next);
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! The records of eras and their arithmetic, beside the real contracts.
+
+#![allow(clippy::unwrap_used, missing_docs)]
+
+mod arithmetic;
+mod market;
+mod records;

@@ -1,0 +1,34 @@
+//! A running lease on a devnet, without daemons.
+
+use alloy::signers::local::PrivateKeySigner;
+use anyhow::Result;
+use iono_bindings::{ILeaseBook, IOrderBook};
+use iono_primitives::{LeaseId, Rate};
+
+use crate::Devnet;
+
+impl Devnet {
+    /// Rents half a core for some hours from the provider of a hot key, at so many test dollars an hour.
+    ///
+    /// # Errors
+    /// When a transaction fails.
+    pub async fn rent(
+        &self,
+        tenant: &PrivateKeySigner,
+        hot: &PrivateKeySigner,
+        dollars: &str,
+        hours: u32,
+    ) -> Result<LeaseId> {
+        let (wallet, rate) = (self.wallet(tenant, 1_000_000_000).await?, Rate::from_hourly(dollars)?);
+        let order = self.order(tenant, wallet, rate).await?;
+        self.bid(hot, order, rate).await?;
+        self.anvil.mine(3).await?;
+        self.send(tenant, self.book.order_book, IOrderBook::resolveCall { order: order.into() }).await?;
+        self.send(hot, self.book.lease_book, ILeaseBook::confirmCall { lease: order.into() }).await?;
+        if hours > 1 {
+            let extend = ILeaseBook::extendCall { lease: order.into(), secs: (hours - 1) * 3_600 };
+            self.send(tenant, self.book.lease_book, extend).await?;
+        }
+        Ok(order.into())
+    }
+}

@@ -1,0 +1,90 @@
+//! The records of the era that is due and of the latest closed one. They are derived here, so that requests from outside
+//! cause no work.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use axum::body::Bytes;
+use iono_bls::{SecretKey, Signature};
+use iono_rewards::EraRecords;
+use iono_slots::Deployment;
+use iono_telemetry::Shutdown;
+use tokio::sync::watch;
+
+use crate::chain_state::ChainState;
+
+/// Least time between two derivations.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// An era that can be closed.
+pub(crate) struct Due {
+    pub(crate) records: EraRecords,
+    pub(crate) digest: B256,
+    signature: OnceLock<Signature>,
+}
+
+impl Due {
+    /// This operator's signature. A late report or a re-org can change the summary; signing both is no fault.
+    pub(crate) fn signature(&self, key: &SecretKey) -> Signature {
+        *self.signature.get_or_init(|| key.sign(self.digest.as_slice()))
+    }
+}
+
+/// The latest closed era.
+pub(crate) struct Closed {
+    pub(crate) records: EraRecords,
+    pub(crate) json: Bytes,
+}
+
+/// What follows from the newest state.
+#[derive(Clone, Default)]
+pub(crate) struct Eras {
+    pub(crate) due: Option<Arc<Due>>,
+    pub(crate) closed: Option<Arc<Closed>>,
+}
+
+/// Starts a task that derives the records whenever the state changes.
+pub(crate) fn start(
+    deployment: Arc<Deployment>,
+    mut state: watch::Receiver<ChainState>,
+    shutdown: &Shutdown,
+) -> watch::Receiver<Eras> {
+    let (sender, receiver) = watch::channel(Eras::default());
+    let follow = async move {
+        let mut eras = Eras::default();
+        while state.changed().await.is_ok() {
+            eras.update(&deployment, &state.borrow_and_update());
+            sender.send_replace(eras.clone());
+            tokio::time::sleep(INTERVAL).await;
+        }
+    };
+    let token = shutdown.token();
+    shutdown.spawn("eras", async move {
+        token.run_until_cancelled(follow).await;
+    });
+    receiver
+}
+
+impl Eras {
+    fn update(&mut self, deployment: &Deployment, state: &ChainState) {
+        let Deployment { book, slots, .. } = deployment;
+        self.due = None;
+        let Some(manager) = book.era_manager.filter(|_| state.is_current) else { return };
+        self.due = state.ledger.due(slots, state.time).map(|records| {
+            Arc::new(Due {
+                digest: records.digest(book.chain_id, manager),
+                records,
+                signature: OnceLock::new(),
+            })
+        });
+        let summary = state.ledger.closed.as_ref().map(|closed| &closed.summary);
+        if summary != self.closed.as_ref().map(|closed| &closed.records.summary) {
+            self.closed = state.ledger.closed_records(slots).and_then(|records| {
+                Some(Arc::new(Closed { json: serde_json::to_vec(&records).ok()?.into(), records }))
+            });
+        }
+        metrics::gauge!("iono_slark_closed_era").set(summary.map_or(0, |summary| summary.era));
+        metrics::gauge!("iono_slark_era_differs").set(u8::from(summary.is_some() && self.closed.is_none()));
+    }
+}

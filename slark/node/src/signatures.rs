@@ -1,0 +1,93 @@
+//! Asks the operators of a set for their signatures, until they are a quorum.
+
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use anyhow::{Result, bail};
+use axum::body::Bytes;
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use iono_bindings::Quorum;
+use iono_bls::Signature;
+use iono_operator_node::peers::{Answer, is_temporary};
+use iono_quorum::{OperatorSet, SharePool};
+
+use crate::node::Node;
+use crate::proposal::ReportShare;
+
+/// Wait before an operator is asked again.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// What all operators are asked.
+pub(crate) struct SignatureRequest {
+    pub(crate) path: &'static str,
+    /// JSON.
+    pub(crate) body: Bytes,
+    /// What they have to sign.
+    pub(crate) digest: B256,
+    /// Seconds of a turn.
+    pub(crate) turn: u64,
+}
+
+/// Collects signatures until all have answered, or a while after there is a quorum.
+/// `own` is this node's, if it is a member.
+pub(crate) async fn collect(
+    node: &Node,
+    set: &OperatorSet,
+    own: Option<(u32, Signature)>,
+    request: &SignatureRequest,
+) -> Result<Quorum> {
+    let members: Vec<u32> = set.members.iter().map(|member| member.operator).collect();
+    let ejected = members.iter().copied().filter(|member| is_ejected(node, *member)).collect();
+    let mut pool = SharePool::new(request.digest, set.clone(), ejected);
+    if let Some((operator, signature)) = own {
+        pool.add_own(operator, signature);
+    }
+    let others = members.into_iter().filter(|other| own.is_none_or(|(operator, _)| operator != *other));
+    let mut answers: FuturesUnordered<_> = others.map(|other| ask(node, other, request)).collect();
+    while !pool.check_quorum() {
+        match answers.next().await {
+            Some(Some((other, signature))) => _ = pool.add(other, signature),
+            Some(None) => {}
+            None => bail!("too few have signed: {:?}", pool.signers().collect::<Vec<_>>()),
+        }
+    }
+    let rest = async {
+        while let Some(answer) = answers.next().await {
+            answer.into_iter().for_each(|(other, signature)| _ = pool.add(other, signature));
+        }
+    };
+    // An error means that some are too slow.
+    let _ = tokio::time::timeout(Duration::from_secs((request.turn / 10).max(1)), rest).await;
+    pool.check_quorum();
+    Ok(pool.quorum()?)
+}
+
+/// Whether an operator's signature no longer counts.
+fn is_ejected(node: &Node, operator: u32) -> bool {
+    let state = node.state.borrow();
+    state.network.operators.operator(operator).is_none_or(|operator| operator.ejected)
+}
+
+/// Asks an operator to sign; `None` when it does not.
+async fn ask(node: &Node, operator: u32, request: &SignatureRequest) -> Option<(u32, Signature)> {
+    let endpoint = node.endpoint_of(operator)?;
+    loop {
+        match node.peers.post_json(&endpoint, request.path, request.body.clone()).await {
+            Ok(Answer::Taken(body)) => {
+                let share: ReportShare = serde_json::from_slice(&body).ok()?;
+                return Some((operator, Signature::from_bytes(&share.signature).ok()?));
+            }
+            // It may not have the newest block yet.
+            Ok(Answer::Refused { status, .. }) if is_temporary(status) => {}
+            Ok(Answer::Refused { status, error }) => {
+                tracing::info!(operator, %status, error, path = request.path, "did not sign");
+                return None;
+            }
+            Err(error) => {
+                tracing::debug!(operator, %error, "cannot be reached");
+                return None;
+            }
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
