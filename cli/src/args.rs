@@ -2,6 +2,7 @@
 
 pub(crate) mod admin;
 pub(crate) mod fizz;
+pub(crate) mod gov;
 pub(crate) mod lease;
 pub(crate) mod market;
 #[cfg(test)]
@@ -10,6 +11,7 @@ pub(crate) mod money;
 pub(crate) mod operator;
 pub(crate) mod portal;
 pub(crate) mod provider;
+pub(crate) mod rewards;
 pub(crate) mod setup;
 pub(crate) mod slark;
 
@@ -96,7 +98,7 @@ pub(crate) struct Global {
 
 /// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may
 /// end a lease, spend money or grant rights.
-const SAFE_SUGGESTIONS: [&str; 29] = [
+const SAFE_SUGGESTIONS: [&str; 31] = [
     "account",
     "admin",
     "balance",
@@ -108,6 +110,7 @@ const SAFE_SUGGESTIONS: [&str; 29] = [
     "explain",
     "fizz",
     "get",
+    "gov",
     "init",
     "list",
     "logs",
@@ -119,6 +122,7 @@ const SAFE_SUGGESTIONS: [&str; 29] = [
     "provider",
     "ps",
     "quote",
+    "rewards",
     "shell",
     "show",
     "slark",
@@ -204,6 +208,9 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Stake(provider::Stake),
     #[command(subcommand)]
+    Rewards(rewards::Rewards),
+    Tier(rewards::Tier),
+    #[command(subcommand)]
     Fizz(fizz::Fizz),
     #[command(subcommand)]
     Subnet(fizz::Subnet),
@@ -211,6 +218,8 @@ pub(crate) enum Command {
     Operator(operator::Operator),
     #[command(subcommand)]
     Slark(slark::Slark),
+    #[command(subcommand)]
+    Gov(gov::Gov),
     #[command(subcommand)]
     Admin(admin::Admin),
     // The tool itself

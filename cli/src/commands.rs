@@ -3,7 +3,9 @@
 mod admin;
 mod admin_deploy;
 mod admin_foundation;
+mod admin_governance;
 mod admin_judge;
+mod admin_rewards;
 mod admin_slark;
 mod admin_terms;
 mod bids;
@@ -17,6 +19,9 @@ mod escrow;
 mod explain;
 pub(crate) mod faucet;
 mod fizz;
+mod gov;
+mod gov_changes;
+mod gov_commands;
 mod init;
 mod license_change;
 mod lifecycle;
@@ -31,6 +36,8 @@ mod provider;
 mod provider_challenges;
 mod ps;
 mod quote;
+mod rewards;
+mod rewards_show;
 mod send;
 mod send_manifest;
 mod shell;
@@ -40,6 +47,7 @@ mod slark_status;
 mod stake;
 mod status;
 mod subnet;
+mod tier;
 mod update;
 mod wallet;
 
@@ -85,6 +93,9 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Revoke(args) => delegate::revoke(context, &args).await,
         Command::Provider(args) => provider::run(context, args).await,
         Command::Stake(args) => stake::run(context, args).await,
+        Command::Rewards(args) => rewards::run(context, args).await,
+        Command::Tier(args) => tier::run(context, &args).await,
+        Command::Gov(args) => gov::run(context, args).await,
         Command::Fizz(args) => fizz::run(context, args).await,
         Command::Subnet(args) => subnet::run(context, args).await,
         Command::Operator(args) => operator::run(context, args).await,

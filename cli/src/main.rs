@@ -9,6 +9,8 @@ mod challenge_reports;
 mod commands;
 mod context;
 mod eligibility;
+mod era_rules;
+mod eras;
 mod error;
 mod files;
 #[cfg(test)]
@@ -32,6 +34,7 @@ mod portal;
 mod prices;
 mod probe;
 mod problems;
+mod proposals;
 mod providers;
 mod remote;
 mod slark;
@@ -50,6 +53,8 @@ use crate::output::Output;
 
 /// Exit status of `iono shell` when iono itself fails, as with `docker exec`.
 const SHELL_FAILED: u8 = 125;
+/// The portal runs commands on other threads, where they need as much stack as on the main one.
+const STACK_BYTES: usize = 8 << 20;
 
 fn main() -> ExitCode {
     let cli = Cli::read();
@@ -62,6 +67,7 @@ fn main() -> ExitCode {
     let result = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .worker_threads(2)
+        .thread_stack_size(STACK_BYTES)
         .build()
         .map_err(|error| error::Failure::new(error::Kind::Failed, format!("cannot start: {error}")))
         .and_then(|runtime| {

@@ -1,5 +1,7 @@
 //! Staking pools of providers and of operators: shares and unbonding requests (SP-3, SP-4, SP-15).
 
+use std::collections::BTreeSet;
+
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::IStakingManager;
@@ -64,6 +66,18 @@ impl StakingPools {
     /// Minimum number of shares for a delegation of `tokens`.
     pub(crate) async fn min_shares(&self, holder: u32, tokens: U256) -> Result<U256> {
         Ok(self.shares_for(holder, tokens).await? * U256::from(MIN_SHARES_PERMILLE) / U256::from(1_000))
+    }
+
+    /// The pools in which an account has or had shares.
+    pub(crate) async fn joined_by(&self, chain: &Chain, account: Address) -> Result<BTreeSet<U256>> {
+        let by_account = [None, Some(account.into_word()), None];
+        let staked = chain.all_events::<IStakingManager::Staked>(self.address(), by_account).await?;
+        let delegated = chain.all_events::<IStakingManager::Delegated>(self.address(), by_account).await?;
+        Ok(staked
+            .iter()
+            .map(|(event, _)| event.provider)
+            .chain(delegated.iter().map(|(event, _)| event.provider))
+            .collect())
     }
 
     /// An account's unbonding requests, oldest first.

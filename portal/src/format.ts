@@ -42,3 +42,8 @@ export function amount(text: string): string {
 export function short(address: string): string {
   return `${address.slice(0, 6)}…${address.slice(-4)}`;
 }
+
+/** An amount of SPON, which has 18 decimals, with at most four. */
+export function spon(text: string): string {
+  return Number(text).toLocaleString("en", { maximumFractionDigits: 4 });
+}

@@ -10,8 +10,10 @@ import { Leases } from "./pages/leases";
 import { LightNodes } from "./pages/light-nodes";
 import { MarketPage } from "./pages/market";
 import { Money } from "./pages/money";
+import { RewardsPage } from "./pages/rewards";
 import { Slark } from "./pages/slark";
 import { StakePage } from "./pages/stake";
+import { VotesPage } from "./pages/votes";
 import type { Failure, Info } from "./types";
 import { JobCard, Problem } from "./ui";
 import { connect, disconnect, findWallets, wallets } from "./wallet";
@@ -22,6 +24,8 @@ const PAGES = [
   ["#/leases", "Leases"],
   ["#/money", "Money"],
   ["#/stake", "Stake"],
+  ["#/rewards", "Rewards"],
+  ["#/votes", "Votes"],
   ["#/light-nodes", "Light nodes"],
   ["#/slark", "Slark"],
 ] as const;
@@ -47,6 +51,10 @@ function Page({ info }: { info: Info }) {
       return <Money info={info} />;
     case "#/stake":
       return <StakePage info={info} />;
+    case "#/rewards":
+      return <RewardsPage info={info} />;
+    case "#/votes":
+      return <VotesPage info={info} />;
     case "#/light-nodes":
       return <LightNodes info={info} />;
     case "#/slark":

@@ -210,3 +210,46 @@ export interface Job {
   result: Record<string, unknown> | null;
   error: Failure | null;
 }
+
+export interface RewardPool {
+  provider: number;
+  tier: number;
+  staked: string;
+  claimable: string;
+  next_era: string | null;
+  commission_bp: number;
+  commission_changes: { from_era: number; bp: number }[];
+  auto: "off" | "pay" | "restake";
+}
+
+export interface Rewards {
+  era: number;
+  pools: RewardPool[];
+  licenses: { liquid: string; to_delegate: string; provider: number | null };
+  earned: { era: number; provider: number | null; spon: string }[];
+}
+
+export interface TierMove {
+  tier: number;
+  eras: number;
+  eras_needed: number;
+  missing: string[];
+}
+
+export interface TierStanding {
+  promotion: TierMove | null;
+  demotion: TierMove | null;
+}
+
+export interface NetworkProposal {
+  proposal: number;
+  title: string;
+  proposer: string;
+  changes: string[];
+  state: string;
+  status: string;
+  yes: string;
+  no: string;
+  abstain: string;
+  quorum: string | null;
+}

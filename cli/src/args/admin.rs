@@ -6,6 +6,8 @@ use alloy::primitives::Address;
 use clap::{Args, Subcommand};
 use iono_primitives::parse_address;
 
+use super::gov::Guardian;
+use super::rewards::{Attest, Emission, Punish, Rules};
 use super::slark::AdminSlark;
 
 /// Deploy the contracts and govern them
@@ -39,7 +41,7 @@ pub(crate) enum Admin {
         /// Whole SPON
         amount: Option<String>,
     },
-    /// A provider's trust tier
+    /// A provider's trust tier, audits and misconduct
     #[command(subcommand)]
     Provider(Provider),
     /// What the foundation delegates to newcomers
@@ -50,6 +52,19 @@ pub(crate) enum Admin {
     Judge(Judge),
     #[command(subcommand)]
     Slark(AdminSlark),
+    #[command(subcommand)]
+    Rules(Rules),
+    #[command(subcommand)]
+    Emission(Emission),
+    #[command(subcommand)]
+    Guardian(Guardian),
+    /// Give the votes of staked SPON all rights of the administrator
+    #[command(after_help = "Examples:\n  iono admin hand-over\n  iono admin hand-over --renounce")]
+    HandOver {
+        /// Also give up your own rights; only a vote can return them
+        #[arg(long)]
+        renounce: bool,
+    },
     /// Collect the market's fees and send them to the foundation (anyone)
     ///
     /// Fees wait on the ledgers of the providers whose leases were paid.
@@ -140,6 +155,8 @@ pub(crate) enum Provider {
         #[arg(value_parser = clap::value_parser!(u8).range(1..=7))]
         tier: u8,
     },
+    Attest(Attest),
+    Punish(Punish),
 }
 
 /// The market's terms. An order copies them when it is created, so changes do not affect running leases.
@@ -186,7 +203,9 @@ fn change(text: &str) -> Result<Change, String> {
 /// SLARK_CAPACITY (100), SLARK_LOCK (1 year), SLASH_BP (1000 bp), REPEAT_BP (200 bp),
 /// EIGENLAYER with EIGENLAYER_STRATEGIES and EIGENLAYER_TOKENS (none), DRAND (false) with DRAND_KEY, DRAND_GENESIS
 /// and DRAND_PERIOD (quicknet's) and DRAND_DELAY (15 s), SUBNET_VOTING (3 days), SUBNET_GRACE (7 days),
-/// SUBNET_THRESHOLD (100 bp), SUBNET_QUORUM (3000 bp), ADMIN and FOUNDATION (the deployer).
+/// SUBNET_THRESHOLD (100 bp), SUBNET_QUORUM (3000 bp), EMISSION (8,640 SPON a day), VOTING_DELAY (1 day),
+/// VOTING_PERIOD (5 days), VOTING_QUORUM (200 bp), PROPOSAL_THRESHOLD (10^22 wei), TIMELOCK_DELAY (2 days),
+/// GUARDIAN (ADMIN), ADMIN and FOUNDATION (the deployer).
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

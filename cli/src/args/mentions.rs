@@ -2,6 +2,7 @@
 //! complete if any are shown.
 
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser};
 use iono_lease_api::MoneyWarning;
@@ -24,6 +25,12 @@ const TEXT_PATHS: [&str; 10] = [
 ];
 /// Tokens that end a command in a shell.
 const SHELL_OPERATORS: [&str; 7] = ["|", "||", "&&", ">", ">>", "#", ";"];
+
+static COMMAND: LazyLock<clap::Command> = LazyLock::new(|| {
+    let mut command = Cli::command();
+    command.build();
+    command
+});
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -66,11 +73,10 @@ fn sample_value(word: &str) -> String {
 fn parse_problem(mention: &str) -> Option<String> {
     let words: Vec<&str> =
         mention.split_whitespace().take_while(|word| !SHELL_OPERATORS.contains(word)).collect();
-    let mut command = Cli::command();
-    command.build();
+    let mut command = &*COMMAND;
     let mut rest = &words[1..];
     while let Some(inner) = rest.first().and_then(|word| command.find_subcommand(word)) {
-        command = inner.clone();
+        command = inner;
         rest = &rest[1..];
     }
     let parsed = || {

@@ -40,6 +40,15 @@ pub(crate) enum Provider {
         #[arg(long)]
         off: bool,
     },
+    /// Move to a lower trust tier, which needs less stake (owner)
+    #[command(after_help = "Examples:\n  iono provider step-down 3 5")]
+    StepDown {
+        /// The provider
+        provider: u32,
+        /// 2 to 7; a higher number than its present tier
+        #[arg(value_parser = clap::value_parser!(u8).range(2..=7))]
+        tier: u8,
+    },
     /// Where cash-outs go (owner)
     #[command(after_help = "Examples:\n  iono provider payout 3 0x70997970C51812dc3A010C7d01b50e0d17dc79C8")]
     Payout {

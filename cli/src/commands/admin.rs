@@ -7,7 +7,9 @@ use iono_matching::Weights;
 use iono_primitives::money::{format_decimal, parse_decimal};
 use serde_json::json;
 
-use super::{admin_foundation, admin_judge, admin_slark, admin_terms, cash_out};
+use super::{
+    admin_foundation, admin_governance, admin_judge, admin_rewards, admin_slark, admin_terms, cash_out,
+};
 use crate::args::admin::{Admin, Policy, Provider, Terms, Token as Args, Weights as WeightArgs};
 use crate::chain::CallContext;
 use crate::context::Context;
@@ -17,9 +19,9 @@ use crate::token::Tokens;
 use crate::tx::Step;
 
 /// Decimals of a governed price.
-const PRICE_DECIMALS: u8 = 8;
+pub(super) const PRICE_DECIMALS: u8 = 8;
 /// Names of the weights in the order of a policy's packed word, 16 bits each.
-const WEIGHT_NAMES: [&str; 8] =
+pub(super) const WEIGHT_NAMES: [&str; 8] =
     ["price", "region", "rating", "availability", "slashes", "tier", "stake", "random"];
 
 pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
@@ -36,6 +38,12 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Provider(Provider::Tier { provider, tier }) => {
             admin_terms::trust_tier(context, provider, tier).await
         }
+        Admin::Provider(Provider::Attest(args)) => admin_rewards::attest(context, args).await,
+        Admin::Provider(Provider::Punish(args)) => admin_rewards::punish(context, args).await,
+        Admin::Rules(args) => admin_rewards::rules(context, args).await,
+        Admin::Emission(args) => admin_rewards::emission(context, args).await,
+        Admin::Guardian(args) => admin_governance::guardian(context, args).await,
+        Admin::HandOver { renounce } => admin_governance::hand_over(context, renounce).await,
         Admin::Foundation(args) => admin_foundation::run(context, args).await,
         Admin::Judge(args) => admin_judge::run(context, args).await,
         Admin::Slark(args) => admin_slark::run(context, args).await,

@@ -159,6 +159,15 @@ fn apply(terms: &mut TermsWord, changes: &[Change]) -> Result<String> {
     Ok(changed.join(", "))
 }
 
+/// The terms that differ, with both values.
+pub(super) fn differences(before: &TermsWord, after: &TermsWord) -> Vec<String> {
+    let terms = TERMS.iter().map(|term| (term.name, (term.get)(before), (term.get)(after), term.unit));
+    let all = terms.chain([("policy", before.policy.into(), after.policy.into(), "(version)")]);
+    all.filter(|(_, old, new, _)| old != new)
+        .map(|(name, old, new, unit)| format!("{name} {old} → {new} {unit}"))
+        .collect()
+}
+
 pub(crate) async fn use_policy(context: &Context, version: u16) -> Result<Report> {
     let chain = context.chain().await?;
     let terms = TermsWord { policy: version, ..read(&chain).await? };

@@ -33,6 +33,25 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<Report> {
                 (format!("reject proposal {proposal}"), format!("rejected proposal {proposal}"));
             send_to_registry(context, "reject", doing, &call, json!({ "proposal": proposal }), done).await
         }
+        Args::StepDown { provider, tier } => {
+            let call = IProviderRegistry::lowerTrustTierCall {
+                provider: U256::from(provider),
+                tier: U256::from(tier),
+            };
+            let (doing, done) = (
+                format!("move provider {provider} down to tier {tier}"),
+                format!("provider {provider} is in trust tier {tier} now"),
+            );
+            send_to_registry(
+                context,
+                "lower_trust_tier",
+                doing,
+                &call,
+                json!({ "provider": provider, "trust_tier": tier }),
+                done,
+            )
+            .await
+        }
         Args::Drain { provider, off } => {
             let call = IProviderRegistry::setDrainingCall { provider: U256::from(provider), draining: !off };
             let what = if off { "takes leases again" } else { "takes no new leases; the present ones stay" };

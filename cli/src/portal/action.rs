@@ -6,8 +6,10 @@ use serde::Deserialize;
 
 use super::manifest_input::{ManifestInput, WrittenManifest};
 use crate::args::fizz::{Fizz, LightNodeOffer, Register, Side, Subnet};
+use crate::args::gov::{Choice, Gov};
 use crate::args::market::Price;
 use crate::args::provider::Stake;
+use crate::args::rewards::{AutoClaim, Rewards};
 use crate::args::slark::{Licenses, Slark};
 use crate::args::{Command, lease, money, setup};
 use crate::error::{Context as _, Kind, Result};
@@ -85,6 +87,26 @@ pub(crate) enum Action {
     },
     /// Takes out all stake that has unbonded.
     WithdrawStake {},
+    ClaimRewards {},
+    SetAutoClaim {
+        provider: u32,
+        mode: AutoClaim,
+    },
+    /// Chooses the provider for the earnings of licenses.
+    DelegateEarnings {
+        provider: u32,
+    },
+    /// Votes on a proposal of the network.
+    CastVote {
+        proposal: usize,
+        choice: Choice,
+    },
+    QueueChange {
+        proposal: usize,
+    },
+    ExecuteChange {
+        proposal: usize,
+    },
     /// Votes on a proposal of a subnet.
     Vote {
         proposal: u64,
@@ -168,6 +190,12 @@ impl Action {
                 Command::Stake(Stake::Undelegate { provider, amount })
             }
             Self::WithdrawStake {} => Command::Stake(Stake::Withdraw { request: None }),
+            Self::ClaimRewards {} => Command::Rewards(Rewards::Claim { account: None }),
+            Self::SetAutoClaim { provider, mode } => Command::Rewards(Rewards::Auto { provider, mode }),
+            Self::DelegateEarnings { provider } => Command::Rewards(Rewards::DelegateTo { provider }),
+            Self::CastVote { proposal, choice } => Command::Gov(Gov::Vote { proposal, choice }),
+            Self::QueueChange { proposal } => Command::Gov(Gov::Queue { proposal }),
+            Self::ExecuteChange { proposal } => Command::Gov(Gov::Execute { proposal }),
             Self::Vote { proposal, support } => {
                 let side = if support { Side::Yes } else { Side::No };
                 Command::Subnet(Subnet::Vote { proposal, side })

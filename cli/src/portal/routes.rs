@@ -19,8 +19,10 @@ use super::manifest_input::ManifestInput;
 use super::server::{Answered, Portal, connected, on_thread, read, run};
 use super::{examples, logs, shell};
 use crate::args::fizz::{Fizz, Subnet};
+use crate::args::gov::Gov;
 use crate::args::market::{Manifest, Market, Price, Quote};
 use crate::args::provider::Stake;
+use crate::args::rewards::{RECENT_ERAS, Rewards, Tier};
 use crate::args::slark::Slark;
 use crate::args::{Command, Global, lease, money, setup};
 use crate::commands::faucet::is_anvil;
@@ -54,6 +56,12 @@ pub(super) fn api(global: Global) -> Router {
             "/api/subnets/{provider}/proposals",
             read(|provider| Command::Subnet(Subnet::Proposals { provider })),
         )
+        .route(
+            "/api/rewards",
+            read(|()| Command::Rewards(Rewards::Show { account: None, eras: RECENT_ERAS })),
+        )
+        .route("/api/tiers/{provider}", read(|provider| Command::Tier(Tier { provider: Some(provider) })))
+        .route("/api/proposals", read(|()| Command::Gov(Gov::List)))
         .route("/api/light-nodes", read(|()| Command::Fizz(Fizz::List { provider: None })))
         .route("/api/light-nodes/{fizz}", read(|fizz| Command::Fizz(Fizz::Status { fizz })))
         .route("/api/licenses", read(|()| Command::Slark(Slark::List { operator: None })))

@@ -5,9 +5,11 @@
 mod bills;
 mod chain;
 mod docs;
+mod eras;
 mod errors;
 mod fizz;
 mod foundation;
+mod gov;
 mod help;
 mod judges;
 mod leases;

@@ -3,14 +3,15 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
+use alloy::primitives::U256;
 use iono_testkit::free_port;
 use serde_json::{Value, json};
 
+use crate::eras::after_an_era;
 use crate::fizz::{PIN, gateway};
+use crate::gov::DAY;
 use crate::person::{Person, quick_market, repository};
 use crate::slark::register;
-
-const DAY: u64 = 86_400;
 
 /// A running portal, which ends with the test.
 struct Portal {
@@ -90,4 +91,27 @@ async fn the_page_survives_faults_of_wallet_and_server() {
     assert_eq!(seen["problems"], json!([]));
     assert_eq!((&seen["switched"], &seen["prompts"], &seen["typed"]), (&json!(true), &json!(1), &json!("5")));
     assert!(seen["refusal"].as_str().unwrap().contains("you did not sign to"), "{seen}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owners_earn_rewards_and_vote() {
+    let devnet = quick_market().await;
+    let (ann, _) = after_an_era(&devnet).await;
+    Person::admin(&devnet).json(&["admin", "hand-over"]);
+    devnet.delegate(&devnet.anvil.key(7), devnet.book.staking_manager, U256::ONE, 3_000_000).await.unwrap();
+    devnet.anvil.advance(DAY).await.unwrap();
+    ann.json(&[
+        "gov",
+        "propose",
+        "--title",
+        "Commission <20% & more tenants",
+        "admin terms set commission=1500",
+    ]);
+
+    let seen = Portal::start(&ann).browse("rewards.mjs", &[&devnet.anvil.url(), &ann.address().to_string()]);
+    assert_eq!(seen["problems"], json!([]));
+    let rewards = ann.json(&["rewards", "show"]);
+    assert_eq!(rewards["pools"][0]["auto"], "restake");
+    assert_eq!(rewards["licenses"], json!({ "liquid": "0", "to_delegate": "0", "provider": 1 }));
+    assert_eq!(ann.json(&["admin", "terms", "show"])["commission"], 1_500);
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::compile_and_deploy;
 
-const DAI: &str = r#"// SPDX-License-Identifier: MIT
+pub(crate) const DAI: &str = r#"// SPDX-License-Identifier: MIT
 pragma solidity ^0.8.0;
 contract Dai {
     string public constant name = "Dai Stablecoin"; string public constant symbol = "DAI";

@@ -18,7 +18,7 @@ export function StakePage({ info }: { info: Info }) {
     <>
       <h1>Stake</h1>
       <p>
-        SPON that you delegate lets a provider take more orders, and votes on the terms of its light nodes. It
+        SPON that you delegate lets a provider take more orders, earns a part of its rewards, and votes. It
         counts from the next era on. A provider that breaks the rules loses a part of it.
       </p>
       <Problem failure={failure} />

@@ -1,0 +1,81 @@
+//! Arguments for votes of the network, and for its guardian.
+
+use alloy::primitives::Address;
+use clap::{Subcommand, ValueEnum};
+use iono_primitives::parse_address;
+use serde::Deserialize;
+
+/// Govern the network by the votes of staked SPON
+#[derive(Debug, Subcommand)]
+pub(crate) enum Gov {
+    /// Propose that governance runs commands
+    ///
+    /// Each is tried on the present state first. --dry-run shows the changes as voters will read them.
+    #[command(
+        after_help = "Examples:\n  iono gov propose --title Fees 'admin terms set commission=1500'\n  iono gov propose --title Newcomers 'provider approve 4' 'provider reject 5'"
+    )]
+    Propose {
+        /// What it is about, and why
+        #[arg(long)]
+        title: String,
+        /// A command of `admin`, or `provider approve` or `provider reject`, in quotes
+        #[arg(required = true, value_name = "COMMAND")]
+        commands: Vec<String>,
+    },
+    /// Vote with all SPON that you have staked with providers
+    #[command(after_help = "Examples:\n  iono gov vote 2 yes\n  iono gov vote 2 no --dry-run")]
+    Vote {
+        /// The proposal
+        proposal: usize,
+        /// Your vote
+        choice: Choice,
+    },
+    /// Start the delay of a proposal that has passed (anyone)
+    #[command(after_help = "Examples:\n  iono gov queue 2")]
+    Queue {
+        /// The proposal
+        proposal: usize,
+    },
+    /// Carry out a proposal after its delay (anyone)
+    #[command(after_help = "Examples:\n  iono gov execute 2")]
+    Execute {
+        /// The proposal
+        proposal: usize,
+    },
+    /// All proposals, the newest first, with their changes in words and their votes
+    #[command(after_help = "Examples:\n  iono gov list\n  iono gov list --json")]
+    List,
+}
+
+/// A vote, with the number that the governor has for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Choice {
+    /// For it
+    Yes = 1,
+    /// Against it
+    No = 0,
+    /// Counts for the quorum only
+    Abstain = 2,
+}
+
+/// Pause deposits, orders and new providers in an emergency; money can always leave
+#[derive(Debug, Subcommand)]
+pub(crate) enum Guardian {
+    /// Who the guardian is, and whether entry is paused
+    #[command(after_help = "Examples:\n  iono admin guardian show")]
+    Show,
+    /// Name the guardian (governance)
+    #[command(after_help = "Examples:\n  iono admin guardian set 0x70997970C51812dc3A010C7d01b50e0d17dc79C8")]
+    Set {
+        /// Its account; the zero address for none
+        #[arg(value_parser = parse_address)]
+        account: Address,
+    },
+    /// Disable all payment tokens and auto-approval (guardian)
+    #[command(after_help = "Examples:\n  iono admin guardian pause")]
+    Pause,
+    /// Enable what the pause disabled (guardian)
+    #[command(after_help = "Examples:\n  iono admin guardian resume")]
+    Resume,
+}

@@ -1,0 +1,144 @@
+//! `iono admin rules`, `emission`, `provider attest` and `provider punish` (SP-5, SP-51, SP-52).
+
+use alloy::primitives::U256;
+use alloy::primitives::aliases::U96;
+use iono_bindings::{EmissionStep, IEraClock, IPenalties, IRewardRules};
+use iono_primitives::Attributes;
+use iono_primitives::money::parse_decimal;
+use iono_rewards::emission::Preset;
+use serde_json::{Value, json};
+
+use crate::args::rewards::{Attest, Emission, Punish, Rules};
+use crate::chain::{CallContext, Chain};
+use crate::context::Context;
+use crate::era_rules;
+use crate::eras::{Eras, Spon, deployed, hundredths};
+use crate::error::{Failure, Kind, Result};
+use crate::leases::lease_words;
+use crate::output::{Report, table};
+use crate::providers::Provider;
+use crate::tx::Step;
+
+pub(super) async fn rules(context: &Context, args: Rules) -> Result<Report> {
+    let eras = Eras::of(context.chain().await?).await?;
+    let before = eras.next_rules().await?;
+    let to_json = |rules| -> Value {
+        era_rules::list(rules).into_iter().map(|rule| (rule.name.replace('-', "_"), rule.value)).collect()
+    };
+    let Rules::Set { changes } = args else {
+        let rows = era_rules::list(&before)
+            .into_iter()
+            .map(|rule| vec![rule.name.clone(), rule.text(), rule.meaning.to_owned()]);
+        return Ok(Report::new(&to_json(&before), table(&["RULE", "VALUE", "WHAT"], rows)));
+    };
+    let rules = changes.iter().try_fold(before.clone(), |rules, change| era_rules::change(&rules, change))?;
+    let differences = era_rules::differences(&before, &rules);
+    if differences.is_empty() {
+        return Ok(Report::new(&to_json(&rules), "the rules have these values already"));
+    }
+    let text = format!("from era {} on: {}", eras.era + 1, differences.join(", "));
+    let step = Step::new(
+        "set_rules",
+        "change the rules",
+        *eras.rules.address(),
+        &IRewardRules::setRulesCall { rules: rules.clone() },
+    );
+    context.sender(&eras.chain).await?.send_only(step, to_json(&rules), text).await
+}
+
+pub(super) async fn emission(context: &Context, args: Emission) -> Result<Report> {
+    let eras = Eras::of(context.chain().await?).await?;
+    let steps = match &args {
+        Emission::Show => eras.rules.emission().call().await.or_call("cannot read the emission")?,
+        Emission::Set { schedule, from_era } => steps_of(&eras.chain, schedule, *from_era).await?,
+    };
+    let pairs = steps.iter().map(|step| (step.fromEra.max(1), Spon(step.perEra.to())));
+    let list: Value = pairs.clone().map(|(era, spon)| json!({ "from_era": era, "per_era": spon })).collect();
+    let json = json!({ "era": eras.era, "steps": list });
+    let text = table(
+        &["FROM ERA", "SPON PER ERA"],
+        pairs.map(|(era, spon)| vec![era.to_string(), spon.to_string()]),
+    );
+    context.output.note(&format!("this is era {}", eras.era));
+    if matches!(args, Emission::Show) {
+        return Ok(Report::new(&json, text));
+    }
+    let step = Step::new(
+        "set_emission",
+        "set the emission",
+        *eras.rules.address(),
+        &IRewardRules::setEmissionCall { steps },
+    );
+    context.sender(&eras.chain).await?.send_only(step, json, text).await
+}
+
+async fn steps_of(chain: &Chain, schedule: &str, from_era: u32) -> Result<Vec<EmissionStep>> {
+    let preset = match schedule.to_lowercase().as_str() {
+        "weekly" => Preset::Weekly,
+        "staspace" => Preset::Staspace,
+        "spacebook" => Preset::Spacebook,
+        amount => {
+            let wei = parse_decimal(amount, 18)
+                .ok()
+                .and_then(|wei| U96::try_from(wei.saturating_to::<u128>()).ok());
+            let message = format!(
+                "`{schedule}` is neither a possible amount of SPON nor weekly, staspace or spacebook"
+            );
+            return Ok(vec![EmissionStep {
+                fromEra: from_era,
+                perEra: wei.ok_or_else(|| Failure::new(Kind::Usage, message))?,
+            }]);
+        }
+    };
+    let length = IEraClock::new(chain.book.era_clock, &chain.rpc).LENGTH().call().await;
+    Ok(preset
+        .steps(from_era, length.or_call("cannot read the length of an era")?.saturating_to::<u64>().max(1)))
+}
+
+pub(super) async fn attest(context: &Context, args: Attest) -> Result<Report> {
+    let chain = context.chain().await?;
+    let provider = Provider::load(&chain, args.provider).await?.id;
+    let tiers = Attributes {
+        compute: args.compute,
+        storage: args.storage.unwrap_or_default(),
+        gpu: args.gpu.unwrap_or(0),
+        connectivity: args.connectivity,
+        compliance: args.compliance.into_iter().collect(),
+    };
+    let call = IRewardRules::attestCall { provider: U256::from(provider), attributes: tiers.packed() as u16 };
+    let step =
+        Step::new("attest", format!("attest provider {provider}"), deployed(chain.book.reward_rules)?, &call);
+    let text = format!("attested for provider {provider}: {tiers}");
+    context
+        .sender(&chain)
+        .await?
+        .send_only(step, json!({ "provider": provider, "attested": tiers }), text)
+        .await
+}
+
+pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
+    let chain = context.chain().await?;
+    let provider = Provider::load(&chain, args.provider).await?.id;
+    for harm in &args.harmed {
+        if lease_words(&chain, harm.lease).await?.provider != provider {
+            return Err(Failure::new(
+                Kind::NotFound,
+                format!("provider {provider} has no lease {}", harm.lease),
+            ));
+        }
+    }
+    let call = IPenalties::punishCall {
+        provider: U256::from(provider),
+        bp: U256::from(args.bp),
+        reporter: args.reporter.unwrap_or_default(),
+        harms: args.harmed,
+        evidence: args.evidence,
+    };
+    let step =
+        Step::new("punish", format!("slash provider {provider}"), deployed(chain.book.penalties)?, &call);
+    let sender = context.sender(&chain).await?;
+    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
+    let slashed = sent.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
+    let text = format!("provider {provider} lost {}%: {slashed} SPON", hundredths(args.bp));
+    Ok(Report::new(&json!({ "provider": provider, "slashed": slashed, "transactions": [sent] }), text))
+}
