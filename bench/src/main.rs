@@ -6,9 +6,11 @@
 
 mod backfill;
 mod cluster;
+mod economy;
 mod figure;
 mod first_start;
 mod gas;
+mod gas_snapshot;
 mod matching;
 mod memory;
 mod portal;
@@ -68,6 +70,8 @@ enum Part {
     Portal,
     /// Checks of providers: work for a proof and for its verification, gas of reports, an idle Slark node.
     Slark,
+    /// A simulated year of rewards, with its curves in docs/rewards; gas of claims, slashes and eras.
+    Economy,
     /// Requests, CPU time and memory of a lease on a cluster, with 50 and with 200 leases.
     Cluster,
     /// Throughput and latency of the tunnel against rathole, on simulated networks.
@@ -94,6 +98,7 @@ impl Part {
             Self::Memory => memory::measure().await,
             Self::Portal => portal::measure().await,
             Self::Slark => slark::measure().await,
+            Self::Economy => economy::measure().await,
             Self::Cluster => cluster::measure().await,
             Self::Tunnel => tunnel::lines().await,
             Self::TunnelOutages => tunnel::outages().await,

@@ -1,17 +1,15 @@
 //! Checks of providers: how much more work a proof is than its verification, the gas of a slot's report, and what an
 //! idle Slark node uses.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use iono_e2e::Network;
 use iono_puzzle::{Puzzle, Size, Solver, VERSION, verify};
-use iono_testkit::repo_root;
 use nix::sys::resource::{UsageWho, getrusage};
-use tokio::process::Command;
 
 use crate::figure::Figure;
+use crate::gas_snapshot;
 use crate::stats::process_cpu_time;
 
 /// How many times the work of the verification a proof has to be.
@@ -33,7 +31,7 @@ const IDLE_TIME: Duration = Duration::from_secs(30);
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let mut figures = tokio::task::spawn_blocking(proofs).await??;
-    figures.extend(reports().await?);
+    figures.extend(gas_snapshot::measure("ReportGasTest", "report", &REPORTS).await?);
     figures.extend(idle_node().await?);
     Ok(figures)
 }
@@ -69,23 +67,6 @@ fn own_cpu_time() -> Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_SELF)?;
     let time = usage.user_time() + usage.system_time();
     Ok(Duration::from_micros((time.tv_sec() * 1_000_000 + time.tv_usec()).unsigned_abs()))
-}
-
-/// Whole transactions, measured by the contracts' tests.
-#[allow(clippy::cast_precision_loss)] // far below 2^52
-async fn reports() -> Result<Vec<Figure>> {
-    let root = repo_root()?;
-    let mut test = Command::new("forge");
-    test.args(["test", "--match-contract", "ReportGasTest"]).current_dir(&root);
-    let output = test.env("FORGE_SNAPSHOT_CHECK", "true").output().await.context("cannot run forge")?;
-    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-    let measured: BTreeMap<String, String> =
-        serde_json::from_slice(&std::fs::read(root.join("snapshots/report.json"))?)?;
-    let figure = |(name, key, what): (&'static str, &str, &str)| {
-        let gas: u64 = measured.get(key).context("no such measurement")?.parse()?;
-        Ok(Figure::new(name, what, gas as f64, "gas"))
-    };
-    REPORTS.into_iter().map(figure).collect()
 }
 
 /// Memory and processor time of a node that follows a chain with a block a second and checks nobody.

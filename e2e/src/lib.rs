@@ -5,6 +5,7 @@ pub mod bill;
 pub mod cast;
 pub mod cli;
 pub mod engine;
+pub mod eras;
 pub mod examples;
 pub mod hello;
 pub mod http;

@@ -106,6 +106,11 @@ impl Network {
         Ok(Self::new(devnet.anvil, devnet.book, book_path, dir))
     }
 
+    /// The chain with the helpers of a devnet, and the folder of this network's files.
+    pub(crate) async fn into_devnet(self) -> Result<(Devnet, TempDir)> {
+        Ok((Devnet::with_book(self.anvil, self.book).await?, self.dir))
+    }
+
     fn new(anvil: Anvil, book: AddressBook, book_path: PathBuf, dir: TempDir) -> Self {
         let rpc = anvil.url();
         Self {

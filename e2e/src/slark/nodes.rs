@@ -2,6 +2,8 @@
 
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
+use iono_bls::SecretKey;
+use iono_identity::{PassphraseSource, bls_keystore};
 use iono_testkit::{Daemon, binary, free_port};
 
 use crate::Network;
@@ -92,6 +94,12 @@ impl SlarkNode {
         daemon.ready(&format!("{}/healthz", self.metrics), READY_TIMEOUT).await?;
         self.daemon = Some(daemon);
         Ok(())
+    }
+
+    /// Its BLS key.
+    pub(crate) async fn key(&self, network: &Network) -> Result<SecretKey> {
+        let file = network.dir().join(&self.name).join("bls.json");
+        Ok(bls_keystore::open(&file, &PassphraseSource::File(passphrase_file(&file)).read()?).await?)
     }
 
     /// The daemon's log so far.

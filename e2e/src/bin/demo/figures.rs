@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::Result;
+use iono_e2e::eras::EraFigures;
 use iono_e2e::timeline::Row;
 use serde::Serialize;
 
@@ -28,6 +29,8 @@ pub(crate) struct Figures {
     pub(crate) portal: Option<PortalFigures>,
     #[serde(flatten)]
     pub(crate) slark: Option<SlarkFigures>,
+    #[serde(flatten)]
+    pub(crate) eras: Option<EraFigures>,
     /// Sum over all payment tokens of the difference between the escrow's balance and its accounts.
     pub(crate) wei_unaccounted: u128,
     pub(crate) timeline: Vec<Row>,
@@ -234,6 +237,17 @@ impl SlarkFigures {
     }
 }
 
+fn era_checks(eras: &EraFigures) -> Vec<Check> {
+    let claimed = eras.delegator_claimed.parse().unwrap_or(0.0);
+    vec![
+        Check::exactly("eras closed", eras.eras_closed, 3.0),
+        Check::exactly("providers penalised", eras.providers_penalised, 1.0),
+        Check::exactly("providers promoted", eras.providers_promoted, 1.0),
+        Check { name: "SPON that the delegator claimed", value: claimed, allowed: 2.0..=f64::INFINITY },
+        Check::exactly("wei of rewards unaccounted for", eras.era_rewards_unaccounted, 0.0),
+    ]
+}
+
 impl Figures {
     fn checks(&self) -> Vec<Check> {
         let unaccounted = u64::try_from(self.wei_unaccounted).unwrap_or(u64::MAX);
@@ -245,6 +259,7 @@ impl Figures {
         checks.extend(self.quorum.iter().flat_map(QuorumFigures::checks));
         checks.extend(self.portal.iter().flat_map(PortalFigures::checks));
         checks.extend(self.slark.iter().flat_map(SlarkFigures::checks));
+        checks.extend(self.eras.iter().flat_map(era_checks));
         checks
     }
 
@@ -291,6 +306,7 @@ mod tests {
         assert_eq!(missed(Figures { quorum: Some(QuorumFigures::default()), ..Figures::default() }), 4);
         assert_eq!(missed(Figures { portal: Some(PortalFigures::default()), ..Figures::default() }), 2);
         assert_eq!(missed(Figures { slark: Some(SlarkFigures::default()), ..Figures::default() }), 3);
+        assert_eq!(missed(Figures { eras: Some(EraFigures::default()), ..Figures::default() }), 4);
     }
 
     #[test]

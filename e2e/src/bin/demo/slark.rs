@@ -1,6 +1,7 @@
-//! Slark nodes find the providers that do not have what they registered, or are offline.
+//! Slark nodes find the providers that do not have what they registered, or are offline, and close eras.
 
 use anyhow::{Result, ensure};
+use iono_e2e::eras::{self, EraFigures};
 use iono_e2e::slark::ChallengedNetwork;
 use tokio::process::Command;
 
@@ -10,10 +11,7 @@ use crate::story::Story;
 impl Story {
     /// Runs on a network of its own, whose eras are short.
     pub(crate) async fn slark(&mut self) -> Result<SlarkFigures> {
-        // No other stage needs these programs.
-        let build =
-            Command::new(self.root.join("tools/build")).args(["slark", "slark-runner"]).status().await?;
-        ensure!(build.success(), "the Slark node does not build");
+        self.build(&["slark", "slark-runner"]).await?;
         let timeline = &mut self.timeline;
         let mut report = |who: &str, what: &str, mined: Option<(u64, u64)>, note: &str| {
             timeline.step(who, what, mined, note);
@@ -33,5 +31,18 @@ impl Story {
         };
         network.stop().await?;
         Ok(figures)
+    }
+
+    /// Runs on a network of its own, whose clock it moves.
+    pub(crate) async fn eras(&mut self) -> Result<EraFigures> {
+        self.build(&["slark"]).await?;
+        eras::run_scenario(&mut |who, what, mined, note| self.timeline.step(who, what, mined, note)).await
+    }
+
+    /// Builds programs that the first stages need not wait for.
+    async fn build(&self, programs: &[&str]) -> Result<()> {
+        let build = Command::new(self.root.join("tools/build")).args(programs).status().await?;
+        ensure!(build.success(), "the Slark node does not build");
+        Ok(())
     }
 }

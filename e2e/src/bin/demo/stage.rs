@@ -21,10 +21,12 @@ pub(crate) enum Stage {
     Portal,
     /// Seven Slark nodes challenge four providers. Takes ten minutes, so it runs only when it is named.
     Slark,
+    /// Three eras close: rewards, a penalty, a promotion, a claim.
+    Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 7] = [
+    const ALL: [(&str, Self); 8] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
@@ -32,6 +34,7 @@ impl Stage {
         ("quorum", Self::Quorum),
         ("portal", Self::Portal),
         ("slark", Self::Slark),
+        ("eras", Self::Eras),
     ];
 
     /// Stages that run only when they are named.
@@ -55,7 +58,7 @@ mod tests {
 
     #[test]
     fn stages_are_chosen_by_name() {
-        assert_eq!(Stage::chosen("").unwrap().len(), 5);
+        assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));

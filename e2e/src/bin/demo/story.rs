@@ -109,6 +109,7 @@ impl Story {
                 Stage::Quorum => self.figures.quorum = Some(self.quorum().await?),
                 Stage::Portal => self.figures.portal = Some(self.portal().await?),
                 Stage::Slark => self.figures.slark = Some(self.slark().await?),
+                Stage::Eras => self.figures.eras = Some(self.eras().await?),
             }
         }
         Ok(())
