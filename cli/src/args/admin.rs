@@ -61,7 +61,7 @@ pub(crate) enum Admin {
     /// Give the votes of staked SPON all rights of the administrator
     #[command(after_help = "Examples:\n  iono admin hand-over\n  iono admin hand-over --renounce")]
     HandOver {
-        /// Also give up your own rights; only a vote can return them
+        /// Also give up your own roles; only a vote can return them. The guardian stays the same
         #[arg(long)]
         renounce: bool,
     },

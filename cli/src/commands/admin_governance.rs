@@ -69,7 +69,7 @@ pub(super) async fn hand_over(context: &Context, renounce: bool) -> Result<Repor
     if context.global.dry_run {
         return Ok(sender.dry_run_report());
     }
-    let own = if renounce { "you have no rights any more" } else { "your own rights stay until --renounce" };
+    let own = if renounce { "you have given up your roles" } else { "your own rights stay until --renounce" };
     let json = json!({ "timelock": timelock, "renounced": renounce, "transactions": sent });
-    Ok(Report::new(&json, format!("votes govern the network; {own}")))
+    Ok(Report::new(&json, format!("votes govern the network; {own}; the guardian stays")))
 }

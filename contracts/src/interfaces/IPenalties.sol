@@ -9,8 +9,8 @@ struct Harm {
 
 /// @title  Penalties: slashes for downtime and misconduct, and what becomes of the tokens (SP-47, SP-50, SP-51)
 /// @notice Harmed tenants get the price of the proven seconds, in SPON at today's prices, and never more than their
-///         lease was billed. Then the reporter gets its capped share. Both together get at most half, so that a provider
-///         gains nothing as its own tenant or reporter. The rest is burnt. Acts through the Arbiter, as a judge.
+///         lease was billed. Then the reporter gets its capped share. Both together get at most half, and the rest
+///         is burnt. Acts through the Arbiter, as a judge.
 interface IPenalties {
     /// @notice Cannot be changed after deployment.
     struct Wiring {

@@ -22,7 +22,7 @@ use crate::licenses::Licenses;
 use crate::provider_hours::{self, ProviderHistory, ProviderHour};
 use crate::records::EraRecords;
 
-/// Eras before that of the newest report that are still closed.
+/// Eras before that of the newest report that keepers still close.
 const LATE_ERAS: u32 = 7;
 
 /// A slot with a report.

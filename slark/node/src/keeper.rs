@@ -21,7 +21,7 @@ use crate::signatures::{SignatureRequest, collect};
 
 const POLL: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
-/// Records in a transaction; one with harmed tenants is sent alone. Both need up to 7 million gas.
+/// Records in a transaction; one with harmed tenants is sent alone, since it pays each of them.
 const BATCH: usize = 12;
 
 /// The task that sends.
