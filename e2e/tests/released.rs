@@ -65,6 +65,6 @@ async fn deploying_again_does_not_change_a_released_market() {
         let anvil = std::mem::replace(&mut market.anvil, Anvil::start().await.unwrap());
         let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
         assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));
-        assert_eq!((again.arbiter, again.market_lens), (None, None));
+        assert_eq!((again.arbiter, again.market_lens), (market.book.arbiter, market.book.market_lens));
     }
 }

@@ -8,7 +8,7 @@ use iono_testkit::binary;
 use super::Interface;
 
 /// The binaries that users run.
-pub const BINARIES: [&str; 5] = ["iono", "provider", "matchmaker", "fizz", "node-agent"];
+pub const BINARIES: [&str; 6] = ["iono", "provider", "matchmaker", "slark", "fizz", "node-agent"];
 
 /// Reads the help pages of all binaries.
 ///

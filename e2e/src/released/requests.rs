@@ -17,6 +17,15 @@ const METHODS: [&str; 5] = ["get", "put", "post", "delete", "patch"];
 pub const HEALTH: [&str; 3] = ["GET /healthz", "GET /readyz", "GET /metrics"];
 /// Requests to an operator of the quorum.
 pub const OPERATOR: [&str; 2] = ["POST /v1/shares", "GET /v1/tasks"];
+/// Requests to a Slark node. The slot is no number, since an unknown one gets 404 like an unknown path.
+pub const SLARK: [&str; 6] = [
+    "POST /v1/ballots",
+    "POST /v1/reports",
+    "POST /v1/eras",
+    "GET /v1/eras/latest",
+    "GET /v1/status",
+    "GET /v1/slots/SLOT",
+];
 /// Requests to a node agent.
 pub const AGENT: [&str; 3] = ["GET /v1/report", "GET /v1/source", "POST /v1/sink"];
 

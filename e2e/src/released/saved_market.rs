@@ -1,7 +1,8 @@
 //! A market that the programs of a release made: the chain with running leases, and the folders of provider,
-//! matchmaker, light node and tenant. Containers are not saved, but the sealed manifest of the provider's lease
-//! is.
+//! matchmaker, light node, Slark node and users. Containers are not saved, but the sealed manifest of the
+//! provider's lease is.
 
+mod era;
 mod placeholders;
 mod record;
 
@@ -40,6 +41,9 @@ struct Metadata {
     fizz: u32,
     /// Engine volumes by name, with their labels, which hold the sealed manifests.
     volumes: BTreeMap<String, BTreeMap<String, String>>,
+    /// SPON of a closed era that each user can claim. Empty in a market without eras.
+    #[serde(default)]
+    unclaimed: BTreeMap<String, String>,
 }
 
 /// A running copy of a saved market. Dropping it stops its daemons and removes their objects from the engine.
@@ -63,8 +67,8 @@ impl Drop for SavedMarket {
 }
 
 /// Folder and program of each daemon.
-const DAEMONS: [(&str, &str); 3] =
-    [("matchmaker", "matchmaker"), ("provider", "provider"), ("light", "fizz")];
+const DAEMONS: [(&str, &str); 4] =
+    [("matchmaker", "matchmaker"), ("provider", "provider"), ("light", "fizz"), ("slark", "slark")];
 
 /// Removes the objects of provider and light node from the engine.
 fn clear(book: &AddressBook, metadata: &Metadata, dir: &Path) {
@@ -107,6 +111,22 @@ impl SavedMarket {
     #[must_use]
     pub fn dir(&self) -> &Path {
         self.dir.path()
+    }
+
+    /// Folders of the daemons that the release had.
+    #[must_use]
+    pub fn daemons(&self) -> Vec<&'static str> {
+        DAEMONS
+            .into_iter()
+            .map(|(folder, _)| folder)
+            .filter(|folder| self.dir().join(folder).is_dir())
+            .collect()
+    }
+
+    /// SPON that each user could claim, as the release's `iono` showed it.
+    #[must_use]
+    pub fn unclaimed(&self) -> &BTreeMap<String, String> {
+        &self.metadata.unclaimed
     }
 
     /// A user's `iono` with the saved home folder.
@@ -165,12 +185,13 @@ impl SavedMarket {
         let (key, passphrase) = (owner("owner.json"), owner("owner.passphrase"));
         let own = ["set-record", "--owner-key", &key, "--owner-passphrase-file", &passphrase];
         self.daemon_json("provider", &own).await?;
-        for (daemon, program) in DAEMONS {
+        for daemon in self.daemons() {
+            let program = Self::program(daemon)?;
             let launch =
                 Daemon::launch(binary(program)?).arg("--config").arg(self.config(daemon)?).arg("run");
             self.daemons.insert(daemon, launch.start()?);
         }
-        for (daemon, _) in DAEMONS {
+        for daemon in self.daemons() {
             let ready = format!("http://{}/readyz", self.setting(daemon, "telemetry", "listen")?);
             let running = self.daemons.get_mut(daemon).context("it was started")?;
             running.ready(&ready, READY_TIMEOUT).await.with_context(|| daemon.to_owned())?;

@@ -18,10 +18,11 @@ struct Program {
     command: &'static [&'static str],
 }
 
-const PROGRAMS: [Program; 4] = [
+const PROGRAMS: [Program; 5] = [
     Program { name: "iono", command: &["wallets"] },
     Program { name: "provider", command: &["leases"] },
     Program { name: "matchmaker", command: &["status"] },
+    Program { name: "slark", command: &["status"] },
     Program { name: "fizz", command: &["pin"] },
 ];
 

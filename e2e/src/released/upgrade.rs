@@ -45,6 +45,9 @@ async fn continue_market(market: &SavedMarket) -> Result<ObservedInterface> {
     let (queried, requests) =
         tokio::join!(run_queries(market, &tenant, &mut documents), probe_servers(market));
     queried?;
+    if market.book.era_manager.is_some() {
+        continue_eras(market, &mut documents).await?;
+    }
     let hello = examples::adapt(market.dir(), "hello", "new", &[("hello-ionosphere", "new")])?;
     documents.run(&tenant, &["manifest", "check", &hello]).await?;
     documents.run(&tenant, &["quote", &hello, "--token", "1"]).await?;
@@ -139,14 +142,48 @@ async fn run_queries(market: &SavedMarket, tenant: &Iono, documents: &mut Docume
     Ok(())
 }
 
+/// Queries Slark, rewards and votes, and claims the rewards that the release left.
+async fn continue_eras(market: &SavedMarket, documents: &mut Documents) -> Result<()> {
+    let owner = market.user("slark-owner")?;
+    for command in [
+        "slark tier",
+        "slark list",
+        "slark status",
+        "slark status 1",
+        "tier 1",
+        "rewards eras",
+        "gov list",
+        "admin rules show",
+        "admin emission show",
+        "admin guardian show",
+    ] {
+        documents.run(&owner, &command.split(' ').collect::<Vec<_>>()).await?;
+    }
+    for command in ["status", "check"] {
+        documents.run_daemon_command(market, "slark", &[command]).await?;
+    }
+    ensure!(!market.unclaimed().is_empty(), "the market was saved without rewards");
+    for (name, spon) in market.unclaimed() {
+        let user = market.user(name)?;
+        documents.run(&user, &["rewards", "show"]).await?;
+        let claimed = documents.run(&user, &["rewards", "claim"]).await?;
+        ensure!(text(&claimed, "/paid")? == *spon, "{name} had {spon} SPON to claim: {claimed}");
+    }
+    Ok(())
+}
+
 async fn probe_servers(market: &SavedMarket) -> Result<Interface> {
     let mut interface = Interface::default();
-    for daemon in ["provider", "matchmaker", "light"] {
+    for daemon in market.daemons() {
         let url = format!("http://{}", market.setting(daemon, "telemetry", "listen")?);
         probe(SavedMarket::program(daemon)?, &url, &requests::HEALTH, &mut interface).await?;
     }
     let operator = format!("http://{}", market.setting("matchmaker", "operator", "listen")?);
     probe("matchmaker's operator", &operator, &requests::OPERATOR, &mut interface).await?;
+    if market.daemons().contains(&"slark") {
+        let operator = format!("http://{}", market.setting("slark", "operator", "listen")?);
+        probe("slark's operator", &operator, &requests::SLARK, &mut interface).await?;
+    }
     requests::probe_agent(&mut interface).await?;
     Ok(interface)
 }

@@ -1,4 +1,4 @@
-//! Makes the market of a release: the present programs deploy it, serve two leases and stop.
+//! Makes the market of a release: the present programs deploy it, serve two leases, close an era and stop.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -10,7 +10,7 @@ use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use iono_testkit::{Anvil, Daemon, Devnet, binary, docker, free_port};
 use serde_json::Value;
 
-use super::{LEASES, Metadata, READY_TIMEOUT, clear, placeholders};
+use super::{LEASES, Metadata, READY_TIMEOUT, clear, era, placeholders};
 use crate::TestProvider;
 use crate::cli::number;
 use crate::engine::Engine;
@@ -53,7 +53,9 @@ pub async fn record(file: &Path) -> Result<()> {
             changes.push(("mode: provider", "mode: fizz"));
         }
         let manifest = examples::adapt(network.dir(), "hello", nonce, &changes)?;
-        let deployed = tenant.json(&["deploy", &manifest, "--token", "1", "--max-rate", "0.1"]).await?;
+        // The leases outlast the era.
+        let deploy = ["deploy", &manifest, "--token", "1", "--max-rate", "0.1", "--duration", "72h"];
+        let deployed = tenant.json(&deploy).await?;
         ensure!(number(&deployed, "/lease")? == lease, "{deployed}");
         // Stops the gateway first: it would pause the lease of a light node that disconnects.
         if let Some(mut light) = light {
@@ -62,28 +64,30 @@ pub async fn record(file: &Path) -> Result<()> {
         }
     }
     matchmaker.daemon.terminate(READY_TIMEOUT).await?;
+    let (net, dir, unclaimed) = era::close_one(network, provider.id).await?;
 
     let metadata = Metadata {
-        chain_id: network.book.chain_id,
+        chain_id: net.book.chain_id,
         genesis: GENESIS,
         provider: provider.id,
         fizz: FIZZ,
         volumes: manifest_volumes(&provider.label).await?,
+        unclaimed,
     };
     ensure!(metadata.volumes.len() == 1, "one sealed manifest, not {:?}", metadata.volumes);
-    fs::write(network.dir().join("saved.json"), serde_json::to_vec_pretty(&metadata)?)?;
-    let state = network.anvil.provider().anvil_dump_state().await?;
+    fs::write(dir.path().join("saved.json"), serde_json::to_vec_pretty(&metadata)?)?;
+    let state = net.anvil.provider().anvil_dump_state().await?;
     let mut chain: Value = serde_json::from_reader(GzDecoder::new(state.as_ref()))?;
     // Only debuggers need the traces, which are two thirds of the state.
     for transaction in chain["transactions"].as_array_mut().context("no transactions")? {
         transaction["info"]["traces"] = Value::Array(Vec::new());
     }
-    fs::write(network.dir().join("chain.json"), serde_json::to_vec(&chain)?)?;
-    placeholders::insert(network.dir(), network.anvil.port())?;
+    fs::write(dir.path().join("chain.json"), serde_json::to_vec(&chain)?)?;
+    placeholders::insert(dir.path(), net.anvil.port())?;
     let mut archive = tar::Builder::new(GzEncoder::new(File::create(file)?, Compression::best()));
-    archive.append_dir_all(".", network.dir())?;
+    archive.append_dir_all(".", dir.path())?;
     archive.into_inner()?.finish()?;
-    clear(&network.book, &metadata, network.dir());
+    clear(&net.book, &metadata, dir.path());
     Ok(())
 }
 
