@@ -7,6 +7,22 @@ export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$IONO_CACHE/target}
 for tool in forge anvil cast; do PATH=$ROOT/node_modules/@foundry-rs/$tool-linux-amd64/bin:$PATH; done
 export PATH=$IONO_CACHE/venv/bin:$IONO_CACHE/proofs/bin:$IONO_CACHE/bin:$HOME/.cargo/bin:$PATH
 
+# Installs those of these Debian packages that are missing.
+apt_install() {
+  local missing=() package
+  for package in "$@"; do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
+  done
+  [ ${#missing[@]} -gt 0 ] || return 0
+  [ "$(id -u)" = 0 ] || die "these packages are missing and need root: ${missing[*]}"
+  say "installing ${missing[*]}"
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# Has clippy check the code while it is built: a run of its own would compile every dependency once more.
+lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings; }
+
 # Installs the npm packages of a folder, unless they are there.
 npm_install() {
   [ ! -d "$1/node_modules" ] || [ "$1/package-lock.json" -nt "$1/node_modules/.package-lock.json" ] || return 0

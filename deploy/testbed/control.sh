@@ -3,7 +3,7 @@
 # etcd and the API server alone: objects are stored, but no controller acts on them.
 start_api() {
   local pki=$RUN/pki etcd=http://127.0.0.1:$ETCD_PORT peer=http://127.0.0.1:$((ETCD_PORT + 1))
-  start etcd etcd --data-dir "$RUN/etcd" --listen-client-urls "$etcd" --advertise-client-urls "$etcd" \
+  start etcd etcd --unsafe-no-fsync --data-dir "$RUN/etcd" --listen-client-urls "$etcd" --advertise-client-urls "$etcd" \
     --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer"
   until_true 30 etcd curl -sf "$etcd/health"
   start apiserver "$BIN/kube-apiserver" --etcd-servers="$etcd" --service-cluster-ip-range="$SERVICES" \
@@ -11,7 +11,7 @@ start_api() {
     --client-ca-file="$pki/ca.crt" --tls-cert-file="$pki/apiserver.crt" --tls-private-key-file="$pki/apiserver.key" \
     --service-account-issuer=https://kubernetes.default.svc --service-account-key-file="$pki/accounts.pub" \
     --service-account-signing-key-file="$pki/accounts.key" --authorization-mode=Node,RBAC --anonymous-auth=false \
-    --enable-admission-plugins=NodeRestriction --allow-privileged=true \
+    --enable-admission-plugins=NodeRestriction --allow-privileged=true --enable-priority-and-fairness=false \
     --kubelet-certificate-authority="$pki/ca.crt" --kubelet-client-certificate="$pki/kubelet-client.crt" \
     --kubelet-client-key="$pki/kubelet-client.key" --kubelet-preferred-address-types=InternalIP
   until_true 60 "API server" kubectl get --raw /readyz

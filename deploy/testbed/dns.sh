@@ -5,7 +5,8 @@ start_dns() {
   touch "$RUN/names"
   start dns dnsmasq --keep-in-foreground --user=root --no-hosts --no-resolv --bind-interfaces \
     --listen-address="$NODE_IP" --addn-hosts="$RUN/names" --local=/cluster.local/ --pid-file="$RUN/dnsmasq.pid"
-  start dns-watch bash -c "$(declare -f follow_services write_names); RUN=$RUN; KUBECONFIG=$RUN/admin.conf; export KUBECONFIG; follow_services"
+  start dns-watch bash -c "$(declare -f follow_services write_names list_objects); RUN=$RUN; API_PORT=$API_PORT
+    KUBECONFIG=$RUN/admin.conf; export KUBECONFIG; follow_services"
 }
 
 # Rewrites the hosts file whenever a Service changes; combines changes within 0.2 s.
@@ -21,9 +22,9 @@ follow_services() {
 }
 
 write_names() {
-  kubectl get services --all-namespaces --output \
-    jsonpath='{range .items[*]}{.spec.clusterIP}{" "}{.metadata.name}.{.metadata.namespace}.svc.cluster.local{"\n"}{end}' \
-    2>/dev/null | grep -v '^None' >"$RUN/names.new" || return 0
+  list_objects api/v1/services |
+    gojq -r '.items[] | select(.spec.clusterIP) | "\(.spec.clusterIP) \(.metadata.name).\(.metadata.namespace).svc.cluster.local"' |
+    grep -v '^None' >"$RUN/names.new" || return 0
   cmp -s "$RUN/names.new" "$RUN/names" && return
   cp "$RUN/names.new" "$RUN/names"
   kill -HUP "$(cat "$RUN/dnsmasq.pid")"

@@ -8,7 +8,7 @@ start_node() {
   make_pause_image
   allow_forwarding
   start kubelet "$BIN/kubelet" --kubeconfig="$RUN/kubelet.conf" --config="$RUN/kubelet.yaml" --root-dir="$RUN/kubelet" \
-    --cert-dir="$RUN/certificates" --hostname-override="$NODE" --node-ip="$NODE_IP" --container-runtime=remote \
+    --cert-dir="$RUN/certificates" --hostname-override="$NODE" --node-ip="$NODE_IP" \
     --container-runtime-endpoint="unix://$SOCKET"
   start proxy "$BIN/kube-proxy" --kubeconfig="$RUN/proxy.conf" --hostname-override="$NODE" --cluster-cidr="$PODS" \
     --conntrack-max-per-core=0
@@ -63,8 +63,6 @@ imageGCHighThresholdPercent: 100
 podPidsLimit: 256
 kubeAPIQPS: 100
 kubeAPIBurst: 200
-# Enforces the size of volumes in memory; later versions do that by default.
-featureGates: {SizeMemoryBackedVolumes: true}
 Y
 }
 

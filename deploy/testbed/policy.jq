@@ -1,8 +1,8 @@
-# Translates pods, namespaces and network policies (a List) to rules for `iptables-restore --noflush`.
+# Translates the lists of pods, network policies and namespaces to rules for `iptables-restore --noflush`.
 #
 # All packets that are forwarded or sent to the host pass the chain TESTBED. It sends packets from a pod through the
 # pod's egress chain and packets to a pod through its ingress chain. These chains mark allowed packets and drop unmarked
-# ones at their end. Arguments: $pods, the address block of all pods; $old, the existing chains.
+# ones at their end. Arguments: $pods, the address block of all pods; $old, the existing chains, one a line.
 
 def ALLOWED: "0x100000/0x100000";
 def KNOWN: "0x200000/0x200000";
@@ -16,10 +16,11 @@ def fits($labels):
     elif $e.operator == "Exists" then $value != null
     else $value == null end));
 
-(.items | map(select(.kind == "Namespace")) | map({key: .metadata.name, value: (.metadata.labels // {})}) | from_entries)
+($old | split("\n") - [""]) as $old
+| (.[2].items | map({key: .metadata.name, value: (.metadata.labels // {})}) | from_entries)
   as $namespaces
-| (.items | map(select(.kind == "NetworkPolicy"))) as $policies
-| [.items[] | select(.kind == "Pod" and (.status.podIP // "") != "" and (.spec.hostNetwork | not)
+| .[1].items as $policies
+| [.[0].items[] | select((.status.podIP // "") != "" and (.spec.hostNetwork | not)
     and (.status.phase | IN("Succeeded", "Failed") | not))
    | {ip: .status.podIP, namespace: .metadata.namespace, labels: (.metadata.labels // {})}] as $all
 

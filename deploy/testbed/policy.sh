@@ -3,7 +3,7 @@
 # blocked, so that a new pod cannot send before its policies are in force.
 
 start_policy() {
-  start policy bash -c "$(declare -f follow_policies enforce); RUN=$RUN; HERE=$HERE; PODS=$PODS
+  start policy bash -c "$(declare -f follow_policies changes enforce list_objects); RUN=$RUN; API_PORT=$API_PORT; HERE=$HERE; PODS=$PODS
     KUBECONFIG=$RUN/admin.conf; export KUBECONFIG; follow_policies"
   until_true 30 "network policy" iptables -C FORWARD -j TESTBED
 }
@@ -19,7 +19,7 @@ follow_policies() {
     done < <(
       for kind in pods networkpolicies namespaces; do
         while true; do
-          kubectl get "$kind" --all-namespaces --watch --output name 2>/dev/null
+          changes "$kind"
           sleep 0.5
         done &
       done
@@ -30,11 +30,23 @@ follow_policies() {
   done
 }
 
+# changes KIND: prints a line whenever an object changes in a way that the rules depend on.
+changes() {
+  local -A known
+  local event uid state fields='{.metadata.uid} {.metadata.generation} {.metadata.labels} {.status.podIP} {.status.phase}'
+  kubectl get "$1" --all-namespaces --watch --output-watch-events \
+    --output "jsonpath={.type} ${fields//\{./\{.object.}"'{"\n"}' 2>/dev/null |
+    while read -r event uid state; do
+      [ "$event" = MODIFIED ] && [ "${known[$uid]}" = "$state" ] || echo
+      known[$uid]=$state
+    done
+}
+
 enforce() {
   local state old
-  state=$(kubectl get pods,networkpolicies,namespaces --all-namespaces --output json 2>/dev/null) || return 0
-  old=$(iptables-save -t filter | sed -nE 's/^:(TESTBED[^ ]*) .*/\1/p' | jq -R . | jq -s .)
-  jq -r --arg pods "$PODS" --argjson old "$old" -f "$HERE/policy.jq" <<<"$state" >"$RUN/policy.rules"
+  state=$(list_objects api/v1/pods apis/networking.k8s.io/v1/networkpolicies api/v1/namespaces) || return 0
+  old=$(iptables-save -t filter | sed -nE 's/^:(TESTBED[^ ]*) .*/\1/p')
+  gojq -r --slurp --arg pods "$PODS" --arg old "$old" -f "$HERE/policy.jq" <<<"$state" >"$RUN/policy.rules"
   iptables-restore --wait --noflush <"$RUN/policy.rules" || { echo "refused:"; cat "$RUN/policy.rules"; return 0; }
   local chain
   for chain in FORWARD INPUT; do

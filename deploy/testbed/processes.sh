@@ -2,12 +2,15 @@
 # folder of one cluster, $API_PORT and $ETCD_PORT are its ports.
 
 TESTBED=$IONO_CACHE/kubernetes
-BIN=$TESTBED/bin
+VERSION=1.34.3
+BIN=$TESTBED/$VERSION/bin
 NODE=testbed
 PODS=10.244.0.0/24
 NODE_IP=10.245.0.1
 SERVICES=10.96.0.0/16
 API_IP=10.96.0.1
+# Fewer garbage collections: tests are short of CPU, not of memory.
+export GOGC=300
 
 # start NAME COMMAND...: starts it in the background with a log and a pid file, unless it is running.
 start() {
@@ -37,6 +40,12 @@ stop() {
   for _ in $(seq 100); do is_running "$1" || break; sleep 0.1; done
   kill -9 -- "-$pid" 2>/dev/null || true
   rm -f "$RUN/$1.pid"
+}
+
+# list_objects PATH...: prints a JSON list for each path of the API, for a small part of the CPU time that kubectl takes.
+list_objects() {
+  curl --silent --fail --fail-early --cacert "$RUN/pki/ca.crt" --cert "$RUN/pki/admin.crt" --key "$RUN/pki/admin.key" \
+    --user-agent testbed "${@/#/https://127.0.0.1:$API_PORT/}"
 }
 
 # until_true SECONDS WHAT COMMAND...
