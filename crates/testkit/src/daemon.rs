@@ -47,7 +47,7 @@ impl Daemon {
     pub async fn ready(&mut self, url: &str, limit: Duration) -> Result<()> {
         let start = std::time::Instant::now();
         loop {
-            if let Ok(response) = reqwest::get(url).await
+            if let Ok(response) = crate::http::get(url).await
                 && response.status().is_success()
             {
                 return Ok(());

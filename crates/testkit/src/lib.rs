@@ -13,6 +13,7 @@ pub mod docker;
 pub mod events;
 pub mod faults;
 pub mod guide;
+pub mod http;
 pub mod installed_unit;
 pub mod lab;
 mod leases;
@@ -46,7 +47,11 @@ pub use slark_quorum::SlarkQuorum;
 use std::future::Future;
 use std::time::{Duration, Instant};
 
-/// Calls `check` every 20 ms until it returns a value. After `limit` it returns an error that names `what`.
+/// Shortest and longest pause between two checks.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(400));
+
+/// Calls `check` until it returns a value. After `limit` it returns an error that names `what`. The pauses grow with the
+/// wait, since many checks start a process and would take the CPU from what they wait for.
 ///
 /// # Errors
 /// When `limit` passes first.
@@ -60,6 +65,6 @@ where
             return Ok(value);
         }
         anyhow::ensure!(start.elapsed() < limit, "{what} did not happen within {limit:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep((start.elapsed() / 5).clamp(PAUSES.0, PAUSES.1)).await;
     }
 }

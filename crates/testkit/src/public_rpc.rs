@@ -81,7 +81,7 @@ impl PublicRpc {
         let url = format!("http://{}", listener.local_addr()?);
         let state = Arc::new(Endpoint {
             target: target.to_owned(),
-            client: reqwest::Client::new(),
+            client: crate::http::client(),
             faults: Mutex::default(),
             request_count: AtomicUsize::new(0),
             fault_count: AtomicUsize::new(0),

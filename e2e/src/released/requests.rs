@@ -102,7 +102,7 @@ fn kind(schema: &Value) -> String {
 /// # Errors
 /// When the server does not answer.
 pub async fn probe(server: &str, url: &str, requests: &[&str], interface: &mut Interface) -> Result<()> {
-    let client = reqwest::Client::new();
+    let client = iono_testkit::http::client();
     for request in requests {
         let (method, path) = request.split_once(' ').context("a request is a method and a path")?;
         let answer = client.request(method.parse()?, format!("{url}{path}")).send().await?;
@@ -126,7 +126,7 @@ pub async fn probe_agent(interface: &mut Interface) -> Result<()> {
     agent.ready(&format!("http://{metrics}/healthz"), READY_TIMEOUT).await?;
     probe("node-agent", &format!("http://{metrics}"), &HEALTH, interface).await?;
     let url = format!("http://{listen}");
-    let answer = || async { reqwest::get(&url).await.ok() };
+    let answer = || async { iono_testkit::http::get(&url).await.ok() };
     eventually("the agent to listen", READY_TIMEOUT, answer).await?;
     probe("node-agent", &url, &AGENT, interface).await
 }

@@ -158,7 +158,7 @@ impl Tenant {
     /// Whether the URL answers with the nonce now.
     pub async fn is_served(&self, ordered: &PlacedOrder) -> bool {
         let host = format!("web-{}.apps.localhost:{}", ordered.lease, self.http);
-        let answer = reqwest::Client::new()
+        let answer = iono_testkit::http::client()
             .get(format!("http://127.0.0.1:{}/", self.http))
             .header("host", host)
             .timeout(Duration::from_secs(2))

@@ -112,7 +112,7 @@ pub async fn get(address: SocketAddr, host: &str) -> Result<(u16, String), std::
     Ok((status.ok_or(std::io::ErrorKind::InvalidData)?, body.to_owned()))
 }
 
-/// Polls every 20 ms until the result is `Some`.
+/// Polls until the result is `Some`, with pauses that grow with the wait.
 pub async fn eventually<T>(what: &str, mut ask: impl AsyncFnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
@@ -120,7 +120,10 @@ pub async fn eventually<T>(what: &str, mut ask: impl AsyncFnMut() -> Option<T>) 
             return answer;
         }
         assert!(start.elapsed() < Duration::from_secs(180), "not within three minutes: {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep(
+            (start.elapsed() / 5).clamp(Duration::from_millis(20), Duration::from_millis(400)),
+        )
+        .await;
     }
 }
 

@@ -76,7 +76,8 @@ pub async fn failed_update_keeps_old_replicas(harness: &dyn Harness) {
 pub async fn scales_and_drops_services(harness: &dyn Harness) {
     with_lease(harness, async |lease| {
         let runtime = harness.runtime();
-        let extra = shell(harness, "extra", "exec sleep 1000");
+        // Without a handler, process 1 ignores SIGTERM, and its grace period takes half of the time that a removal has.
+        let extra = shell(harness, "extra", "trap exit TERM; sleep 1000 & wait");
         let first = workload(lease, vec![web(harness, "a"), extra]);
         runtime.apply(&first, &NoEndpointUpdater).await.expect("applied");
         let before: HashSet<String> =

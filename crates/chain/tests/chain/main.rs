@@ -1,0 +1,8 @@
+//! Following a real chain and sending to it, also through endpoints that misbehave.
+
+#![allow(clippy::unwrap_used)]
+
+mod follower;
+mod public_rpc;
+mod sender;
+mod support;

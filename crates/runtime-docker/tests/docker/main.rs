@@ -1,0 +1,15 @@
+//! The runtime on the machine's Docker engine.
+
+#![allow(clippy::unwrap_used)]
+
+mod common;
+mod conformance;
+mod disks;
+mod docker;
+mod egress;
+mod kills;
+mod owners;
+mod program;
+mod reboot;
+mod registry;
+mod start;

@@ -1,0 +1,5 @@
+//! Runs the conformance suite of all runtimes on a real cluster.
+
+use crate::common;
+
+iono_runtime::conformance_tests!(common::Cluster::new());

@@ -1,0 +1,23 @@
+//! Requests to the daemons of a test. `reqwest::get` reads all certificates of the system for each request, which keeps a
+//! core busy when a test polls.
+
+use reqwest::{Client, ClientBuilder, IntoUrl, Response};
+
+/// Prepares a client that trusts no certificate.
+pub fn builder() -> ClientBuilder {
+    Client::builder().tls_certs_only([])
+}
+
+/// A client for plain HTTP.
+#[must_use]
+pub fn client() -> Client {
+    builder().build().unwrap_or_default()
+}
+
+/// Sends a GET on a new connection.
+///
+/// # Errors
+/// When the server does not answer.
+pub async fn get(url: impl IntoUrl) -> reqwest::Result<Response> {
+    client().get(url).send().await
+}

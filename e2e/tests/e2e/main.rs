@@ -1,0 +1,20 @@
+//! The programs together, as their users run them.
+
+#![allow(clippy::unwrap_used)]
+
+mod addresses;
+mod diagnostics;
+mod eras;
+mod examples;
+mod faults;
+mod helm_chart;
+mod identity;
+mod lease;
+mod light_node;
+mod manifests;
+mod portal;
+mod provider_guide;
+mod quorum;
+mod released;
+mod reorgs;
+mod tenant_guide;

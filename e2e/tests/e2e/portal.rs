@@ -1,0 +1,32 @@
+//! The portal in a real browser, against a provider with a real container engine.
+
+use alloy::primitives::U256;
+use anyhow::Context as _;
+use iono_bindings::IERC20;
+use iono_e2e::portal::PortalUser;
+use iono_e2e::{Market, http};
+use iono_primitives::LeaseState;
+
+/// Test dollars have six decimals; the page asks for a hundred of them.
+const GIFT: U256 = U256::from_limbs([100_000_000, 0, 0, 0]);
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
+    let mut market = Market::open().await.unwrap();
+    let user = PortalUser::new(&mut market.network).await.unwrap();
+    let seen = user.rent().await.with_context(|| market.provider.log()).unwrap();
+
+    assert_eq!(seen.problems, Vec::<String>::new());
+    assert_eq!(seen.prompts, ["eth_signTypedData_v4", "eth_sendTransaction", "eth_signTypedData_v4"]);
+    assert!(seen.url.starts_with("http://"), "{seen:?}");
+    assert_eq!(market.state(seen.lease).await.unwrap(), Some(LeaseState::Closed));
+    market.until_removed(seen.lease).await.unwrap();
+    assert!(!http::answers(&seen.url, "from-the-browser").await);
+    // All of the deposit is back, but for the seconds that were used.
+    let tokens = market.tenant.json(&["account"]).await.unwrap()["tokens"].as_array().unwrap().clone();
+    let dollar = tokens.iter().find(|token| token["id"] == 1).unwrap()["asset"].as_str().unwrap();
+    let dollar = IERC20::new(dollar.parse().unwrap(), market.network.anvil.provider());
+    let left = dollar.balanceOf(user.account).call().await.unwrap();
+    assert!(left < GIFT && left > GIFT * U256::from(99) / U256::from(100), "{left}");
+    market.check_accounts().await.unwrap();
+}

@@ -1,0 +1,69 @@
+//! Checks that every command, option, field, setting, request and contract function of each release still exists,
+//! and that a market of each release continues with the present programs. docs/compatibility.md says what to do
+//! when one of these tests fails.
+
+use std::path::Path;
+
+use iono_e2e::released::{
+    self, Interface, SavedMarket, commands, contracts, manifests, requests, settings, upgrade,
+};
+use iono_testkit::{Anvil, Devnet};
+
+/// Compares the present interface with a release's.
+fn assert_unbroken(release: &Path, file: &str, now: &Interface) {
+    let broken = now.breaking_changes_since(&Interface::load(&release.join(file)).unwrap());
+    assert!(broken.is_empty(), "{}, {file}:\n{}", release.display(), broken.join("\n"));
+}
+
+fn assert_all_unbroken(file: &str, now: &Interface) {
+    released::all().unwrap().iter().for_each(|release| assert_unbroken(release, file, now));
+}
+
+#[test]
+fn every_released_command_and_option_is_still_there() {
+    assert_all_unbroken("commands.txt", &commands::read().unwrap());
+}
+
+#[test]
+fn every_released_setting_is_still_known() {
+    assert_all_unbroken("settings.txt", &settings::read().unwrap());
+}
+
+#[test]
+fn every_released_contract_function_event_and_error_is_still_there() {
+    assert_all_unbroken("contracts.txt", &contracts::read().unwrap());
+}
+
+#[test]
+fn every_released_manifest_is_still_accepted() {
+    for release in released::all().unwrap() {
+        manifests::check(&release.join("manifests")).unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_market_of_every_release_continues_with_these_programs() {
+    for release in released::all().unwrap() {
+        let mut market = SavedMarket::restore(&release).await.unwrap();
+        let observed = upgrade::run(&mut market).await.unwrap();
+        assert_unbroken(&release, "documents.txt", &observed.documents);
+        assert_unbroken(
+            &release,
+            "requests.txt",
+            &observed.requests.merged_with(requests::lease_api().unwrap()),
+        );
+    }
+}
+
+/// New contracts work only with contracts that know them from their deployment. Deploying again therefore adds
+/// none to a released market, and the address book, by which programs detect features, does not name them.
+#[tokio::test(flavor = "multi_thread")]
+async fn deploying_again_does_not_change_a_released_market() {
+    for release in released::all().unwrap() {
+        let mut market = SavedMarket::restore(&release).await.unwrap();
+        let anvil = std::mem::replace(&mut market.anvil, Anvil::start().await.unwrap());
+        let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
+        assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));
+        assert_eq!((again.arbiter, again.market_lens), (market.book.arbiter, market.book.market_lens));
+    }
+}

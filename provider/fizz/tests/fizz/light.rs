@@ -1,0 +1,195 @@
+//! The life of a light node: its gateway bids for it, it serves through the tunnel only, its leases are paused
+//! while it is away, and they continue under the same addresses.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use alloy::primitives::B256;
+use alloy::providers::Provider as _;
+use iono_bindings::{FizzOffer, IFizzRegistry};
+use iono_lease_api::{Client, LogQuery, PausedReason};
+use iono_primitives::{LeaseState, Resources};
+use iono_testkit::eventually;
+
+use crate::common::{Subnet, TEST_TIMEOUT};
+
+fn now() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn from_an_order_to_http_200_and_back_to_nothing() {
+    let subnet = Subnet::open().await;
+    let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
+    let ordered = subnet.order("nonce-of-light").await;
+    let lease = ordered.lease;
+    subnet.activate(&ordered).await;
+    assert_eq!(subnet.devnet.lease(lease).await.unwrap().fizz, subnet.light_node_id.0);
+    subnet.serve(&ordered).await;
+
+    // The tenant sees the gateway's addresses, and what runs on the light node.
+    let client = subnet.client().await;
+    // The service may answer before its container is reported as ready.
+    let status = eventually("a replica that is ready", TEST_TIMEOUT, || async {
+        client.status(lease).await.ok().filter(|status| status.services[0].ready == 1)
+    })
+    .await
+    .unwrap();
+    let url = format!("http://web-{lease}.apps.localhost:{}/", subnet.http);
+    assert_eq!(status.services[0].urls, std::slice::from_ref(&url));
+    let port = &status.services[0].ports[0];
+    let text = iono_testkit::http::get(format!("http://{}:{}/", port.host, port.port))
+        .await
+        .unwrap()
+        .text()
+        .await
+        .unwrap();
+    assert!(text.contains("nonce-of-light"), "{text}");
+    drop(client.logs(lease, &LogQuery::default()).await.unwrap());
+    // The gateway's own lease API does not have the lease, and its key is not the light node's.
+    let record = subnet.provider_pin().await;
+    let of_gateway = Client::new(&subnet.endpoint, vec![record], Some(&subnet.identity().await)).unwrap();
+    assert!(of_gateway.get_manifest(lease).await.is_err());
+    let wrong = Client::for_light_node(&subnet.endpoint, subnet.light_node_id, vec![record], None).unwrap();
+    assert!(wrong.provider().await.is_err());
+
+    // The light node is lost: visitors are refused, and the tenant does not pay from then on.
+    let lost = now();
+    light.kill().await.unwrap();
+    let paused = subnet.until_state(lease, LeaseState::Paused).await;
+    assert!(!subnet.is_served(&ordered).await);
+    assert!((lost.saturating_sub(20)..=lost + 2).contains(&paused.stopped_at), "{lost}: {paused:?}");
+
+    // The light node is back: same URL and port, billing continues, and no second was billed meanwhile.
+    let back = now();
+    let light = subnet.light_node().await;
+    subnet.until_served(&ordered).await;
+    let active = subnet.until_state(lease, LeaseState::Active).await;
+    assert!(u64::from(active.unbilled) + 3 >= back - lost, "{} s: {active:?}", back - lost);
+    let again = eventually("the same addresses", TEST_TIMEOUT, || async {
+        let status = client.status(lease).await.ok()?;
+        (!status.services[0].ports.is_empty() && !status.services[0].urls.is_empty()).then_some(status)
+    })
+    .await
+    .unwrap();
+    assert_eq!(
+        (again.services[0].urls[0].as_str(), again.services[0].ports[0].port),
+        (url.as_str(), port.port)
+    );
+    assert_ne!(again.paused_reason, Some(PausedReason::NodeLost));
+
+    subnet.close(lease).await;
+    subnet.until_state(lease, LeaseState::Closed).await;
+    eventually("no answer", TEST_TIMEOUT, || async { (!subnet.is_served(&ordered).await).then_some(()) })
+        .await
+        .unwrap();
+    eventually("an empty engine", TEST_TIMEOUT, || async {
+        subnet.containers(lease).await.is_empty().then_some(())
+    })
+    .await
+    .unwrap();
+    drop(light);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_gateway_opens_the_same_addresses_again() {
+    let subnet = Subnet::open().await;
+    let (mut gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+    let ordered = subnet.order("nonce-of-restart").await;
+    subnet.activate(&ordered).await;
+    subnet.serve(&ordered).await;
+    let client = subnet.client().await;
+    let before = client.status(ordered.lease).await.unwrap();
+
+    gateway.kill().await.unwrap();
+    let _gateway = subnet.gateway().await;
+    subnet.until_served(&ordered).await;
+    let after = eventually("the lease API through the new gateway", TEST_TIMEOUT, || async {
+        client.status(ordered.lease).await.ok().filter(|status| !status.services[0].ports.is_empty())
+    })
+    .await
+    .unwrap();
+    assert_eq!(after.services[0].urls, before.services[0].urls);
+    assert_eq!(after.services[0].ports[0].port, before.services[0].ports[0].port);
+    // The lease was paused if the outage was longer than `pause_after`; it is active again.
+    subnet.until_state(ordered.lease, LeaseState::Active).await;
+    assert_eq!(subnet.containers(ordered.lease).await.len(), 1);
+}
+
+/// The owner registers another key for the light node, and a re-org removes that transaction.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_a_reorg_brings_back_is_admitted_again() {
+    let subnet = Subnet::open().await;
+    let (_gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+    let anvil = &subnet.devnet.anvil;
+    let before = anvil.provider().get_block_number().await.unwrap();
+    // The first call announces a key, the second removes the original one.
+    for pin in [B256::repeat_byte(7), B256::repeat_byte(8)] {
+        let call = IFizzRegistry::rotatePinCall { fizz: subnet.light_node_id.into(), next: pin };
+        let registry = subnet.devnet.book.fizz_registry.unwrap();
+        subnet.devnet.send(&anvil.key(4), registry, call).await.unwrap();
+    }
+    let away = || async { (!subnet.is_light_node_ready().await).then_some(()) };
+    eventually("a light node that is turned away", TEST_TIMEOUT, away).await.unwrap();
+    let head = anvil.provider().get_block_number().await.unwrap();
+    anvil.reorg(head - before).await.unwrap();
+    subnet.light_node_ready().await;
+}
+
+/// The registry has a provider's last two keys.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_whose_key_changed_twice_is_found_again() {
+    let subnet = Subnet::open().await;
+    let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
+    for _ in 0..2 {
+        subnet.rotate_provider_pin().await;
+    }
+    light.kill().await.unwrap();
+    let _light = subnet.light_node().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_light_node_that_claims_another_id_is_refused() {
+    let subnet = Subnet::open().await;
+    let other =
+        subnet.devnet.light_node(&subnet.devnet.anvil.key(4), subnet.provider, B256::repeat_byte(9)).await;
+    assert_eq!(other.unwrap().0, subnet.light_node_id.0 + 1);
+    let _gateway = subnet.gateway().await;
+    subnet.claim_id(subnet.light_node_id.0 + 1);
+    let (_light, health) = subnet.launch_light_node();
+    let refused = || async {
+        let answer = iono_testkit::http::get(&health).await.ok()?.text().await.ok()?;
+        answer.contains("has no light node 2 of provider 1 with this key").then_some(())
+    };
+    eventually("the refusal in the light node's health", TEST_TIMEOUT, refused).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_light_node_proves_what_it_offers() {
+    let subnet = Subnet::open().await;
+    subnet.check_often();
+    let (gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+    let passed = || async { (subnet.light_node_status().await?["passed"].as_u64()? > 0).then_some(()) };
+    eventually("a passed check", TEST_TIMEOUT, passed).await.unwrap_or_else(|error| {
+        panic!("{error}\n{}", gateway.logs());
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn announced_prices_apply_where_they_are_above_the_table() {
+    let subnet = Subnet::open().await;
+    subnet.adopt_announced_prices();
+    let (_gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+    let client = subnet.client().await;
+    let (devnet, fizz) = (&subnet.devnet, subnet.light_node_id);
+    for (announced, expected) in [(5_000_000, "0.05"), (100, "0.01")] {
+        let capacity = Resources { cpu: 1_000, memory: 512, storage: 512, ..Resources::default() }.packed();
+        let offer = FizzOffer { capacity, core: announced, gibMemory: 0, gibStorage: 0, gpu: 0 };
+        let call = IFizzRegistry::announceCall { fizz: fizz.into(), offer };
+        devnet.send(&devnet.anvil.key(4), devnet.book.fizz_registry.unwrap(), call).await.unwrap();
+        let adopted = || async {
+            let prices = client.provider().await.ok()?.prices?;
+            (prices.core == expected && prices.memory_gib == "0.002").then_some(())
+        };
+        eventually("the announced price", TEST_TIMEOUT, adopted).await.unwrap();
+    }
+}

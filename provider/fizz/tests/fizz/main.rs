@@ -1,0 +1,9 @@
+//! A light node with its gateway, a real chain and Docker.
+
+#![allow(clippy::unwrap_used)]
+
+mod common;
+mod image;
+mod install;
+mod light;
+mod secrecy;

@@ -1,0 +1,58 @@
+//! Disks that fill up or are cleaned up: tenants do not pay for workloads that cannot run.
+
+use std::process::Command;
+
+use iono_primitives::LeaseState;
+use iono_provider_testkit::hello_with_volume;
+use iono_testkit::{SmallDisk, docker};
+
+use crate::common::{Market, TEST_TIMEOUT};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_without_disk_space_is_not_billed() {
+    let mut market = Market::open().await;
+    let disk = SmallDisk::mount(&market.dir.join("disk"), 300).unwrap();
+    market.set = ["reserve.storage=0", "leases.pause_after=2s"].map(str::to_owned).to_vec();
+    market.set.push(format!("runtime.data_dir={}", disk.path().display()));
+    let mut daemon = market.start().await;
+    let (done, status, error) = market.command(&["status"]).await;
+    assert!(done, "{error}");
+    let offered = status["offer"]["capacity"]["storage_mib"].as_u64().unwrap();
+    assert!((290..=300).contains(&offered), "{offered} MiB of a disk with 300");
+
+    let ordered = market.order_manifest("space", hello_with_volume("space")).await;
+    market.activate(&ordered).await;
+    let filler = disk.path().join("filler");
+    assert!(Command::new("fallocate").args(["-l", "290M"]).arg(&filler).status().unwrap().success());
+    market.client().await.put_manifest(ordered.lease, &ordered.manifest).await.unwrap();
+    let words = market.until_state(ordered.lease, LeaseState::Paused).await;
+    assert_eq!(words.stopped_at, words.settled_to, "nothing of it ever ran");
+    let status = market.client().await.status(ordered.lease).await.unwrap();
+    let problem = status.services[0].problem.as_ref().unwrap();
+    assert!(problem.message.contains("no space left"), "{problem:?}");
+
+    std::fs::remove_file(&filler).unwrap();
+    market.until_served(&ordered).await;
+    assert!(market.until_state(ordered.lease, LeaseState::Active).await.unbilled > 0);
+    market.close_and_wait(ordered.lease).await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+}
+
+/// `docker volume prune` deletes every volume that no container uses.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manifest_that_a_clean_up_deleted_is_stored_again() {
+    let market = Market::open().await;
+    let mut daemon = market.start().await;
+    let ordered = market.served_lease("pruned").await;
+    let owner = format!("label=network.ionosphere.owner={}", market.owner_label());
+    let kept =
+        ["volume", "ls", "-q", "--filter", &owner, "--filter", "label=network.ionosphere.kind=manifest"];
+    let volume = docker::run(&kept).await.unwrap();
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    docker::run(&["volume", "rm", &volume]).await.unwrap();
+    let mut daemon = market.start().await;
+    market.until_served(&ordered).await;
+    assert!(!docker::run(&kept).await.unwrap().is_empty());
+    market.close_and_wait(ordered.lease).await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+}
