@@ -1,5 +1,5 @@
 # The main jobs. Each installs what it needs, says what it does and asks nothing.
-.PHONY: help setup build demo devnet package test soak lint bench bindings mutants image
+.PHONY: help setup build demo devnet package check test soak lint bench bindings mutants image
 SHELL := /bin/bash
 
 help: ## This list
@@ -17,8 +17,11 @@ demo: ## Rent containers on this machine; STAGES=rent chooses a stage, KEEP=1 le
 devnet: ## Start a chain, a matchmaker, a provider and a tenant, and print how to use them
 	@tools/devnet
 
-test: ## Every test: contracts, Rust, end to end
-	@tools/setup test && tools/test
+check: ## Linters, and the tests of changed crates and their dependants; BASE=COMMIT says since when
+	@tools/setup test && tools/check
+
+test: ## Every test: contracts, Rust, end to end; ONLY=TEXT runs the Rust tests with that text in their name
+	@tools/setup test && tools/test $(if $(ONLY),'test($(ONLY))')
 
 soak: ## Long random tests with new seeds, and installations from packages
 	@tools/setup test && tools/soak
