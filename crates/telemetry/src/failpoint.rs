@@ -4,6 +4,8 @@
 //! third. Fail-points are in every build, so that tests run the released binary; without the variable each costs
 //! one atomic load. Each crate lists its names in a `FAIL_POINTS` constant, and a daemon refuses a name that none
 //! of its crates has.
+//!
+//! `IONO_FAILPOINT=panic:name` lets the task with that name panic when it starts.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +15,8 @@ use nix::unistd::Pid;
 
 /// Name of the environment variable.
 const VARIABLE: &str = "IONO_FAILPOINT";
+/// Precedes the name of a task in the variable.
+const PANIC_PREFIX: &str = "panic:";
 
 struct Armed {
     name: String,
@@ -46,6 +50,12 @@ pub fn fail_point(name: &'static str) {
     }
 }
 
+/// Panics if the variable names this task.
+pub(crate) fn panic_if_armed(task: &str) {
+    let is_armed = std::env::var(VARIABLE).is_ok_and(|text| text.strip_prefix(PANIC_PREFIX) == Some(task));
+    assert!(!is_armed, "{VARIABLE} asks for a panic");
+}
+
 /// The variable names a fail-point that the daemon does not have.
 #[derive(Debug, thiserror::Error)]
 #[error("{VARIABLE}={0} names no fail-point of this daemon; --list-failpoints shows them")]
@@ -59,6 +69,7 @@ pub fn check_fail_points(known: &[&[&str]]) -> Result<(), UnknownFailPoint> {
     let Ok(text) = std::env::var(VARIABLE) else { return Ok(()) };
     match parse(&text) {
         Some(armed) if known.iter().any(|names| names.contains(&armed.name.as_str())) => Ok(()),
+        None if text.starts_with(PANIC_PREFIX) => Ok(()),
         _ => Err(UnknownFailPoint(text)),
     }
 }

@@ -12,6 +12,7 @@
 //! iono_telemetry::serve(&config, &health, &shutdown).await?;
 //! rpc.ok();
 //! shutdown.drain(std::time::Duration::from_secs(10)).await;
+//! shutdown.outcome()?;
 //! # Ok(()) }
 //! ```
 
@@ -25,4 +26,4 @@ pub use failpoint::{UnknownFailPoint, check_fail_points, fail_point};
 pub use health::{Check, Health};
 pub use logs::{LogFormat, TelemetryConfig, TelemetryError, init};
 pub use server::serve;
-pub use shutdown::Shutdown;
+pub use shutdown::{Shutdown, TaskPanicked};

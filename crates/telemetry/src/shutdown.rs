@@ -1,17 +1,26 @@
 //! Graceful shutdown: after SIGTERM or SIGINT every task finishes its current work, and a timeout limits the wait.
 
 use std::future::Future;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::failpoint::panic_if_armed;
+
+/// The daemon ended because the task with this name panicked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the task `{0}` panicked, which is a bug: start the daemon again, and report the log above")]
+pub struct TaskPanicked(&'static str);
+
 /// The shutdown signal and the tasks of a daemon; cheap to clone.
 #[derive(Clone, Default)]
 pub struct Shutdown {
     token: CancellationToken,
     tasks: TaskTracker,
+    first_panic: Arc<OnceLock<TaskPanicked>>,
 }
 
 impl Shutdown {
@@ -68,13 +77,17 @@ impl Shutdown {
     /// Spawns a task that [`Shutdown::drain`] waits for. If it panics, the shutdown begins: the supervisor then
     /// restarts the daemon, instead of leaving it running without that task.
     pub fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let token = self.token.clone();
-        let inner = tokio::spawn(task);
+        let (token, first_panic) = (self.token.clone(), self.first_panic.clone());
+        let inner = tokio::spawn(async move {
+            panic_if_armed(name);
+            task.await;
+        });
         self.tasks.spawn(async move {
             if let Err(error) = inner.await
                 && error.is_panic()
             {
                 tracing::error!(task = name, "a task panicked; ending");
+                first_panic.get_or_init(|| TaskPanicked(name));
                 token.cancel();
             }
         });
@@ -91,6 +104,14 @@ impl Shutdown {
         }
         drained
     }
+
+    /// What a daemon returns after the shutdown, so that its supervisor sees a failure in the exit status.
+    ///
+    /// # Errors
+    /// When a task panicked.
+    pub fn outcome(&self) -> Result<(), TaskPanicked> {
+        self.first_panic.get().copied().map_or(Ok(()), Err)
+    }
 }
 
 #[cfg(test)]
@@ -104,17 +125,20 @@ mod tests {
         shutdown.spawn("polite", async move { token.cancelled().await });
         shutdown.begin();
         assert!(shutdown.drain(Duration::from_secs(5)).await);
+        assert_eq!(shutdown.outcome(), Ok(()));
 
         let shutdown = Shutdown::new();
         shutdown.spawn("stuck", std::future::pending());
         shutdown.begin();
         assert!(!shutdown.drain(Duration::from_millis(20)).await);
+        assert_eq!(shutdown.outcome(), Ok(()));
     }
 
     #[tokio::test]
-    async fn a_panic_begins_the_shutdown() {
+    async fn a_panic_begins_the_shutdown_and_is_its_error() {
         let shutdown = Shutdown::new();
         shutdown.spawn("broken", async { panic!("on purpose") });
         assert!(shutdown.drain(Duration::from_secs(5)).await);
+        assert_eq!(shutdown.outcome(), Err(TaskPanicked("broken")));
     }
 }

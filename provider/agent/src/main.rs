@@ -75,7 +75,6 @@ async fn main() -> Result<()> {
         .with_context(|| format!("cannot listen on {}; choose another --listen", cli.listen))?;
     let token = shutdown.token();
     shutdown.spawn("facts", monitor::run(monitor, machine, token));
-    shutdown.token().cancelled().await;
     shutdown.drain(DRAIN_TIMEOUT).await;
-    Ok(())
+    Ok(shutdown.outcome()?)
 }

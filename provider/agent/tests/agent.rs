@@ -103,3 +103,11 @@ async fn malformed_addresses_are_refused() {
     assert!(!output.status.success());
     assert!(String::from_utf8_lossy(&output.stderr).contains("write host:port"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_panic_of_a_task_is_a_failure() {
+    let launch = iono_testkit::Daemon::launch(env!("CARGO_BIN_EXE_node-agent"));
+    let mut daemon = launch.args(["--listen", "127.0.0.1:0"]).failpoint("panic:facts").start().unwrap();
+    assert_eq!(daemon.wait(Duration::from_secs(60)).await.unwrap().code(), Some(1), "{}", daemon.logs());
+    assert!(daemon.logs().contains("the task `facts` panicked"), "{}", daemon.logs());
+}

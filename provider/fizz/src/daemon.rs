@@ -66,7 +66,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let identity = ServerIdentity::load_or_create(&key_path(&config.data_dir))?;
 
     let Some(pins) = gateway_keys::follow(&reader, &store, &gateway, &shutdown.token()).await? else {
-        return Ok(());
+        return Ok(shutdown.outcome()?);
     };
     let known = gateway_sync::stored_addresses(&store).await?;
     let (client, messages) = GatewayClient::new(gateway.clone(), known);
@@ -79,14 +79,16 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         shutdown.token(),
     );
     shutdown.spawn("tunnel", tunnel_task);
-    let Some(addresses) = wait_for_addresses(&client, &shutdown.token()).await else { return Ok(()) };
+    let Some(addresses) = wait_for_addresses(&client, &shutdown.token()).await else {
+        return Ok(shutdown.outcome()?);
+    };
 
     let mut parts =
         parts(with_addresses(config, &addresses), &gateway, Arc::clone(&client), reader, store.clone())
             .await?;
     let first =
         start_block::find(&store, &parts.reader, parts.host_id, &mut parts.market, &shutdown.token()).await?;
-    let Some(first) = first else { return Ok(()) };
+    let Some(first) = first else { return Ok(shutdown.outcome()?) };
     let mut followed = startup::followed_contracts(&book);
     followed.extend(book.fizz_registry);
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
@@ -114,7 +116,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     shutdown.drain(DRAIN_TIMEOUT).await;
     node.save().await?;
     tracing::info!("ended; workloads run on");
-    Ok(())
+    Ok(shutdown.outcome()?)
 }
 
 /// Path of the TLS key of the lease API and the tunnel.

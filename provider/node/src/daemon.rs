@@ -65,9 +65,11 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     )
     .await?
     else {
-        return Ok(());
+        return Ok(shutdown.outcome()?);
     };
-    let Some(identity) = tls_key(&config, &sender, &reader, me, &shutdown).await? else { return Ok(()) };
+    let Some(identity) = tls_key(&config, &sender, &reader, me, &shutdown).await? else {
+        return Ok(shutdown.outcome()?);
+    };
 
     let mut followed = startup::followed_contracts(&book);
     // Only a gateway needs events of light nodes.
@@ -77,7 +79,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let mut parts = parts(config, me, hot_key.clone(), reader, sender.clone(), store.clone()).await?;
     let first =
         start_block::find(&store, &parts.reader, parts.host_id, &mut parts.market, &shutdown.token()).await?;
-    let Some(first) = first else { return Ok(()) };
+    let Some(first) = first else { return Ok(shutdown.outcome()?) };
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
     let node = Arc::new(HostNode::new(parts));
     let gateway = match node.config().subnet.clone() {
@@ -101,7 +103,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         node.router.shutdown(DRAIN_TIMEOUT / 3).await;
     }
     tracing::info!("ended; workloads run on");
-    Ok(())
+    Ok(shutdown.outcome()?)
 }
 
 /// The health checks in `/readyz`, besides those of the sender.

@@ -193,3 +193,18 @@ async fn announced_prices_apply_where_they_are_above_the_table() {
         eventually("the announced price", TEST_TIMEOUT, adopted).await.unwrap();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_panic_of_a_task_is_a_failure() {
+    let subnet = Subnet::open().await;
+    let _gateway = subnet.gateway().await;
+    // During the start, and after it.
+    for task in ["telemetry", "vitals"] {
+        let launch = iono_testkit::Daemon::launch(env!("CARGO_BIN_EXE_fizz"))
+            .arg("--config")
+            .arg(subnet.config("fizz"));
+        let mut daemon = launch.arg("run").failpoint(&format!("panic:{task}")).start().unwrap();
+        assert_eq!(daemon.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
+        assert!(daemon.logs().contains(&format!("the task `{task}` panicked")), "{}", daemon.logs());
+    }
+}

@@ -294,3 +294,11 @@ fn every_fail_point_is_in_one_of_these_tests() {
         assert!(tests.contains(&format!("\"{point}\"")), "nothing is killed at {point}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_panic_of_a_task_is_a_failure() {
+    let market = Market::open().await;
+    let mut daemon = market.launch_with_failpoint("panic:vitals");
+    assert_eq!(daemon.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
+    assert!(daemon.logs().contains("the task `vitals` panicked"), "{}", daemon.logs());
+}

@@ -178,7 +178,7 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
         nodes.get(0).cloned()
     }
 
-    fn config(&self, name: &str) -> PathBuf {
+    pub fn config(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.toml"))
     }
 
