@@ -9,8 +9,8 @@ use crate::Domain;
 
 /// Maximum number of providers in a ballot.
 pub const MAX_BALLOT_ENTRIES: usize = 16_384;
-/// Maximum length of a ballot as JSON; servers refuse longer ones.
-pub const MAX_BALLOT_BYTES: usize = 8 << 20;
+/// JSON that servers accept for each entry of a ballot: twice what one needs.
+pub const MAX_ENTRY_BYTES: usize = 1_024;
 /// Length of a provider's signature.
 const RECEIPT_SIGNATURE_BYTES: usize = 65;
 
@@ -199,6 +199,6 @@ mod tests {
         assert_eq!(serde_json::from_str::<Ballot>(&text).unwrap(), ballot);
         assert!(serde_json::from_str::<Ballot>(&text.replace("upload", "up")).is_err());
         let entry = serde_json::to_string(&ballot.entries[0]).unwrap();
-        assert!(entry.len() + 32 < MAX_BALLOT_BYTES / MAX_BALLOT_ENTRIES, "{entry}");
+        assert!(entry.len() + 32 < MAX_ENTRY_BYTES / 2, "{entry}");
     }
 }

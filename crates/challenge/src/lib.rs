@@ -22,7 +22,7 @@ mod tally;
 mod tally_laws;
 mod valid_ballots;
 
-pub use ballot::{Ballot, BallotEntry, BallotError, MAX_BALLOT_BYTES, MAX_BALLOT_ENTRIES, Receipt, Vote};
+pub use ballot::{Ballot, BallotEntry, BallotError, MAX_BALLOT_ENTRIES, MAX_ENTRY_BYTES, Receipt, Vote};
 pub use heartbeats::{HEARTBEATS, heartbeat_times};
 pub use message::Domain;
 pub use network::{Anchor, Network};

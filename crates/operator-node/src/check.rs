@@ -7,11 +7,11 @@ use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Result, ensure};
 use iono_bindings::AddressBook;
-use iono_chain::{ChainConfig, Rpc};
+use iono_chain::Rpc;
 use iono_telemetry::Health;
 use serde::Serialize;
 
-use crate::settings::KeysConfig;
+use crate::settings::Settings;
 
 /// Result of one check.
 #[derive(Debug, Serialize)]
@@ -62,16 +62,11 @@ impl Findings {
     }
 
     /// Checks store, hot key, address book and endpoints; `None` when the chain cannot be read.
-    pub async fn connect(
-        &mut self,
-        store: (&str, &str),
-        keys: &KeysConfig,
-        chain: &ChainConfig,
-    ) -> Option<Connected> {
-        let (url, role) = store;
-        let store = iono_store::connect(url, role).await;
-        self.record("store", store.map_err(Into::into), |_| without_password(url));
-        let key = self.record("key", keys.open().await, |key| key.address().to_string());
+    pub async fn connect(&mut self, settings: &impl Settings) -> Option<Connected> {
+        let store = settings.open_store().await.map_err(Into::into);
+        self.record("store", store, |_| without_password(&settings.store_url()));
+        let key = self.record("key", settings.keys().open().await, |key| key.address().to_string());
+        let chain = settings.chain();
         let book = chain.address_book().map_err(Into::into);
         let book = self.record("address book", book, |book| format!("chain {}", book.chain_id))?;
         let rpc = Rpc::for_command(chain, book.chain_id, Health::default().check("rpc")).map_err(Into::into);

@@ -1,6 +1,7 @@
 //! Seeds of a market that takes them from a drand network. A seed follows from the signature of a round, which any
 //! relay can provide: the contract verifies it.
 
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use alloy::contract::Error as ContractError;
@@ -36,10 +37,7 @@ struct Round {
 }
 
 /// Whether a market takes its seeds from drand.
-///
-/// # Errors
-/// When the chain cannot be read.
-pub async fn is_used(provider: &DynProvider, randomness: Address) -> Result<bool> {
+async fn is_used(provider: &DynProvider, randomness: Address) -> Result<bool> {
     match IDrandRandomness::new(randomness, provider).network().call().await {
         Ok(_) => Ok(true),
         // Where seeds are block hashes, the contract does not have this function.
@@ -49,10 +47,7 @@ pub async fn is_used(provider: &DynProvider, randomness: Address) -> Result<bool
 }
 
 /// Refuses a configuration that does not match the market's source of seeds. `setting` has the URL of the relay.
-///
-/// # Errors
-/// When a relay is missing, or set without need.
-pub fn check_config(uses_drand: bool, has_relay: bool, setting: &str) -> Result<()> {
+fn check_config(uses_drand: bool, has_relay: bool, setting: &str) -> Result<()> {
     match (uses_drand, has_relay) {
         (true, false) => bail!("this market's seeds are drand's: set {setting} to the URL of a relay"),
         (false, true) => bail!("this market's seeds are block hashes: remove {setting}"),
@@ -63,7 +58,7 @@ pub fn check_config(uses_drand: bool, has_relay: bool, setting: &str) -> Result<
 /// Checks the configured source of seeds and whether it answers; returns its description.
 ///
 /// # Errors
-/// As [`check_config`], and when chain or relay do not answer.
+/// When a relay is missing or set without need, and when chain or relay do not answer.
 pub async fn check_source(
     provider: &DynProvider,
     randomness: Address,
@@ -76,11 +71,28 @@ pub async fn check_source(
 }
 
 impl Drand {
-    /// Uses the relay with this base URL; rounds are below `/public`.
+    /// The relay of a daemon that starts; `setting` names where `relay` is configured. An outage of the RPC does
+    /// not prevent the start.
     ///
     /// # Errors
-    /// When the system's TLS settings cannot be used.
-    pub fn new(url: &str) -> Result<Self> {
+    /// When a relay is missing, or set without need.
+    pub async fn configured(
+        provider: &DynProvider,
+        randomness: Address,
+        relay: Option<&str>,
+        setting: &str,
+    ) -> Result<Option<Arc<Self>>> {
+        match is_used(provider, randomness).await {
+            Ok(uses_drand) => check_config(uses_drand, relay.is_some(), setting)?,
+            Err(error) => {
+                tracing::warn!(error = format!("{error:#}"), "cannot see yet where seeds come from")
+            }
+        }
+        Ok(relay.map(Self::new).transpose()?.map(Arc::new))
+    }
+
+    /// Uses the relay with this base URL; rounds are below `/public`.
+    fn new(url: &str) -> Result<Self> {
         let client = Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none()).build()?;
         Ok(Self { url: url.trim_end_matches('/').to_owned(), client, network: OnceCell::new() })
     }

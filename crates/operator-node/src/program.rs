@@ -1,11 +1,72 @@
-//! Start and output of a daemon's program: results go to stdout, errors to stderr.
+//! Options, start and output of a daemon's program: results go to stdout, errors to stderr.
 
 use std::fmt::Display;
 use std::io::Write as _;
+use std::marker::PhantomData;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use serde::Serialize;
+
+use crate::check::Findings;
+use crate::settings::Settings;
+
+/// The options of all commands.
+#[derive(Debug, clap::Args)]
+pub struct Options<S: Settings> {
+    /// Configuration file; it may be absent when variables and --set say everything.
+    #[arg(long, short, global = true, env = S::FILE_VARIABLE, default_value = S::FILE)]
+    pub config: PathBuf,
+    /// Overrides one setting; may be repeated.
+    #[arg(long = "set", global = true, value_name = "SECTION.KEY=VALUE")]
+    set: Vec<String>,
+    /// Prints the result as JSON on stdout.
+    #[arg(long, global = true)]
+    json: bool,
+    #[arg(skip)]
+    settings: PhantomData<S>,
+}
+
+impl<S: Settings> Options<S> {
+    /// Loads the configuration.
+    ///
+    /// # Errors
+    /// As [`Settings::load`].
+    pub fn settings(&self) -> Result<S> {
+        S::load(&self.config, std::env::vars(), &self.set)
+    }
+
+    /// Prints a result as text or JSON.
+    ///
+    /// # Errors
+    /// When stdout is closed.
+    pub fn print(&self, result: &(impl Serialize + Display)) -> Result<()> {
+        print_text(&if self.json { serde_json::to_string(result)? } else { result.to_string() })
+    }
+
+    /// Prints the daemon's own fail-points and those of the chain crate; see [`iono_telemetry::fail_point`].
+    ///
+    /// # Errors
+    /// When stdout is closed.
+    pub fn print_fail_points(&self, own: &[&str]) -> Result<()> {
+        let names = [own, iono_chain::FAIL_POINTS].concat();
+        print_text(&if self.json { serde_json::to_string(&names)? } else { names.join("\n") })
+    }
+
+    /// The `check` command: runs `checks` if the configuration is readable, and prints the findings.
+    ///
+    /// # Errors
+    /// When stdout is closed.
+    pub async fn check(&self, checks: impl AsyncFnOnce(&S, &mut Findings)) -> Result<ExitCode> {
+        let mut findings = Findings::default();
+        if let Some(settings) = findings.record("configuration", self.settings(), |_| "readable".to_owned()) {
+            checks(&settings, &mut findings).await;
+        }
+        self.print(&findings)?;
+        Ok(if findings.passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    }
+}
 
 /// Installs the TLS provider, runs the program, and prints its error.
 pub async fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
@@ -18,23 +79,6 @@ pub async fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
         let _ = writeln!(std::io::stderr(), "error: {error:#}");
         ExitCode::FAILURE
     })
-}
-
-/// Prints a result, as JSON if `json`.
-///
-/// # Errors
-/// When stdout is closed.
-pub fn print_result<T: Serialize + Display>(json: bool, result: &T) -> Result<()> {
-    print_text(&if json { serde_json::to_string(result)? } else { result.to_string() })
-}
-
-/// Prints the places at which tests can kill a daemon; see [`iono_telemetry::fail_point`].
-///
-/// # Errors
-/// When stdout is closed.
-pub fn print_fail_points(json: bool, names: &[&[&str]]) -> Result<()> {
-    let names = names.concat();
-    print_text(&if json { serde_json::to_string(&names)? } else { names.join("\n") })
 }
 
 fn print_text(text: &str) -> Result<()> {

@@ -1,78 +1,115 @@
-//! Loading of a daemon's configuration file, and of its keys.
+//! The settings that all daemons of operators have, and how a configuration is loaded.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
-use iono_bls::SecretKey;
-use iono_identity::{PassphraseSource, bls_keystore, keystore};
-use serde::Deserialize;
+pub use iono_chain::ChainConfig;
+use iono_store::{SharedStore, StoreError};
+pub use iono_telemetry::TelemetryConfig;
 use serde::de::DeserializeOwned;
 
-/// Name of the systemd credential with the hot key's passphrase.
-const HOT_KEY_CREDENTIAL: &str = "hot-key-passphrase";
-/// Name of the systemd credential with the BLS key's passphrase.
-const BLS_KEY_CREDENTIAL: &str = "bls-key-passphrase";
-/// Environment variable with the path of the hot key's passphrase file.
-const PASSPHRASE_VARIABLE: &str = "IONO_PASSPHRASE_FILE";
+use crate::keys::KeysConfig;
 
-/// The `[keys]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct KeysConfig {
-    /// Keystore file (Web3 secret storage), mode 0600.
-    pub hot_key: PathBuf,
-    /// File with its passphrase; by default the file in IONO_PASSPHRASE_FILE, or else a systemd credential.
-    #[serde(default)]
-    pub passphrase_file: Option<PathBuf>,
-}
+/// A daemon's whole configuration, as [`daemon_settings!`](crate::daemon_settings) declares it.
+pub trait Settings: DeserializeOwned + Sync {
+    /// Name of the program and of its store.
+    const NAME: &str;
+    /// Default path of the file.
+    const FILE: &str;
+    /// Environment variable with another path.
+    const FILE_VARIABLE: &str;
+    /// Prefix of environment variables that override settings.
+    const VARIABLE_PREFIX: &str;
 
-impl KeysConfig {
-    /// Opens the hot key.
+    /// The `[chain]` table.
+    fn chain(&self) -> &ChainConfig;
+
+    /// The `[keys]` table.
+    fn keys(&self) -> &KeysConfig;
+
+    /// The `[telemetry]` table.
+    fn telemetry(&self) -> &TelemetryConfig;
+
+    /// URL of the store.
+    fn store_url(&self) -> String;
+
+    /// Opens the store, also while the daemon runs.
+    fn open_store(&self) -> impl Future<Output = Result<SharedStore, StoreError>> {
+        async { iono_store::connect(&self.store_url(), Self::NAME).await }
+    }
+
+    /// Loads the file and applies environment variables and `--set` overrides. The file may be absent, since every
+    /// setting can come from the environment.
     ///
     /// # Errors
-    /// When there is no passphrase, or the keystore cannot be opened with it.
-    pub async fn open(&self) -> Result<PrivateKeySigner> {
-        let source = match &self.passphrase_file {
-            Some(file) => PassphraseSource::File(file.clone()),
-            None if std::env::var_os(PASSPHRASE_VARIABLE).is_some() => {
-                PassphraseSource::EnvFile(PASSPHRASE_VARIABLE.to_owned())
-            }
-            None => PassphraseSource::Credential(HOT_KEY_CREDENTIAL.to_owned()),
+    /// When the file cannot be read, or a setting is wrong or missing.
+    fn load(
+        path: &Path,
+        variables: impl IntoIterator<Item = (String, String)>,
+        overrides: &[String],
+    ) -> Result<Self> {
+        let text = match std::fs::read_to_string(path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
+            Err(error) => return Err(error).with_context(|| format!("cannot read {}", path.display())),
         };
-        let passphrase = source.read().context("no passphrase: set keys.passphrase_file")?;
-        Ok(keystore::open(&self.hot_key, &passphrase).await?)
+        let place = path.display().to_string();
+        Ok(iono_settings::parse(&place, &text, Self::VARIABLE_PREFIX, variables, overrides)?)
     }
 }
 
-/// Opens an operator's BLS key; without `passphrase_file` its passphrase is a systemd credential.
+/// Declares a daemon's [`Settings`]: the given tables, and `data_dir`, `store`, `[chain]`, `[keys]` and `[telemetry]`.
 ///
-/// # Errors
-/// When there is no passphrase, or the keystore cannot be opened with it.
-pub async fn open_operator_key(file: &Path, passphrase_file: Option<&Path>) -> Result<SecretKey> {
-    let source = match passphrase_file {
-        Some(file) => PassphraseSource::File(file.to_owned()),
-        None => PassphraseSource::Credential(BLS_KEY_CREDENTIAL.to_owned()),
-    };
-    let passphrase = source.read().context("no passphrase: set operator.passphrase_file")?;
-    Ok(bls_keystore::open(file, &passphrase).await?)
-}
+/// It is a macro because with `#[serde(flatten)]` errors name neither the line nor the known keys.
+#[macro_export]
+macro_rules! daemon_settings {
+    (
+        name: $name:literal,
+        variables: $variables:literal,
+        $(#[$meta:meta])*
+        $vis:vis struct $config:ident { $($tables:tt)* }
+    ) => {
+        $(#[$meta])*
+        #[derive(Debug, Clone, serde::Deserialize)]
+        #[serde(deny_unknown_fields)]
+        $vis struct $config {
+            /// Folder of the database, unless `store` is set.
+            data_dir: std::path::PathBuf,
+            /// `sqlite:PATH` or `postgres://…`.
+            #[serde(default)]
+            store: Option<String>,
+            /// Which chain and which contracts.
+            chain: $crate::settings::ChainConfig,
+            /// The key that pays for gas.
+            keys: $crate::keys::KeysConfig,
+            $($tables)*
+            /// Logs, metrics and health.
+            #[serde(default)]
+            telemetry: $crate::settings::TelemetryConfig,
+        }
 
-/// Loads a configuration file and applies the environment variables that begin with `prefix`, and `--set`
-/// overrides. The file may be absent, since every setting can come from the environment.
-///
-/// # Errors
-/// When the file cannot be read, or a setting is wrong or missing.
-pub fn load<T: DeserializeOwned>(
-    path: &Path,
-    prefix: &str,
-    variables: impl IntoIterator<Item = (String, String)>,
-    overrides: &[String],
-) -> Result<T> {
-    let text = match std::fs::read_to_string(path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
-        Err(error) => return Err(error).with_context(|| format!("cannot read {}", path.display())),
+        impl $crate::settings::Settings for $config {
+            const NAME: &str = $name;
+            const FILE: &str = concat!("/etc/ionosphere/", $name, ".toml");
+            const FILE_VARIABLE: &str = concat!($variables, "_CONFIG");
+            const VARIABLE_PREFIX: &str = concat!($variables, "__");
+
+            fn chain(&self) -> &$crate::settings::ChainConfig {
+                &self.chain
+            }
+
+            fn keys(&self) -> &$crate::keys::KeysConfig {
+                &self.keys
+            }
+
+            fn telemetry(&self) -> &$crate::settings::TelemetryConfig {
+                &self.telemetry
+            }
+
+            fn store_url(&self) -> String {
+                let file = self.data_dir.join(concat!($name, ".db"));
+                self.store.clone().unwrap_or_else(|| format!("sqlite:{}", file.display()))
+            }
+        }
     };
-    Ok(iono_settings::parse(&path.display().to_string(), &text, prefix, variables, overrides)?)
 }

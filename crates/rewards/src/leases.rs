@@ -1,12 +1,15 @@
-//! What leases paid, how they ended, and which ones ran in a slot, from the logs of `LeaseBook` and `PaymentTokens`.
+//! What leases paid, how they ended, which ones ran in a slot, and which have downtime to settle, from the logs of
+//! `LeaseBook` and `PaymentTokens`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
 use iono_bindings::enums::close_reason;
+use iono_challenge::Slots;
+use iono_primitives::LeaseId;
 
 /// Limit of an amount, far above all SPON, so that sums cannot overflow.
 const MAX_AMOUNT: u128 = 1 << 96;
@@ -36,8 +39,19 @@ struct Lease {
     words: LeaseWords,
     /// `None` until it is confirmed.
     start: Option<u64>,
+    /// Since when it is paused. That time cannot be settled.
     paused: Option<u64>,
     is_closed: bool,
+    /// Ends of the slots in which its provider was down and that are not settled.
+    down: BTreeSet<u64>,
+}
+
+impl Lease {
+    /// Whether a part of a slot of downtime that ended before `time` can be settled.
+    fn is_due(&self, time: u64) -> bool {
+        let is_billed = self.words.settled_to < self.words.end.min(self.paused.unwrap_or(u64::MAX));
+        self.start.is_some() && is_billed && self.down.first().is_some_and(|end| *end <= time)
+    }
 }
 
 /// All leases that can still pay something.
@@ -67,7 +81,7 @@ impl Leases {
     }
 
     /// `None` for an event that changes nothing.
-    pub(crate) fn apply(&mut self, event: Event) -> Option<()> {
+    pub(crate) fn apply(&mut self, slots: &Slots, event: Event) -> Option<()> {
         match event {
             Event::LeaseCreated(e) => self.open(e.lease, [e.word0, e.word1]),
             Event::LeaseReopened(e) => self.open(e.lease, [e.word0, e.word1]),
@@ -83,6 +97,7 @@ impl Leases {
             Event::LeaseSettled(e) => {
                 let lease = self.get(e.lease)?;
                 lease.words.settled_to = e.settledTo.saturating_to();
+                lease.down.retain(|end| *end > lease.words.settled_to);
                 let LeaseWords { provider, token, decimals, .. } = lease.words;
                 let unit = U256::from(10_u64.pow(18_u32.saturating_sub(decimals.into())));
                 self.activity.entry(provider).or_default().fees +=
@@ -101,15 +116,27 @@ impl Leases {
                     _ => {}
                 }
             }
+            Event::DowntimeRecorded(e) => {
+                let end = slots.start(e.hour.saturating_to::<u64>().saturating_add(1));
+                let down: BTreeSet<u32> = e.providers.iter().map(U256::saturating_to).collect();
+                for lease in self.leases.values_mut().filter(|lease| down.contains(&lease.words.provider)) {
+                    lease.down.insert(end);
+                }
+            }
             _ => return None,
         }
         Some(())
     }
 
+    /// Leases with downtime of slots that ended before `time`, sorted.
+    pub(crate) fn to_settle(&self, time: u64) -> Vec<LeaseId> {
+        self.leases.iter().filter(|(_, lease)| lease.is_due(time)).map(|(id, _)| LeaseId(*id)).collect()
+    }
+
     /// Ends the slot of these unix seconds; returns the activity by provider.
     pub(crate) fn end_slot(&mut self, slot: &Range<u64>) -> BTreeMap<u32, Activity> {
         let mut activity = std::mem::take(&mut self.activity);
-        self.leases.retain(|id, Lease { words, start, paused, is_closed }| {
+        self.leases.retain(|id, Lease { words, start, paused, is_closed, .. }| {
             let Some(start) = *start else { return !*is_closed };
             let seconds = slot.end.min(paused.unwrap_or(words.end)).saturating_sub(slot.start.max(start));
             if seconds != 0 {
@@ -124,11 +151,122 @@ impl Leases {
     }
 
     fn open(&mut self, lease: U256, words: [U256; 2]) {
-        let opened = Lease { words: LeaseWords::read(words), start: None, paused: None, is_closed: false };
+        let opened = Lease {
+            words: LeaseWords::read(words),
+            start: None,
+            paused: None,
+            is_closed: false,
+            down: BTreeSet::new(),
+        };
         self.leases.insert(lease.saturating_to(), opened);
     }
 
     fn get(&mut self, lease: U256) -> Option<&mut Lease> {
         self.leases.get_mut(&lease.saturating_to())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy::sol_types::{SolEvent, SolEventInterface as _};
+    use iono_bindings::ILeaseBook as I;
+
+    use super::*;
+
+    fn apply(leases: &mut Leases, event: &impl SolEvent) {
+        let slots = Slots::new(86_400, 3_600).unwrap();
+        let log = event.encode_log_data();
+        leases.apply(&slots, Event::decode_raw_log(log.topics(), &log.data).unwrap());
+    }
+
+    /// Leases 1 and 2 of provider 7 and lease 3 of provider 8, confirmed at 3,000 s; lease 4 is not confirmed.
+    fn leases() -> Leases {
+        let mut leases = Leases::default();
+        for (lease, provider) in [(1, 7), (2, 7), (3, 8), (4, 7)] {
+            let [word0, word1] = LeaseWords { provider, ..LeaseWords::default() }.packed();
+            let (lease, provider) = (U256::from(lease), U256::from(provider));
+            apply(&mut leases, &I::LeaseCreated { lease, wallet: U256::ONE, provider, word0, word1 });
+            if lease != U256::from(4) {
+                let (start, end) = (U256::from(3_000), U256::from(90_000));
+                apply(&mut leases, &I::LeaseConfirmed { lease, provider, start, end });
+            }
+        }
+        leases
+    }
+
+    fn down(leases: &mut Leases, hour: u64) {
+        apply(leases, &I::DowntimeRecorded { hour: U256::from(hour), providers: vec![U256::from(7)] });
+    }
+
+    fn settled(leases: &mut Leases, lease: u64, settled_to: u64) {
+        let (lease, settled_to, zero) = (U256::from(lease), U256::from(settled_to), U256::ZERO);
+        apply(
+            leases,
+            &I::LeaseSettled {
+                lease,
+                provider: zero,
+                settledTo: settled_to,
+                net: zero,
+                fee: zero,
+                fizz: zero,
+            },
+        );
+    }
+
+    #[test]
+    fn leases_of_a_provider_that_was_down_are_settled_once() {
+        let mut leases = leases();
+        assert!(leases.to_settle(u64::MAX).is_empty());
+        down(&mut leases, 1);
+        assert!(leases.to_settle(7_199).is_empty());
+        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        settled(&mut leases, 1, 7_100);
+        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)], "a part of the slot is left");
+        settled(&mut leases, 1, 7_200);
+        assert_eq!(leases.to_settle(7_200), [LeaseId(2)]);
+        down(&mut leases, 3);
+        assert_eq!(leases.to_settle(7_200), [LeaseId(2)], "although the provider is still down");
+        assert_eq!(leases.to_settle(14_400), [LeaseId(1), LeaseId(2)]);
+        settled(&mut leases, 2, 14_400);
+        assert_eq!(leases.to_settle(14_400), [LeaseId(1)], "both slots of lease 2 are settled together");
+    }
+
+    #[test]
+    fn time_that_cannot_be_settled_is_not_tried() {
+        let mut leases = leases();
+        down(&mut leases, 1);
+        apply(&mut leases, &I::LeasePaused { lease: U256::ONE, since: U256::from(5_000) });
+        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        settled(&mut leases, 1, 5_000);
+        assert_eq!(leases.to_settle(7_200), [LeaseId(2)], "the rest is paused");
+        let (secs, refund) = (U256::from(10), U256::ZERO);
+        apply(&mut leases, &I::LeaseResumed { lease: U256::ONE, unbilledSeconds: secs, refund });
+        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        settled(&mut leases, 1, 90_000);
+        down(&mut leases, 24);
+        assert!(!leases.to_settle(u64::MAX).contains(&LeaseId(1)), "it is settled until its end");
+    }
+
+    #[test]
+    fn closed_leases_are_kept_until_they_are_settled() {
+        let mut leases = leases();
+        let close = |lease: u64| I::LeaseClosed {
+            lease: U256::from(lease),
+            wallet: U256::ONE,
+            provider: U256::from(7),
+            reason: 2,
+            end: U256::from(5_000),
+            refund: U256::ZERO,
+        };
+        (1..=4).for_each(|lease| apply(&mut leases, &close(lease)));
+        leases.end_slot(&(3_600..7_200));
+        down(&mut leases, 1);
+        assert_eq!(leases.to_settle(7_200), [LeaseId(1), LeaseId(2)]);
+        settled(&mut leases, 1, 5_000);
+        settled(&mut leases, 2, 5_000);
+        assert!(leases.to_settle(u64::MAX).is_empty());
+        settled(&mut leases, 3, 5_000);
+        leases.end_slot(&(7_200..10_800));
+        assert!(leases.leases.is_empty());
     }
 }

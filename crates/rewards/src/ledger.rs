@@ -5,18 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use alloy::primitives::{Address, Log, U256};
-use alloy::sol_types::{SolEvent as _, SolEventInterface as _};
 use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent, SlotReported};
 use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;
-use iono_bindings::ILeaseBook::ILeaseBookEvents as LeaseEvent;
+use iono_bindings::ILicenseRewards::ILicenseRewardsEvents as LicenseRewardEvent;
+use iono_bindings::IPaymentTokens::IPaymentTokensEvents as TokenEvent;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
 use iono_bindings::IRewardRules::IRewardRulesEvents as RulesEvent;
-use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as LicenseEvent;
+use iono_bindings::IStakeRewards::IStakeRewardsEvents as StakeRewardEvent;
 use iono_bindings::enums::auto_claim;
-use iono_bindings::{AddressBook, EraRules, EraSummary, ILicenseRewards, IPaymentTokens, IStakeRewards};
+use iono_bindings::{AddressBook, EraRules, EraSummary};
 use iono_challenge::{Network, OperatorVotes, ProviderResult, Slots};
-use iono_primitives::ProviderId;
+use iono_primitives::{LeaseId, ProviderId};
 
+use crate::event::{Event, UndecodableEvent};
 use crate::leases::Leases;
 use crate::licenses::Licenses;
 use crate::provider_hours::{self, ProviderHistory, ProviderHour};
@@ -71,48 +72,55 @@ impl Ledger {
             .flatten()
     }
 
-    /// Applies one log, in the chain's order, after `network` has. `None` for a log that is ignored.
-    pub fn apply(&mut self, book: &AddressBook, slots: &Slots, network: &Network, log: &Log) -> Option<()> {
-        let from = Some(log.address);
-        if log.address == book.era_manager? {
-            self.apply_era(slots, EraEvent::decode_log(log).ok()?.data)?;
-        } else if log.address == book.lease_book {
-            self.leases.apply(LeaseEvent::decode_log(log).ok()?.data)?;
-        } else if log.address == book.payment_tokens {
-            let event = IPaymentTokens::PriceSet::decode_log(log).ok()?;
-            self.leases.set_price(event.token.saturating_to(), event.price);
-        } else if log.address == book.provider_registry {
-            let provider = match ProviderEvent::decode_log(log).ok()?.data {
-                ProviderEvent::ProviderRegistered(e) => e.provider,
-                ProviderEvent::RecordChanged(e) => e.provider,
-                _ => return None,
-            };
-            self.history(provider).note_capacity(network.provider(ProviderId(provider.saturating_to()))?);
-        } else if from == book.slark_registry {
-            self.licenses.apply(&LicenseEvent::decode_log(log).ok()?.data);
-        } else if from == book.challenge_manager {
-            match ChallengeEvent::decode_log(log).ok()?.data {
-                ChallengeEvent::SlotReported(e) => self.add_report(slots, network, &e),
-                ChallengeEvent::ProviderPunished(e) if e.slashed.is_zero() => return None,
-                ChallengeEvent::ProviderPunished(e) => self.add_slash(e.provider, e.slashed)?,
+    /// Applies one log, in the chain's order, after `network` has. Other contracts and unknown events are ignored.
+    ///
+    /// # Errors
+    /// When a known event cannot be decoded. The ledger is unchanged then.
+    pub fn apply(
+        &mut self,
+        book: &AddressBook,
+        slots: &Slots,
+        network: &Network,
+        log: &Log,
+    ) -> Result<(), UndecodableEvent> {
+        let Some(event) = Event::decode(book, log)? else { return Ok(()) };
+        match event {
+            Event::Era(event) => _ = self.apply_era(slots, event),
+            Event::Lease(event) => _ = self.leases.apply(slots, event),
+            Event::Token(TokenEvent::PriceSet(e)) => self.leases.set_price(e.token.saturating_to(), e.price),
+            Event::Provider(ProviderEvent::ProviderRegistered(e)) => self.note_capacity(network, e.provider),
+            Event::Provider(ProviderEvent::RecordChanged(e)) => self.note_capacity(network, e.provider),
+            Event::License(event) => self.licenses.apply(&event),
+            Event::Challenge(ChallengeEvent::SlotReported(e)) => self.add_report(slots, network, &e),
+            Event::Challenge(ChallengeEvent::ProviderPunished(e)) if !e.slashed.is_zero() => {
+                self.add_slash(e.provider, e.slashed);
             }
-        } else if from == book.reward_rules {
-            match RulesEvent::decode_log(log).ok()?.data {
-                RulesEvent::RulesSet(e) => _ = self.rules.insert(e.fromEra.saturating_to(), e.rules),
-                RulesEvent::Attested(e) => self.history(e.provider).attested = e.attributes.saturating_to(),
-                RulesEvent::EmissionSet(_) => return None,
+            Event::Rules(RulesEvent::RulesSet(e)) => {
+                _ = self.rules.insert(e.fromEra.saturating_to(), e.rules)
             }
-        } else if from == book.stake_rewards {
-            let event = IStakeRewards::AutoClaimSet::decode_log(log).ok()?;
-            let staker = (event.provider.saturating_to(), event.staker);
-            match event.mode {
-                auto_claim::OFF => self.claiming_stakers.remove(&staker),
-                _ => self.claiming_stakers.insert(staker),
-            };
-        } else if from == book.license_rewards {
-            self.claiming_owners.insert(ILicenseRewards::ProviderChosen::decode_log(log).ok()?.owner);
+            Event::Rules(RulesEvent::Attested(e)) => {
+                self.history(e.provider).attested = e.attributes.saturating_to();
+            }
+            Event::StakeReward(StakeRewardEvent::AutoClaimSet(e)) => {
+                let staker = (e.provider.saturating_to(), e.staker);
+                match e.mode {
+                    auto_claim::OFF => self.claiming_stakers.remove(&staker),
+                    _ => self.claiming_stakers.insert(staker),
+                };
+            }
+            Event::LicenseReward(LicenseRewardEvent::ProviderChosen(e)) => {
+                self.claiming_owners.insert(e.owner);
+            }
+            _ => {}
         }
-        Some(())
+        Ok(())
+    }
+
+    /// Leases whose provider was down in a slot that ended before a unix time and is not settled, sorted. A settlement
+    /// after the holdback returns the slot's price to the tenant.
+    #[must_use]
+    pub fn leases_to_settle(&self, time: u64) -> Vec<LeaseId> {
+        self.leases.to_settle(time)
     }
 
     /// The records of the oldest era that can be closed at a unix time: the report of its last slot is there, or is
@@ -206,6 +214,12 @@ impl Ledger {
             }
         }
         Some(())
+    }
+
+    fn note_capacity(&mut self, network: &Network, provider: U256) {
+        if let Some(listed) = network.provider(ProviderId(provider.saturating_to())) {
+            self.history(provider).note_capacity(listed);
+        }
     }
 
     fn history(&mut self, provider: U256) -> &mut ProviderHistory {

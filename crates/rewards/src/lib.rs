@@ -3,6 +3,7 @@
 
 mod budget;
 pub mod emission;
+mod event;
 mod leases;
 mod ledger;
 mod licenses;
@@ -12,5 +13,6 @@ mod records;
 pub mod tiers;
 
 pub use budget::{Budget, Class, Funds};
+pub use event::UndecodableEvent;
 pub use ledger::{ClosedEra, Ledger};
 pub use records::{EraRecords, Proven, totals};

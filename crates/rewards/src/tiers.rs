@@ -68,6 +68,28 @@ pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8) -> Vec<Req
         .collect()
 }
 
+/// Eras in a row after which a tier changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Streaks {
+    /// In which a provider met the next tier.
+    pub provider_promotion: u16,
+    /// In which a provider missed its own tier.
+    pub provider_demotion: u16,
+    /// In which a license met the next tier.
+    pub license_promotion: u16,
+    /// In which a license missed its own tier.
+    pub license_demotion: u16,
+}
+
+impl Streaks {
+    /// Reads them from the rules.
+    #[must_use]
+    pub fn of(rules: &EraRules) -> Self {
+        let [provider_promotion, provider_demotion, license_promotion, license_demotion] = rules.streaks;
+        Self { provider_promotion, provider_demotion, license_promotion, license_demotion }
+    }
+}
+
 /// A provider's tier, with the eras in a row in which it met the next one, or missed its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
@@ -96,10 +118,11 @@ impl Progress {
         let meets = |tier| requirements(rules, record, tier).into_iter().all(Requirement::is_met);
         self.above = if tier > 1 && meets(tier - 1) { self.above.saturating_add(1) } else { 0 };
         self.below = if tier < WORST && !meets(tier) { self.below.saturating_add(1) } else { 0 };
-        let next = if self.above >= rules.streaks[0] {
+        let streaks = Streaks::of(rules);
+        let next = if self.above >= streaks.provider_promotion {
             tier - 1
         } else {
-            tier + u8::from(self.below >= rules.streaks[1])
+            tier + u8::from(self.below >= streaks.provider_demotion)
         };
         if next != tier && has_stake_for(next) {
             *self = Self::new(next);

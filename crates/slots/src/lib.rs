@@ -6,7 +6,7 @@ mod deployment;
 mod first_block;
 mod seed;
 
-pub use clock::{now, sleep_until};
+pub use clock::{now, sleep, sleep_until};
 pub use deployment::Deployment;
 pub use first_block::first_block_since;
 pub use seed::read_seed;

@@ -130,7 +130,7 @@ impl<'a> SlarkQuorum<'a> {
         let (book, mut network, mut ledger) = (&self.net.book, Network::default(), Ledger::default());
         for log in self.net.anvil.provider().get_logs(&Filter::new().from_block(0)).await? {
             network.apply(book, &self.slots, &log.inner, log.block_number.unwrap_or(0));
-            ledger.apply(book, &self.slots, &network, &log.inner);
+            ledger.apply(book, &self.slots, &network, &log.inner)?;
         }
         Ok(ledger)
     }

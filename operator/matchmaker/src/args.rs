@@ -1,29 +1,17 @@
 //! The command line of `matchmaker`.
 
-use std::path::PathBuf;
-
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
+use iono_operator_node::program::Options;
+
+use crate::config::Config;
 
 /// Resolves orders as soon as their seed exists and earns the match fee.
 #[derive(Debug, Parser)]
 #[command(name = "matchmaker", version)]
 pub(crate) struct Cli {
-    /// Configuration file; it may be absent when variables and --set say everything.
-    #[arg(
-        long,
-        short,
-        global = true,
-        env = "IONO_MATCHMAKER_CONFIG",
-        default_value = "/etc/ionosphere/matchmaker.toml"
-    )]
-    pub(crate) config: PathBuf,
-    /// Overrides one setting; may be repeated.
-    #[arg(long = "set", global = true, value_name = "SECTION.KEY=VALUE")]
-    pub(crate) set: Vec<String>,
-    /// Prints the result as JSON on stdout.
-    #[arg(long, global = true)]
-    pub(crate) json: bool,
+    #[command(flatten)]
+    pub(crate) options: Options<Config>,
     /// What to do.
     #[command(subcommand)]
     pub(crate) command: Command,

@@ -7,23 +7,14 @@ use iono_bls::SecretKey;
 use iono_chain::Rpc;
 use iono_operator_node::check::{Connected, Findings};
 use iono_operator_node::drand;
+use iono_operator_node::settings::Settings as _;
 use iono_primitives::money::format_decimal;
 
 use crate::config::{Config, DRAND_SETTING};
 
 /// Runs all checks; stops early when the next ones are impossible.
-pub(crate) async fn run(config: Result<Config>) -> Findings {
-    let mut findings = Findings::default();
-    if let Some(config) = findings.record("configuration", config, |_| "readable".to_owned()) {
-        run_with(&config, &mut findings).await;
-    }
-    findings
-}
-
-async fn run_with(config: &Config, findings: &mut Findings) {
-    let store = config.store_url();
-    let connected = findings.connect((&store, "matchmaker"), &config.keys, &config.chain).await;
-    let Some(Connected { key, book, rpc }) = connected else { return };
+pub(crate) async fn run(config: &Config, findings: &mut Findings) {
+    let Some(Connected { key, book, rpc }) = findings.connect(config).await else { return };
     for (name, address) in [
         ("order book", book.order_book),
         ("lease book", book.lease_book),
@@ -36,7 +27,7 @@ async fn run_with(config: &Config, findings: &mut Findings) {
     let seeds = drand::check_source(rpc.provider(), book.randomness, relay, DRAND_SETTING).await;
     findings.record("seeds", seeds, Clone::clone);
     if let Some(key) = key {
-        findings.check_gas_money(&rpc, key.address(), config.chain.sender.low_balance_gwei).await;
+        findings.check_gas_money(&rpc, key.address(), config.chain().sender.low_balance_gwei).await;
     }
     if config.operator.key.is_some() {
         let secret = config.open_operator_key().await;

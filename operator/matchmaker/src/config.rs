@@ -1,43 +1,28 @@
 //! The daemon's configuration.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 use iono_bls::SecretKey;
-use iono_chain::ChainConfig;
-use iono_operator_node::settings::{self, KeysConfig};
-use iono_telemetry::TelemetryConfig;
+use iono_operator_node::{daemon_settings, keys};
 use serde::Deserialize;
-
-/// Prefix of environment variables that override settings.
-const VARIABLE_PREFIX: &str = "IONO_MATCHMAKER__";
 
 /// Name of the setting with the relay's URL, for messages.
 pub(crate) const DRAND_SETTING: &str = "keeper.drand";
 
-/// The whole configuration.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Config {
-    /// Folder of the database, unless `store` is set.
-    pub(crate) data_dir: PathBuf,
-    /// `sqlite:PATH` or `postgres://…`.
-    #[serde(default)]
-    pub(crate) store: Option<String>,
-    /// Which chain and which contracts.
-    pub(crate) chain: ChainConfig,
-    /// The key that pays for gas and earns the fees.
-    pub(crate) keys: KeysConfig,
-    /// How orders are resolved and leases ended.
-    #[serde(default)]
-    pub(crate) keeper: KeeperConfig,
-    /// Participation in the quorum.
-    #[serde(default)]
-    pub(crate) operator: OperatorConfig,
-    /// Logs, metrics and health.
-    #[serde(default)]
-    pub(crate) telemetry: TelemetryConfig,
+daemon_settings! {
+    name: "matchmaker",
+    variables: "IONO_MATCHMAKER",
+    /// The whole configuration.
+    pub(crate) struct Config {
+        /// How orders are resolved and leases ended.
+        #[serde(default)]
+        pub(crate) keeper: KeeperConfig,
+        /// Participation in the quorum.
+        #[serde(default)]
+        pub(crate) operator: OperatorConfig,
+    }
 }
 
 /// The `[keeper]` table.
@@ -89,30 +74,17 @@ impl Default for OperatorConfig {
 }
 
 impl Config {
-    /// Loads the file and applies environment variables and `--set` overrides.
-    pub(crate) fn load(
-        path: &Path,
-        variables: impl IntoIterator<Item = (String, String)>,
-        overrides: &[String],
-    ) -> Result<Self> {
-        settings::load(path, VARIABLE_PREFIX, variables, overrides)
-    }
-
-    /// URL of the store.
-    pub(crate) fn store_url(&self) -> String {
-        let file = || format!("sqlite:{}", self.data_dir.join("matchmaker.db").display());
-        self.store.clone().unwrap_or_else(file)
-    }
-
     /// Opens the BLS key, if there is one.
     pub(crate) async fn open_operator_key(&self) -> Result<Option<SecretKey>> {
         let Some(file) = &self.operator.key else { return Ok(None) };
-        settings::open_operator_key(file, self.operator.passphrase_file.as_deref()).await.map(Some)
+        keys::open_operator_key(file, self.operator.passphrase_file.as_deref()).await.map(Some)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_operator_node::settings::Settings as _;
+
     use super::*;
 
     const FILE: &str =

@@ -7,6 +7,7 @@ mod args;
 mod auctions;
 mod check;
 mod config;
+mod follow;
 mod journal;
 mod keeper;
 mod market;
@@ -26,10 +27,9 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser as _};
-use iono_operator_node::program::{self, print_result};
+use iono_operator_node::program;
 
 use args::{Cli, Command};
-use config::Config;
 
 /// Fail-points of this daemon, besides those of the chain crate.
 const FAIL_POINTS: &[&str] = &[
@@ -56,19 +56,12 @@ async fn main() -> ExitCode {
     program::run(dispatch(cli)).await
 }
 
-async fn dispatch(cli: Cli) -> Result<ExitCode> {
-    let config = || Config::load(&cli.config, std::env::vars(), &cli.set);
-    match cli.command {
-        Command::Run { list_failpoints: true } => {
-            program::print_fail_points(cli.json, &[FAIL_POINTS, iono_chain::FAIL_POINTS])?;
-        }
-        Command::Run { .. } => run::run(config()?).await?,
-        Command::Status => print_result(cli.json, &status::read(&config()?).await?)?,
-        Command::Check => {
-            let findings = check::run(config()).await;
-            print_result(cli.json, &findings)?;
-            return Ok(if findings.passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
-        }
+async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
+    match command {
+        Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
+        Command::Run { .. } => run::run(options.settings()?).await?,
+        Command::Status => options.print(&status::read(&options.settings()?).await?)?,
+        Command::Check => return options.check(check::run).await,
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "matchmaker", &mut std::io::stdout());
         }

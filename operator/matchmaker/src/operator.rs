@@ -89,7 +89,7 @@ impl Operator {
         };
         tokio::select! {
             Some(share) = self.inbox.recv() => Event::Share(Box::new(share)),
-            Some(work) = self.work.join_next() => Event::WorkFinished(work.unwrap_or(FinishedWork::Sent)),
+            Some(work) = self.work.join_next() => Event::WorkFinished(work.expect("the operator's work panicked")),
             () = grace => Event::GraceOver,
         }
     }

@@ -6,16 +6,17 @@ use std::sync::Arc;
 
 use alloy::primitives::keccak256;
 use iono_operator_node::drand::Drand;
+use iono_operator_node::settings::Settings as _;
 use iono_primitives::{LeaseId, OrderId};
 use iono_quorum::Roster;
-use iono_store::StoredLog;
+use iono_store::{SharedStore, StoredLog};
 use tokio::task::JoinSet;
 
 use crate::auctions::Auctions;
 use crate::config::Config;
 use crate::keeper::{Keeper, Outcome};
 use crate::market::{BLOCK_HASH_HISTORY, Market, Order};
-use crate::operator::{Event, Operator};
+use crate::operator::Operator;
 use crate::reader::Reader;
 use crate::view::ChainView;
 use crate::watch::{WrongMatch, find_wrong_matches, is_match_log};
@@ -45,6 +46,7 @@ pub(crate) struct Retry {
 /// Everything that the daemon keeps in memory.
 pub(crate) struct MatchmakerState {
     pub(crate) config: Config,
+    pub(crate) store: SharedStore,
     pub(crate) keeper: Keeper,
     pub(crate) reader: Reader,
     pub(crate) market: Market,
@@ -62,47 +64,10 @@ pub(crate) struct MatchmakerState {
     pub(crate) wrong_matches: BTreeMap<OrderId, Arc<WrongMatch>>,
 }
 
-enum WorkEvent {
-    AttemptFinished(KeeperTask, Outcome),
-    Operator(Event),
-}
-
 impl MatchmakerState {
     /// Blocks after which ended orders and leases are dropped.
     pub(crate) fn retention_blocks(&self) -> u64 {
-        self.config.chain.finality_depth.max(self.config.keeper.quorum_blocks)
-    }
-
-    /// Waits for the next event other than an update of the chain, and handles it. May be cancelled and called
-    /// again.
-    pub(crate) async fn handle_next_event(&mut self) {
-        let operator = async {
-            match &mut self.operator {
-                Some(operator) => operator.next_event().await,
-                None => std::future::pending().await,
-            }
-        };
-        let event = tokio::select! {
-            Some(Ok((task, outcome))) = self.attempts.join_next() => WorkEvent::AttemptFinished(task, outcome),
-            event = operator => WorkEvent::Operator(event),
-        };
-        match event {
-            WorkEvent::AttemptFinished(task, outcome) => self.finish(task, outcome),
-            WorkEvent::Operator(event) => {
-                let (operator, view) = self.operator_and_view();
-                if let Some(operator) = operator {
-                    operator.on_event(event, &view);
-                }
-            }
-        }
-    }
-
-    /// Cancels all running tasks.
-    pub(crate) async fn stop(&mut self) {
-        self.attempts.shutdown().await;
-        if let Some(operator) = &mut self.operator {
-            operator.work.shutdown().await;
-        }
+        self.config.chain().finality_depth.max(self.config.keeper.quorum_blocks)
     }
 
     /// Starts all tasks that are due at the head, whose timestamp is `now`.
@@ -184,7 +149,7 @@ impl MatchmakerState {
         }
     }
 
-    fn operator_and_view(&mut self) -> (Option<&mut Operator>, ChainView<'_>) {
+    pub(crate) fn operator_and_view(&mut self) -> (Option<&mut Operator>, ChainView<'_>) {
         let view = ChainView {
             head: self.head,
             market: &self.market,
@@ -203,7 +168,7 @@ impl MatchmakerState {
     }
 
     /// Handles the end of an attempt: schedules the next one if there is to be one.
-    fn finish(&mut self, task: KeeperTask, outcome: Outcome) {
+    pub(crate) fn finish(&mut self, task: KeeperTask, outcome: Outcome) {
         self.running.remove(&task);
         match (task, outcome) {
             (KeeperTask::ChallengeMatch(order), Outcome::Done) => {

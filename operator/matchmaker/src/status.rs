@@ -7,6 +7,7 @@ use alloy::providers::{DynProvider, Provider as _};
 use anyhow::{Context, Result};
 use iono_bindings::{IERC20, IEscrow, IOperatorRegistry, IPaymentTokens};
 use iono_chain::Rpc;
+use iono_operator_node::settings::Settings as _;
 use iono_primitives::money::format_decimal;
 use iono_store::SharedStore;
 use iono_telemetry::Health;
@@ -58,7 +59,7 @@ impl OperatorStatus {
     async fn read(config: &Config, chain: &DynProvider, store: &SharedStore) -> Result<Option<Self>> {
         let Some(file) = &config.operator.key else { return Ok(None) };
         let key = iono_identity::bls_keystore::public_key(file)?;
-        let registry = config.chain.address_book()?.operator_registry;
+        let registry = config.chain().address_book()?.operator_registry;
         let roster = roster::load(store, registry).await?;
         let era: u32 = IOperatorRegistry::new(registry, chain).currentEra().call().await?.saturating_to();
         let number = roster.operator_of(&key);
@@ -119,14 +120,14 @@ struct EarnedFees {
 
 /// Reads the status.
 pub(crate) async fn read(config: &Config) -> Result<Status> {
-    let book = config.chain.address_book()?;
-    let keeper = iono_identity::keystore::address(&config.keys.hot_key)?;
+    let book = config.chain().address_book()?;
+    let keeper = iono_identity::keystore::address(&config.keys().hot_key)?;
     let keeper = match keeper {
         Some(address) => address,
-        None => config.keys.open().await?.address(),
+        None => config.keys().open().await?.address(),
     };
-    let store = iono_store::connect(&config.store_url(), "matchmaker").await?;
-    let rpc = Rpc::for_command(&config.chain, book.chain_id, Health::default().check("rpc"))?;
+    let store = config.open_store().await?;
+    let rpc = Rpc::for_command(config.chain(), book.chain_id, Health::default().check("rpc"))?;
     let market = Market::load(&store, config.keeper.drand.is_some()).await?;
     let provider = rpc.provider();
     let tokens = IPaymentTokens::new(book.payment_tokens, provider);

@@ -1,29 +1,17 @@
 //! The command line of `slark`.
 
-use std::path::PathBuf;
-
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
+use iono_operator_node::program::Options;
+
+use crate::config::Config;
 
 /// Checks that providers have the hardware that they registered, and that they are online.
 #[derive(Debug, Parser)]
 #[command(name = "slark", version)]
 pub(crate) struct Cli {
-    /// Configuration file; it may be absent when variables and --set say everything.
-    #[arg(
-        long,
-        short,
-        global = true,
-        env = "IONO_SLARK_CONFIG",
-        default_value = "/etc/ionosphere/slark.toml"
-    )]
-    pub(crate) config: PathBuf,
-    /// Overrides one setting; may be repeated.
-    #[arg(long = "set", global = true, value_name = "SECTION.KEY=VALUE")]
-    pub(crate) set: Vec<String>,
-    /// Prints the result as JSON on stdout.
-    #[arg(long, global = true)]
-    pub(crate) json: bool,
+    #[command(flatten)]
+    pub(crate) options: Options<Config>,
     /// What to do.
     #[command(subcommand)]
     pub(crate) command: Command,

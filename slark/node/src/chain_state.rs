@@ -6,13 +6,12 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use alloy::sol_types::SolEvent as _;
+use anyhow::Result;
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
-use iono_rewards::Ledger;
+use iono_rewards::{Ledger, UndecodableEvent};
 use iono_slots::Deployment;
-use iono_store::{LogQuery, SharedStore, StoreError, StoredLog};
-
-use crate::leases::Leases;
+use iono_store::{LogQuery, SharedStore, StoredLog};
 
 /// Blocks whose logs are read at once.
 const RANGE: u64 = 50_000;
@@ -32,7 +31,6 @@ pub(crate) struct Reported {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChainState {
     pub(crate) network: Network,
-    pub(crate) leases: Leases,
     pub(crate) ledger: Ledger,
     /// The newest reports by slot.
     pub(crate) reports: BTreeMap<u64, Arc<Reported>>,
@@ -55,13 +53,17 @@ impl ChainState {
     }
 
     /// Applies the logs of all blocks up to `last`, in the chain's order.
-    pub(crate) fn apply(&mut self, deployment: &Deployment, logs: &[StoredLog], last: u64) {
+    pub(crate) fn apply(
+        &mut self,
+        deployment: &Deployment,
+        logs: &[StoredLog],
+        last: u64,
+    ) -> Result<(), UndecodableEvent> {
+        // After an error only some logs are applied, so no later block may continue this state.
+        self.next = 0;
         for StoredLog { block, log, .. } in logs {
             self.network.apply(&deployment.book, &deployment.slots, log, *block);
-            self.ledger.apply(&deployment.book, &deployment.slots, &self.network, log);
-            if log.address == deployment.lease_book {
-                self.leases.apply(&deployment.slots, log);
-            }
+            self.ledger.apply(&deployment.book, &deployment.slots, &self.network, log)?;
             if log.address == deployment.domain.manager
                 && let Ok(event) = SlotReported::decode_log(log)
             {
@@ -74,6 +76,7 @@ impl ChainState {
             }
         }
         self.next = last + 1;
+        Ok(())
     }
 }
 
@@ -91,14 +94,14 @@ impl History {
     }
 
     /// The state before a block, all of whose predecessors must be stored.
-    pub(crate) async fn before(&self, block: u64) -> Result<ChainState, StoreError> {
+    pub(crate) async fn before(&self, block: u64) -> Result<ChainState> {
         let start = || ChainState { next: self.deployment.book.start_block, ..ChainState::default() };
         let earlier = self.slots.values().filter(|state| state.next <= block);
         let mut state = earlier.max_by_key(|state| state.next).cloned().unwrap_or_else(start);
         while state.next < block {
             let last = (state.next + RANGE).min(block) - 1;
             let logs = self.store.logs(&LogQuery::blocks(state.next..=last)).await?;
-            state.apply(&self.deployment, &logs, last);
+            state.apply(&self.deployment, &logs, last)?;
         }
         Ok(state)
     }
@@ -109,7 +112,7 @@ impl History {
         slot: u64,
         first_block: u64,
         seed: B256,
-    ) -> Result<(SlotPlan, ChainState), StoreError> {
+    ) -> Result<(SlotPlan, ChainState)> {
         let state = self.before(first_block).await?;
         let Deployment { slots, repeat_bp, .. } = &*self.deployment;
         Ok((state.network.plan(slots, slot, seed, *repeat_bp), state))

@@ -10,6 +10,7 @@ use iono_bls::SecretKey;
 use iono_chain::Rpc;
 use iono_operator_node::check::{Connected, Findings};
 use iono_operator_node::drand;
+use iono_operator_node::settings::Settings as _;
 use iono_slots::{Deployment, now};
 
 use crate::config::{Config, DRAND_SETTING};
@@ -21,21 +22,11 @@ const MAX_BLOCK_AGE: u64 = 60;
 const MAX_LEAD: u64 = 3;
 
 /// Runs all checks; stops early when the next ones are impossible.
-pub(crate) async fn run(config: Result<Config>) -> Findings {
-    let mut findings = Findings::default();
-    if let Some(config) = findings.record("configuration", config, |_| "readable".to_owned()) {
-        run_with(&config, &mut findings).await;
-    }
-    findings
-}
-
-async fn run_with(config: &Config, findings: &mut Findings) {
-    let store = config.store_url();
-    let connected = findings.connect((&store, "slark"), &config.keys, &config.chain).await;
-    let Some(Connected { key, book, rpc }) = connected else { return };
+pub(crate) async fn run(config: &Config, findings: &mut Findings) {
+    let Some(Connected { key, book, rpc }) = findings.connect(config).await else { return };
     findings.record("clock", check_clock(&rpc).await, Clone::clone);
     if let Some(key) = key {
-        findings.check_gas_money(&rpc, key.address(), config.chain.sender.low_balance_gwei).await;
+        findings.check_gas_money(&rpc, key.address(), config.chain().sender.low_balance_gwei).await;
     }
     let deployment = Deployment::read(book, rpc.provider()).await;
     let describe = |deployment: &Deployment| format!("slots of {} seconds", deployment.slots.length());

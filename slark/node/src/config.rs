@@ -1,44 +1,30 @@
 //! The daemon's configuration.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 use iono_bls::SecretKey;
-use iono_chain::ChainConfig;
-use iono_operator_node::settings::{self, KeysConfig};
-use iono_telemetry::TelemetryConfig;
+use iono_operator_node::{daemon_settings, keys};
 use serde::Deserialize;
 
-/// Prefix of environment variables that override settings.
-const VARIABLE_PREFIX: &str = "IONO_SLARK__";
 /// Name of the setting with the URL of a drand relay, for messages.
 pub(crate) const DRAND_SETTING: &str = "challenges.drand";
 
-/// The whole configuration.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Config {
-    /// Folder of the database, unless `store` is set.
-    pub(crate) data_dir: PathBuf,
-    /// `sqlite:PATH` or `postgres://…`.
-    #[serde(default)]
-    pub(crate) store: Option<String>,
-    /// Which chain and which contracts.
-    pub(crate) chain: ChainConfig,
-    /// The key that pays for gas.
-    pub(crate) keys: KeysConfig,
-    /// The BLS key, and the interface for other operators.
-    pub(crate) operator: OperatorConfig,
-    /// What it does besides its challenges.
-    #[serde(default)]
-    pub(crate) challenges: ChallengesConfig,
-    /// What it does after an era.
-    #[serde(default)]
-    pub(crate) eras: ErasConfig,
-    /// Logs, metrics and health.
-    #[serde(default)]
-    pub(crate) telemetry: TelemetryConfig,
+daemon_settings! {
+    name: "slark",
+    variables: "IONO_SLARK",
+    /// The whole configuration.
+    pub(crate) struct Config {
+        /// The BLS key, and the interface for other operators.
+        pub(crate) operator: OperatorConfig,
+        /// What it does besides its challenges.
+        #[serde(default)]
+        pub(crate) challenges: ChallengesConfig,
+        /// What it does after an era.
+        #[serde(default)]
+        pub(crate) eras: ErasConfig,
+    }
 }
 
 /// The `[operator]` table.
@@ -95,29 +81,16 @@ impl Default for ErasConfig {
 }
 
 impl Config {
-    /// Loads the file and applies environment variables and `--set` overrides.
-    pub(crate) fn load(
-        path: &Path,
-        variables: impl IntoIterator<Item = (String, String)>,
-        overrides: &[String],
-    ) -> Result<Self> {
-        settings::load(path, VARIABLE_PREFIX, variables, overrides)
-    }
-
-    /// URL of the store.
-    pub(crate) fn store_url(&self) -> String {
-        let file = || format!("sqlite:{}", self.data_dir.join("slark.db").display());
-        self.store.clone().unwrap_or_else(file)
-    }
-
     /// Opens the BLS key.
     pub(crate) async fn open_operator_key(&self) -> Result<SecretKey> {
-        settings::open_operator_key(&self.operator.key, self.operator.passphrase_file.as_deref()).await
+        keys::open_operator_key(&self.operator.key, self.operator.passphrase_file.as_deref()).await
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_operator_node::settings::Settings as _;
+
     use super::*;
     use crate::init::TEMPLATE;
 

@@ -1,12 +1,12 @@
 //! Follows the contracts, and starts the work of each slot as soon as the seed of its first block is known.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Result;
-use iono_chain::{ChainError, Follower, Update};
+use iono_chain::{Follower, Update};
+use iono_operator_node::ChainHandler;
 use iono_slots::{first_block_since, now};
-use iono_telemetry::{Check, Shutdown, fail_point};
+use iono_telemetry::{Shutdown, fail_point};
 use tokio::sync::watch;
 
 use crate::chain_state::{ChainState, History};
@@ -15,73 +15,54 @@ use crate::seeds::Seeds;
 use crate::slot::ActiveSlot;
 use crate::{journal, observation, slot_work};
 
-/// Wait after the store failed.
-const STORE_RETRY_DELAY: Duration = Duration::from_secs(2);
-
 /// The task that reads the chain.
 pub(crate) struct ChainFollower {
     pub(crate) node: Arc<Node>,
-    pub(crate) follower: Follower,
     pub(crate) history: History,
     pub(crate) state: watch::Sender<ChainState>,
     pub(crate) seeds: Seeds,
-    pub(crate) check: Check,
     pub(crate) shutdown: Shutdown,
 }
 
-impl ChainFollower {
-    /// Runs until shutdown.
-    pub(crate) async fn run(mut self) {
-        let token = self.shutdown.token();
-        while let Some(update) = token.run_until_cancelled(self.follower.next()).await {
-            let applied = match update {
-                Ok(update) => self.apply(&update).await,
-                Err(error) => Err(error),
-            };
-            match applied {
-                Ok(Some(head)) => {
-                    self.check.ok();
-                    if let Err(error) = self.start_slots(head).await {
-                        tracing::warn!(error = format!("{error:#}"), "a slot cannot begin yet; trying again");
-                    }
-                }
-                Ok(None) => {}
-                Err(error) => {
-                    self.check.fail(error.to_string());
-                    tokio::time::sleep(STORE_RETRY_DELAY).await;
-                }
-            }
-        }
-        self.node.slots.retain(|_| false);
-    }
-
-    /// Commits an update and changes the state accordingly. Returns the head if the update reaches it.
-    async fn apply(&mut self, update: &Update) -> Result<Option<u64>, ChainError> {
+impl ChainHandler for ChainFollower {
+    async fn apply(&mut self, follower: &mut Follower, update: &Update) -> Result<()> {
         fail_point("slark.before_commit");
-        self.follower.commit(update, &[]).await?;
+        follower.commit(update, &[]).await?;
         fail_point("slark.after_commit");
         match update {
             Update::Blocks { from, to, logs, timestamp, .. } => {
-                // Not the next one after a re-org, or when the store failed meanwhile.
+                // Not the next one after a re-org, or when an update failed meanwhile.
                 if !self.state.borrow().is_before(*from) {
                     self.state.send_replace(self.history.before(*from).await?);
                 }
-                let deployment = &self.node.deployment;
+                let mut applied = Ok(());
                 self.state.send_modify(|state| {
-                    state.apply(deployment, logs, to.number);
-                    (state.is_current, state.time) = (update.is_caught_up(), *timestamp);
+                    applied = state.apply(&self.node.deployment, logs, to.number);
+                    (state.is_current, state.time) = (applied.is_ok() && update.is_caught_up(), *timestamp);
                 });
-                Ok(update.is_caught_up().then_some(to.number))
+                Ok(applied?)
             }
             Update::Rollback { to } => {
                 self.history.roll_back(*to);
                 self.node.slots.retain(|slot| slot.first_block <= *to);
                 self.state.send_modify(|state| state.is_current = false);
-                Ok(None)
+                Ok(())
             }
         }
     }
 
+    async fn on_head(&mut self, number: u64, _timestamp: u64) {
+        if let Err(error) = self.start_slots(number).await {
+            tracing::warn!(error = format!("{error:#}"), "a slot cannot begin yet; trying again");
+        }
+    }
+
+    async fn stop(&mut self) {
+        self.node.slots.retain(|_| false);
+    }
+}
+
+impl ChainFollower {
     /// Starts the present slot, and the one before it while its report is missing.
     async fn start_slots(&mut self, head: u64) -> Result<()> {
         let present = self.node.deployment.slots.at(now());

@@ -81,6 +81,8 @@ impl fmt::Display for Initialised {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
+    use iono_operator_node::settings::Settings as _;
+
     use super::*;
     use crate::config::Config;
 
@@ -90,7 +92,7 @@ mod tests {
         let path = folder.path().join("new/slark.toml");
         let made = run(&path, false).await.unwrap();
         let config = Config::load(&path, [], &[]).unwrap();
-        assert_eq!(Some(config.keys.open().await.unwrap().address()), made.hot_key);
+        assert_eq!(Some(config.keys().open().await.unwrap().address()), made.hot_key);
         let secret = config.open_operator_key().await.unwrap();
         assert_eq!(hex::encode_prefixed(secret.public_key().to_bytes()), made.public_key);
         for file in std::fs::read_dir(folder.path().join("new")).unwrap() {

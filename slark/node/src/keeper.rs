@@ -3,13 +3,14 @@
 //! operators come last.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use alloy::primitives::{Address, B256, keccak256};
 use alloy::sol_types::SolCall;
 use anyhow::{Context as _, Result};
 use iono_bindings::IEraManager::{applyLicensesCall, applyProvidersCall, closeCall};
 use iono_rewards::Proven;
+use iono_slots::now;
 use iono_telemetry::fail_point;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -41,13 +42,13 @@ impl Keeper {
 
     /// Runs until the token is cancelled.
     pub(crate) async fn run(mut self, token: CancellationToken) {
-        let mut waiting_since = Instant::now();
+        let mut waiting_since = now();
         let keep = async {
             loop {
                 sleep(POLL).await;
                 if !self.has_work() {
-                    waiting_since = Instant::now();
-                } else if waiting_since.elapsed() >= self.delay() {
+                    waiting_since = now();
+                } else if now().saturating_sub(waiting_since) >= self.delay() {
                     // Each step is tried, so that one that keeps failing does not stop the others.
                     let results = [self.apply().await, self.claim().await, self.close().await];
                     for error in results.into_iter().filter_map(Result::err) {
@@ -87,10 +88,11 @@ impl Keeper {
         (slots.era(slot), slots.times(slot).turn)
     }
 
-    fn delay(&self) -> Duration {
+    /// Seconds for which work is left to the keepers before this one.
+    fn delay(&self) -> u64 {
         let ((era, turn), own) = (self.era_and_turn(), self.node.number());
         let before = self.node.turns_in(era).into_iter().take_while(|other| Some(*other) != own);
-        Duration::from_secs(turn * before.count() as u64)
+        turn * before.count() as u64
     }
 
     async fn close(&self) -> Result<()> {

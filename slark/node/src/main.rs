@@ -16,7 +16,6 @@ mod init;
 mod journal;
 mod judgement;
 mod keeper;
-mod leases;
 mod node;
 mod observation;
 mod proposal;
@@ -38,10 +37,9 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser as _};
-use iono_operator_node::program::{self, print_result};
+use iono_operator_node::program;
 
 use args::{Cli, Command};
-use config::Config;
 
 /// Fail-points of this daemon, besides those of the chain crate.
 const FAIL_POINTS: &[&str] = &[
@@ -71,20 +69,13 @@ async fn main() -> ExitCode {
     program::run(dispatch(cli)).await
 }
 
-async fn dispatch(cli: Cli) -> Result<ExitCode> {
-    let config = || Config::load(&cli.config, std::env::vars(), &cli.set);
-    match cli.command {
-        Command::Init { force } => print_result(cli.json, &init::run(&cli.config, force).await?)?,
-        Command::Run { list_failpoints: true } => {
-            program::print_fail_points(cli.json, &[FAIL_POINTS, iono_chain::FAIL_POINTS])?;
-        }
-        Command::Run { .. } => run::run(config()?).await?,
-        Command::Status => print_result(cli.json, &status::read(&config()?).await?)?,
-        Command::Check => {
-            let findings = check::run(config()).await;
-            print_result(cli.json, &findings)?;
-            return Ok(if findings.passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
-        }
+async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
+    match command {
+        Command::Init { force } => options.print(&init::run(&options.config, force).await?)?,
+        Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
+        Command::Run { .. } => run::run(options.settings()?).await?,
+        Command::Status => options.print(&status::read(&options.settings()?).await?)?,
+        Command::Check => return options.check(check::run).await,
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "slark", &mut std::io::stdout());
         }

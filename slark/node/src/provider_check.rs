@@ -8,7 +8,7 @@ use iono_challenge::{Receipt, Step, Target, heartbeat_nonce, heartbeat_times};
 use iono_identity::Pin;
 use iono_lease_api::{Client, ClientError, Heartbeat, HeartbeatRequest};
 use iono_primitives::ProviderId;
-use iono_slots::{now, sleep_until};
+use iono_slots::{now, sleep, sleep_until};
 use tokio::sync::Mutex;
 
 use crate::node::Node;
@@ -109,10 +109,11 @@ impl ProviderCheck {
         answer
     }
 
-    /// Seconds before a failed request is repeated.
-    pub(crate) fn retry_delay(&self) -> Duration {
+    /// Waits before a failed request is repeated.
+    pub(crate) async fn wait_before_retry(&self) {
         let (shortest, longest) = RETRY_DELAY;
-        Duration::from_secs((self.node.deployment.slots.length() / 120).clamp(shortest, longest))
+        sleep(Duration::from_secs((self.node.deployment.slots.length() / 120).clamp(shortest, longest)))
+            .await;
     }
 
     /// The provider's receipt for this operator, if its hot key has signed it.
@@ -153,7 +154,7 @@ impl ProviderCheck {
                     self.note(|seen| seen.silent |= 1 << third).await;
                 }
             }
-            tokio::time::sleep(self.retry_delay()).await;
+            self.wait_before_retry().await;
         }
     }
 

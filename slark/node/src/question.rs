@@ -75,7 +75,7 @@ impl<'a> Question<'a> {
                 }
                 Attempt::NotReady | Attempt::Unreachable => {}
             }
-            tokio::time::sleep(check.retry_delay()).await;
+            check.wait_before_retry().await;
         };
         tracing::debug!(provider = %check.provider, slot = check.slot.plan.slot, ?judgement, "judged");
         let has_passed = judgement == Judgement::Passed;

@@ -37,7 +37,7 @@ async fn settle_due(node: &Node) -> Result<()> {
     let Some(place) = turns.iter().position(|other| *other == operator) else { return Ok(()) };
     // Each operator waits a turn longer than the one before it.
     let delay = node.deployment.holdback + place as u64 * slots.times(slots.at(now())).turn;
-    let leases = node.state.borrow().leases.to_settle(now().saturating_sub(delay));
+    let leases = node.state.borrow().ledger.leases_to_settle(now().saturating_sub(delay));
     for batch in leases.chunks(MAX_LEASES) {
         settle(node, batch).await?;
     }

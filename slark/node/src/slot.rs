@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::B256;
-use iono_challenge::{Ballot, Network, SlotPlan, SlotTimes, Slots};
+use iono_challenge::{Ballot, MAX_ENTRY_BYTES, Network, SlotPlan, SlotTimes, Slots};
 use iono_quorum::{OperatorSet, aggregators};
 use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 /// JSON of a ballot without its entries, and of an entry.
-const BALLOT_BYTES: (usize, usize) = (2_048, 1_024);
+const BALLOT_BYTES: (usize, usize) = (2_048, MAX_ENTRY_BYTES);
 
 /// One slot with one seed.
 pub(crate) struct ActiveSlot {

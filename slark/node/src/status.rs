@@ -9,6 +9,7 @@ use anyhow::Result;
 use iono_chain::Rpc;
 use iono_challenge::Outcome;
 use iono_identity::{bls_keystore, keystore};
+use iono_operator_node::settings::Settings as _;
 use iono_primitives::money::format_decimal;
 use iono_slots::{Deployment, first_block_since, now, read_seed};
 use iono_telemetry::Health;
@@ -85,9 +86,9 @@ struct ReportSummary {
 
 /// Reads the status.
 pub(crate) async fn read(config: &Config) -> Result<Status> {
-    let book = config.chain.address_book()?;
-    let store = iono_store::connect(&config.store_url(), "slark").await?;
-    let rpc = Rpc::for_command(&config.chain, book.chain_id, Health::default().check("rpc"))?;
+    let book = config.chain().address_book()?;
+    let store = config.open_store().await?;
+    let rpc = Rpc::for_command(config.chain(), book.chain_id, Health::default().check("rpc"))?;
     let provider = rpc.provider();
     let deployment = Arc::new(Deployment::read(book, provider).await?);
     let cursor = store.cursor().await?.map(|block| block.number);
@@ -116,7 +117,7 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
         slot.providers = Some(plan.seats_of(number).count());
         slot.challenged = Some(plan.seats_of(number).filter(|(_, target)| target.task.is_some()).count());
     }
-    let account = keystore::address(&config.keys.hot_key)?;
+    let account = keystore::address(&config.keys().hot_key)?;
     let gas_wei = match account {
         Some(account) => Some(provider.get_balance(account).await?),
         None => None,

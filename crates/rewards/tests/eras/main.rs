@@ -3,5 +3,6 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod arithmetic;
+mod logs;
 mod market;
 mod records;

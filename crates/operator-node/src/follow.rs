@@ -1,0 +1,68 @@
+//! The loop that gives the chain's updates to a daemon.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::Result;
+use iono_chain::{ChainError, Follower, Update};
+use iono_telemetry::{Check, Shutdown};
+
+/// Wait after an update failed.
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+
+/// What a daemon does with the chain's updates.
+pub trait ChainHandler: Send + 'static {
+    /// Calls [`Follower::commit`] and changes the daemon's state accordingly. An error fails the health check
+    /// `follower`; an update that was not committed comes again.
+    fn apply(&mut self, follower: &mut Follower, update: &Update) -> impl Future<Output = Result<()>> + Send;
+
+    /// Starts what is due, after an update that reached the chain's newest block.
+    fn on_head(&mut self, number: u64, timestamp: u64) -> impl Future<Output = ()> + Send;
+
+    /// Waits for an event that is no update, and handles it. It is cancelled when an update comes first.
+    fn handle_next_event(&mut self) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
+
+    /// Cancels its tasks at shutdown. Open transactions remain in the sender's journal.
+    fn stop(&mut self) -> impl Future<Output = ()> + Send;
+}
+
+/// Runs until shutdown.
+pub(crate) async fn follow(
+    mut follower: Follower,
+    mut handler: impl ChainHandler,
+    check: Check,
+    shutdown: Shutdown,
+) {
+    let token = shutdown.token();
+    while let Some(update) = token.run_until_cancelled(next_update(&mut follower, &mut handler)).await {
+        let applied = match update {
+            Ok(update) => handler.apply(&mut follower, &update).await.map(|()| update),
+            Err(error) => Err(error.into()),
+        };
+        match &applied {
+            Ok(update @ Update::Blocks { to, timestamp, .. }) if update.is_caught_up() => {
+                check.ok();
+                handler.on_head(to.number, *timestamp).await;
+            }
+            Ok(_) => {}
+            Err(error) => {
+                check.fail(error.to_string());
+                token.run_until_cancelled(tokio::time::sleep(RETRY_DELAY)).await;
+            }
+        }
+    }
+    handler.stop().await;
+}
+
+/// Handles other events until there is an update. They do not cancel the follower, so many cannot delay it.
+async fn next_update(follower: &mut Follower, handler: &mut impl ChainHandler) -> Result<Update, ChainError> {
+    let mut next = pin!(follower.next());
+    loop {
+        tokio::select! {
+            update = &mut next => return update,
+            () = handler.handle_next_event() => {}
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Decodes the logs from which the ledger is derived.
+
+use alloy::primitives::{Address, B256, Log};
+use alloy::sol_types::{self, SolEventInterface};
+use iono_bindings::AddressBook;
+use iono_bindings::IChallengeManager::IChallengeManagerEvents;
+use iono_bindings::IEraManager::IEraManagerEvents;
+use iono_bindings::ILeaseBook::ILeaseBookEvents;
+use iono_bindings::ILicenseRewards::ILicenseRewardsEvents;
+use iono_bindings::IPaymentTokens::IPaymentTokensEvents;
+use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
+use iono_bindings::IRewardRules::IRewardRulesEvents;
+use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents;
+use iono_bindings::IStakeRewards::IStakeRewardsEvents;
+
+/// A log has the signature of a known event, but not its fields. Records without that event would be wrong.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "event {signature} of contract {contract} cannot be decoded ({cause}): check the address book and the RPC"
+)]
+pub struct UndecodableEvent {
+    contract: Address,
+    signature: B256,
+    cause: Box<sol_types::Error>,
+}
+
+/// An event, by its contract.
+pub(crate) enum Event {
+    Era(IEraManagerEvents),
+    Lease(ILeaseBookEvents),
+    Token(IPaymentTokensEvents),
+    Provider(IProviderRegistryEvents),
+    License(ISlarkRegistryEvents),
+    Challenge(IChallengeManagerEvents),
+    Rules(IRewardRulesEvents),
+    StakeReward(IStakeRewardsEvents),
+    LicenseReward(ILicenseRewardsEvents),
+}
+
+impl Event {
+    /// `None` for other contracts, and for unknown signatures such as those of a later release.
+    pub(crate) fn decode(book: &AddressBook, log: &Log) -> Result<Option<Self>, UndecodableEvent> {
+        Ok(match log.address {
+            from if from == book.lease_book => decode(log)?.map(Self::Lease),
+            from if from == book.payment_tokens => decode(log)?.map(Self::Token),
+            from if from == book.provider_registry => decode(log)?.map(Self::Provider),
+            from if Some(from) == book.era_manager => decode(log)?.map(Self::Era),
+            from if Some(from) == book.slark_registry => decode(log)?.map(Self::License),
+            from if Some(from) == book.challenge_manager => decode(log)?.map(Self::Challenge),
+            from if Some(from) == book.reward_rules => decode(log)?.map(Self::Rules),
+            from if Some(from) == book.stake_rewards => decode(log)?.map(Self::StakeReward),
+            from if Some(from) == book.license_rewards => decode(log)?.map(Self::LicenseReward),
+            _ => None,
+        })
+    }
+}
+
+fn decode<E: SolEventInterface>(log: &Log) -> Result<Option<E>, UndecodableEvent> {
+    let Some(&signature) = log.topics().first() else { return Ok(None) };
+    match E::decode_log(log) {
+        Ok(event) => Ok(Some(event.data)),
+        // No event of the interface has this signature.
+        Err(sol_types::Error::InvalidLog { .. }) => Ok(None),
+        Err(cause) => Err(UndecodableEvent { contract: log.address, signature, cause: cause.into() }),
+    }
+}
