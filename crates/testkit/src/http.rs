@@ -21,3 +21,9 @@ pub fn client() -> Client {
 pub async fn get(url: impl IntoUrl) -> reqwest::Result<Response> {
     client().get(url).send().await
 }
+
+/// A whole number without labels at a daemon's `/metrics`; `None` when it is missing or the daemon does not answer.
+pub async fn metric(url: &str, name: &str) -> Option<u64> {
+    let text = get(url).await.ok()?.text().await.ok()?;
+    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+}

@@ -2,12 +2,25 @@
 
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::Result;
-use iono_bindings::{ILeaseBook, IOrderBook};
+use iono_bindings::{ILeaseBook, IOrderBook, IPaymentTokens, TermsWord};
 use iono_primitives::{LeaseId, Rate};
 
 use crate::Devnet;
 
 impl Devnet {
+    /// Sets for how many blocks new orders take bids.
+    ///
+    /// # Errors
+    /// When the transaction fails.
+    pub async fn set_bid_blocks(&self, bid_blocks: u8) -> Result<()> {
+        let tokens = IPaymentTokens::new(self.book.payment_tokens, self.anvil.provider());
+        let [terms] =
+            TermsWord { bid_blocks, ..TermsWord::read([tokens.termsWord().call().await?]) }.packed();
+        self.send(&self.admin(), self.book.payment_tokens, IPaymentTokens::setTermsCall { terms })
+            .await
+            .map(drop)
+    }
+
     /// Rents half a core for some hours from the provider of a hot key, at so many test dollars an hour.
     ///
     /// # Errors

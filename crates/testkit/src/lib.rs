@@ -5,6 +5,7 @@
 
 pub mod anvil;
 pub mod balances;
+mod clock;
 pub mod daemon;
 mod deployment;
 pub mod devnet;
@@ -30,6 +31,7 @@ pub mod slark_quorum;
 mod stakes;
 
 pub use anvil::Anvil;
+pub use clock::SlotClock;
 pub use daemon::Daemon;
 pub use devnet::{Devnet, ProviderSetup};
 pub use disk::SmallDisk;

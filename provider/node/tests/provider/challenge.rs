@@ -11,13 +11,11 @@ use iono_host::challenge::container;
 use iono_lease_api::{ChallengeState, ChallengeStatus, Client, HeartbeatRequest};
 use iono_primitives::Resources;
 use iono_puzzle::{Puzzle, VERSION, verify};
-use iono_slots::{Deployment, first_block_since, now, read_seed};
-use iono_testkit::{Anvil, Devnet, docker, eventually};
+use iono_slots::{Deployment, first_block_since, read_seed};
+use iono_testkit::{Devnet, SlotClock, docker, eventually};
 
 use crate::common::{Market, TEST_TIMEOUT};
 
-/// Length of a slot in seconds. The provider has half of it for a challenge.
-const SLOT: u64 = 60;
 /// Between requests of the operator: a provider limits their number.
 const INTERVAL: Duration = Duration::from_millis(200);
 
@@ -56,22 +54,30 @@ struct Operator {
     number: u32,
     secrets: SecretChain,
     deployment: Deployment,
+    clock: SlotClock,
 }
 
 impl Operator {
-    /// Registers it in the first era; it counts from the second on.
+    /// Registers it; it counts from the next era on.
     async fn register(devnet: &Devnet) -> Self {
+        let deployment = Deployment::read(devnet.book.clone(), devnet.anvil.provider()).await.unwrap();
+        let (slots, clock) = (deployment.slots, SlotClock::start(devnet, deployment.slots).await.unwrap());
         let owner = devnet.anvil.key(5);
         let number = devnet.slark_operator(&owner, &SecretKey::derive(&[7; 32])).await.unwrap();
-        let deployment = Deployment::read(devnet.book.clone(), devnet.anvil.provider()).await.unwrap();
-        let secrets = SecretChain::derive(&[8; 32], deployment.slots.first_of_era(2), 48);
+        let first_slot = slots.first_of_era(slots.era(clock.slot().unwrap()) + 1);
+        let secrets = SecretChain::derive(&[8; 32], first_slot, 48);
         let call = ISlarkRegistry::setAnchorCall { operator: U256::from(number), tip: secrets.tip() };
         devnet.send(&owner, deployment.registry, call).await.unwrap();
-        Self { number, secrets, deployment }
+        Self { number, secrets, deployment, clock }
     }
 
     fn present_slot(&self) -> u64 {
-        self.deployment.slots.at(now())
+        self.clock.slot().unwrap()
+    }
+
+    /// Moves on to the slot's last second, when nobody asks any more.
+    fn end_questions(&self) {
+        self.clock.set(self.deployment.slots.times(self.present_slot()).end - 1).unwrap();
     }
 
     /// Sends its secret of the present slot, over and over.
@@ -85,15 +91,13 @@ impl Operator {
         }
     }
 
-    /// Waits until the provider has solved a puzzle and can still be asked about it; returns its slot.
+    /// Waits until the provider has solved a puzzle; returns its slot.
     async fn until_solved(&self, client: &Client) -> (u64, ChallengeStatus) {
         let solved = eventually("a solved puzzle", TEST_TIMEOUT, || async {
             tokio::time::sleep(INTERVAL).await;
             let slot = self.present_slot();
             let status = client.challenge(slot).await.ok()?;
-            let times = self.deployment.slots.times(slot);
-            let is_in_time = now() < times.answers_at + times.turn;
-            (status.state == ChallengeState::Ready && is_in_time).then_some((slot, status))
+            (status.state == ChallengeState::Ready).then_some((slot, status))
         });
         tokio::select! {
             solved = solved => solved.unwrap(),
@@ -112,6 +116,7 @@ impl Operator {
         let seed = puzzle_seed(seed, market.me, pin, &status.secrets).0;
         let puzzle = Puzzle { version: VERSION, seed, size: status.size };
 
+        self.clock.set(deployment.slots.times(slot).answers_at).unwrap();
         let [nonce, ..] = nonces(self.secrets.secret(slot, Step::Questions).unwrap(), market.me);
         let signed = client.challenge_answer(slot, self.number, nonce).await.unwrap();
         let answer = serde_json::from_str(&signed.answer).unwrap();
@@ -128,17 +133,17 @@ impl Operator {
     }
 }
 
-/// A market with challenges. Its first era is in the past, so that the operator counts at once.
+/// A market whose slots pass by the operator's clock.
 async fn challenged_market() -> (Market, Operator) {
-    let present = now() - now() % SLOT;
-    let anvil = Anvil::started_at(present - 24 * SLOT).await.unwrap();
-    let parameters = [("ERA_LENGTH", (24 * SLOT).to_string())];
-    let devnet = Devnet::deployed_on(anvil, &parameters).await.unwrap();
+    let devnet = Devnet::start().await.unwrap();
     let operator = Operator::register(&devnet).await;
-    devnet.anvil.set_time(now()).await.unwrap();
-    devnet.anvil.mine_every(1).await.unwrap();
     let capacity = Resources { cpu: 500, memory: 256, storage: 64, ..Resources::default() };
-    (Market::with_capacity(devnet, None, Some(capacity)).await, operator)
+    let mut market = Market::with_capacity(devnet, None, Some(capacity)).await;
+    market.devnet.anvil.mine_every(1).await.unwrap();
+    market.wrapper =
+        Some(format!("{}='{}' exec \"$@\"", SlotClock::VARIABLE, operator.clock.file().display()));
+    market.set.push("bidding.max_clock_skew=7d".to_owned());
+    (market, operator)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -148,23 +153,25 @@ async fn a_killed_provider_continues_with_its_challenge() {
     let mut daemon = market.start().await;
     let client = Client::new(&market.endpoint, market.pins_of(market.me).await, None).unwrap().once();
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
-    for point in [
-        "host.challenge.secret_stored",
-        "host.challenge.started",
-        "host.challenge.solved",
-        "host.challenge.before_removal",
-    ] {
+    operator.clock.next_era(&market.devnet.anvil).await.unwrap();
+    for point in ["host.challenge.secret_stored", "host.challenge.started", "host.challenge.solved"] {
         let mut daemon = market.launch_with_failpoint(point);
         tokio::select! {
             killed = daemon.wait_killed(TEST_TIMEOUT) => killed.unwrap(),
             never = operator.send_secrets(&client) => match never {},
         }
     }
+    let mut daemon = market.launch_with_failpoint("host.challenge.before_removal");
+    operator.until_solved(&client).await;
+    operator.end_questions();
+    daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
 
+    operator.clock.next_slot(&market.devnet.anvil).await.unwrap();
     let mut daemon = market.start().await;
     let (slot, status) = operator.until_solved(&client).await;
     assert_eq!(containers(&market).await.lines().count(), 1);
     operator.question(&market, &client, slot, status).await;
+    operator.end_questions();
     eventually("no container", TEST_TIMEOUT, || async { containers(&market).await.is_empty().then_some(()) })
         .await
         .unwrap();

@@ -1,6 +1,7 @@
 //! The provider over an RPC endpoint with the faults of public ones: no lease is lost, nothing is sent twice, and
 //! faults that remain are reported.
 
+use std::convert::Infallible;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -11,14 +12,15 @@ use alloy::sol_types::SolCall as _;
 use futures::StreamExt as _;
 use iono_bindings::words::{order_flags, profile_flags};
 use iono_bindings::{
-    IERC20, ILeaseBook, IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, OrderWords,
-    ProfileWord, ProviderRecord, TermsWord,
+    IERC20, ILeaseBook, IOrderBook, IProviderRegistry, IStakingManager, OrderWords, ProfileWord,
+    ProviderRecord,
 };
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState, OrderId, OrderState, Resources};
 use iono_provider_testkit::{PlacedOrder, hello, spec, write_keystore};
-use iono_testkit::{Daemon, Devnet, Fault, PublicRpc, balances, binary, docker, eventually, free_port};
+use iono_testkit::{Daemon, Devnet, Fault, PublicRpc, balances, binary, docker, eventually, free_port, http};
 use tokio::sync::Mutex;
+use tokio::time::MissedTickBehavior;
 
 use crate::common::{Market, TEST_TIMEOUT};
 
@@ -29,16 +31,6 @@ async fn market() -> (Market, PublicRpc) {
     let mut market = Market::on(devnet, Some(endpoint.url())).await;
     market.set.push("chain.timeout_ms=1000".to_owned());
     (market, endpoint)
-}
-
-/// Sets for how many blocks new orders take bids. With blocks of a second, the usual two are over before a refused
-/// request is repeated.
-async fn keep_bidding_open(market: &Market, blocks: u8) {
-    let tokens = IPaymentTokens::new(market.devnet.book.payment_tokens, market.devnet.anvil.provider());
-    let terms = TermsWord::read([tokens.termsWord().call().await.unwrap()]);
-    let [terms] = TermsWord { bid_blocks: blocks, ..terms }.packed();
-    let call = IPaymentTokens::setTermsCall { terms };
-    market.devnet.send(&market.devnet.admin(), market.devnet.book.payment_tokens, call).await.unwrap();
 }
 
 /// Registers room for a hundred leases: the chain counts whole cores, and each of these takes a hundredth.
@@ -79,7 +71,8 @@ async fn bid_for(market: &Market, nonce: &str, daemon: &Daemon) -> PlacedOrder {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_fault_of_an_endpoint_costs_a_lease() {
     let (market, endpoint) = market().await;
-    keep_bidding_open(&market, 4).await;
+    // The usual two blocks are over before a refused request is repeated.
+    market.devnet.set_bid_blocks(4).await.unwrap();
     let daemon = market.start().await;
     for fault in [
         Fault::OldState,
@@ -215,11 +208,28 @@ async fn is_leased(market: &Market, lease: LeaseId) -> bool {
     .unwrap()
 }
 
+/// Mines a block each second, but waits while the provider is more than a block behind. On a busy machine it would
+/// otherwise see each order after its close of bidding.
+async fn mine_at_providers_pace(market: &Market) -> Infallible {
+    let (anvil, metrics) = (&market.devnet.anvil, format!("{}/metrics", market.health));
+    anvil.mine_every(0).await.unwrap();
+    let mut ticks = tokio::time::interval(Duration::from_secs(1));
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let head = anvil.provider().get_block_number().await.unwrap();
+        if http::metric(&metrics, "iono_chain_cursor").await >= Some(head - 1) {
+            anvil.mine(1).await.unwrap();
+        }
+    }
+}
+
+/// A hundred orders with `REPLAY_ALL`.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_orders_over_an_endpoint_with_every_fault() {
-    const ORDERS: u64 = 100;
+async fn many_orders_over_an_endpoint_with_every_fault() {
+    let orders = if std::env::var_os("REPLAY_ALL").is_some() { 100 } else { 16 };
     let (market, endpoint) = market().await;
-    keep_bidding_open(&market, 8).await;
+    market.devnet.set_bid_blocks(8).await.unwrap();
     register_room(&market).await;
     let provider = market.start().await;
     let _matchmaker = matchmaker(&market, &endpoint.url()).await;
@@ -255,23 +265,25 @@ async fn a_hundred_orders_over_an_endpoint_with_every_fault() {
         *count += 1;
         PlacedOrder { lease: LeaseId(*count), manifest, nonce: nonce.to_owned() }
     };
-    futures::stream::iter(1..=ORDERS)
-        .for_each_concurrent(12, async |number| {
-            let nonce = format!("order {number}");
-            // An order that got no bid in time is refunded; the tenant places another one.
-            let mut ordered = order(&nonce).await;
-            while !is_leased(&market, ordered.lease).await {
-                ordered = order(&nonce).await;
-            }
-            market.send_manifest(&client, &ordered).await;
-            let close = ILeaseBook::closeCall { lease: ordered.lease.into() };
-            send(market.devnet.book.lease_book, close.abi_encode()).await;
-            market.until_state(ordered.lease, LeaseState::Closed).await;
-            market.assert_once(ordered.lease).await;
-        })
-        .await;
+    let rent_all = futures::stream::iter(1..=orders).for_each_concurrent(12, async |number| {
+        let nonce = format!("order {number}");
+        // An order that got no bid in time is refunded; the tenant places another one.
+        let mut ordered = order(&nonce).await;
+        while !is_leased(&market, ordered.lease).await {
+            ordered = order(&nonce).await;
+        }
+        market.send_manifest(&client, &ordered).await;
+        let close = ILeaseBook::closeCall { lease: ordered.lease.into() };
+        send(market.devnet.book.lease_book, close.abi_encode()).await;
+        market.until_state(ordered.lease, LeaseState::Closed).await;
+        market.assert_once(ordered.lease).await;
+    });
+    tokio::select! {
+        () = rent_all => market.devnet.anvil.mine_every(1).await.unwrap(),
+        never = mine_at_providers_pace(&market) => match never {},
+    }
     assert!(
-        endpoint.fault_count() > 50,
+        endpoint.fault_count() > orders / 2,
         "only {} of {} requests",
         endpoint.fault_count(),
         endpoint.request_count()
@@ -281,6 +293,8 @@ async fn a_hundred_orders_over_an_endpoint_with_every_fault() {
         assert_eq!(account.unaccounted(), 0, "{account:?}");
     }
     endpoint.misbehave(&[]);
+    // Transactions are pending until their blocks are final.
+    market.devnet.anvil.mine(64).await.unwrap();
     eventually("everything is gone", TEST_TIMEOUT, || async {
         let (_, status, _) = market.command(&["status"]).await;
         (status["reserved_orders"] == 0 && status["pending_transactions"] == 0).then_some(())

@@ -1,11 +1,11 @@
 //! A market with one provider and one tenant, and matchmakers as real processes.
-#![allow(dead_code, unreachable_pub, clippy::unwrap_used)] // each test file uses a part
 
-pub mod drand;
-pub mod quorum;
+pub(crate) mod drand;
+pub(crate) mod quorum;
 
+use std::cell::Cell;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider;
@@ -15,32 +15,35 @@ use alloy::sol_types::SolEvent;
 use iono_bindings::{IEscrow, ILeaseBook, IOrderBook, OrderWords};
 use iono_identity::{Passphrase, keystore};
 use iono_primitives::{LeaseState, OrderId, OrderState, Rate, WalletId};
-use iono_testkit::{Daemon, Devnet, ProviderSetup, eventually, free_port};
+use iono_testkit::{Daemon, Devnet, ProviderSetup, eventually, free_port, http};
 
-pub const TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
+/// Between blocks while a test waits for something that more blocks cannot prevent.
+pub(crate) const FAST_BLOCKS: Duration = Duration::from_millis(250);
 
 /// A market and the keys of its participants.
-pub struct TestMarket {
-    pub net: Devnet,
-    pub tenant: PrivateKeySigner,
-    pub hot: PrivateKeySigner,
-    pub wallet: WalletId,
+pub(crate) struct TestMarket {
+    pub(crate) net: Devnet,
+    pub(crate) tenant: PrivateKeySigner,
+    pub(crate) hot: PrivateKeySigner,
+    pub(crate) wallet: WalletId,
 }
 
 /// The configuration of a matchmaker.
-pub struct Keeper {
-    pub key: PrivateKeySigner,
-    pub config: PathBuf,
-    pub ready: String,
+pub(crate) struct Keeper {
+    pub(crate) key: PrivateKeySigner,
+    pub(crate) config: PathBuf,
+    pub(crate) ready: String,
+    metrics: String,
 }
 
 impl TestMarket {
     /// A market on a new chain, whose blocks the test has to mine.
-    pub async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         Self::on(Devnet::start().await.unwrap()).await
     }
 
-    pub async fn on(net: Devnet) -> Self {
+    pub(crate) async fn on(net: Devnet) -> Self {
         let setup = ProviderSetup::new(net.anvil.key(2), net.anvil.key(3));
         net.provider(&setup).await.unwrap();
         let tenant = net.anvil.key(4);
@@ -49,7 +52,7 @@ impl TestMarket {
     }
 
     /// Creates an order with one bid.
-    pub async fn order(&self) -> OrderId {
+    pub(crate) async fn order(&self) -> OrderId {
         let rate = Rate::from_hourly("0.1").unwrap();
         let order = self.net.order(&self.tenant, self.wallet, rate).await.unwrap();
         self.net.bid(&self.hot, order, rate).await.unwrap();
@@ -57,12 +60,12 @@ impl TestMarket {
     }
 
     /// Writes the configuration and the keystore of a matchmaker.
-    pub async fn keeper(&self, index: usize, rpc: Option<String>, extra: &str) -> Keeper {
+    pub(crate) async fn keeper(&self, index: usize, rpc: Option<String>, extra: &str) -> Keeper {
         self.keeper_of(self.net.anvil.key(index), &format!("keeper-{index}"), rpc, extra).await
     }
 
     /// [`TestMarket::keeper`] with the given key and folder.
-    pub async fn keeper_with(&self, key: PrivateKeySigner, name: &str, extra: &str) -> Keeper {
+    pub(crate) async fn keeper_with(&self, key: PrivateKeySigner, name: &str, extra: &str) -> Keeper {
         self.keeper_of(key, name, None, extra).await
     }
 
@@ -76,7 +79,7 @@ impl TestMarket {
         keystore::import_key(&file, &secret, &Passphrase::new("secret")).await.unwrap();
         let listen = format!("127.0.0.1:{}", free_port().unwrap());
         let text = format!(
-            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\npoll_ms = 50\nfinality_depth = 6\n\
+            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\npoll_ms = 150\nfinality_depth = 6\n\
              [chain.sender]\nlock_dir = '{data}/locks'\n[keys]\nhot_key = '{file}'\npassphrase_file = '{pass}'\n\
              [telemetry]\nlisten = '{listen}'\nfilter = 'info,iono_chain=debug'\n{extra}\n",
             data = dir.display(),
@@ -87,52 +90,87 @@ impl TestMarket {
         );
         let config = dir.join("matchmaker.toml");
         std::fs::write(&config, text).unwrap();
-        Keeper { key, config, ready: format!("http://{listen}/readyz") }
+        Keeper {
+            key,
+            config,
+            ready: format!("http://{listen}/readyz"),
+            metrics: format!("http://{listen}/metrics"),
+        }
     }
 
     /// Stakes the provider's penalty for a missed confirmation again, so that it may bid.
-    pub async fn restake(&self) {
+    pub(crate) async fn restake(&self) {
         let (owner, staking) = (self.net.anvil.key(2), self.net.book.staking_manager);
         self.net.stake(&owner, staking, U256::from(1), 100_000).await.unwrap();
     }
 
-    pub async fn order_state(&self, order: OrderId) -> OrderState {
+    pub(crate) async fn order_state(&self, order: OrderId) -> OrderState {
         let book = IOrderBook::new(self.net.book.order_book, self.net.anvil.provider());
         let words = book.orderWords(order.into()).call().await.unwrap();
         OrderWords::read([words.word0, words.word1]).order_state().unwrap()
     }
 
-    pub async fn lease_state(&self, order: OrderId) -> LeaseState {
+    pub(crate) async fn lease_state(&self, order: OrderId) -> LeaseState {
         self.net.lease(order.into()).await.unwrap().lease_state().unwrap()
     }
 
-    /// Mines a block every 100 ms until the order is no longer open.
-    pub async fn mine_until_resolved(&self, order: OrderId) {
-        eventually("the order is resolved", TIMEOUT, || async {
-            self.net.anvil.mine(1).await.unwrap();
-            tokio::time::sleep(Duration::from_millis(100)).await;
-            (self.order_state(order).await != OrderState::Open).then_some(())
-        })
-        .await
-        .unwrap();
+    pub(crate) async fn head(&self) -> u64 {
+        self.net.anvil.provider().get_block_number().await.unwrap()
+    }
+
+    /// Mines a block every `block_time` until the condition holds.
+    pub(crate) async fn mine_until(&self, what: &str, block_time: Duration, holds: impl AsyncFn() -> bool) {
+        let mined = Cell::new(Instant::now());
+        let check = async || {
+            if holds().await {
+                return Some(());
+            }
+            if mined.get().elapsed() >= block_time {
+                self.net.anvil.mine(1).await.unwrap();
+                mined.set(Instant::now());
+            }
+            None
+        };
+        eventually(what, TIMEOUT, check).await.unwrap();
+    }
+
+    /// Mines until the order is no longer open.
+    pub(crate) async fn mine_until_resolved(&self, order: OrderId) {
+        let is_resolved =
+            async || self.order_state(order).await == OrderState::Void || self.is_matched(order).await;
+        self.mine_until("the order is resolved", FAST_BLOCKS, is_resolved).await;
+    }
+
+    /// Mines until a daemon has reached its fail-point.
+    pub(crate) async fn mine_until_killed(&self, keeper: &Keeper, point: &str) {
+        let mut victim = keeper.start(Some(point));
+        tokio::select! {
+            killed = victim.wait_killed(TIMEOUT) => killed.unwrap_or_else(|error| panic!("{point}: {error:#}")),
+            () = self.mine_until(point, FAST_BLOCKS, async || false) => {}
+        }
+    }
+
+    /// Anvil may return a block's state before its number and its logs, so both state and logs are read.
+    pub(crate) async fn is_matched(&self, order: OrderId) -> bool {
+        self.order_state(order).await == OrderState::Matched && self.matches(order).await.0 > 0
     }
 
     /// A keeper's fees in escrow, in the dollar's smallest unit.
-    pub async fn earned(&self, keeper: Address) -> u64 {
+    pub(crate) async fn earned(&self, keeper: Address) -> u64 {
         let escrow = IEscrow::new(self.net.book.escrow, self.net.anvil.provider());
         let payee = U256::from_be_slice(keeper.as_slice());
         escrow.ledgerOf(payee, self.net.dollar_id().into()).call().await.unwrap().net.to()
     }
 
     /// How many matches and leases of an order are in the chain's logs.
-    pub async fn matches(&self, order: OrderId) -> (usize, usize) {
+    pub(crate) async fn matches(&self, order: OrderId) -> (usize, usize) {
         let (orders, leases) = (self.net.book.order_book, self.net.book.lease_book);
         let matches = self.count(orders, IOrderBook::OrderMatched::SIGNATURE_HASH, order).await;
         (matches, self.count(leases, ILeaseBook::LeaseCreated::SIGNATURE_HASH, order).await)
     }
 
     /// How often its lease was closed.
-    pub async fn closes(&self, order: OrderId) -> usize {
+    pub(crate) async fn closes(&self, order: OrderId) -> usize {
         self.count(self.net.book.lease_book, ILeaseBook::LeaseClosed::SIGNATURE_HASH, order).await
     }
 
@@ -144,7 +182,7 @@ impl TestMarket {
 
 impl Keeper {
     /// Starts the daemon without waiting; it is killed at the fail-point, if one is given.
-    pub fn start(&self, failpoint: Option<&str>) -> Daemon {
+    pub(crate) fn start(&self, failpoint: Option<&str>) -> Daemon {
         let launch = self.launch().arg("run");
         match failpoint {
             Some(name) => launch.failpoint(name),
@@ -155,18 +193,25 @@ impl Keeper {
     }
 
     /// Starts the daemon and waits until it is ready.
-    pub async fn run(&self) -> Daemon {
+    pub(crate) async fn run(&self) -> Daemon {
         let mut daemon = self.start(None);
         daemon.ready(&self.ready, TIMEOUT).await.unwrap();
         daemon
     }
 
-    pub fn launch(&self) -> iono_testkit::daemon::Launch {
+    /// Waits until the running daemon has stored a block.
+    pub(crate) async fn until_followed(&self, block: u64) {
+        let followed =
+            async || (http::metric(&self.metrics, "iono_chain_cursor").await? >= block).then_some(());
+        eventually("the block is followed", TIMEOUT, followed).await.unwrap();
+    }
+
+    pub(crate) fn launch(&self) -> iono_testkit::daemon::Launch {
         Daemon::launch(env!("CARGO_BIN_EXE_matchmaker")).arg("--config").arg(&self.config)
     }
 
     /// Runs a command with `--json` and parses its output.
-    pub async fn json(&self, command: &str) -> serde_json::Value {
+    pub(crate) async fn json(&self, command: &str) -> serde_json::Value {
         let output = tokio::process::Command::new(env!("CARGO_BIN_EXE_matchmaker"))
             .arg("--config")
             .arg(&self.config)

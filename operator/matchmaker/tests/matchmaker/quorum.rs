@@ -1,20 +1,15 @@
 //! Operators of the quorum as real processes on a real chain: in normal operation, and when some of them are dead,
 //! late, without gas money or dishonest.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
-use std::time::Duration;
-
 use alloy::primitives::U256;
 use iono_bindings::{IMatchTaskManager, IOperatorRegistry, IOrderBook};
 use iono_primitives::OrderState;
 use iono_quorum::SignedShare;
 use iono_testkit::{events, eventually};
 use nix::sys::signal::Signal;
-use support::TIMEOUT;
-use support::quorum::{DAY, LONG_QUORUM_WAIT, Quorum, STAKE};
+
+use crate::support::TIMEOUT;
+use crate::support::quorum::{DAY, LONG_QUORUM_WAIT, Quorum, STAKE};
 
 #[tokio::test]
 async fn a_batch_is_submitted_in_the_first_possible_block() {
@@ -25,10 +20,7 @@ async fn a_batch_is_submitted_in_the_first_possible_block() {
     let close_block = quorum.mine_until_seed(order).await;
     // The head is the seed's block; the aggregator's transaction makes the next one.
     quorum.wait_for_match(order, &daemons).await;
-    // The node may return a block's state before its number.
-    let block = || async { (quorum.head().await > close_block + 1).then_some(()) };
-    eventually("the batch's block", TIMEOUT, block).await.unwrap();
-    assert_eq!(quorum.head().await, close_block + 2);
+    assert_eq!(quorum.market.head().await, close_block + 2);
     let batches = quorum.batches().await;
     assert_eq!((batches.len(), batches[0].matched.to::<u64>()), (1, 1));
     assert_eq!(quorum.market.matches(order).await, (1, 1));
@@ -92,10 +84,11 @@ async fn orders_are_matched_though_one_is_dead_and_one_lies() {
                 assert_eq!((status, answer["error"].as_str()), (409, Some("other_root")), "{answer}");
             }
         }
+        quorum.mine_until_turn_of(order, 2..=6).await;
         quorum.mine_until_matched(order).await;
         assert_eq!(quorum.market.matches(order).await, (1, 1), "round {round}");
+        quorum.mine_until_ejected(7).await;
     }
-    quorum.mine_until_ejected(7).await;
     assert_eq!(quorum.stake_of(7).await, STAKE / 2);
     quorum.nobody_is_punished(1..=6).await;
     assert_eq!(quorum.matched_by_batches().await, 10, "every order went through the quorum");
@@ -107,15 +100,18 @@ async fn when_the_aggregator_dies_the_next_takes_its_turn() {
     let mut daemons = quorum.run().await;
     for outage in ["killed", "without gas"] {
         let order = quorum.order().await;
-        let close_block = quorum.head().await;
-        let first = quorum.turns(order).await[0] as usize - 1;
+        let turns = quorum.turns(order).await;
+        let first = turns[0] as usize - 1;
         match outage {
             "killed" => drop(daemons[first].kill().await.unwrap()),
             _ => quorum.net().anvil.fund(quorum.operators[first].keeper.key.address(), 0).await.unwrap(),
         }
-        assert_eq!(quorum.mine_until_seed(order).await, close_block);
+        let close_block = quorum.mine_until_seed(order).await;
+        quorum.operators[turns[1] as usize - 1].wait_until_signed(&quorum, order).await;
+        assert_eq!(quorum.market.order_state(order).await, OrderState::Open, "{outage}");
+        quorum.mine_until_turn_of(order, turns[1]..=turns[1]).await;
         quorum.mine_until_matched(order).await;
-        assert!(quorum.head().await >= close_block + 3, "{outage}: the first turn passed");
+        assert!(quorum.market.head().await >= close_block + 3, "{outage}: the first turn passed");
         assert_eq!(quorum.market.matches(order).await, (1, 1), "{outage}");
         let batches = quorum.batches().await;
         assert_eq!(batches.last().unwrap().closeBlock.to::<u64>(), close_block, "{outage}");
@@ -132,8 +128,13 @@ async fn without_a_quorum_orders_are_resolved_and_a_late_operator_completes_the_
     daemons[2].kill().await.unwrap();
     let order = quorum.order().await;
     let close_block = quorum.mine_until_seed(order).await;
-    quorum.mine_until_matched(order).await;
-    assert!(quorum.head().await >= close_block + 8, "they were waited for");
+    for block in close_block + 2..=close_block + 7 {
+        quorum.operators[0].keeper.until_followed(block - 1).await;
+        assert_eq!(quorum.market.order_state(order).await, OrderState::Open, "before block {block}");
+        quorum.mine_to(block).await;
+    }
+    quorum.wait_for_match(order, &daemons).await;
+    assert!(quorum.market.head().await >= close_block + 8, "they were waited for");
     assert!(quorum.batches().await.is_empty(), "two thirds are no quorum");
     assert_eq!(quorum.market.matches(order).await, (1, 1));
 
@@ -180,9 +181,13 @@ async fn a_set_that_changes_between_signing_and_submission_still_matches() {
 
 #[tokio::test]
 async fn a_reorg_of_the_closing_block_punishes_nobody() {
-    let quorum = Quorum::new(4, "").await;
+    // The aggregator waits for all operators, so that each of them has the task.
+    let quorum = Quorum::new(4, &format!("grace_ms = 60000\n{LONG_QUORUM_WAIT}")).await;
     let daemons = quorum.run().await;
     let order = quorum.market.order().await;
+    // With a transaction the closing block differs from the empty one that replaces it.
+    quorum.mine_to(quorum.words(order).await.close_block - 1).await;
+    quorum.net().mint(quorum.market.tenant.address(), 1).await.unwrap();
     let close_block = quorum.mine_until_seed(order).await;
     quorum.wait_for_match(order, &daemons).await;
     let before = quorum.results(order).await;
@@ -203,13 +208,16 @@ async fn a_reorg_of_the_closing_block_punishes_nobody() {
     assert_eq!(after.close_block, close_block);
     // Shares that were signed on the old fork are sent to all operators, and prove nothing.
     for operator in &quorum.operators {
+        operator.wait_until_signed(&quorum, order).await;
         for share in &old_shares {
             let (status, answer) = operator.post_when_known(share).await;
             assert_eq!((status, answer["error"].as_str()), (409, Some("other_root")), "{answer}");
         }
     }
     quorum.mine(2).await;
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    for operator in &quorum.operators {
+        operator.keeper.until_followed(quorum.market.head().await).await;
+    }
     quorum.nobody_is_punished(1..=4).await;
     assert_eq!(quorum.market.matches(order).await, (1, 1));
 }
@@ -227,7 +235,7 @@ async fn invalid_batches_of_an_aggregator_change_nothing() {
     let match_results = quorum.honest_results(order).await;
     let honest = quorum.batch(&match_results, &[0, 1, 2, 3]).await;
     let mut garbage = honest.clone();
-    garbage.matches[0].proof.push(support::quorum::other_root());
+    garbage.matches[0].proof.push(crate::support::quorum::other_root());
     let receipt = quorum.submit(garbage).await.unwrap();
     let skipped = receipt.decoded_log::<IMatchTaskManager::MatchSkipped>().unwrap();
     assert_eq!(skipped.reason, 2, "not signed");
@@ -315,8 +323,11 @@ async fn invalid_large_and_frequent_shares_are_refused() {
     assert_eq!(refusal(with(|s| s.signature = vec![7; 128].into())).await, refused(400, "bad_share"));
     // An unknown operator, and another root without results and with wrong ones.
     assert_eq!(refusal(with(|s| s.operator = 99)).await, refused(403, "not_member"));
-    assert_eq!(refusal(with(|s| s.root = support::quorum::other_root())).await, refused(409, "other_root"));
-    let mut claimed = with(|s| s.root = support::quorum::other_root());
+    assert_eq!(
+        refusal(with(|s| s.root = crate::support::quorum::other_root())).await,
+        refused(409, "other_root")
+    );
+    let mut claimed = with(|s| s.root = crate::support::quorum::other_root());
     claimed.results = two.share_results();
     assert_eq!(refusal(claimed).await, refused(400, "bad_share"));
     // Another block and another era.
@@ -332,9 +343,8 @@ async fn invalid_large_and_frequent_shares_are_refused() {
     let fourth = &quorum.operators[3];
     let _ = taker.post_when_known(&two.sign(fourth.number, &fourth.secret)).await;
     // Shares are verified by the aggregator.
+    quorum.mine_until_turn_of(second, taker.number..=taker.number).await;
     eventually("checked", TIMEOUT, || async {
-        quorum.mine(1).await;
-        tokio::time::sleep(Duration::from_millis(300)).await;
         let tasks = taker.tasks().await;
         let task = tasks.iter().find(|task| task["root"] == two.root().to_string())?;
         let signers = task["signers"].as_array()?;
@@ -346,13 +356,5 @@ async fn invalid_large_and_frequent_shares_are_refused() {
     // Invalid JSON, a body that is too long, and too many requests.
     assert_eq!(taker.post_text("{").await.0, 400);
     assert_eq!(taker.post_text(&"x".repeat(600_000)).await.0, 413);
-    let flood = async || {
-        let mut slowed = false;
-        for _ in 0..100 {
-            slowed |= taker.post(&share).await.0 == 429;
-        }
-        slowed
-    };
-    let slowed = futures::future::join_all((0..16).map(|_| flood())).await;
-    assert!(slowed.contains(&true), "1,600 shares were taken as fast as they came");
+    assert!(taker.limits_rate_of(1_600).await, "1,600 requests were taken as fast as they came");
 }

@@ -1,7 +1,6 @@
 //! Providers in the test's process, which answer challenges as real ones do, or not at all.
-#![allow(dead_code, unreachable_pub, clippy::unwrap_used)] // each test file uses a part
 
-#[path = "../../../../crates/lease-api/tests/fake/mod.rs"]
+#[path = "../../../../../crates/lease-api/tests/fake/mod.rs"]
 mod fake;
 
 use std::collections::BTreeMap;
@@ -16,7 +15,6 @@ use iono_challenge::{Domain, SlotPlan, Target, Task, puzzle_seed};
 use iono_lease_api::*;
 use iono_primitives::{ProviderId, Resources};
 use iono_puzzle::{Puzzle, Solver, VERSION};
-use iono_slots::now;
 use iono_testkit::{ProviderSetup, free_port};
 use tokio::sync::Mutex;
 
@@ -24,7 +22,7 @@ use super::{Market, plan};
 
 /// What a provider does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Behaviour {
+pub(crate) enum Behaviour {
     /// It solves its puzzles.
     Honest,
     /// It answers, but has no solution.
@@ -34,9 +32,9 @@ pub enum Behaviour {
 }
 
 /// A registered provider.
-pub struct TestProvider {
-    pub id: ProviderId,
-    pub hot: PrivateKeySigner,
+pub(crate) struct TestProvider {
+    pub(crate) id: ProviderId,
+    pub(crate) hot: PrivateKeySigner,
     _server: Option<fake::World>,
 }
 
@@ -58,7 +56,7 @@ struct Slot {
 }
 
 impl TestProvider {
-    pub async fn register(market: &Arc<Market>, behaviour: Behaviour) -> Self {
+    pub(crate) async fn register(market: &Arc<Market>, behaviour: Behaviour) -> Self {
         let (owner, hot) = (PrivateKeySigner::random(), PrivateKeySigner::random());
         let challenged = Arc::new(Challenged {
             market: market.clone(),
@@ -91,7 +89,7 @@ impl Challenged {
     ) -> Result<T, ApiError> {
         let unknown = || ApiError::not_found("it is not the present slot, or has no seed yet", "");
         let (market, id) = (&self.market, self.id.get().ok_or_else(unknown)?);
-        if market.deployment.slots.at(now()) != number {
+        if market.clock.slot().unwrap() != number {
             return Err(unknown());
         }
         let mut slot = self.slot.lock().await;
@@ -129,7 +127,12 @@ impl ChallengeService for Challenged {
     async fn heartbeat(&self, request: HeartbeatRequest) -> Result<Heartbeat, ApiError> {
         self.with(request.slot, |_, _| Ok(())).await?;
         let signature = self.sign(request.slot, request.operator, request.nonce, B256::ZERO);
-        Ok(Heartbeat { signature, software: "test 1".into(), clock: now() * 1_000, load: 0 })
+        Ok(Heartbeat {
+            signature,
+            software: "test 1".into(),
+            clock: self.market.clock.now().unwrap() * 1_000,
+            load: 0,
+        })
     }
 
     async fn put_secret(&self, slot: u64, operator: u32, secret: B256) -> Result<SecretReceipt, ApiError> {

@@ -1,12 +1,9 @@
 //! A market that takes its seeds from drand, and a relay with five real rounds of the quicknet network. The
-//! market's network has quicknet's key but another genesis time, so that four of these rounds are due while a test
-//! runs.
-
-#![allow(dead_code, unreachable_pub, clippy::unwrap_used)] // each test file uses a part
+//! market's network has quicknet's key but another genesis time, so that the first of these rounds is that of
+//! all blocks of a test. The chain stays in the past, so that round is published already.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use alloy::hex;
 use axum::Router;
@@ -20,17 +17,14 @@ use serde_json::{Value, json};
 const FIXTURE: &str = "contracts/test/verify/fixtures/quicknet.json";
 /// Number of the fixture's first round.
 const FIRST_ROUND: u64 = 1000;
-/// Seconds between rounds.
-const PERIOD: u64 = 20;
-/// Smallest number of seconds between a block and its round.
-const DELAY: u64 = 1;
-/// Seconds that the set-up of a market may take.
-const SETUP: u64 = 30;
-const DAY: u64 = 86_400;
+/// Seconds between rounds: more than any test moves the chain's clock.
+const PERIOD: u64 = 7 * 86_400;
+/// Unix seconds of the chain's first block.
+const CHAIN_START: u64 = 1_700_000_000;
 
 /// How the relay answers requests.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum RelayMode {
+pub(crate) enum RelayMode {
     Honest,
     /// It returns 404.
     Unavailable,
@@ -39,20 +33,15 @@ pub enum RelayMode {
 }
 
 #[derive(Clone)]
-pub struct Relay {
-    pub url: String,
+pub(crate) struct Relay {
+    pub(crate) url: String,
     rounds: Arc<BTreeMap<u64, String>>,
     mode: Arc<Mutex<RelayMode>>,
     requested: Arc<Mutex<Vec<u64>>>,
 }
 
-/// The clock of a chain that is set up in the past; [`Clock::start`] sets it to the present.
-pub struct Clock {
-    genesis: u64,
-}
-
 impl Relay {
-    pub async fn start(mode: RelayMode) -> Self {
+    pub(crate) async fn start(mode: RelayMode) -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let relay = Self {
             url: format!("http://{}/quicknet", listener.local_addr().unwrap()),
@@ -65,12 +54,12 @@ impl Relay {
         relay
     }
 
-    pub fn set_mode(&self, mode: RelayMode) {
+    pub(crate) fn set_mode(&self, mode: RelayMode) {
         *self.mode.lock().unwrap() = mode;
     }
 
     /// Numbers of the rounds that were requested.
-    pub fn requested_rounds(&self) -> Vec<u64> {
+    pub(crate) fn requested_rounds(&self) -> Vec<u64> {
         self.requested.lock().unwrap().clone()
     }
 }
@@ -114,31 +103,14 @@ fn fixture() -> Value {
     serde_json::from_slice(&std::fs::read(repo_root().unwrap().join(FIXTURE)).unwrap()).unwrap()
 }
 
-fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
-}
-
-impl Clock {
-    /// Deploys a market on a chain whose time is more than a day in the past, which the set-up uses.
-    pub async fn market() -> (Self, Devnet) {
-        // Round 999 is due when the set-up is complete, and the first one of the fixture is next.
-        let genesis = now() + SETUP - (FIRST_ROUND - 2) * PERIOD;
-        let anvil = Anvil::started_at(now() - DAY - 20 * SETUP).await.unwrap();
-        let parameters = [
-            ("DRAND", "true".to_owned()),
-            ("DRAND_KEY", fixture()["key"].as_str().unwrap().to_owned()),
-            ("DRAND_GENESIS", genesis.to_string()),
-            ("DRAND_PERIOD", PERIOD.to_string()),
-            ("DRAND_DELAY", DELAY.to_string()),
-        ];
-        (Self { genesis }, Devnet::deployed_on(anvil, &parameters).await.unwrap())
-    }
-
-    /// Sets the chain's time to the present, as soon as new blocks need rounds that the relay has.
-    pub async fn start(&self, anvil: &Anvil) {
-        let begin = self.genesis + (FIRST_ROUND - 2) * PERIOD;
-        assert!(now() < begin + PERIOD, "the set-up took too long: no round is left");
-        tokio::time::sleep(Duration::from_secs(begin.saturating_sub(now()))).await;
-        anvil.set_time(now()).await.unwrap();
-    }
+/// Deploys the market.
+pub(crate) async fn devnet() -> Devnet {
+    let parameters = [
+        ("DRAND", "true".to_owned()),
+        ("DRAND_KEY", fixture()["key"].as_str().unwrap().to_owned()),
+        // The round before the fixture's first is published when the chain starts.
+        ("DRAND_GENESIS", (CHAIN_START - (FIRST_ROUND - 2) * PERIOD).to_string()),
+        ("DRAND_PERIOD", PERIOD.to_string()),
+    ];
+    Devnet::deployed_on(Anvil::started_at(CHAIN_START).await.unwrap(), &parameters).await.unwrap()
 }

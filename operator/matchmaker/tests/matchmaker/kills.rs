@@ -1,16 +1,11 @@
 //! The real binary on a real chain, killed at every fail-point and started again: afterwards there is one match,
 //! one lease, and one fee.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
-use std::time::Duration;
-
 use iono_primitives::{LeaseState, OrderState};
 use serde_json::json;
-use support::quorum::Quorum;
-use support::{TIMEOUT, TestMarket};
+
+use crate::support::quorum::{LONG_QUORUM_WAIT, Quorum};
+use crate::support::{TIMEOUT, TestMarket};
 
 /// Fail-points that are reached when one order is resolved. The others need a re-org, a raised fee, an unconfirmed
 /// lease or a quorum, and have separate tests.
@@ -43,23 +38,12 @@ async fn one_lease_and_one_fee_after_every_kill() {
     for (round, point) in POINTS.into_iter().enumerate() {
         let order = market.order().await;
         let before = market.earned(keeper.key.address()).await;
-        let mut victim = keeper.start(Some(point));
-        let death = victim.wait_killed(TIMEOUT);
-        let mining = async {
-            loop {
-                tokio::time::sleep(Duration::from_millis(200)).await;
-                market.net.anvil.mine(1).await.unwrap();
-            }
-        };
-        tokio::select! {
-            killed = death => killed.unwrap_or_else(|error| panic!("{point}: {error:#}")),
-            () = mining => {}
-        }
+        market.mine_until_killed(&keeper, point).await;
 
         let mut daemon = keeper.run().await;
         market.mine_until_resolved(order).await;
         market.net.anvil.mine(8).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        keeper.until_followed(market.head().await).await;
         assert_eq!(market.order_state(order).await, OrderState::Matched, "{point}");
         assert_eq!(market.matches(order).await, (1, 1), "{point}");
         assert_eq!(market.lease_state(order).await, LeaseState::Pending, "{point}");
@@ -84,7 +68,7 @@ async fn killed_while_a_reorg_is_rolled_back() {
     victim.ready(&keeper.ready, TIMEOUT).await.unwrap();
     market.mine_until_resolved(order).await;
     market.net.anvil.mine(1).await.unwrap();
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    keeper.until_followed(market.head().await).await;
     market.net.anvil.reorg(3).await.unwrap();
     victim.wait_killed(TIMEOUT).await.unwrap();
 
@@ -151,7 +135,7 @@ async fn killed_while_a_lease_expires() {
 #[tokio::test]
 async fn killed_while_it_signs_and_submits() {
     // The only operator of a set is always the aggregator.
-    let quorum = Quorum::new(1, "").await;
+    let quorum = Quorum::new(1, LONG_QUORUM_WAIT).await;
     let operator = &quorum.operators[0];
     for point in ["before_sign", "after_sign", "before_submit", "after_submit"] {
         let point = format!("matchmaker.{point}");
@@ -174,7 +158,7 @@ async fn killed_while_it_signs_and_submits() {
 /// Fail-points of an operator that sends its share to the aggregator.
 #[tokio::test]
 async fn killed_while_it_sends_its_share() {
-    let quorum = Quorum::new(2, "").await;
+    let quorum = Quorum::new(2, LONG_QUORUM_WAIT).await;
     for point in ["before_share", "after_share"] {
         let point = format!("matchmaker.{point}");
         let order = quorum.order().await;
@@ -204,6 +188,14 @@ async fn an_unknown_fail_point_is_refused() {
     let mut daemon = keeper.start(Some("matchmaker.typo"));
     assert_eq!(daemon.wait(TIMEOUT).await.unwrap().code(), Some(1));
     assert!(daemon.logs().contains("names no fail-point of this daemon"), "{}", daemon.logs());
+}
+
+#[tokio::test]
+async fn a_panic_of_a_task_is_a_failure() {
+    let market = TestMarket::new().await;
+    let mut daemon = market.keeper(10, None, "").await.start(Some("panic:follower"));
+    assert_eq!(daemon.wait(TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
+    assert!(daemon.logs().contains("the task `follower` panicked"), "{}", daemon.logs());
 }
 
 #[tokio::test]

@@ -1,40 +1,27 @@
 //! A keeper in normal operation, during outages, and beside other keepers.
 
-#![allow(clippy::unwrap_used)]
-
-mod support;
-
-use std::time::Duration;
-
 use alloy::primitives::{Bytes, address};
-use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use iono_primitives::{OrderState, Rate};
 use iono_testkit::{Proxy, eventually};
-use support::{TIMEOUT, TestMarket};
+
+use crate::support::{TIMEOUT, TestMarket};
 
 #[tokio::test]
 async fn resolves_in_the_first_possible_block() {
     let market = TestMarket::new().await;
     let keeper = market.keeper(10, None, "").await;
     let daemon = keeper.run().await;
-    let created = market.net.anvil.provider().get_block_number().await.unwrap() + 1;
+    let created = market.head().await + 1;
     let order = market.order().await; // order in `created`, bid in the next
     for _ in 0..2 {
-        tokio::time::sleep(Duration::from_millis(700)).await;
+        keeper.until_followed(market.head().await).await;
         market.net.anvil.mine(1).await.unwrap();
     }
     // The head is the seed's block; the keeper's transaction makes the next one.
-    let resolved = eventually("resolved", TIMEOUT, || async {
-        (market.order_state(order).await == OrderState::Matched).then_some(())
-    });
+    let resolved = eventually("resolved", TIMEOUT, || async { market.is_matched(order).await.then_some(()) });
     resolved.await.unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
-    assert_eq!(
-        market.net.anvil.provider().get_block_number().await.unwrap(),
-        created + 4,
-        "{}",
-        daemon.logs()
-    );
+    assert_eq!(market.head().await, created + 4, "{}", daemon.logs());
     assert!(market.earned(keeper.key.address()).await > 0);
 }
 
@@ -116,7 +103,7 @@ async fn an_outage_of_the_rpc_is_reported_and_orders_are_resolved_afterwards() {
 }
 
 async fn http_status(url: &str) -> u16 {
-    alloy::transports::http::reqwest::get(url).await.map(|response| response.status().as_u16()).unwrap_or(0)
+    iono_testkit::http::get(url).await.map(|response| response.status().as_u16()).unwrap_or(0)
 }
 
 #[tokio::test]

@@ -1,6 +1,5 @@
 //! The installer with another root folder, and the systemd unit: its user needs no files of `/etc/ionosphere`
 //! except the unit's credentials.
-#![allow(clippy::unwrap_used, missing_docs)]
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

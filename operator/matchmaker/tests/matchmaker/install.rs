@@ -1,6 +1,5 @@
 //! The installer with another root folder, and the systemd unit: its user needs no files of `/etc/ionosphere`
 //! except the unit's credentials.
-#![allow(clippy::unwrap_used, missing_docs)]
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -63,7 +62,7 @@ async fn the_units_user_can_read_all_that_it_needs() {
         .unwrap();
 
     // An operator's drop-in adds two credentials.
-    let drop_in = include_str!("../../../deploy/systemd/matchmaker-operator.conf");
+    let drop_in = include_str!("../../../../deploy/systemd/matchmaker-operator.conf");
     let findings = InstalledUnit::read("matchmaker", root, drop_in).unwrap().check(dir.path()).unwrap();
     let named = |name: &str| findings.as_array().unwrap().iter().find(|f| f["name"] == name).unwrap().clone();
     assert_eq!(named("key")["detail"], net.anvil.key(5).address().to_string());

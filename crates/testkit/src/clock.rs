@@ -1,0 +1,89 @@
+//! The clock by which daemons count slots. It stands still until the test sets it, so a busy machine misses no
+//! deadline and an hour passes in seconds.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use iono_challenge::Slots;
+
+use crate::{Anvil, Devnet};
+
+/// A file with unix seconds. Daemons use it if [`SlotClock::VARIABLE`] has its path.
+pub struct SlotClock {
+    file: PathBuf,
+    slots: Slots,
+}
+
+impl SlotClock {
+    /// Name of the environment variable.
+    pub const VARIABLE: &str = "IONO_CLOCK_FILE";
+
+    /// Begins the chain's next era, so that none ends while a test is set up.
+    ///
+    /// # Errors
+    /// When the chain does not answer, or the file cannot be written.
+    pub async fn start(net: &Devnet, slots: Slots) -> Result<Self> {
+        let clock = Self { file: net.dir().join("clock"), slots };
+        clock.set(net.anvil.now().await?)?;
+        clock.next_era(&net.anvil).await?;
+        Ok(clock)
+    }
+
+    /// Path of the file.
+    #[must_use]
+    pub fn file(&self) -> &Path {
+        &self.file
+    }
+
+    /// The present slot.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn slot(&self) -> Result<u64> {
+        Ok(self.slots.at(self.now()?))
+    }
+
+    /// Unix seconds.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn now(&self) -> Result<u64> {
+        Ok(fs::read_to_string(&self.file)?.parse()?)
+    }
+
+    /// Sets the time within a slot. The chain's clock stays as it is.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn set(&self, time: u64) -> Result<()> {
+        let new = self.file.with_extension("new");
+        fs::write(&new, time.to_string())?;
+        Ok(fs::rename(new, &self.file)?)
+    }
+
+    /// Begins the next slot, also on the chain; returns it.
+    ///
+    /// # Errors
+    /// As [`SlotClock::start`].
+    pub async fn next_slot(&self, anvil: &Anvil) -> Result<u64> {
+        self.begin(anvil, self.slot()? + 1).await
+    }
+
+    /// Begins the next era, also on the chain; returns its first slot.
+    ///
+    /// # Errors
+    /// As [`SlotClock::start`].
+    pub async fn next_era(&self, anvil: &Anvil) -> Result<u64> {
+        self.begin(anvil, self.slots.first_of_era(self.slots.era(self.slot()?) + 1)).await
+    }
+
+    async fn begin(&self, anvil: &Anvil, slot: u64) -> Result<u64> {
+        // The chain first: it refuses the report of a slot that is not over there.
+        anvil.set_time(self.slots.start(slot)).await?;
+        self.set(self.slots.start(slot))?;
+        // Daemons look for a new slot when they see a block.
+        anvil.mine(1).await?;
+        Ok(slot)
+    }
+}

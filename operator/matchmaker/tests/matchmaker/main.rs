@@ -1,0 +1,10 @@
+//! The real binary on a real chain.
+
+#![allow(clippy::unwrap_used)]
+
+mod drand;
+mod install;
+mod keeper;
+mod kills;
+mod quorum;
+mod support;

@@ -1,0 +1,9 @@
+//! The real binary on a real chain.
+
+#![allow(clippy::unwrap_used)]
+
+mod drand;
+mod install;
+mod kills;
+mod slots;
+mod support;
