@@ -11,7 +11,9 @@ const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 
 /** Opens the link and runs `steps`. Prints their result with all problems as JSON, or what the page shows when they fail. */
 export async function usePortal(link, rpc, account, steps) {
-  const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
+  // Chromium cannot use its sandbox as root. Without this option Playwright always passes --no-sandbox.
+  const chromiumSandbox = process.getuid() !== 0;
+  const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chromiumSandbox });
   const context = await browser.newContext({ viewport: NARROW });
   context.setDefaultTimeout(TIMEOUT);
   const wallet = await addWallet(context, rpc, account);
