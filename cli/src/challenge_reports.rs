@@ -3,10 +3,8 @@
 use alloy::primitives::{B256, U256};
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_challenge::{OperatorVotes, ProviderResult, SLOTS_PER_ERA};
-
-use crate::chain::{CallContext, Chain};
-use crate::error::Result;
-use crate::slark;
+use iono_client::chain::{CallContext, Chain};
+use iono_client::{Result, slark};
 
 /// Number of eras that are read, the present one included.
 pub(crate) const RECENT_ERAS: u64 = 7;

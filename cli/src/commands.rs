@@ -17,13 +17,11 @@ mod delegate;
 mod deploy;
 mod escrow;
 mod explain;
-pub(crate) mod faucet;
+mod faucet;
 mod fizz;
 mod gov;
-mod gov_changes;
 mod gov_commands;
 mod init;
-mod license_change;
 mod lifecycle;
 mod logs;
 mod manifest;
@@ -34,12 +32,13 @@ mod operator_seat;
 mod operator_view;
 mod provider;
 mod provider_challenges;
+mod provider_view;
 mod ps;
 mod quote;
 mod rewards;
-mod rewards_show;
 mod send;
 mod send_manifest;
+mod sent;
 mod shell;
 mod slark;
 mod slark_licenses;
@@ -53,8 +52,8 @@ mod wallet;
 
 use crate::args::Command;
 use crate::context::Context;
-use crate::error::Result;
 use crate::output::Report;
+use iono_client::Result;
 
 /// Runs one command.
 pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {

@@ -3,11 +3,10 @@
 
 use std::path::{Path, PathBuf};
 
+use iono_client::store::DirectoryStore;
+use iono_client::{Error, ErrorContext, ErrorKind, Result, files};
 use serde::{Deserialize, Serialize};
 use url::Url;
-
-use crate::error::{Context, Failure, Kind, Result};
-use crate::files;
 
 /// `config.toml`. Unknown keys are refused, so that a typing error is reported.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,12 +45,13 @@ impl Home {
                     std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
                 let base = base.or_else(|| std::env::home_dir().map(|home| home.join(".config")));
                 base.ok_or_else(|| {
-                    Failure::new(Kind::Setup, "no home folder is known").hint("set IONO_HOME or give --home")
+                    Error::new(ErrorKind::Setup, "no home folder is known")
+                        .hint("set IONO_HOME or give --home")
                 })?
                 .join("iono")
             }
         };
-        Ok(Self { root: std::path::absolute(&root).or_fail(Kind::Setup, "cannot find IONO_HOME")? })
+        Ok(Self { root: std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")? })
     }
 
     pub(crate) fn config_file(&self) -> PathBuf {
@@ -66,17 +66,9 @@ impl Home {
         self.root.join("passphrase")
     }
 
-    pub(crate) fn certificates(&self) -> PathBuf {
-        self.root.join("certificates")
-    }
-
-    pub(crate) fn leases(&self) -> PathBuf {
-        self.root.join("leases")
-    }
-
-    /// Folder for files that are needed only for a moment, such as attachments of the portal.
-    pub(crate) fn temporary(&self) -> PathBuf {
-        self.root.join("temporary")
+    /// Client certificates and manifests of leases.
+    pub(crate) fn store(&self) -> DirectoryStore {
+        DirectoryStore::new(&self.root)
     }
 
     /// The page that opens the portal in the browser.
@@ -90,12 +82,12 @@ impl Home {
         if !path.exists() {
             return Ok(Config::default());
         }
-        let text = files::read_text(&path, Kind::Setup)?;
+        let text = files::read_text(&path, ErrorKind::Setup)?;
         toml::from_str(&text).map_err(|error: toml::de::Error| {
             // The line itself is not shown: the URL of an RPC may contain a key.
             let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
             let what = format!("{}, line {line}, is not valid: {}", path.display(), error.message());
-            Failure::new(Kind::Setup, what).hint(
+            Error::new(ErrorKind::Setup, what).hint(
                 "known keys are rpc, address_book, keystore, wallet and token; `iono init` writes a good one",
             )
         })
@@ -103,7 +95,7 @@ impl Home {
 
     /// Replaces the configuration.
     pub(crate) fn save(&self, config: &Config) -> Result<()> {
-        let text = toml::to_string(config).or_fail(Kind::Setup, "cannot write the configuration")?;
+        let text = toml::to_string(config).or_fail(ErrorKind::Setup, "cannot write the configuration")?;
         files::write_private(&self.config_file(), text.as_bytes())
     }
 }

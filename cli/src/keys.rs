@@ -4,11 +4,10 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
+use iono_client::{Error, ErrorContext, ErrorKind, Result, files};
 use iono_identity::{Passphrase, PassphraseSource, keystore};
 use zeroize::Zeroizing;
 
-use crate::error::{Context, Failure, Kind, Result};
-use crate::files;
 use crate::home::Home;
 
 /// A key's name and file.
@@ -22,12 +21,12 @@ pub(crate) struct KeyFile {
 pub(crate) fn key_file(home: &Home, name: &str) -> Result<KeyFile> {
     let digits = name.strip_prefix("0x").unwrap_or(name);
     if digits.len() == 64 && digits.bytes().all(|b| b.is_ascii_hexdigit()) {
-        return Err(Failure::new(Kind::Usage, "a key's name is expected, and this may be a private key")
+        return Err(Error::new(ErrorKind::Usage, "a key's name is expected, and this may be a private key")
             .hint("`iono wallet import --private-key-file FILE` brings one in; clear it from the shell's history"));
     }
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || name.len() > 64 || !name.chars().all(plain) {
-        return Err(Failure::new(Kind::Usage, format!("`{name}` is no key name"))
+        return Err(Error::new(ErrorKind::Usage, format!("`{name}` is no key name"))
             .hint("use up to 64 of a-z, A-Z, 0-9, - and _"));
     }
     Ok(KeyFile { name: name.to_owned(), path: home.keystore().join(format!("{name}.json")) })
@@ -39,8 +38,8 @@ pub(crate) fn list(home: &Home) -> Result<Vec<KeyFile>> {
     if !folder.is_dir() {
         return Ok(Vec::new());
     }
-    let entries =
-        std::fs::read_dir(&folder).or_fail(Kind::Setup, format_args!("cannot read {}", folder.display()))?;
+    let entries = std::fs::read_dir(&folder)
+        .or_fail(ErrorKind::Setup, format_args!("cannot read {}", folder.display()))?;
     let mut keys: Vec<KeyFile> = entries
         .filter_map(|entry| entry.ok().map(|entry| entry.path()))
         .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
@@ -56,7 +55,7 @@ pub(crate) fn list(home: &Home) -> Result<Vec<KeyFile>> {
 /// The key that signs: the requested one, else the configured one, else `main`, else the only one.
 pub(crate) fn choose(home: &Home, asked: Option<&str>, configured: Option<&Path>) -> Result<KeyFile> {
     let none = |what: String| {
-        Failure::new(Kind::Setup, what)
+        Error::new(ErrorKind::Setup, what)
             .hint("`iono wallet new` makes a key, `iono wallet import` brings one in")
     };
     if let Some(name) = asked {
@@ -80,7 +79,7 @@ pub(crate) fn choose(home: &Home, asked: Option<&str>, configured: Option<&Path>
         [_] => Ok(keys.swap_remove(0)),
         several => {
             let names: Vec<&str> = several.iter().map(|key| key.name.as_str()).collect();
-            Err(Failure::new(Kind::Usage, format!("there are several keys: {}", names.join(", ")))
+            Err(Error::new(ErrorKind::Usage, format!("there are several keys: {}", names.join(", ")))
                 .hint("say which with --key NAME, or set `keystore` in config.toml"))
         }
     }
@@ -90,7 +89,7 @@ pub(crate) fn choose(home: &Home, asked: Option<&str>, configured: Option<&Path>
 pub(crate) fn passphrase(home: &Home, given: Option<&Path>) -> Result<Passphrase> {
     let path = given.map_or_else(|| home.passphrase(), Path::to_owned);
     PassphraseSource::File(path).read().or_hint(
-        Kind::Setup,
+        ErrorKind::Setup,
         "cannot read the keystore's passphrase",
         "name its file with --passphrase-file or IONO_PASSPHRASE_FILE",
     )
@@ -116,7 +115,7 @@ pub(crate) fn create_passphrase(path: &Path) -> Result<Passphrase> {
 /// Reads a secret from a file that the user named.
 pub(crate) fn read_secret(path: &Path, what: &str) -> Result<Zeroizing<String>> {
     iono_identity::read_secret(path).or_hint(
-        Kind::Setup,
+        ErrorKind::Setup,
         format_args!("cannot read {what}"),
         "the option takes the name of a file, not what is in it",
     )
@@ -125,7 +124,7 @@ pub(crate) fn read_secret(path: &Path, what: &str) -> Result<Zeroizing<String>> 
 /// Decrypts a key.
 pub(crate) async fn unlock(key: &KeyFile, passphrase: &Passphrase) -> Result<PrivateKeySigner> {
     keystore::open(&key.path, passphrase).await.or_hint(
-        Kind::Setup,
+        ErrorKind::Setup,
         format_args!("cannot open the key `{}`", key.name),
         "is it the right passphrase file?",
     )
@@ -133,7 +132,7 @@ pub(crate) async fn unlock(key: &KeyFile, passphrase: &Passphrase) -> Result<Pri
 
 /// The address in a key file; needs no passphrase.
 pub(crate) fn address(key: &KeyFile) -> Result<Option<Address>> {
-    keystore::address(&key.path).or_fail(Kind::Setup, format_args!("cannot read the key `{}`", key.name))
+    keystore::address(&key.path).or_fail(ErrorKind::Setup, format_args!("cannot read the key `{}`", key.name))
 }
 
 #[cfg(test)]
@@ -144,12 +143,12 @@ mod tests {
     fn the_default_key_is_found_or_explained() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::find(Some(dir.path())).unwrap();
-        assert_eq!(choose(&home, None, None).unwrap_err().kind, Kind::Setup);
+        assert_eq!(choose(&home, None, None).unwrap_err().kind, ErrorKind::Setup);
         let put = |name: &str| files::write_private(&key_file(&home, name).unwrap().path, b"{}").unwrap();
         put("one");
         assert_eq!(choose(&home, None, None).unwrap().name, "one");
         put("two");
-        assert_eq!(choose(&home, None, None).unwrap_err().kind, Kind::Usage);
+        assert_eq!(choose(&home, None, None).unwrap_err().kind, ErrorKind::Usage);
         assert_eq!(choose(&home, Some("two"), None).unwrap().name, "two");
         put("main");
         assert_eq!(choose(&home, None, None).unwrap().name, "main");
@@ -160,7 +159,7 @@ mod tests {
     fn names_cannot_leave_the_folder() {
         let home = Home::find(Some(Path::new("/tmp/iono"))).unwrap();
         for bad in ["", "../x", "a/b", ".", "x.json", &"x".repeat(65)] {
-            assert_eq!(key_file(&home, bad).unwrap_err().kind, Kind::Usage, "{bad}");
+            assert_eq!(key_file(&home, bad).unwrap_err().kind, ErrorKind::Usage, "{bad}");
         }
         let key = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80";
         for typed in [key.to_owned(), format!("0x{key}")] {

@@ -4,13 +4,12 @@
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::IOperatorSets;
+use iono_client::chain::{CallContext, Chain};
+use iono_client::{Error, ErrorKind, Result, slark};
 use iono_primitives::money::format_decimal;
 use iono_quorum::{Operator, OperatorSet, Roster};
 
-use crate::chain::{CallContext, Chain};
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
-use crate::slark;
 
 /// Decimals of SPON.
 const SPON_DECIMALS: u8 = 18;
@@ -101,7 +100,7 @@ impl OperatorSets {
     /// An operator of the roster.
     pub(crate) fn find<'a>(&self, roster: &'a Roster, operator: u32) -> Result<&'a Operator> {
         roster.operator(operator).ok_or_else(|| {
-            Failure::new(Kind::NotFound, format!("there is no operator {operator}"))
+            Error::new(ErrorKind::NotFound, format!("there is no operator {operator}"))
                 .hint(format_args!("`{}` shows them", self.kind.list_command()))
         })
     }

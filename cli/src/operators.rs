@@ -6,13 +6,13 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use futures::future::try_join_all;
 use iono_bindings::{IMatchTaskManager, IOperatorRegistry};
+use iono_client::chain::{CallContext, Chain};
+use iono_client::token::{Token, Tokens};
+use iono_client::{Error, ErrorKind, Result};
 use iono_quorum::Roster;
 
-use crate::chain::{CallContext, Chain};
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
 use crate::operator_sets::weight_in;
-use crate::token::{Token, Tokens};
 
 /// Number of eras that are read unless one is named. About a month; it limits the number of calls.
 const RECENT_ERAS: usize = 30;
@@ -57,12 +57,12 @@ pub(crate) async fn choose_operator(context: &Context, chain: &Chain, asked: Opt
         .await?;
     let operators: Vec<u32> = registered.iter().map(|(event, _)| event.operator.saturating_to()).collect();
     match operators.as_slice() {
-        [] => Err(Failure::new(Kind::NotFound, format!("{owner} owns no operator"))
+        [] => Err(Error::new(ErrorKind::NotFound, format!("{owner} owns no operator"))
             .hint("`iono operator register` makes one, `iono operator list` shows those in the set")),
         [only] => Ok(*only),
         several => {
             let list: Vec<String> = several.iter().map(ToString::to_string).collect();
-            Err(Failure::new(Kind::Usage, format!("{owner} owns several operators: {}", list.join(", ")))
+            Err(Error::new(ErrorKind::Usage, format!("{owner} owns several operators: {}", list.join(", ")))
                 .hint("say which: `iono operator status OPERATOR`"))
         }
     }
@@ -94,7 +94,7 @@ pub(crate) async fn performance<'a>(
         let found = manager.performanceOf(operator, number, U256::from(token.id)).call().await;
         let found = found.or_call("cannot read what the operator did")?;
         let (matched, missed, unclaimed) = (found.matched, found.missed, found.unclaimed);
-        Ok::<_, Failure>(Performance { era, token, matched, missed, unclaimed })
+        Ok::<_, Error>(Performance { era, token, matched, missed, unclaimed })
     });
     let found = try_join_all(queries).await?;
     Ok(found.into_iter().filter(|performance| !performance.matched.is_zero()).collect())

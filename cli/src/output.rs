@@ -2,16 +2,17 @@
 //! document; streams write one document a line.
 
 use std::borrow::Cow;
-use std::io::{IsTerminal, Write};
+use std::io::{IsTerminal as _, Write as _};
+use std::sync::Arc;
 use std::time::Duration;
 
 use comfy_table::{ContentArrangement, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
+use iono_client::tx::Plan;
+use iono_client::{Error, ErrorKind, Event, Level, Result};
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::Value;
-use tokio::sync::mpsc::UnboundedSender;
-
-use crate::error::{Failure, Kind, Result};
 
 /// The result of a command, as JSON and as text with the same content.
 #[derive(Debug)]
@@ -31,22 +32,20 @@ impl Report {
         Self { json, text: text.into(), status: 0, written: false }
     }
 
+    /// The result of `--dry-run`.
+    pub(crate) fn of_plan(plan: &Plan) -> Self {
+        let rows = plan.transactions.iter().map(|step| {
+            let gas = step.gas.map_or_else(|| "after the step before".to_owned(), |gas| gas.to_string());
+            vec![step.step.to_owned(), step.contract.clone(), step.function.to_owned(), gas]
+        });
+        let text = table(&["STEP", "CONTRACT", "FUNCTION", "GAS"], rows);
+        Self::new(plan, text)
+    }
+
     /// For a result that was already written to stdout.
     pub(crate) fn streamed(status: u8) -> Self {
         Self { json: Value::Null, text: String::new(), status, written: true }
     }
-}
-
-/// What a command says while it runs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(tag = "kind", content = "text", rename_all = "snake_case")]
-pub(crate) enum Message {
-    /// What it waits for now.
-    Waiting(String),
-    /// A finished step.
-    Done(String),
-    Note(String),
-    Warning(String),
 }
 
 /// Settings for results and messages.
@@ -54,11 +53,20 @@ pub(crate) enum Message {
 pub(crate) struct Output {
     pub(crate) json: bool,
     pub(crate) quiet: bool,
-    /// Where messages go in place of stderr.
-    pub(crate) messages: Option<UnboundedSender<Message>>,
+    spinner: Arc<Mutex<Option<ProgressBar>>>,
+}
+
+/// A failure as JSON.
+#[derive(Serialize)]
+pub(crate) struct ErrorDocument<'a> {
+    pub(crate) error: &'a Error,
 }
 
 impl Output {
+    pub(crate) fn new(json: bool, quiet: bool) -> Self {
+        Self { json, quiet, spinner: Arc::default() }
+    }
+
     /// Writes the result. If the reader has closed the pipe (`iono ps | head`), that is not an error.
     pub(crate) fn finish(&self, report: &Report) -> Result<()> {
         if report.written {
@@ -74,18 +82,15 @@ impl Output {
     }
 
     /// Writes a failure to stderr and, with `--json`, `{"error": …}` to stdout.
-    pub(crate) fn fail(&self, failure: &Failure) {
+    pub(crate) fn fail(&self, failure: &Error) {
         if self.json {
-            let _ = self.document(&serde_json::json!({ "error": failure }), true);
+            let _ = self.document(&ErrorDocument { error: failure }, true);
         }
         self.report_failure(failure);
     }
 
     /// Writes a failure only to stderr, when stdout has a result.
-    pub(crate) fn report_failure(&self, failure: &Failure) {
-        if self.messages.is_some() {
-            return self.warn(&failure.message);
-        }
+    pub(crate) fn report_failure(&self, failure: &Error) {
         self.error_line(&format!("error: {}", failure.message));
         if let Some(hint) = &failure.hint {
             self.error_line(&format!("hint: {hint}"));
@@ -95,48 +100,82 @@ impl Output {
     /// One JSON document on stdout; pretty unless it is a line of a stream.
     pub(crate) fn document(&self, value: &impl Serialize, pretty: bool) -> Result<()> {
         let text = if pretty { serde_json::to_string_pretty(value) } else { serde_json::to_string(value) };
-        let text = text.map_err(|error| Failure::new(Kind::Failed, format!("cannot write JSON: {error}")))?;
+        let text =
+            text.map_err(|error| Error::new(ErrorKind::Failed, format!("cannot write JSON: {error}")))?;
         write_out(text.as_bytes(), true)
     }
 
     /// An informational message; `--quiet` hides it.
     pub(crate) fn note(&self, text: &str) {
-        if !self.quiet && !self.pass_on(|| Message::Note(text.to_owned())) {
+        if !self.quiet {
             self.error_line(text);
         }
     }
 
     /// A warning, shown even with `--quiet`.
     pub(crate) fn warn(&self, text: &str) {
-        if !self.pass_on(|| Message::Warning(text.to_owned())) {
-            self.error_line(&format!("warning: {text}"));
-        }
-    }
-
-    /// Whether messages go elsewhere than to stderr; this one was sent there.
-    fn pass_on(&self, message: impl FnOnce() -> Message) -> bool {
-        // Nobody may listen any more. Then the message is lost, as with a closed stderr.
-        self.messages.as_ref().map(|messages| _ = messages.send(message())).is_some()
+        self.error_line(&format!("warning: {text}"));
     }
 
     fn error_line(&self, text: &str) {
         // If stderr is closed, the error cannot be reported.
-        let _ = writeln!(std::io::stderr().lock(), "{}", sanitize(text));
+        let write = || _ = writeln!(std::io::stderr().lock(), "{}", sanitize(text));
+        match &*self.spinner.lock() {
+            Some(bar) => bar.suspend(write),
+            None => write(),
+        }
     }
 
-    /// Progress of a command with several steps.
+    /// Shows the progress of the client.
+    pub(crate) fn event(&self, event: &Event) {
+        let text = event.to_string();
+        match event.level() {
+            Level::Waiting => self.wait(&text),
+            Level::Done => self.done(&text),
+            Level::Note => self.note(&text),
+            Level::Warning => self.warn(&text),
+        }
+    }
+
+    /// Progress of steps that a command takes itself.
     pub(crate) fn progress(&self) -> Progress {
-        let spinner = if self.quiet || self.messages.is_some() || !std::io::stderr().is_terminal() {
-            None
-        } else {
+        Progress(self.clone())
+    }
+
+    fn wait(&self, text: &str) {
+        if let Some(bar) = self.spinner() {
+            bar.set_message(sanitize(text).into_owned());
+        }
+    }
+
+    fn done(&self, text: &str) {
+        match self.spinner() {
+            Some(bar) => bar.println(format!("✓ {}", sanitize(text))),
+            None => self.note(text),
+        }
+    }
+
+    /// The spinner, which starts at its first use; `None` without a terminal.
+    fn spinner(&self) -> Option<ProgressBar> {
+        if self.quiet || !std::io::stderr().is_terminal() {
+            return None;
+        }
+        let start = || {
             let bar = ProgressBar::new_spinner();
             if let Ok(style) = ProgressStyle::with_template("{spinner} {msg} {elapsed}") {
                 bar.set_style(style);
             }
             bar.enable_steady_tick(Duration::from_millis(120));
-            Some(bar)
+            bar
         };
-        Progress { output: self.clone(), spinner }
+        Some(self.spinner.lock().get_or_insert_with(start).clone())
+    }
+
+    /// Removes the spinner.
+    pub(crate) fn end_progress(&self) {
+        if let Some(bar) = self.spinner.lock().take() {
+            bar.finish_and_clear();
+        }
     }
 }
 
@@ -149,42 +188,25 @@ pub(crate) fn write_out(bytes: &[u8], newline: bool) -> Result<()> {
         .and_then(|()| stdout.flush());
     match written {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => std::process::exit(0),
-        Err(error) => Err(Failure::new(Kind::Failed, format!("cannot write to stdout: {error}"))),
+        Err(error) => Err(Error::new(ErrorKind::Failed, format!("cannot write to stdout: {error}"))),
         Ok(()) => Ok(()),
     }
 }
 
 /// A spinner on a terminal, plain lines elsewhere.
 #[derive(Debug)]
-pub(crate) struct Progress {
-    output: Output,
-    spinner: Option<ProgressBar>,
-}
+pub(crate) struct Progress(Output);
 
 impl Progress {
     /// Shows the current step.
     pub(crate) fn wait(&self, text: &str) {
-        match &self.spinner {
-            Some(bar) => bar.set_message(sanitize(text).into_owned()),
-            None => _ = self.output.pass_on(|| Message::Waiting(text.to_owned())),
-        }
-    }
-
-    /// Reports a finished step.
-    pub(crate) fn done(&self, text: &str) {
-        match &self.spinner {
-            Some(bar) => bar.println(format!("✓ {}", sanitize(text))),
-            None if self.output.pass_on(|| Message::Done(text.to_owned())) => {}
-            None => self.output.note(text),
-        }
+        self.0.wait(text);
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
-        if let Some(bar) = &self.spinner {
-            bar.finish_and_clear();
-        }
+        self.0.end_progress();
     }
 }
 

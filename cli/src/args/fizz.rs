@@ -2,8 +2,9 @@
 
 use alloy::primitives::Address;
 use clap::{Args, Subcommand};
+use iono_bindings::FizzOffer;
 use iono_identity::Pin;
-use iono_primitives::parse_address;
+use iono_primitives::{Resources, parse_address};
 use serde::Deserialize;
 
 /// Light nodes: register, list, status, price, withdraw; owners: payout, rotate-pin, leave
@@ -134,6 +135,25 @@ pub(crate) struct LightNodeOffer {
     /// Dollars an hour for a GPU
     #[arg(long, value_name = "DOLLARS", value_parser = dollars, default_value = "0")]
     pub(crate) gpu: u64,
+}
+
+impl From<LightNodeOffer> for FizzOffer {
+    fn from(offer: LightNodeOffer) -> Self {
+        let capacity = Resources {
+            cpu: offer.cpu,
+            memory: offer.memory,
+            storage: offer.storage,
+            gpus: offer.gpus,
+            ..Resources::default()
+        };
+        Self {
+            capacity: capacity.packed(),
+            core: offer.core,
+            gibMemory: offer.memory_gib,
+            gibStorage: offer.storage_gib,
+            gpu: offer.gpu,
+        }
+    }
 }
 
 /// An offer as people write it.

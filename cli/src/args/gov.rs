@@ -2,8 +2,8 @@
 
 use alloy::primitives::Address;
 use clap::{Subcommand, ValueEnum};
+use iono_client::governance;
 use iono_primitives::parse_address;
-use serde::Deserialize;
 
 /// Govern the network by the votes of staked SPON
 #[derive(Debug, Subcommand)]
@@ -47,16 +47,25 @@ pub(crate) enum Gov {
     List,
 }
 
-/// A vote, with the number that the governor has for it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
-#[serde(rename_all = "snake_case")]
+/// A vote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Choice {
     /// For it
-    Yes = 1,
+    Yes,
     /// Against it
-    No = 0,
+    No,
     /// Counts for the quorum only
-    Abstain = 2,
+    Abstain,
+}
+
+impl From<Choice> for governance::Choice {
+    fn from(choice: Choice) -> Self {
+        match choice {
+            Choice::Yes => Self::Yes,
+            Choice::No => Self::No,
+            Choice::Abstain => Self::Abstain,
+        }
+    }
 }
 
 /// Pause deposits, orders and new providers in an emergency; money can always leave

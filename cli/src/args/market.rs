@@ -70,6 +70,12 @@ pub(crate) struct Price {
     pub(crate) duration: Option<u32>,
 }
 
+impl From<Price> for iono_client::order::Price {
+    fn from(Price { token, max_rate, duration }: Price) -> Self {
+        Self { token, max_rate, duration }
+    }
+}
+
 /// Read manifests: check a file, get a lease's
 #[derive(Debug, Subcommand)]
 pub(crate) enum Manifest {

@@ -3,11 +3,10 @@
 use alloy::primitives::Address;
 use clap::{Args, Subcommand, ValueEnum};
 use iono_bindings::Harm;
-use iono_bindings::enums::auto_claim;
+use iono_client::rewards;
 use iono_primitives::attributes::{Compliance, Compute, Connectivity};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::{StorageClass, parse_address};
-use serde::{Deserialize, Serialize};
 
 /// Eras that are listed unless more are asked for.
 pub(crate) const RECENT_ERAS: u32 = 7;
@@ -67,15 +66,24 @@ pub(crate) enum Rewards {
 }
 
 /// What keepers do with rewards.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AutoClaim {
     /// Nothing
-    Off = auto_claim::OFF as isize,
+    Off,
     /// Pay them to your account
-    Pay = auto_claim::PAY as isize,
+    Pay,
     /// Delegate them to the same provider
-    Restake = auto_claim::RESTAKE as isize,
+    Restake,
+}
+
+impl From<AutoClaim> for rewards::AutoClaim {
+    fn from(mode: AutoClaim) -> Self {
+        match mode {
+            AutoClaim::Off => Self::Off,
+            AutoClaim::Pay => Self::Pay,
+            AutoClaim::Restake => Self::Restake,
+        }
+    }
 }
 
 /// What the trust tiers ask for, and what keeps a provider from the next one

@@ -205,10 +205,6 @@ struct IdRange {
 }
 
 impl Licenses {
-    pub(crate) fn one(id: u32) -> Self {
-        Self { ranges: vec![IdRange { first: id, last: id }] }
-    }
-
     /// Their numbers in order, each once.
     pub(crate) fn ids(&self) -> BTreeSet<u32> {
         self.ranges.iter().flat_map(|range| range.first..=range.last).collect()
@@ -228,7 +224,7 @@ fn id_range(text: &str) -> Result<IdRange, String> {
 }
 
 fn tier() -> clap::builder::RangedI64ValueParser<u8> {
-    clap::value_parser!(u8).range(1..=i64::from(crate::slark::TIERS))
+    clap::value_parser!(u8).range(1..=i64::from(iono_client::licenses::TIERS))
 }
 
 #[cfg(test)]

@@ -1,28 +1,26 @@
 //! `iono admin`: governance of a deployment. Larger groups of commands have files of their own.
 
-use alloy::primitives::U256;
+use std::collections::BTreeMap;
+
+use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::{IMatchPolicy, IPaymentTokens, IProviderRegistry, TermsWord};
+use iono_client::chain::CallContext;
+use iono_client::governance::{PRICE_DECIMALS, WEIGHT_NAMES};
+use iono_client::token::Tokens;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Error, ErrorKind, Result};
 use iono_matching::Weights;
 use iono_primitives::money::{format_decimal, parse_decimal};
-use serde_json::json;
+use serde::Serialize;
 
+use super::sent::send_only;
 use super::{
     admin_foundation, admin_governance, admin_judge, admin_rewards, admin_slark, admin_terms, cash_out,
 };
 use crate::args::admin::{Admin, Policy, Provider, Terms, Token as Args, Weights as WeightArgs};
-use crate::chain::CallContext;
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
 use crate::output::{Report, table};
-use crate::token::Tokens;
-use crate::tx::Step;
-
-/// Decimals of a governed price.
-pub(super) const PRICE_DECIMALS: u8 = 8;
-/// Names of the weights in the order of a policy's packed word, 16 bits each.
-pub(super) const WEIGHT_NAMES: [&str; 8] =
-    ["price", "region", "rating", "availability", "slashes", "tier", "stake", "random"];
 
 pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
     match args {
@@ -67,63 +65,86 @@ async fn tokens(context: &Context) -> Result<Report> {
     Ok(Report::new(&tokens.0, table(&["ID", "TOKEN", "STATE", "PRICE", "DECIMALS", "CONTRACT"], rows)))
 }
 
+#[derive(Serialize)]
+struct TokenEnabled<'a> {
+    asset: Address,
+    price: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<u16>,
+    transactions: Vec<StepReceipt>,
+}
+
+#[derive(Serialize)]
+struct TokenChanged<'a> {
+    token: &'a str,
+    id: u16,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    price: Option<&'a str>,
+}
+
 async fn token(context: &Context, args: &Args) -> Result<Report> {
     let chain = context.chain().await?;
     let tokens = Tokens::load(&chain).await?;
     let at = chain.book.payment_tokens;
-    let (step, json, text) = match args {
+    match args {
         Args::Enable { asset, price } => {
             let call = IPaymentTokens::enableTokenCall { asset: *asset, price: dollars(price)? };
             let step = Step::new("enable_token", format!("enable {asset}"), at, &call);
-            (
-                step,
-                json!({ "asset": asset, "price": price }),
-                format!("{asset} is a payment token at ${price} now"),
-            )
+            let sent = context.client().await?.send(step).await?;
+            let id = sent.event::<IPaymentTokens::TokenEnabled>().map(|event| event.token.saturating_to());
+            let result = TokenEnabled { asset: *asset, price, id, transactions: vec![sent] };
+            Ok(Report::new(&result, format!("{asset} is a payment token at ${price} now")))
         }
         Args::Disable { token } => {
             let token = tokens.find(token)?;
             let call = IPaymentTokens::disableTokenCall { token: U256::from(token.id) };
             let step = Step::new("disable_token", format!("disable {}", token.symbol), at, &call);
             let text = format!("{} takes no new orders and deposits; what is there can leave", token.symbol);
-            (step, json!({ "token": token.symbol, "id": token.id }), text)
+            send_only(context, step, TokenChanged { token: &token.symbol, id: token.id, price: None }, text)
+                .await
         }
         Args::Price { token, price } => {
             let token = tokens.find(token)?;
             let call = IPaymentTokens::setPriceCall { token: U256::from(token.id), price: dollars(price)? };
             let step = Step::new("set_price", format!("set the price of {}", token.symbol), at, &call);
             let text = format!("a {} counts as ${price} now", token.symbol);
-            (step, json!({ "token": token.symbol, "id": token.id, "price": price }), text)
+            let result = TokenChanged { token: &token.symbol, id: token.id, price: Some(price) };
+            send_only(context, step, result, text).await
         }
-        Args::List => return self::tokens(context).await,
-    };
-    let sender = context.sender(&chain).await?;
-    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
-    let mut json = json;
-    if let Some(event) = sent.event::<IPaymentTokens::TokenEnabled>() {
-        json["id"] = json!(event.token.saturating_to::<u16>());
+        Args::List => self::tokens(context).await,
     }
-    json["transactions"] = json!([sent]);
-    Ok(Report::new(&json, text))
 }
 
 fn dollars(text: &str) -> Result<U256> {
     let price = parse_decimal(text.trim_start_matches('$'), PRICE_DECIMALS)
-        .map_err(|error| Failure::new(Kind::Usage, error))?;
-    if price.is_zero() { Err(Failure::new(Kind::Usage, "a price is above zero")) } else { Ok(price) }
+        .map_err(|error| Error::new(ErrorKind::Usage, error))?;
+    if price.is_zero() { Err(Error::new(ErrorKind::Usage, "a price is above zero")) } else { Ok(price) }
+}
+
+#[derive(Serialize)]
+struct AutoApproval {
+    auto_approval: bool,
 }
 
 async fn auto_approval(context: &Context, state: Option<&str>) -> Result<Report> {
     let chain = context.chain().await?;
     let Some(state) = state else {
         let on = chain.registry().autoApproval().call().await.or_call("cannot read auto-approval")?;
-        return Ok(Report::new(&json!({ "auto_approval": on }), if on { "on" } else { "off" }));
+        return Ok(Report::new(&AutoApproval { auto_approval: on }, if on { "on" } else { "off" }));
     };
     let on = state == "on";
     let call = IProviderRegistry::setAutoApprovalCall { on };
     let step = Step::new("set_auto_approval", "switch auto-approval", chain.book.provider_registry, &call);
     let text = if on { "proposals are approved at once now" } else { "proposals wait for approval now" };
-    context.sender(&chain).await?.send_only(step, json!({ "auto_approval": on }), text).await
+    send_only(context, step, AutoApproval { auto_approval: on }, text).await
+}
+
+#[derive(Serialize)]
+struct PolicyVersion {
+    version: u64,
+    active: bool,
+    weights: BTreeMap<&'static str, u16>,
+    stake_cap: u32,
 }
 
 async fn policies(context: &Context) -> Result<Report> {
@@ -138,11 +159,10 @@ async fn policies(context: &Context) -> Result<Report> {
     let terms = chain.tokens().termsWord().call().await.or_call("cannot read the market's terms")?;
     let active = TermsWord::read([terms]).policy;
     let mut rows = Vec::new();
-    let mut json = Vec::new();
+    let mut result = Vec::new();
     for (version, word) in (1u64..).zip(words) {
         let is_active = version == u64::from(active);
         let mut row = vec![if is_active { format!("{version} *") } else { version.to_string() }];
-        let mut weights = serde_json::Map::new();
         let read = Weights::from_word(word);
         let parts = [
             read.price,
@@ -154,18 +174,23 @@ async fn policies(context: &Context) -> Result<Report> {
             read.stake,
             read.random,
         ];
-        for (name, part) in WEIGHT_NAMES.iter().zip(parts) {
-            row.push(part.to_string());
-            weights.insert((*name).to_owned(), json!(part));
-        }
+        row.extend(parts.map(|part| part.to_string()));
+        let weights = WEIGHT_NAMES.into_iter().zip(parts).collect();
         row.push(read.stake_cap.to_string());
-        json.push(json!({ "version": version, "active": is_active, "weights": weights, "stake_cap": read.stake_cap }));
+        result.push(PolicyVersion { version, active: is_active, weights, stake_cap: read.stake_cap });
         rows.push(row);
     }
     let head: Vec<String> =
         std::iter::once("VERSION").chain(WEIGHT_NAMES).chain(["stake cap"]).map(str::to_uppercase).collect();
     let head: Vec<&str> = head.iter().map(String::as_str).collect();
-    Ok(Report::new(&json, table(&head, rows)))
+    Ok(Report::new(&result, table(&head, rows)))
+}
+
+#[derive(Serialize)]
+struct PolicyAdded {
+    version: u64,
+    weights: U256,
+    transactions: Vec<StepReceipt>,
 }
 
 async fn add_policy(context: &Context, weights: &WeightArgs) -> Result<Report> {
@@ -181,23 +206,20 @@ async fn add_policy(context: &Context, weights: &WeightArgs) -> Result<Report> {
     ];
     let sum: u32 = parts.iter().map(|part| u32::from(*part)).sum();
     if sum != 10_000 {
-        return Err(Failure::new(Kind::Usage, format!("the weights sum to {sum}, not to 10,000")));
+        return Err(Error::new(ErrorKind::Usage, format!("the weights sum to {sum}, not to 10,000")));
     }
     let word =
         parts.iter().rev().fold(U256::from(weights.stake_cap), |word, part| (word << 16) | U256::from(*part));
     let chain = context.chain().await?;
-    let sender = context.sender(&chain).await?;
+    let sender = context.sender().await?;
     let call = IMatchPolicy::addVersionCall { weights: word };
-    let Some(sent) =
-        sender.send(Step::new("add_policy", "add a policy", chain.book.match_policy, &call)).await?
-    else {
-        return Ok(sender.dry_run_report());
-    };
+    let sent =
+        sender.send_last(Step::new("add_policy", "add a policy", chain.book.match_policy, &call)).await?;
     let version: u64 =
         sent.event::<IMatchPolicy::VersionAdded>().map_or(0, |event| event.version.saturating_to());
-    let json = json!({ "version": version, "weights": word, "transactions": [sent] });
+    let result = PolicyAdded { version, weights: word, transactions: vec![sent] };
     Ok(Report::new(
-        &json,
+        &result,
         format!("version {version} is there; `iono admin policy use {version}` picks it for new orders"),
     ))
 }

@@ -4,22 +4,22 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use alloy::network::TransactionBuilder as _;
-use alloy::primitives::{U256, hex};
+use alloy::primitives::{Address, U256, hex};
 use alloy::providers::{Provider as _, ProviderBuilder};
 use alloy::rpc::types::TransactionRequest;
 use iono_bindings::AddressBook;
+use iono_client::chain::redacted;
+use iono_client::{Error, ErrorContext, ErrorKind, Result, files};
 use iono_identity::{Passphrase, keystore};
-use serde_json::json;
+use serde::Serialize;
 use url::Url;
 use zeroize::Zeroizing;
 
 use crate::args::admin::Deploy;
-use crate::chain::redacted;
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
-use crate::files::TemporaryFolder;
+use crate::keys;
 use crate::output::{Report, format_pairs};
-use crate::{files, keys};
+use crate::temporary_folder::TemporaryFolder;
 
 /// Path of the script in the repository.
 const SCRIPT: &str = "contracts/script/Deploy.s.sol";
@@ -28,16 +28,27 @@ const MAX_BLOCK_DIFFERENCE: u64 = 1_000;
 /// The only folder in the repository to which Foundry lets scripts write.
 const WRITABLE_FOLDER: &str = "target/deployments";
 
+#[derive(Serialize)]
+struct MarketDeployed<'a> {
+    address_book: PathBuf,
+    deployer: Address,
+    dry_run: bool,
+    book: &'a AddressBook,
+}
+
 pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
-    let rpc =
-        context.rpc().first().ok_or_else(|| Failure::new(Kind::Usage, "say which chain with --rpc URL"))?;
+    let rpc = context
+        .rpc()
+        .first()
+        .ok_or_else(|| Error::new(ErrorKind::Usage, "say which chain with --rpc URL"))?;
     check_block_numbers(rpc).await?;
     let root = repository(args.repository.as_deref())?;
     let forge = forge(&root)?;
     let out = args.out.as_deref().or(context.address_book());
-    let out = out
-        .ok_or_else(|| Failure::new(Kind::Usage, "say where the address book is written with --out FILE"))?;
-    let out = std::path::absolute(out).or_fail(Kind::Setup, "cannot find the address book's folder")?;
+    let out = out.ok_or_else(|| {
+        Error::new(ErrorKind::Usage, "say where the address book is written with --out FILE")
+    })?;
+    let out = std::path::absolute(out).or_fail(ErrorKind::Setup, "cannot find the address book's folder")?;
     let key = deployer_key(context, args).await?;
 
     // The script writes a draft below target/deployments. An existing address book tells it the start block of the
@@ -67,18 +78,18 @@ pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let progress = context.output.progress();
     progress.wait("building and deploying the contracts");
     let output =
-        command.output().await.or_fail(Kind::Setup, format_args!("cannot start {}", forge.display()))?;
+        command.output().await.or_fail(ErrorKind::Setup, format_args!("cannot start {}", forge.display()))?;
     drop(progress);
     if !output.status.success() {
         let text =
             [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
         let _ = std::fs::remove_file(&draft);
-        return Err(Failure::new(Kind::Refused, format!("the deployment failed:\n{}", last_lines(&text)))
+        return Err(Error::new(ErrorKind::Refused, format!("the deployment failed:\n{}", last_lines(&text)))
             .hint("is the RPC right, and does the deployer have ether?"));
     }
     let book = AddressBook::load(&draft)
-        .map_err(|error| Failure::new(Kind::Setup, crate::error::with_causes(&error)));
-    let text = std::fs::read(&draft).or_fail(Kind::Setup, "the script wrote no address book");
+        .map_err(|error| Error::new(ErrorKind::Setup, iono_primitives::with_causes(&error)));
+    let text = std::fs::read(&draft).or_fail(ErrorKind::Setup, "the script wrote no address book");
     let _ = std::fs::remove_file(&draft);
     let (book, text) = (book?, text?);
     if context.global.dry_run {
@@ -86,26 +97,30 @@ pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     } else {
         if let Some(folder) = out.parent() {
             std::fs::create_dir_all(folder)
-                .or_fail(Kind::Setup, format_args!("cannot create {}", folder.display()))?;
+                .or_fail(ErrorKind::Setup, format_args!("cannot create {}", folder.display()))?;
         }
-        std::fs::write(&out, text).or_fail(Kind::Setup, format_args!("cannot write {}", out.display()))?;
+        std::fs::write(&out, text)
+            .or_fail(ErrorKind::Setup, format_args!("cannot write {}", out.display()))?;
         context.output.note(&format!("wrote {}", out.display()));
     }
     let mut pairs = vec![("chain", book.chain_id.to_string()), ("deployer", key.address.to_string())];
     pairs.extend(book.contracts().iter().map(|(name, address)| (*name, address.to_string())));
     let tokens: Vec<String> = book.tokens.keys().cloned().collect();
     pairs.push(("tokens", tokens.join(", ")));
-    let json = json!({
-        "address_book": out, "deployer": key.address, "dry_run": context.global.dry_run, "book": book,
-    });
-    Ok(Report::new(&json, format_pairs(&pairs)))
+    let result = MarketDeployed {
+        address_book: out,
+        deployer: key.address,
+        dry_run: context.global.dry_run,
+        book: &book,
+    };
+    Ok(Report::new(&result, format_pairs(&pairs)))
 }
 
 /// The market closes orders by the block number that contracts see. On some rollups, such as Arbitrum, that is the
 /// number of another chain, which daemons do not follow, so nobody could ever bid.
 async fn check_block_numbers(url: &Url) -> Result<()> {
     let unreachable_rpc = |what: &str| {
-        Failure::new(Kind::Rpc, format!("{} {what}", redacted(url)))
+        Error::new(ErrorKind::Rpc, format!("{} {what}", redacted(url)))
             .hint("is the chain running, and the URL right?")
     };
     let rpc =
@@ -115,8 +130,8 @@ async fn check_block_numbers(url: &Url) -> Result<()> {
     // number, push 0, mstore, push 32, push 0, return
     let request = TransactionRequest::default().with_deploy_code(hex!("435f5260205ff3"));
     let Ok(seen) = rpc.call(request).await else {
-        return Err(Failure::new(
-            Kind::Refused,
+        return Err(Error::new(
+            ErrorKind::Refused,
             "this chain does not run the contracts: they need the EVM of Shanghai or later",
         ));
     };
@@ -125,7 +140,7 @@ async fn check_block_numbers(url: &Url) -> Result<()> {
         let why = format!(
             "contracts on this chain see block {seen} while its newest is {followed}: no order could be bid on"
         );
-        return Err(Failure::new(Kind::Refused, why).hint("docs/deploy.md says which chains work"));
+        return Err(Error::new(ErrorKind::Refused, why).hint("docs/deploy.md says which chains work"));
     }
     Ok(())
 }
@@ -135,7 +150,7 @@ async fn check_block_numbers(url: &Url) -> Result<()> {
 struct DeployerKey {
     file: PathBuf,
     passphrase: PathBuf,
-    address: alloy::primitives::Address,
+    address: Address,
     /// Removes the files when dropped.
     _folder: TemporaryFolder,
 }
@@ -151,7 +166,7 @@ async fn deployer_key(context: &Context, args: &Deploy) -> Result<DeployerKey> {
     files::write_private(&passphrase, secret.as_bytes())?;
     let signer = keystore::import_key(&file, &hex, &Passphrase::new(secret))
         .await
-        .or_fail(Kind::Setup, "cannot hand the key to forge")?;
+        .or_fail(ErrorKind::Setup, "cannot hand the key to forge")?;
     Ok(DeployerKey { file, passphrase, address: signer.address(), _folder: folder })
 }
 
@@ -161,15 +176,15 @@ fn repository(named: Option<&Path>) -> Result<PathBuf> {
         Some(path) => std::path::absolute(path),
         None => std::env::current_dir(),
     }
-    .or_fail(Kind::Setup, "cannot find the repository")?;
+    .or_fail(ErrorKind::Setup, "cannot find the repository")?;
     let found = if named.is_some() {
         start.join(SCRIPT).is_file().then(|| start.clone())
     } else {
         start.ancestors().find(|folder| folder.join(SCRIPT).is_file()).map(Path::to_owned)
     };
     found.ok_or_else(|| {
-        Failure::new(
-            Kind::Setup,
+        Error::new(
+            ErrorKind::Setup,
             format!("{} is not in the repository: {SCRIPT} is missing", start.display()),
         )
         .hint("run it there, or name the folder with --repository")
@@ -185,17 +200,17 @@ fn forge(root: &Path) -> Result<PathBuf> {
     }
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).map(|folder| folder.join("forge")).find(|file| file.is_file()).ok_or_else(
-        || Failure::new(Kind::Setup, "forge is missing").hint("`npm ci` in the repository installs it"),
+        || Error::new(ErrorKind::Setup, "forge is missing").hint("`npm ci` in the repository installs it"),
     )
 }
 
 fn prepare_draft(draft: &Path, out: &Path) -> Result<()> {
     if let Some(folder) = draft.parent() {
         std::fs::create_dir_all(folder)
-            .or_fail(Kind::Setup, format_args!("cannot create {}", folder.display()))?;
+            .or_fail(ErrorKind::Setup, format_args!("cannot create {}", folder.display()))?;
     }
     if out.is_file() {
-        std::fs::copy(out, draft).or_fail(Kind::Setup, format_args!("cannot read {}", out.display()))?;
+        std::fs::copy(out, draft).or_fail(ErrorKind::Setup, format_args!("cannot read {}", out.display()))?;
     }
     Ok(())
 }
@@ -214,7 +229,7 @@ mod tests {
     fn the_repository_is_found_upwards_only_when_none_is_named() {
         let dir = tempfile::tempdir().unwrap();
         let failure = repository(Some(dir.path())).unwrap_err();
-        assert_eq!(failure.kind, Kind::Setup);
+        assert_eq!(failure.kind, ErrorKind::Setup);
         std::fs::create_dir_all(dir.path().join("contracts/script")).unwrap();
         std::fs::write(dir.path().join(SCRIPT), "").unwrap();
         assert_eq!(repository(Some(dir.path())).unwrap(), dir.path());

@@ -1,22 +1,21 @@
 //! `iono admin foundation`: the foundation delegates to new providers, and reclaims the stake once their capacity
 //! is well used (SP-4).
 
-use alloy::primitives::U256;
+use alloy::primitives::{Address, U256};
 use iono_bindings::IFoundationDelegation;
-use serde_json::json;
+use iono_client::chain::{CallContext, Chain};
+use iono_client::providers::Provider;
+use iono_client::spon::Spon;
+use iono_client::staking::{StakeWithdrawn, StakingPools, parse_payment, send_withdrawals};
+use iono_client::token::{Token, Tokens};
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Error, ErrorKind, Result, allowance, time};
+use serde::Serialize;
 
-use super::stake::{parse_payment, send_withdrawals, unbonding_report};
-use crate::allowance;
+use super::stake::unstaked_report;
 use crate::args::admin::Foundation;
-use crate::chain::{CallContext, Chain};
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
 use crate::output::{Report, table};
-use crate::providers::Provider;
-use crate::staking::StakingPools;
-use crate::time;
-use crate::token::{Token, Tokens};
-use crate::tx::{Step, StepReceipt};
 
 pub(crate) async fn run(context: &Context, args: Foundation) -> Result<Report> {
     let chain = context.chain().await?;
@@ -30,6 +29,14 @@ pub(crate) async fn run(context: &Context, args: Foundation) -> Result<Report> {
     }
 }
 
+#[derive(Serialize)]
+struct Delegated {
+    provider: u32,
+    delegated: Spon,
+    committed_until: u64,
+    transactions: Vec<StepReceipt>,
+}
+
 async fn delegate(
     context: &Context,
     chain: &Chain,
@@ -38,7 +45,7 @@ async fn delegate(
     amount: &str,
 ) -> Result<Report> {
     let at = *chain.foundation()?.address();
-    let sender = context.sender(chain).await?;
+    let sender = context.sender().await?;
     let tokens = parse_payment(chain, &sender, spon, amount).await?;
     let mut sent = Vec::new();
     allowance::approve(chain, &sender, spon, at, tokens, &mut sent).await?;
@@ -48,24 +55,20 @@ async fn delegate(
         minShares: StakingPools::of_providers(chain).min_shares(provider, tokens).await?,
     };
     let doing = format!("delegate {} of the foundation to provider {provider}", spon.show(tokens));
-    let Some(last) = sender.send(Step::new("delegate", doing, at, &call)).await? else {
-        return Ok(sender.dry_run_report());
-    };
+    let last = sender.send_last(Step::new("delegate", doing, at, &call)).await?;
     let event = last
         .event::<IFoundationDelegation::FoundationDelegated>()
-        .ok_or_else(|| Failure::new(Kind::Rpc, "the receipt shows no delegation"))?;
+        .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no delegation"))?;
     sent.push(last);
     let until: u64 = event.committedUntil.saturating_to();
     let (_, now) = chain.head().await?;
-    let json = json!({
-        "provider": provider, "delegated": spon.plain(tokens), "committed_until": until, "transactions": sent,
-    });
+    let result = Delegated { provider, delegated: tokens.into(), committed_until: until, transactions: sent };
     let text = format!(
         "delegated {} to provider {provider}; it counts from the next era and stays until the provider is well used, at most {}",
         spon.show(tokens),
         time::format_span(until.saturating_sub(now))
     );
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&result, text))
 }
 
 async fn reclaim(
@@ -89,38 +92,58 @@ async fn reclaim(
     };
     if held.is_zero() || shares > held {
         let what = if held.is_zero() { "nothing" } else { "less than that" };
-        return Err(Failure::new(
-            Kind::NotFound,
+        return Err(Error::new(
+            ErrorKind::NotFound,
             format!("the foundation has {what} at provider {provider}"),
         )
         .hint("`iono admin foundation show` says what; `all` takes everything"));
     }
-    let sender = context.sender(chain).await?;
+    let sender = context.sender().await?;
     let call = IFoundationDelegation::reclaimCall { provider: U256::from(provider), shares };
     let doing = format!("reclaim the foundation's delegation from provider {provider}");
-    let Some(sent) = sender.send(Step::new("reclaim", doing, at, &call)).await? else {
-        return Ok(sender.dry_run_report());
-    };
-    unbonding_report(chain, &pools, spon, provider, &sent).await
+    let sent = sender.send_last(Step::new("reclaim", doing, at, &call)).await?;
+    unstaked_report(chain, &pools.unbonding_started(provider, sent)?).await
 }
 
 async fn withdraw(context: &Context, chain: &Chain, spon: &Token, request: Option<u64>) -> Result<Report> {
     let at = *chain.foundation()?.address();
     let requests = StakingPools::of_providers(chain).withdrawable_requests(chain, at, request).await?;
     if requests.is_empty() {
-        return Err(Failure::new(Kind::NotFound, "nothing of the foundation's has unbonded")
+        return Err(Error::new(ErrorKind::NotFound, "nothing of the foundation's has unbonded")
             .hint("`iono admin foundation show` says when"));
     }
-    let sender = context.sender(chain).await?;
+    let sender = context.sender().await?;
     let call = |request| IFoundationDelegation::withdrawCall { request };
     let sent = send_withdrawals(&sender, at, requests, call).await?;
     let repaid = sent.iter().filter_map(StepReceipt::event::<IFoundationDelegation::FoundationRepaid>);
     let total: U256 = repaid.map(|event| event.tokens).sum();
-    if context.global.dry_run {
-        return Ok(sender.dry_run_report());
-    }
-    let json = json!({ "withdrawn": spon.plain(total), "transactions": sent });
-    Ok(Report::new(&json, format!("paid {} to the foundation", spon.show(total))))
+    let result = StakeWithdrawn { withdrawn: total.into(), transactions: sent };
+    Ok(Report::new(&result, format!("paid {} to the foundation", spon.show(total))))
+}
+
+#[derive(Serialize)]
+struct Delegation {
+    provider: u32,
+    tokens: Spon,
+    utilisation_bp: u64,
+    committed_until: u64,
+    reclaimable: bool,
+}
+
+#[derive(Serialize)]
+struct Unbonding {
+    request: u64,
+    provider: u32,
+    tokens: Spon,
+    until: u64,
+}
+
+#[derive(Serialize)]
+struct Delegations {
+    foundation: Address,
+    threshold_bp: u64,
+    delegations: Vec<Delegation>,
+    unbonding: Vec<Unbonding>,
 }
 
 async fn show(context: &Context, chain: &Chain, spon: &Token) -> Result<Report> {
@@ -150,32 +173,35 @@ async fn show(context: &Context, chain: &Chain, spon: &Token) -> Result<Report> 
                 format!("kept for {} more", time::format_span(until - now))
             },
         ]);
-        delegations.push(json!({
-            "provider": provider.id, "tokens": spon.plain(tokens), "utilisation_bp": used, "committed_until": until,
-            "reclaimable": reclaimable,
-        }));
+        delegations.push(Delegation {
+            provider: provider.id,
+            tokens: tokens.into(),
+            utilisation_bp: used,
+            committed_until: until,
+            reclaimable,
+        });
     }
     let mut unbonding = Vec::new();
     for request in StakingPools::of_providers(chain).unbonding_requests(chain, *contract.address()).await? {
         rows.push(vec![
             request.provider.to_string(),
-            spon.plain(request.tokens),
+            request.tokens.exact(),
             String::new(),
-            format!("request {}: withdrawable {}", request.id, request.describe_wait(now)),
+            format!("request {}: withdrawable {}", request.request, request.describe_wait(now)),
         ]);
-        unbonding.push(json!({
-            "request": request.id, "provider": request.provider, "tokens": spon.plain(request.tokens),
-            "until": request.until,
-        }));
+        unbonding.push(Unbonding {
+            request: request.request,
+            provider: request.provider,
+            tokens: request.tokens,
+            until: request.until,
+        });
     }
-    let json = json!({
-        "foundation": foundation, "threshold_bp": threshold, "delegations": delegations, "unbonding": unbonding,
-    });
+    let result = Delegations { foundation, threshold_bp: threshold, delegations, unbonding };
     if rows.is_empty() {
         context.output.note("the foundation delegates to nobody");
-        return Ok(Report::new(&json, ""));
+        return Ok(Report::new(&result, ""));
     }
-    Ok(Report::new(&json, table(&["PROVIDER", "SPON", "USED", "STATE"], rows)))
+    Ok(Report::new(&result, table(&["PROVIDER", "SPON", "USED", "STATE"], rows)))
 }
 
 /// Basis points as whole percent.

@@ -2,14 +2,21 @@
 
 use alloy::primitives::Address;
 use iono_bindings::IArbiter;
-use serde_json::json;
+use iono_client::Result;
+use iono_client::chain::{CallContext, Chain};
+use iono_client::tx::{Step, StepReceipt};
+use serde::Serialize;
 
 use crate::args::admin::Judge;
-use crate::chain::{CallContext, Chain};
 use crate::context::Context;
-use crate::error::Result;
 use crate::output::Report;
-use crate::tx::Step;
+
+#[derive(Serialize)]
+struct JudgeChanged {
+    judge: Address,
+    from: Option<u64>,
+    transactions: Vec<StepReceipt>,
+}
 
 pub(crate) async fn run(context: &Context, args: Judge) -> Result<Report> {
     let chain = context.chain().await?;
@@ -25,15 +32,21 @@ pub(crate) async fn run(context: &Context, args: Judge) -> Result<Report> {
             (judge, Step::new("dismiss", doing, *arbiter.address(), &IArbiter::dismissCall { judge }))
         }
     };
-    let sender = context.sender(&chain).await?;
-    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
+    let sender = context.sender().await?;
+    let sent = sender.send_last(step).await?;
     let (from, message) = judge_status(&chain, judge).await?;
-    Ok(Report::new(&json!({ "judge": judge, "from": from, "transactions": [sent] }), message))
+    Ok(Report::new(&JudgeChanged { judge, from, transactions: vec![sent] }, message))
+}
+
+#[derive(Serialize)]
+struct JudgeStatus {
+    judge: Address,
+    from: Option<u64>,
 }
 
 async fn show(chain: &Chain, judge: Address) -> Result<Report> {
     let (from, message) = judge_status(chain, judge).await?;
-    Ok(Report::new(&json!({ "judge": judge, "from": from }), message))
+    Ok(Report::new(&JudgeStatus { judge, from }, message))
 }
 
 /// The time from which a judge may act, in unix seconds, and a sentence about it.

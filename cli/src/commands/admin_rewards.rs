@@ -1,40 +1,44 @@
 //! `iono admin rules`, `emission`, `provider attest` and `provider punish` (SP-5, SP-51, SP-52).
 
+use std::collections::BTreeMap;
+
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
 use iono_bindings::{EmissionStep, IEraClock, IPenalties, IRewardRules};
+use iono_client::chain::{CallContext, Chain};
+use iono_client::eras::{Eras, deployed, hundredths};
+use iono_client::governance::era_rules;
+use iono_client::leases::lease_words;
+use iono_client::providers::Provider;
+use iono_client::spon::Spon;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Error, ErrorKind, Result};
 use iono_primitives::Attributes;
 use iono_primitives::money::parse_decimal;
 use iono_rewards::emission::Preset;
-use serde_json::{Value, json};
+use serde::Serialize;
 
+use super::sent::send_only;
 use crate::args::rewards::{Attest, Emission, Punish, Rules};
-use crate::chain::{CallContext, Chain};
 use crate::context::Context;
-use crate::era_rules;
-use crate::eras::{Eras, Spon, deployed, hundredths};
-use crate::error::{Failure, Kind, Result};
-use crate::leases::lease_words;
 use crate::output::{Report, table};
-use crate::providers::Provider;
-use crate::tx::Step;
 
 pub(super) async fn rules(context: &Context, args: Rules) -> Result<Report> {
     let eras = Eras::of(context.chain().await?).await?;
     let before = eras.next_rules().await?;
-    let to_json = |rules| -> Value {
+    let by_name = |rules| -> BTreeMap<_, _> {
         era_rules::list(rules).into_iter().map(|rule| (rule.name.replace('-', "_"), rule.value)).collect()
     };
     let Rules::Set { changes } = args else {
         let rows = era_rules::list(&before)
             .into_iter()
             .map(|rule| vec![rule.name.clone(), rule.text(), rule.meaning.to_owned()]);
-        return Ok(Report::new(&to_json(&before), table(&["RULE", "VALUE", "WHAT"], rows)));
+        return Ok(Report::new(&by_name(&before), table(&["RULE", "VALUE", "WHAT"], rows)));
     };
     let rules = changes.iter().try_fold(before.clone(), |rules, change| era_rules::change(&rules, change))?;
     let differences = era_rules::differences(&before, &rules);
     if differences.is_empty() {
-        return Ok(Report::new(&to_json(&rules), "the rules have these values already"));
+        return Ok(Report::new(&by_name(&rules), "the rules have these values already"));
     }
     let text = format!("from era {} on: {}", eras.era + 1, differences.join(", "));
     let step = Step::new(
@@ -43,7 +47,19 @@ pub(super) async fn rules(context: &Context, args: Rules) -> Result<Report> {
         *eras.rules.address(),
         &IRewardRules::setRulesCall { rules: rules.clone() },
     );
-    context.sender(&eras.chain).await?.send_only(step, to_json(&rules), text).await
+    send_only(context, step, by_name(&rules), text).await
+}
+
+#[derive(Serialize)]
+struct ScheduleStep {
+    from_era: u32,
+    per_era: Spon,
+}
+
+#[derive(Serialize)]
+struct Schedule {
+    era: u32,
+    steps: Vec<ScheduleStep>,
 }
 
 pub(super) async fn emission(context: &Context, args: Emission) -> Result<Report> {
@@ -53,15 +69,15 @@ pub(super) async fn emission(context: &Context, args: Emission) -> Result<Report
         Emission::Set { schedule, from_era } => steps_of(&eras.chain, schedule, *from_era).await?,
     };
     let pairs = steps.iter().map(|step| (step.fromEra.max(1), Spon(step.perEra.to())));
-    let list: Value = pairs.clone().map(|(era, spon)| json!({ "from_era": era, "per_era": spon })).collect();
-    let json = json!({ "era": eras.era, "steps": list });
+    let list = pairs.clone().map(|(era, spon)| ScheduleStep { from_era: era, per_era: spon }).collect();
+    let result = Schedule { era: eras.era, steps: list };
     let text = table(
         &["FROM ERA", "SPON PER ERA"],
         pairs.map(|(era, spon)| vec![era.to_string(), spon.to_string()]),
     );
     context.output.note(&format!("this is era {}", eras.era));
     if matches!(args, Emission::Show) {
-        return Ok(Report::new(&json, text));
+        return Ok(Report::new(&result, text));
     }
     let step = Step::new(
         "set_emission",
@@ -69,7 +85,7 @@ pub(super) async fn emission(context: &Context, args: Emission) -> Result<Report
         *eras.rules.address(),
         &IRewardRules::setEmissionCall { steps },
     );
-    context.sender(&eras.chain).await?.send_only(step, json, text).await
+    send_only(context, step, result, text).await
 }
 
 async fn steps_of(chain: &Chain, schedule: &str, from_era: u32) -> Result<Vec<EmissionStep>> {
@@ -86,13 +102,19 @@ async fn steps_of(chain: &Chain, schedule: &str, from_era: u32) -> Result<Vec<Em
             );
             return Ok(vec![EmissionStep {
                 fromEra: from_era,
-                perEra: wei.ok_or_else(|| Failure::new(Kind::Usage, message))?,
+                perEra: wei.ok_or_else(|| Error::new(ErrorKind::Usage, message))?,
             }]);
         }
     };
     let length = IEraClock::new(chain.book.era_clock, &chain.rpc).LENGTH().call().await;
     Ok(preset
         .steps(from_era, length.or_call("cannot read the length of an era")?.saturating_to::<u64>().max(1)))
+}
+
+#[derive(Serialize)]
+struct Attested {
+    provider: u32,
+    attested: Attributes,
 }
 
 pub(super) async fn attest(context: &Context, args: Attest) -> Result<Report> {
@@ -109,11 +131,14 @@ pub(super) async fn attest(context: &Context, args: Attest) -> Result<Report> {
     let step =
         Step::new("attest", format!("attest provider {provider}"), deployed(chain.book.reward_rules)?, &call);
     let text = format!("attested for provider {provider}: {tiers}");
-    context
-        .sender(&chain)
-        .await?
-        .send_only(step, json!({ "provider": provider, "attested": tiers }), text)
-        .await
+    send_only(context, step, Attested { provider, attested: tiers }, text).await
+}
+
+#[derive(Serialize)]
+struct Punished {
+    provider: u32,
+    slashed: Spon,
+    transactions: Vec<StepReceipt>,
 }
 
 pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
@@ -121,8 +146,8 @@ pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
     let provider = Provider::load(&chain, args.provider).await?.id;
     for harm in &args.harmed {
         if lease_words(&chain, harm.lease).await?.provider != provider {
-            return Err(Failure::new(
-                Kind::NotFound,
+            return Err(Error::new(
+                ErrorKind::NotFound,
                 format!("provider {provider} has no lease {}", harm.lease),
             ));
         }
@@ -136,9 +161,9 @@ pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
     };
     let step =
         Step::new("punish", format!("slash provider {provider}"), deployed(chain.book.penalties)?, &call);
-    let sender = context.sender(&chain).await?;
-    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
+    let sender = context.sender().await?;
+    let sent = sender.send_last(step).await?;
     let slashed = sent.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
     let text = format!("provider {provider} lost {}%: {slashed} SPON", hundredths(args.bp));
-    Ok(Report::new(&json!({ "provider": provider, "slashed": slashed, "transactions": [sent] }), text))
+    Ok(Report::new(&Punished { provider, slashed, transactions: vec![sent] }, text))
 }

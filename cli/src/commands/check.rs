@@ -5,21 +5,19 @@ mod runner;
 
 use std::time::{Duration, Instant};
 
+use iono_client::leases::existing_lease;
+use iono_client::{Error, ErrorKind, Result};
 use iono_lease_api::SaltedManifest;
 use iono_manifest::{Service, ServiceResources};
-use iono_puzzle::{Puzzle, Size, VERSION, resource};
+use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
 use iono_puzzle_client::{Proof, RunnerError, ask_until_proven, solve};
-use serde_json::json;
+use serde::Serialize;
 
 use self::runner::Runner;
 use super::shell::only_service;
 use crate::args::lease::Check;
-use crate::chain::Chain;
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
-use crate::lease_terms;
 use crate::output::Report;
-use crate::remote::{Permission, RemoteContext, RemoteLease};
 
 /// Time for solving the puzzle. Its size fits to it.
 const TIME: Duration = Duration::from_secs(120);
@@ -28,19 +26,34 @@ const MAX_DISK: u32 = 4_096;
 /// MiB of memory that show something.
 const MIN_MEMORY: u32 = 16;
 
+/// Which resources a replica has proven.
+#[derive(Serialize)]
+struct Checked<'a> {
+    lease: u64,
+    service: &'a str,
+    replica: u32,
+    provider: u32,
+    size: Size,
+    proven: &'a [&'a str],
+    missing: &'a [&'a str],
+    answered_ms: u128,
+    findings: Findings,
+}
+
 pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
-    let chain = context.chain().await?;
-    let remote = RemoteLease::open(context, &chain, args.lease, Permission::Write).await?;
+    let client = context.client().await?;
+    let provider = existing_lease(client.chain(), args.lease).await?.provider;
+    let lease = client.lease(args.lease);
     let service = match &args.service {
         Some(service) => service.clone(),
-        None => only_service(&remote).await?,
+        None => only_service(&lease).await?,
     };
-    let manifest = manifest_of(&chain, &remote).await?;
+    let manifest = lease.provider_manifest().await?;
     let size = size_of(find(&manifest, &service)?, args.percent)?;
 
     let progress = context.output.progress();
     progress.wait("copying the program");
-    let mut runner = Runner::start(&remote, &service, args.replica).await?;
+    let mut runner = Runner::start(&lease, &service, args.replica).await?;
     let shown = format!(
         "{} cores, {} MiB of memory and {} MiB of disk",
         f64::from(size.cores_tenths) / 10.0,
@@ -54,54 +67,39 @@ pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
     let Proof { findings, missing, response } = proven.map_err(|error| failure(&error, &said))?;
 
     let (proven, missing) = (resource::names(size.resources() & !missing), resource::names(missing));
-    let json = json!({
-        "lease": args.lease,
-        "service": service,
-        "replica": args.replica,
-        "provider": remote.provider.id,
-        "size": size,
-        "proven": proven,
-        "missing": missing,
-        "answered_ms": response.as_millis(),
-        "findings": findings,
-    });
+    let checked = Checked {
+        lease: args.lease,
+        service: &service,
+        replica: args.replica,
+        provider,
+        size,
+        proven: &proven,
+        missing: &missing,
+        answered_ms: response.as_millis(),
+        findings,
+    };
     if missing.is_empty() {
         let text = format!("`{service}` of lease {} has proven {shown}", args.lease);
-        return Ok(Report::new(&json, text));
+        return Ok(Report::new(&checked, text));
     }
     let lacks = format!(
         "`{service}` of lease {} does not get all that it pays for: {}",
         args.lease,
         missing.join(", ")
     );
-    let problem = Failure::new(Kind::Workload, lacks).hint(format!(
+    let problem = Error::new(ErrorKind::Workload, lacks).hint(format!(
         "the service itself may use it: try again while it is idle; `iono rate {} 1` tells other tenants",
         args.lease
     ));
     context.output.report_failure(&problem);
-    Ok(Report { status: problem.kind as u8, ..Report::new(&json, format!("asked for {shown}")) })
-}
-
-/// The manifest that the lease pays for. The provider has it too, if it was deployed elsewhere.
-async fn manifest_of(chain: &Chain, remote: &RemoteLease) -> Result<SaltedManifest> {
-    let terms = lease_terms::load(chain, remote.lease.0).await?;
-    let manifest = remote.client.get_manifest(remote.lease).await;
-    let manifest = manifest.or_remote("the provider does not give the lease's manifest")?;
-    if manifest.hash() != terms.manifest_hash {
-        return Err(Failure::new(
-            Kind::Provider,
-            "the provider has another manifest than the one on the chain",
-        )
-        .hint(format!("iono send-manifest {}", remote.lease)));
-    }
-    Ok(manifest)
+    Ok(Report { status: problem.kind as u8, ..Report::new(&checked, format!("asked for {shown}")) })
 }
 
 fn find<'a>(manifest: &'a SaltedManifest, name: &str) -> Result<&'a ServiceResources> {
     let services: &[Service] = &manifest.manifest().services;
     services.iter().find(|service| service.name == name).map(|service| &service.resources).ok_or_else(|| {
         let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
-        Failure::new(Kind::NotFound, format!("the lease has no service `{name}`"))
+        Error::new(ErrorKind::NotFound, format!("the lease has no service `{name}`"))
             .hint(format!("its services: {}", names.join(", ")))
     })
 }
@@ -114,7 +112,7 @@ fn size_of(resources: &ServiceResources, percent: u8) -> Result<Size> {
     if memory < MIN_MEMORY {
         let needed = (cores.overhead_mib() + MIN_MEMORY) * 100 / u32::from(percent) + 1;
         let why = format!("the service has {} MiB of memory, and the test needs {needed}", resources.memory);
-        return Err(Failure::new(Kind::Usage, why).hint("let it use more: --percent 90"));
+        return Err(Error::new(ErrorKind::Usage, why).hint("let it use more: --percent 90"));
     }
     // The copied program needs some of it as well.
     let disk = share(resources.ephemeral).saturating_sub(runner::MAX_PROGRAM_MIB).min(MAX_DISK);
@@ -132,12 +130,12 @@ async fn prove(runner: &mut Runner, size: Size) -> Result<Proof, RunnerError> {
 }
 
 /// `said` is what the program or the engine wrote to the standard error output.
-fn failure(error: &RunnerError, said: &str) -> Failure {
+fn failure(error: &RunnerError, said: &str) -> Error {
     let said = said.trim();
     match error {
-        RunnerError::Refused(why) => Failure::new(Kind::Workload, format!("the service has no proof: {why}")),
-        _ if said.is_empty() => Failure::new(Kind::Provider, format!("the test ended early: {error}")),
-        _ => Failure::new(Kind::Provider, format!("the test ended early: {said}"))
+        RunnerError::Refused(why) => Error::new(ErrorKind::Workload, format!("the service has no proof: {why}")),
+        _ if said.is_empty() => Error::new(ErrorKind::Provider, format!("the test ended early: {error}")),
+        _ => Error::new(ErrorKind::Provider, format!("the test ended early: {said}"))
             .hint("the image must have a folder /tmp from which programs can run, and the processor type of this machine"),
     }
 }

@@ -2,15 +2,29 @@
 
 use alloy::primitives::hex;
 use iono_bindings::errors;
+use iono_client::{Error, ErrorKind, Result};
 use iono_primitives::CloseReason;
-use serde_json::json;
+use serde::Serialize;
 
 use crate::args::setup::Explain;
-use crate::error::{Failure, Kind, Result};
 use crate::output::{Report, format_pairs, table};
 
 /// Highest number of a close reason.
 const LAST_REASON: u8 = 31;
+
+#[derive(Serialize)]
+struct ContractError {
+    code: String,
+    what: String,
+    hint: String,
+}
+
+#[derive(Serialize)]
+struct ExitCode {
+    exit_code: u8,
+    code: ErrorKind,
+    what: &'static str,
+}
 
 pub(crate) fn run(args: &Explain) -> Result<Report> {
     let code = args.code.trim();
@@ -21,53 +35,62 @@ pub(crate) fn run(args: &Explain) -> Result<Report> {
     }
     if let Some(hex) = code.strip_prefix("0x") {
         let data = hex::decode(hex)
-            .map_err(|error| Failure::new(Kind::Usage, format!("`{code}` is no hex: {error}")))?;
+            .map_err(|error| Error::new(ErrorKind::Usage, format!("`{code}` is no hex: {error}")))?;
         let explained = errors::explain(&data);
         let text = format_pairs(&[
             ("error", explained.code.clone()),
             ("what", explained.what.clone()),
             ("hint", explained.hint.clone()),
         ]);
-        let json = json!({ "code": explained.code, "what": explained.what, "hint": explained.hint });
-        return Ok(Report::new(&json, text));
+        let result = ContractError { code: explained.code, what: explained.what, hint: explained.hint };
+        return Ok(Report::new(&result, text));
     }
     if let Some(kind) =
-        code.parse::<u8>().ok().and_then(|code| Kind::ALL.into_iter().find(|k| *k as u8 == code))
+        code.parse::<u8>().ok().and_then(|code| ErrorKind::ALL.into_iter().find(|k| *k as u8 == code))
     {
-        let json = json!({ "exit_code": kind as u8, "code": kind, "what": kind.describe() });
-        return Ok(Report::new(&json, kind.describe()));
+        let result = ExitCode { exit_code: kind as u8, code: kind, what: kind.describe() };
+        return Ok(Report::new(&result, kind.describe()));
     }
-    Err(Failure::new(Kind::Usage, format!("`{code}` is no code that is known here"))
+    Err(Error::new(ErrorKind::Usage, format!("`{code}` is no code that is known here"))
         .hint("try `exit-codes`, `close-reasons`, an exit code's number, or revert data such as 0x…"))
 }
 
 fn exit_codes() -> Report {
-    let rows: Vec<_> = Kind::ALL
+    let rows: Vec<_> = ErrorKind::ALL
         .into_iter()
-        .map(|kind| json!({ "exit_code": kind as u8, "code": kind, "what": kind.describe() }))
+        .map(|kind| ExitCode { exit_code: kind as u8, code: kind, what: kind.describe() })
         .collect();
     let text = table(
         &["EXIT", "MEANING"],
         std::iter::once(vec!["0".into(), "done".into()])
             .chain(
-                Kind::ALL.into_iter().map(|kind| vec![(kind as u8).to_string(), kind.describe().to_owned()]),
+                ErrorKind::ALL
+                    .into_iter()
+                    .map(|kind| vec![(kind as u8).to_string(), kind.describe().to_owned()]),
             )
             .chain([vec!["125".into(), "`iono shell` itself failed; other codes are the command's".into()]]),
     );
     Report::new(&rows, text)
 }
 
+#[derive(Serialize)]
+struct Reason {
+    number: u8,
+    reason: CloseReason,
+    what: &'static str,
+}
+
 fn close_reasons() -> Report {
     let reasons: Vec<CloseReason> = (0..=LAST_REASON).filter_map(CloseReason::from_code).collect();
-    let json: Vec<_> = reasons
+    let result: Vec<_> = reasons
         .iter()
-        .map(|reason| json!({ "number": reason.code(), "reason": reason, "what": reason.describe() }))
+        .map(|reason| Reason { number: reason.code(), reason: *reason, what: reason.describe() })
         .collect();
     let text = table(
         &["REASON", "MEANING"],
         reasons.iter().map(|reason| vec![reason.code().to_string(), reason.describe().to_owned()]),
     );
-    Report::new(&json, text)
+    Report::new(&result, text)
 }
 
 #[cfg(test)]
@@ -85,7 +108,7 @@ mod tests {
             0000000000000000000000000000000000000000000000000000000000000002\
             6e6f000000000000000000000000000000000000000000000000000000000000";
         assert!(explain(reason).unwrap().text.contains("no"));
-        assert_eq!(explain("nonsense").unwrap_err().kind, Kind::Usage);
-        assert_eq!(explain("0xzz").unwrap_err().kind, Kind::Usage);
+        assert_eq!(explain("nonsense").unwrap_err().kind, ErrorKind::Usage);
+        assert_eq!(explain("0xzz").unwrap_err().kind, ErrorKind::Usage);
     }
 }

@@ -1,25 +1,36 @@
 //! `iono init`: writes the configuration, after checking that the chain and its contracts exist.
 
+use std::path::Path;
+
 use alloy::providers::Provider;
 use futures::future::try_join_all;
-use serde_json::json;
+use iono_client::chain::{Chain, load_book};
+use iono_client::token::Tokens;
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
+use serde::Serialize;
+use url::Url;
 
 use crate::args::setup::Init;
-use crate::chain::Chain;
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
 use crate::home::Config;
 use crate::output::{Report, format_pairs};
-use crate::token::Tokens;
+
+#[derive(Serialize)]
+struct Configured<'a> {
+    config: &'a Path,
+    chain_id: u64,
+    rpc: &'a Url,
+    tokens: &'a [&'a str],
+}
 
 pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     let rpc = context.rpc();
     let (Some(book), false) = (context.address_book(), rpc.is_empty()) else {
-        return Err(Failure::new(Kind::Usage, "--rpc and --address-book are needed")
+        return Err(Error::new(ErrorKind::Usage, "--rpc and --address-book are needed")
             .hint("iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json"));
     };
-    let book = std::path::absolute(book).or_fail(Kind::Setup, "cannot find the address book")?;
-    let chain = Chain::connect(rpc, &book).await?;
+    let book = std::path::absolute(book).or_fail(ErrorKind::Setup, "cannot find the address book")?;
+    let chain = Chain::connect(rpc, load_book(&book)?).await?;
     contracts_exist(&chain).await?;
     let tokens = Tokens::load(&chain).await?;
     if let Some(token) = &args.token {
@@ -40,16 +51,15 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     }
     let symbols: Vec<&str> =
         tokens.0.iter().filter(|token| token.enabled).map(|token| token.symbol.as_str()).collect();
-    let json = json!({
-        "config": path, "chain_id": chain.book.chain_id, "rpc": chain.url, "tokens": symbols,
-    });
+    let result =
+        Configured { config: &path, chain_id: chain.book.chain_id, rpc: &chain.url, tokens: &symbols };
     let text = format_pairs(&[
         ("chain", chain.book.chain_id.to_string()),
         ("rpc", chain.url.to_string()),
         ("tokens", symbols.join(", ")),
         ("config", path.display().to_string()),
     ]);
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&result, text))
 }
 
 /// Checks that all contracts exist: a restarted devnet has the same chain id but not the contracts of the old
@@ -59,10 +69,10 @@ async fn contracts_exist(chain: &Chain) -> Result<()> {
     let codes =
         try_join_all(contracts.iter().map(|(_, address)| chain.rpc.get_code_at(*address).into_future()))
             .await
-            .or_fail(Kind::Rpc, "cannot look for the contracts")?;
+            .or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
     match contracts.iter().zip(codes).find(|(_, code)| code.is_empty()) {
-        Some(((name, address), _)) => Err(Failure::new(
-            Kind::Setup,
+        Some(((name, address), _)) => Err(Error::new(
+            ErrorKind::Setup,
             format!("the chain has no contract at {address}, which the address book calls {name}"),
         )
         .hint("deploy again with `iono admin deploy`, or use the address book of this chain")),

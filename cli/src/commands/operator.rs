@@ -1,20 +1,19 @@
 //! `iono operator`: commands for an operator's owner (SP-14, SP-15).
 
-use alloy::primitives::U256;
+use alloy::primitives::{Address, U256};
 use iono_bindings::{IMatchTaskManager, IOperatorRegistry};
-use serde_json::json;
+use iono_client::token::Tokens;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Amount, Client, Error, ErrorKind, Result};
+use serde::Serialize;
 
+use super::sent::send_only;
 use super::{operator_register, operator_seat, operator_view, stake};
 use crate::args::operator::Operator as Args;
-use crate::chain::Chain;
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
 use crate::operator_sets::{OperatorKind, OperatorSets};
 use crate::operators;
 use crate::output::Report;
-use crate::staking::StakingPools;
-use crate::token::Tokens;
-use crate::tx::{Sender, Step};
 
 const KIND: OperatorKind = OperatorKind::Matching;
 
@@ -24,20 +23,17 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<Report> {
         Args::Register(args) => operator_register::register(context, KIND, args).await,
         Args::Announce { operator, url } => operator_register::announce(context, KIND, operator, url).await,
         Args::Stake { operator, amount } => {
-            let (chain, tokens) = chain_and_tokens(context).await?;
-            let (sender, pools) = (context.sender(&chain).await?, StakingPools::of_operators(&chain));
-            require_owner(&chain, &sender, operator).await?;
-            stake::add(&chain, &sender, &pools, tokens.by_id(0)?, operator, &amount).await
+            let client = context.client().await?;
+            require_owner(client, operator).await?;
+            Ok(stake::staked_report(&client.operator_staking().add(operator, &amount).await?))
         }
         Args::Unstake { operator, amount } => {
-            let (chain, tokens) = chain_and_tokens(context).await?;
-            let (sender, pools) = (context.sender(&chain).await?, StakingPools::of_operators(&chain));
-            stake::undelegate(&chain, &sender, &pools, tokens.by_id(0)?, operator, &amount).await
+            let client = context.client().await?;
+            let unstaked = client.operator_staking().undelegate(operator, &amount).await?;
+            stake::unstaked_report(client.chain(), &unstaked).await
         }
         Args::Withdraw { request } => {
-            let (chain, tokens) = chain_and_tokens(context).await?;
-            stake::withdraw(context, &chain, &StakingPools::of_operators(&chain), tokens.by_id(0)?, request)
-                .await
+            Ok(stake::withdrawn_report(&context.client().await?.operator_staking().withdraw(request).await?))
         }
         Args::Enter { operator, evict } => operator_seat::enter(context, KIND, operator, evict).await,
         Args::Exit { operator } => operator_seat::exit(context, KIND, operator).await,
@@ -48,29 +44,42 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<Report> {
     }
 }
 
-async fn chain_and_tokens(context: &Context) -> Result<(Chain, Tokens)> {
-    let chain = context.chain().await?;
-    let tokens = Tokens::load(&chain).await?;
-    Ok((chain, tokens))
-}
-
 /// Checks the owner first, since the staking contract's error would mention a provider.
-async fn require_owner(chain: &Chain, sender: &Sender, operator: u32) -> Result<()> {
-    let (owner, account) = (operators::owner(chain, operator).await?, sender.address());
+async fn require_owner(client: &Client, operator: u32) -> Result<()> {
+    let (owner, account) = (operators::owner(client.chain(), operator).await?, client.address().await?);
     if owner == account {
         return Ok(());
     }
-    Err(Failure::new(Kind::Refused, format!("{account} does not own operator {operator}"))
+    Err(Error::new(ErrorKind::Refused, format!("{account} does not own operator {operator}"))
         .hint(format_args!("{owner} does: use its key")))
+}
+
+#[derive(Serialize)]
+struct Synced {
+    operator: u32,
 }
 
 async fn sync(context: &Context, operator: u32) -> Result<Report> {
     let sets = OperatorSets::open(context, KIND).await?;
-    let sender = context.sender(&sets.chain).await?;
     let call = IOperatorRegistry::syncCall { operator: U256::from(operator) };
     let step = operator_seat::change_step(&sets, "sync", operator, &call);
     let text = format!("operator {operator} is weighed anew");
-    sender.send_only(step, json!({ "operator": operator }), text).await
+    send_only(context, step, Synced { operator }, text).await
+}
+
+#[derive(Serialize)]
+struct Payment<'a> {
+    era: u32,
+    token: &'a str,
+    amount: Amount,
+}
+
+#[derive(Serialize)]
+struct Claimed<'a> {
+    operator: u32,
+    owner: Address,
+    paid: Vec<Payment<'a>>,
+    transactions: Vec<StepReceipt>,
 }
 
 async fn claim(context: &Context, operator: u32, era: Option<u32>, token: Option<&str>) -> Result<Report> {
@@ -89,13 +98,13 @@ async fn claim(context: &Context, operator: u32, era: Option<u32>, token: Option
         .filter(|part| token.is_none_or(|token| part.token.id == token.id))
         .collect();
     if due.is_empty() {
-        return Err(Failure::new(Kind::NotFound, format!("nothing waits for operator {operator}")).hint(
+        return Err(Error::new(ErrorKind::NotFound, format!("nothing waits for operator {operator}")).hint(
             format_args!(
                 "`iono operator status {operator}` shows what it matched and missed; --era names an older era"
             ),
         ));
     }
-    let sender = context.sender(chain).await?;
+    let sender = context.sender().await?;
     let (mut transactions, mut paid, mut lines) = (Vec::new(), Vec::new(), Vec::new());
     for part in due {
         let call = IMatchTaskManager::claimCall {
@@ -108,14 +117,11 @@ async fn claim(context: &Context, operator: u32, era: Option<u32>, token: Option
         let Some(sent) = sent else { continue };
         let amount =
             sent.event::<IMatchTaskManager::RewardClaimed>().map_or(U256::ZERO, |event| event.amount);
-        let plain = part.token.plain(amount);
-        paid.push(json!({ "era": part.era, "token": part.token.symbol, "amount": plain }));
+        paid.push(Payment { era: part.era, token: &part.token.symbol, amount: part.token.amount(amount) });
         lines.push(format!("era {}: {} to {owner}", part.era, part.token.show(amount)));
         transactions.push(sent);
     }
-    if context.global.dry_run {
-        return Ok(sender.dry_run_report());
-    }
-    let json = json!({ "operator": operator, "owner": owner, "paid": paid, "transactions": transactions });
-    Ok(Report::new(&json, lines.join("\n")))
+    sender.finish()?;
+    let result = Claimed { operator, owner, paid, transactions };
+    Ok(Report::new(&result, lines.join("\n")))
 }

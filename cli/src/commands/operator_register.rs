@@ -3,21 +3,22 @@
 
 use std::path::{Path, PathBuf};
 
-use alloy::primitives::{Bytes, U256, hex, keccak256};
+use alloy::primitives::{Address, Bytes, U256, hex, keccak256};
 use iono_bindings::IOperatorSets;
 use iono_bls::SecretKey;
+use iono_client::chain::CallContext;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::{Passphrase, PassphraseSource, bls_keystore};
-use serde_json::json;
+use serde::Serialize;
 use url::Url;
 
+use super::sent::send_only;
 use crate::args::operator::Registration;
-use crate::chain::CallContext;
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
 use crate::keys;
 use crate::operator_sets::{OperatorKind, OperatorSets};
 use crate::output::Report;
-use crate::tx::Step;
 
 /// Largest length of an endpoint in bytes, as the registry accepts it.
 const MAX_ENDPOINT_LENGTH: usize = 256;
@@ -27,13 +28,20 @@ fn passphrase_path(keystore: &Path) -> PathBuf {
     keystore.with_extension("passphrase")
 }
 
+#[derive(Serialize)]
+struct KeyCreated<'a> {
+    file: &'a Path,
+    passphrase_file: &'a Path,
+    public_key: &'a str,
+}
+
 pub(super) async fn key(context: &Context, out: &Path) -> Result<Report> {
     let file = passphrase_path(out);
     // Checked before a passphrase is created, which would otherwise be beside another key.
     if out.exists() || file == out {
         let what = if out.exists() { "is there already" } else { "is where its passphrase would go" };
-        return Err(Failure::new(
-            Kind::Setup,
+        return Err(Error::new(
+            ErrorKind::Setup,
             format!("cannot keep the key in {}: it {what}", out.display()),
         )
         .hint("keys are never overwritten: choose another name, such as operator-bls.json"));
@@ -43,16 +51,17 @@ pub(super) async fn key(context: &Context, out: &Path) -> Result<Report> {
         context.output.note(&format!("made a random passphrase in {}", file.display()));
     }
     let secret = bls_keystore::create(out, &read_passphrase(&file)?).await;
-    let secret = secret.or_fail(Kind::Setup, format_args!("cannot keep the key in {}", out.display()))?;
+    let secret =
+        secret.or_fail(ErrorKind::Setup, format_args!("cannot keep the key in {}", out.display()))?;
     context.output.note(&format!("wrote {}: keep a copy of both files", out.display()));
     let public = hex::encode_prefixed(secret.public_key().to_bytes());
-    let json = json!({ "file": out, "passphrase_file": file, "public_key": public });
-    Ok(Report::new(&json, public))
+    let result = KeyCreated { file: out, passphrase_file: &file, public_key: &public };
+    Ok(Report::new(&result, &public))
 }
 
 fn read_passphrase(file: &Path) -> Result<Passphrase> {
     PassphraseSource::File(file.to_owned()).read().or_hint(
-        Kind::Setup,
+        ErrorKind::Setup,
         "cannot read the BLS key's passphrase",
         "name its file with --bls-passphrase-file",
     )
@@ -61,14 +70,26 @@ fn read_passphrase(file: &Path) -> Result<Passphrase> {
 async fn open_key(file: &Path, passphrase: Option<PathBuf>) -> Result<SecretKey> {
     let doing = format!("cannot open {}", file.display());
     // Checked without a passphrase: a wallet's key is not a BLS key.
-    bls_keystore::public_key(file).or_hint(Kind::Setup, &doing, "`iono operator key` makes a BLS key")?;
+    bls_keystore::public_key(file).or_hint(
+        ErrorKind::Setup,
+        &doing,
+        "`iono operator key` makes a BLS key",
+    )?;
     let default = || std::path::absolute(passphrase_path(file)).unwrap_or_else(|_| passphrase_path(file));
     let passphrase = read_passphrase(&passphrase.unwrap_or_else(default))?;
     bls_keystore::open(file, &passphrase).await.or_hint(
-        Kind::Setup,
+        ErrorKind::Setup,
         doing,
         "is it the right passphrase file? --bls-passphrase-file names another",
     )
+}
+
+#[derive(Serialize)]
+struct Registered {
+    operator: u32,
+    owner: Address,
+    endpoint: Option<String>,
+    transactions: Vec<StepReceipt>,
 }
 
 pub(super) async fn register(context: &Context, kind: OperatorKind, args: Registration) -> Result<Report> {
@@ -79,22 +100,22 @@ pub(super) async fn register(context: &Context, kind: OperatorKind, args: Regist
     let key = Bytes::from(secret.public_key().to_bytes().to_vec());
     let taken = sets.contract.operatorOf(keccak256(&key)).call().await.or_call("cannot look the key up")?;
     if !taken.is_zero() {
-        return Err(Failure::new(
-            Kind::Refused,
+        return Err(Error::new(
+            ErrorKind::Refused,
             format!("this key is registered already, as operator {taken}"),
         )
         .hint("each operator needs a key of its own: `iono operator key`"));
     }
-    let sender = context.sender(&sets.chain).await?;
+    let sender = context.sender().await?;
     let digest = sets.contract.possessionDigest(sender.address(), key.clone()).call().await;
     let digest = digest.or_call("cannot read what the key is to sign")?;
     let proof = Bytes::from(secret.prove_possession(&digest).to_bytes().to_vec());
     let call = IOperatorSets::registerCall { key, proof };
     let step = Step::new("register", "register the operator", sets.address(), &call);
-    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
+    let sent = sender.send_last(step).await?;
     let registered = sent.event::<IOperatorSets::OperatorRegistered>();
     let operator: u32 = registered
-        .ok_or_else(|| Failure::new(Kind::Rpc, "the receipt shows no operator"))?
+        .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no operator"))?
         .operator
         .saturating_to();
     // Printed now, so that the number is known even if the next step fails.
@@ -103,20 +124,18 @@ pub(super) async fn register(context: &Context, kind: OperatorKind, args: Regist
     if let Some(url) = &endpoint {
         transactions.extend(sender.send(announce_step(&sets, operator, url.clone())).await?);
     }
-    let json = json!({
-        "operator": operator, "owner": sender.address(), "endpoint": endpoint, "transactions": transactions,
-    });
+    let result = Registered { operator, owner: sender.address(), endpoint, transactions };
     let next = match kind {
         OperatorKind::Matching => format!("iono operator stake {operator} AMOUNT"),
         OperatorKind::Slark => format!("iono slark offer LICENSES --to {operator}"),
     };
-    Ok(Report::new(&json, format!("operator {operator}; next: {next}")))
+    Ok(Report::new(&result, format!("operator {operator}; next: {next}")))
 }
 
 /// Checks that other operators can use an endpoint.
 fn check_endpoint(text: String) -> Result<String> {
     let bad = |why: &str| {
-        Err(Failure::new(Kind::Usage, format!("`{text}` is no endpoint: {why}"))
+        Err(Error::new(ErrorKind::Usage, format!("`{text}` is no endpoint: {why}"))
             .hint("give http://HOST:PORT or https://HOST"))
     };
     if text.is_empty() {
@@ -141,6 +160,12 @@ fn announce_step(sets: &OperatorSets, operator: u32, url: String) -> Step {
     Step::new("announce", "announce the endpoint", sets.address(), &call)
 }
 
+#[derive(Serialize)]
+struct Announced {
+    operator: u32,
+    endpoint: String,
+}
+
 pub(super) async fn announce(
     context: &Context,
     kind: OperatorKind,
@@ -149,13 +174,12 @@ pub(super) async fn announce(
 ) -> Result<Report> {
     let url = check_endpoint(url)?;
     let sets = OperatorSets::open(context, kind).await?;
-    let sender = context.sender(&sets.chain).await?;
     let step = announce_step(&sets, operator, url.clone());
     let text = match url.as_str() {
         "" => format!("operator {operator} answers nowhere"),
         url => format!("operator {operator} answers at {url}"),
     };
-    sender.send_only(step, json!({ "operator": operator, "endpoint": url }), text).await
+    send_only(context, step, Announced { operator, endpoint: url }, text).await
 }
 
 #[cfg(test)]
@@ -175,7 +199,7 @@ mod tests {
             "http://a:b@c.example",
             &long,
         ] {
-            assert_eq!(check_endpoint(bad.to_owned()).unwrap_err().kind, Kind::Usage, "{bad}");
+            assert_eq!(check_endpoint(bad.to_owned()).unwrap_err().kind, ErrorKind::Usage, "{bad}");
         }
     }
 

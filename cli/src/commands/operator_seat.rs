@@ -2,16 +2,23 @@
 
 use alloy::primitives::U256;
 use alloy::sol_types::SolCall;
-use iono_bindings::IOperatorSets;
-use iono_bindings::IOperatorSets::OperatorRegistry_NotMember;
+use iono_bindings::IOperatorSets::{self, OperatorRegistry_NotMember};
+use iono_client::tx::{Sender, Step, StepReceipt};
+use iono_client::{Error, ErrorKind, Result};
 use iono_quorum::OperatorSet;
-use serde_json::json;
+use serde::Serialize;
 
 use crate::context::Context;
-use crate::error::{Failure, Kind, Result};
 use crate::operator_sets::{OperatorKind, OperatorSets, weight_in};
 use crate::output::Report;
-use crate::tx::{Sender, Step};
+
+#[derive(Serialize)]
+struct Entered {
+    operator: u32,
+    from_era: u32,
+    evicted: Option<u32>,
+    transactions: Vec<StepReceipt>,
+}
 
 pub(super) async fn enter(
     context: &Context,
@@ -20,18 +27,16 @@ pub(super) async fn enter(
     evict: Option<u32>,
 ) -> Result<Report> {
     let sets = OperatorSets::open(context, kind).await?;
-    let sender = context.sender(&sets.chain).await?;
+    let sender = context.sender().await?;
     check_seats(&sender, &sets, operator, evict).await?;
     let evicted = U256::from(evict.unwrap_or_default());
     let call = IOperatorSets::enterCall { operator: U256::from(operator), evicted };
-    let Some(sent) = sender.send(change_step(&sets, "enter", operator, &call)).await? else {
-        return Ok(sender.dry_run_report());
-    };
+    let sent = sender.send_last(change_step(&sets, "enter", operator, &call)).await?;
     let entered = sent.event::<IOperatorSets::OperatorEntered>();
     let era: u32 = entered.ok_or_else(missing_event)?.fromEra.saturating_to();
     let instead = evict.map(|evict| format!(", in place of operator {evict}")).unwrap_or_default();
-    let json = json!({ "operator": operator, "from_era": era, "evicted": evict, "transactions": [sent] });
-    Ok(Report::new(&json, format!("operator {operator} is in the set from era {era} on{instead}")))
+    let result = Entered { operator, from_era: era, evicted: evict, transactions: vec![sent] };
+    Ok(Report::new(&result, format!("operator {operator} is in the set from era {era} on{instead}")))
 }
 
 /// Explains whether a member must be evicted: the registry's error is the same for a full set and for a set with
@@ -48,16 +53,16 @@ async fn check_seats(sender: &Sender, sets: &OperatorSets, operator: u32, evict:
         Some(other) if weight_in(set.as_ref(), other) != 0 => {
             let room = format!("the set has room: operator {other} need not leave");
             let without = format!("`{} enter {operator}` takes a free seat", sets.kind.command());
-            Err(Failure::new(Kind::Refused, room).hint(without))
+            Err(Error::new(ErrorKind::Refused, room).hint(without))
         }
         Some(_) => Ok(()),
     }
 }
 
 /// The error for a full set. It names the lightest member, which is never too heavy to be evicted.
-fn set_full_failure(sets: &OperatorSets, set: Option<OperatorSet>, operator: u32) -> Failure {
+fn set_full_failure(sets: &OperatorSets, set: Option<OperatorSet>, operator: u32) -> Error {
     let members = set.map(|set| set.members).unwrap_or_default();
-    let full = Failure::new(Kind::Refused, format!("the set is full with {} members", members.len()));
+    let full = Error::new(ErrorKind::Refused, format!("the set is full with {} members", members.len()));
     let Some(lightest) = members.into_iter().min_by_key(|member| member.weight) else { return full };
     let (weight, other) = (sets.kind.format_weight(lightest.weight), lightest.operator);
     full.hint(format_args!(
@@ -67,18 +72,23 @@ fn set_full_failure(sets: &OperatorSets, set: Option<OperatorSet>, operator: u32
     ))
 }
 
+#[derive(Serialize)]
+struct Left {
+    operator: u32,
+    from_era: u32,
+    transactions: Vec<StepReceipt>,
+}
+
 pub(super) async fn exit(context: &Context, kind: OperatorKind, operator: u32) -> Result<Report> {
     let sets = OperatorSets::open(context, kind).await?;
-    let sender = context.sender(&sets.chain).await?;
+    let sender = context.sender().await?;
     let call = IOperatorSets::exitCall { operator: U256::from(operator) };
-    let Some(sent) = sender.send(change_step(&sets, "exit", operator, &call)).await? else {
-        return Ok(sender.dry_run_report());
-    };
+    let sent = sender.send_last(change_step(&sets, "exit", operator, &call)).await?;
     let left = sent.event::<IOperatorSets::OperatorLeft>();
     let era: u32 = left.ok_or_else(missing_event)?.fromEra.saturating_to();
-    let json = json!({ "operator": operator, "from_era": era, "transactions": [sent] });
+    let result = Left { operator, from_era: era, transactions: vec![sent] };
     let text = format!("operator {operator} is in the set until era {era} begins; it has to sign till then");
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&result, text))
 }
 
 /// A call of the registry that changes an operator.
@@ -91,6 +101,6 @@ pub(super) fn change_step(
     Step::new(name, format!("{name} operator {operator}"), sets.address(), call)
 }
 
-fn missing_event() -> Failure {
-    Failure::new(Kind::Rpc, "the receipt does not show what the registry did")
+fn missing_event() -> Error {
+    Error::new(ErrorKind::Rpc, "the receipt does not show what the registry did")
 }

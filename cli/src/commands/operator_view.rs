@@ -1,16 +1,34 @@
 //! `iono operator list` and `status`: the current set, and details of one operator.
 
-use alloy::primitives::{U256, keccak256};
+use alloy::primitives::{Address, B256, U256, keccak256};
+use iono_client::spon::Spon;
+use iono_client::staking::{StakingPools, UnbondingRequest};
+use iono_client::token::{Token, Tokens};
+use iono_client::{Amount, Result};
 use iono_quorum::OperatorSet;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::context::Context;
-use crate::error::Result;
 use crate::operator_sets::{OperatorKind, OperatorSets, weight_in};
 use crate::operators::{self, Performance};
 use crate::output::{Report, format_pairs, format_percent, table};
-use crate::staking::{StakingPools, UnbondingRequest};
-use crate::token::{Token, Tokens};
+
+#[derive(Serialize)]
+struct Member<'a> {
+    operator: u32,
+    endpoint: &'a str,
+    ejected: bool,
+    weight: Spon,
+    weight_next: Spon,
+}
+
+#[derive(Serialize)]
+struct Members<'a> {
+    era: u32,
+    weight: Spon,
+    weight_next: Spon,
+    operators: Vec<Member<'a>>,
+}
 
 pub(super) async fn list(context: &Context) -> Result<Report> {
     let sets = OperatorSets::open(context, OperatorKind::Matching).await?;
@@ -20,7 +38,7 @@ pub(super) async fn list(context: &Context) -> Result<Report> {
     let [now, next] = [era, era + 1].map(|era| roster.set_at(era));
     let [total, total_next] =
         [&now, &next].map(|set| set.as_ref().map(OperatorSet::weight).unwrap_or_default());
-    let (mut rows, mut json) = (Vec::new(), Vec::new());
+    let (mut rows, mut members) = (Vec::new(), Vec::new());
     for (number, operator) in roster.operators() {
         let [weight, weight_next] = [&now, &next].map(|set| weight_in(set.as_ref(), number));
         if weight == 0 && weight_next == 0 {
@@ -34,22 +52,38 @@ pub(super) async fn list(context: &Context) -> Result<Report> {
             format_percent(weight_next, total_next),
             if operator.ejected { "ejected".to_owned() } else { operator.endpoint.clone() },
         ]);
-        json.push(json!({
-            "operator": number, "endpoint": operator.endpoint, "ejected": operator.ejected,
-            "weight": spon.plain(U256::from(weight)), "weight_next": spon.plain(U256::from(weight_next)),
-        }));
+        members.push(Member {
+            operator: number,
+            endpoint: &operator.endpoint,
+            ejected: operator.ejected,
+            weight: Spon(weight),
+            weight_next: Spon(weight_next),
+        });
     }
-    let json = json!({
-        "era": era, "weight": spon.plain(U256::from(total)),
-        "weight_next": spon.plain(U256::from(total_next)), "operators": json,
-    });
+    let result = Members { era, weight: Spon(total), weight_next: Spon(total_next), operators: members };
     if rows.is_empty() {
         context.output.note("nobody is in the set: orders are resolved one by one");
-        return Ok(Report::new(&json, ""));
+        return Ok(Report::new(&result, ""));
     }
     let (now, next) = (format!("ERA {era}"), format!("ERA {}", era + 1));
     let head = ["ID", &now, "SHARE", &next, "SHARE", "ENDPOINT"];
-    Ok(Report::new(&json, format!("SPON in the sets of this era and the next\n{}", table(&head, rows))))
+    Ok(Report::new(&result, format!("SPON in the sets of this era and the next\n{}", table(&head, rows))))
+}
+
+#[derive(Serialize)]
+struct Status<'a> {
+    operator: u32,
+    owner: Address,
+    key_hash: B256,
+    endpoint: &'a str,
+    state: String,
+    ejected: bool,
+    era: u32,
+    stake: Spon,
+    weight: Spon,
+    weight_next: Spon,
+    unbonding: Vec<Unbonding>,
+    eras: Vec<Era<'a>>,
 }
 
 pub(super) async fn status(context: &Context, asked: Option<u32>) -> Result<Report> {
@@ -85,21 +119,28 @@ pub(super) async fn status(context: &Context, asked: Option<u32>) -> Result<Repo
         ),
     ];
     pairs.extend(unbonding.iter().map(|request| {
-        let (tokens, when) = (spon.show(request.tokens), request.describe_wait(time_now));
-        ("unbonding", format!("request {}: {tokens} withdrawable {when}", request.id))
+        let (tokens, when) = (request.tokens.exact(), request.describe_wait(time_now));
+        ("unbonding", format!("request {}: {tokens} SPON withdrawable {when}", request.request))
     }));
     let mut text = format_pairs(&pairs);
     if !done.is_empty() {
         text = format!("{text}\n\n{}", performance_table(&done));
     }
-    let json = json!({
-        "operator": number, "owner": owner, "key_hash": key_hash, "endpoint": operator.endpoint, "state": state,
-        "ejected": operator.ejected, "era": era, "stake": spon.plain(stake),
-        "weight": spon.plain(U256::from(now)), "weight_next": spon.plain(U256::from(next)),
-        "unbonding": unbonding.iter().map(|request| unbonding_json(request, spon)).collect::<Vec<_>>(),
-        "eras": done.iter().map(performance_json).collect::<Vec<_>>(),
-    });
-    Ok(Report::new(&json, text))
+    let result = Status {
+        operator: number,
+        owner,
+        key_hash,
+        endpoint: &operator.endpoint,
+        state,
+        ejected: operator.ejected,
+        era,
+        stake: stake.into(),
+        weight: Spon(now),
+        weight_next: Spon(next),
+        unbonding: unbonding.iter().map(unbonding_of).collect(),
+        eras: done.iter().map(era_of).collect(),
+    };
+    Ok(Report::new(&result, text))
 }
 
 fn performance_table(done: &[Performance<'_>]) -> String {
@@ -110,15 +151,34 @@ fn performance_table(done: &[Performance<'_>]) -> String {
     table(&["ERA", "MATCHED", "MISSED", "UNCLAIMED"], rows)
 }
 
-fn performance_json(part: &Performance<'_>) -> Value {
-    json!({
-        "era": part.era, "token": part.token.symbol, "matched": part.matched.saturating_to::<u64>(),
-        "missed": part.missed.saturating_to::<u64>(), "unclaimed": part.token.plain(part.unclaimed),
-    })
+#[derive(Serialize)]
+struct Era<'a> {
+    era: u32,
+    token: &'a str,
+    matched: u64,
+    missed: u64,
+    unclaimed: Amount,
 }
 
-fn unbonding_json(request: &UnbondingRequest, spon: &Token) -> Value {
-    json!({ "request": request.id, "tokens": spon.plain(request.tokens), "until": request.until })
+fn era_of<'a>(part: &Performance<'a>) -> Era<'a> {
+    Era {
+        era: part.era,
+        token: &part.token.symbol,
+        matched: part.matched.saturating_to(),
+        missed: part.missed.saturating_to(),
+        unclaimed: part.token.amount(part.unclaimed),
+    }
+}
+
+#[derive(Serialize)]
+struct Unbonding {
+    request: u64,
+    tokens: Spon,
+    until: u64,
+}
+
+fn unbonding_of(request: &UnbondingRequest) -> Unbonding {
+    Unbonding { request: request.request, tokens: request.tokens, until: request.until }
 }
 
 fn format_weight(spon: &Token, wei: u128) -> String {

@@ -3,14 +3,12 @@
 use alloy::primitives::U256;
 use iono_bindings::IChallengeManager::standingOfReturn;
 use iono_challenge::{Outcome, ProviderResult};
+use iono_client::chain::{CallContext, Chain};
+use iono_client::{Result, slark, time};
 use iono_primitives::ProviderId;
-use serde_json::{Value, json};
+use serde::Serialize;
 
-use crate::chain::{CallContext, Chain};
 use crate::challenge_reports;
-use crate::error::Result;
-use crate::slark;
-use crate::time;
 
 /// Number of results that are shown.
 const SHOWN_RESULTS: usize = 5;
@@ -23,6 +21,27 @@ pub(super) struct ProviderChallenges {
     /// The latest results with the start of their slot in unix seconds, newest first.
     results: Vec<(u64, ProviderResult)>,
     now: u64,
+}
+
+#[derive(Serialize)]
+struct Challenge {
+    time: u64,
+    outcome: Outcome,
+    missing: Vec<&'static str>,
+    response_ms: u16,
+    download_mbps: u16,
+    upload_mbps: u16,
+    seats: u8,
+    agreeing: u8,
+}
+
+#[derive(Serialize)]
+pub(super) struct ChallengeSummary {
+    verified: bool,
+    suspended: bool,
+    failures: u8,
+    silent: u8,
+    latest: Vec<Challenge>,
 }
 
 impl ProviderChallenges {
@@ -41,21 +60,24 @@ impl ProviderChallenges {
         Ok(Some(Self { standing, results, now }))
     }
 
-    pub(super) fn json(&self) -> Value {
-        let result = |(time, result): &(u64, ProviderResult)| {
-            json!({
-                "time": time, "outcome": result.outcome, "missing": missing(result),
-                "response_ms": result.response_ms, "download_mbps": result.download,
-                "upload_mbps": result.upload, "seats": result.seats, "agreeing": result.agreeing,
-            })
+    pub(super) fn summary(&self) -> ChallengeSummary {
+        let result = |(time, result): &(u64, ProviderResult)| Challenge {
+            time: *time,
+            outcome: result.outcome,
+            missing: missing(result),
+            response_ms: result.response_ms,
+            download_mbps: result.download,
+            upload_mbps: result.upload,
+            seats: result.seats,
+            agreeing: result.agreeing,
         };
-        json!({
-            "verified": self.standing.verified,
-            "suspended": self.standing.suspended,
-            "failures": self.standing.failures.saturating_to::<u8>(),
-            "silent": self.standing.silent.saturating_to::<u8>(),
-            "latest": self.results.iter().map(result).collect::<Vec<_>>(),
-        })
+        ChallengeSummary {
+            verified: self.standing.verified,
+            suspended: self.standing.suspended,
+            failures: self.standing.failures.saturating_to(),
+            silent: self.standing.silent.saturating_to(),
+            latest: self.results.iter().map(result).collect(),
+        }
     }
 
     /// Lines for people.

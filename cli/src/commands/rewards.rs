@@ -1,169 +1,109 @@
 //! `iono rewards`: claims, settings of stakers and owners, and closed eras (SP-4, SP-47, SP-49).
 
-use alloy::primitives::{Address, U256};
-use iono_bindings::{IERC20, IEraManager, IFoundationDelegation, ILicenseRewards, IStakeRewards};
-use serde_json::json;
+use iono_client::Result;
+use iono_client::eras::hundredths;
+use iono_client::rewards::{ClosedEras, Earned, LicenseEarnings, RewardPool, RewardStatement};
 
-use super::rewards_show;
 use crate::args::rewards::{AutoClaim, Rewards};
-use crate::chain::CallContext;
 use crate::context::Context;
-use crate::eras::{Eras, Spon, hundredths};
-use crate::error::Result;
 use crate::output::{Report, table};
-use crate::providers::Provider;
-use crate::tx::{Step, StepReceipt};
 
 pub(crate) async fn run(context: &Context, args: Rewards) -> Result<Report> {
-    let eras = Eras::of(context.chain().await?).await?;
+    let rewards = context.client().await?.rewards().await?;
     let or_own = async |account| match account {
         Some(account) => Ok(account),
         None => context.address().await,
     };
-    match args {
-        Rewards::Show { account, eras: count } => {
-            rewards_show::run(context, &eras, or_own(account).await?, count).await
+    Ok(match args {
+        Rewards::Show { account, eras } => {
+            show(context, &rewards.statement(or_own(account).await?, eras).await?, eras)
         }
-        Rewards::Claim { account } => claim(context, &eras, or_own(account).await?).await,
-        Rewards::Eras { last } => closed_eras(context, &eras, last).await,
-        Rewards::Commission { provider, bp } => commission(context, &eras, provider, bp).await,
+        Rewards::Claim { account } => {
+            let claimed = rewards.claim(or_own(account).await?).await?;
+            let text = if claimed.transactions.is_empty() {
+                "there is nothing to claim".to_owned()
+            } else {
+                format!("{} SPON paid, {} SPON delegated", claimed.paid, claimed.delegated)
+            };
+            Report::new(&claimed, text)
+        }
+        Rewards::Eras { last } => closed_eras(context, &rewards.closed_eras(last).await?),
+        Rewards::Commission { provider, bp } => {
+            let set = rewards.set_commission(provider, bp).await?;
+            let (percent, from, era) = (hundredths(bp), set.from_era, rewards.era());
+            let text = format!("provider {provider} takes {percent}% from era {from} on; this is era {era}");
+            Report::new(&set, text)
+        }
         Rewards::Auto { provider, mode } => {
-            Provider::load(&eras.chain, provider).await?;
-            let call = IStakeRewards::setAutoClaimCall { provider: U256::from(provider), mode: mode as u8 };
-            let step = Step::new(
-                "set_auto_claim",
-                "choose what keepers do with your rewards",
-                *eras.stakes.address(),
-                &call,
-            );
             let what = match mode {
                 AutoClaim::Off => "wait for your claim",
                 AutoClaim::Pay => "are paid to you after each era",
                 AutoClaim::Restake => "are delegated to it after each era",
             };
             let text = format!("your rewards from provider {provider} {what}");
-            context
-                .sender(&eras.chain)
-                .await?
-                .send_only(step, json!({ "provider": provider, "auto": mode }), text)
-                .await
+            Report::new(&rewards.set_auto_claim(provider, mode.into()).await?, text)
         }
         Rewards::DelegateTo { provider } => {
-            let call = ILicenseRewards::chooseCall { provider: U256::from(provider) };
-            let step =
-                Step::new("choose", format!("choose provider {provider}"), *eras.licenses.address(), &call);
             let text = format!(
                 "80% of your licenses' earnings are delegated to provider {provider}, and 20% paid to you"
             );
-            context.sender(&eras.chain).await?.send_only(step, json!({ "provider": provider }), text).await
+            Report::new(&rewards.delegate_to(provider).await?, text)
         }
-    }
+    })
 }
 
-async fn commission(context: &Context, eras: &Eras, provider: u32, bp: u16) -> Result<Report> {
-    let call = IStakeRewards::setCommissionCall { provider: U256::from(provider), bp: U256::from(bp) };
-    let sender = context.sender(&eras.chain).await?;
-    let step = Step::new("set_commission", "set the commission", *eras.stakes.address(), &call);
-    let Some(sent) = sender.send(step).await? else { return Ok(sender.dry_run_report()) };
-    let era: u32 =
-        sent.event::<IStakeRewards::CommissionSet>().map_or(0, |event| event.fromEra.saturating_to());
-    let text =
-        format!("provider {provider} takes {}% from era {era} on; this is era {}", hundredths(bp), eras.era);
-    Ok(Report::new(
-        &json!({ "provider": provider, "commission_bp": bp, "from_era": era, "transactions": [sent] }),
-        text,
-    ))
+fn closed_eras(context: &Context, eras: &ClosedEras) -> Report {
+    context.output.note(&format!("this is era {}; {} records wait for a keeper", eras.era, eras.pending));
+    let rows = eras.closed.iter().map(|era| {
+        let sums =
+            [era.minted, era.liveness, era.bonus, era.licenses, era.foundation].map(|spon| spon.to_string());
+        [era.era.to_string(), era.records.to_string()].into_iter().chain(sums).collect()
+    });
+    Report::new(
+        eras,
+        table(&["ERA", "RECORDS", "MINTED", "LIVENESS", "BONUS", "LICENSES", "FOUNDATION"], rows),
+    )
 }
 
-async fn claim(context: &Context, eras: &Eras, account: Address) -> Result<Report> {
-    let sender = context.sender(&eras.chain).await?;
-    let sent = sender.send_each(claims(context, eras, account).await?).await?;
-    if context.global.dry_run {
-        return Ok(sender.dry_run_report());
-    }
-    let (mut paid, mut delegated) = (U256::ZERO, U256::ZERO);
-    for event in sent.iter().filter_map(StepReceipt::event::<IStakeRewards::RewardsClaimed>) {
-        *(if event.restaked { &mut delegated } else { &mut paid }) += event.tokens;
-    }
-    for event in sent.iter().filter_map(StepReceipt::event::<ILicenseRewards::LicenseRewardsClaimed>) {
-        (paid, delegated) = (paid + event.paid, delegated + event.delegated);
-    }
-    let [paid, delegated] = [paid, delegated].map(Spon::from);
-    let text = if sent.is_empty() {
-        "there is nothing to claim".to_owned()
-    } else {
-        format!("{paid} SPON paid, {delegated} SPON delegated")
-    };
-    Ok(Report::new(
-        &json!({ "account": account, "paid": paid, "delegated": delegated, "transactions": sent }),
-        text,
-    ))
-}
-
-async fn claims(context: &Context, eras: &Eras, account: Address) -> Result<Vec<Step>> {
-    let mut steps = Vec::new();
-    for provider in eras.providers_of(account).await? {
-        let claimable =
-            eras.stakes.claimable(provider, account).call().await.or_call("cannot read the rewards")?;
-        if claimable.more {
-            context
-                .output
-                .warn(&format!("provider {provider} has more eras than one claim covers: claim again"));
-        }
-        if claimable.more || !claimable.tokens.is_zero() {
-            let call = IStakeRewards::claimCall { provider, staker: account };
-            steps.push(Step::new(
-                "claim",
-                format!("claim the rewards of provider {provider}"),
-                *eras.stakes.address(),
-                &call,
-            ));
-        }
-    }
-    let earnings = eras.licenses.earningsOf(account).call().await.or_call("cannot read the earnings")?;
-    if !earnings.liquid.is_zero() || (earnings.provider != 0 && !earnings.toDelegate.is_zero()) {
-        let call = ILicenseRewards::claimCall { owner: account };
-        steps.push(Step::new(
-            "claim_licenses",
-            "claim the earnings of licenses",
-            *eras.licenses.address(),
-            &call,
+fn show(context: &Context, statement: &RewardStatement, count: u32) -> Report {
+    let RewardStatement { account, pools, earned, .. } = statement;
+    let LicenseEarnings { liquid, to_delegate, .. } = statement.licenses;
+    let mut parts = Vec::new();
+    if !pools.is_empty() {
+        parts.push(table(
+            &["PROVIDER", "TIER", "STAKED", "CLAIMABLE", "NEXT ERA", "COMMISSION", "AUTO"],
+            pools.iter().map(pool_row),
         ));
     }
-    if earnings.provider == 0 && !earnings.toDelegate.is_zero() {
-        context.output.warn(rewards_show::NO_PROVIDER);
+    if liquid.0 + to_delegate.0 != 0 {
+        parts.push(format!("licenses: {liquid} SPON to pay out, {to_delegate} SPON to delegate"));
     }
-    if eras.chain.book.foundation_delegation == Some(account) {
-        let held = IERC20::new(eras.chain.book.spon, &eras.chain.rpc).balanceOf(account).call().await;
-        if !held.or_call("cannot read the balance")?.is_zero() || !steps.is_empty() {
-            steps.push(Step::new(
-                "forward_rewards",
-                "pay the foundation",
-                account,
-                &IFoundationDelegation::forwardRewardsCall {},
-            ));
-        }
+    if earned.is_empty() {
+        context.output.note(&format!("{account} earned nothing in the last {count} eras"));
+    } else {
+        parts.push(table(&["ERA", "FROM", "SPON"], earned.iter().map(earned_row)));
     }
-    Ok(steps)
+    Report::new(statement, parts.join("\n\n"))
 }
 
-async fn closed_eras(context: &Context, eras: &Eras, last: u32) -> Result<Report> {
-    let closed = eras.chain.all_events::<IEraManager::EraClosed>(*eras.manager.address(), [None; 3]).await?;
-    let pending: u32 =
-        eras.manager.latest().call().await.or_call("cannot read the latest era")?.pending.saturating_to();
-    let (mut list, mut rows) = (Vec::new(), Vec::new());
-    for (event, _) in closed.iter().rev().take(last as usize) {
-        let (era, records) = (event.summary.era, event.summary.records);
-        let [liveness, bonus, licenses] = event.funds.map(Spon);
-        let [foundation, minted] = [event.foundation, event.minted].map(Spon::from);
-        list.push(json!({
-            "era": era, "records": records, "root": event.summary.root, "minted": minted,
-            "liveness": liveness, "bonus": bonus, "licenses": licenses, "foundation": foundation,
-        }));
-        let sums = [minted, liveness, bonus, licenses, foundation].map(|spon| spon.to_string());
-        rows.push([era.to_string(), records.to_string()].into_iter().chain(sums).collect());
-    }
-    context.output.note(&format!("this is era {}; {pending} records wait for a keeper", eras.era));
-    let text = table(&["ERA", "RECORDS", "MINTED", "LIVENESS", "BONUS", "LICENSES", "FOUNDATION"], rows);
-    Ok(Report::new(&json!({ "era": eras.era, "pending": pending, "closed": list }), text))
+fn pool_row(pool: &RewardPool) -> Vec<String> {
+    let changes = pool
+        .commission_changes
+        .iter()
+        .map(|change| format!(", {}% from era {}", hundredths(change.bp), change.from_era));
+    vec![
+        pool.provider.to_string(),
+        pool.tier.to_string(),
+        pool.staked.to_string(),
+        pool.claimable.to_string(),
+        pool.next_era.map_or_else(|| "unknown".to_owned(), |spon| spon.to_string()),
+        format!("{}%{}", hundredths(pool.commission_bp), changes.collect::<String>()),
+        format!("{:?}", pool.auto).to_lowercase(),
+    ]
+}
+
+fn earned_row(earned: &Earned) -> Vec<String> {
+    let from =
+        earned.provider.map_or_else(|| "licenses".to_owned(), |provider| format!("provider {provider}"));
+    vec![earned.era.to_string(), from, earned.spon.to_string()]
 }

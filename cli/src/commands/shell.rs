@@ -1,39 +1,45 @@
 //! `iono shell`: runs a command in a service, with or without a terminal; its exit code is passed on.
 
-use std::io::IsTerminal;
+use std::io::IsTerminal as _;
 
-use futures::StreamExt;
+use futures::StreamExt as _;
+use iono_client::{Error, ErrorContext, ErrorKind, Lease, Result};
 use iono_lease_api::{ShellInput, ShellOutput, ShellRequest, TtySize};
 use nix::sys::termios::{self, SetArg, Termios};
-use serde_json::json;
-use tokio::io::{AsyncRead, AsyncReadExt};
+use serde::Serialize;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use crate::args::lease::Shell;
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
 use crate::output::{Report, write_out};
-use crate::remote::{self, Permission, RemoteContext, RemoteLease};
 
 /// Largest output in bytes that `--json` keeps in memory, per stream.
 const MAX_CAPTURED_BYTES: usize = 16 << 20;
 /// Largest size of an input message in bytes.
 const INPUT_CHUNK_SIZE: usize = 16 << 10;
 
+/// A command that has ended, for `--json`.
+#[derive(Serialize)]
+struct Exited {
+    exit_code: i64,
+    stdout: String,
+    stderr: String,
+}
+
 pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
-    let chain = context.chain().await?;
-    let remote = RemoteLease::open(context, &chain, args.lease, Permission::Write).await?;
+    let lease = context.client().await?.lease(args.lease);
     let service = match &args.service {
         Some(service) => service.clone(),
-        None => only_service(&remote).await?,
+        None => only_service(&lease).await?,
     };
     let command = if args.command.is_empty() { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let wants = if args.tty { true } else { !args.no_tty && at_terminal };
     let tty = (wants && !context.output.json).then(tty_size);
     let request = ShellRequest { service, replica: args.replica, command, tty };
-    let session = remote.client.shell(remote.lease, &request).await.or_remote("the shell did not start")?;
+    let session = lease.shell(&request).await?;
     // Switch to raw mode only after the session has started, so that earlier errors are printed normally.
     let raw =
         if tty.is_some() && std::io::stdin().is_terminal() { Some(RawTerminal::enter()?) } else { None };
@@ -42,7 +48,7 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     let mut output = session.output;
     let mut code = None;
     while let Some(item) = output.next().await {
-        match item.or_remote("the shell was cut off")? {
+        match item? {
             ShellOutput::Stdout(bytes) if context.output.json => captured.stdout(&bytes)?,
             ShellOutput::Stderr(bytes) if context.output.json => captured.stderr(&bytes)?,
             ShellOutput::Stdout(bytes) => write_out(&bytes, false)?,
@@ -52,34 +58,28 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     }
     input.abort();
     drop(raw);
-    let code = code.ok_or_else(|| Failure::new(Kind::Provider, "the shell ended without an exit code"))?;
+    let code = code.ok_or_else(|| Error::new(ErrorKind::Provider, "the shell ended without an exit code"))?;
     let status = u8::try_from(code.rem_euclid(256)).unwrap_or(1);
     if context.output.json {
-        let json = json!({
-            "exit_code": code,
-            "stdout": String::from_utf8_lossy(&captured.stdout),
-            "stderr": String::from_utf8_lossy(&captured.stderr),
-        });
-        return Ok(Report { status, ..Report::new(&json, "") });
+        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        let exited =
+            Exited { exit_code: code, stdout: text(&captured.stdout), stderr: text(&captured.stderr) };
+        return Ok(Report { status, ..Report::new(&exited, "") });
     }
     Ok(Report::streamed(status))
 }
 
 /// The lease's only service.
-pub(crate) async fn only_service(remote: &RemoteLease) -> Result<String> {
-    let status = remote
-        .client
-        .status(remote.lease)
-        .await
-        .map_err(|error| remote::failure("the provider does not say which services there are", error))?;
-    let names: Vec<&str> = status.services.iter().map(|service| service.name.as_str()).collect();
+pub(crate) async fn only_service(lease: &Lease) -> Result<String> {
+    let services = lease.services().await?;
+    let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
     match names.as_slice() {
         [only] => Ok((*only).to_owned()),
-        [] => Err(Failure::new(Kind::NotFound, format!("lease {} runs no service yet", remote.lease))
+        [] => Err(Error::new(ErrorKind::NotFound, format!("lease {} runs no service yet", lease.id()))
             .hint("`iono status` shows what it is doing")),
-        several => Err(Failure::new(
-            Kind::Usage,
-            format!("lease {} has several services: {}", remote.lease, several.join(", ")),
+        several => Err(Error::new(
+            ErrorKind::Usage,
+            format!("lease {} has several services: {}", lease.id(), several.join(", ")),
         )
         .hint("say which with --service")),
     }
@@ -104,8 +104,8 @@ impl CapturedOutput {
 
 fn append_bounded(kept: &mut Vec<u8>, bytes: &[u8]) -> Result<()> {
     if kept.len() + bytes.len() > MAX_CAPTURED_BYTES {
-        return Err(Failure::new(
-            Kind::Failed,
+        return Err(Error::new(
+            ErrorKind::Failed,
             format!("the command wrote more than {MAX_CAPTURED_BYTES} bytes"),
         )
         .hint("run it without --json"));
@@ -166,10 +166,12 @@ struct RawTerminal(Termios);
 impl RawTerminal {
     fn enter() -> Result<Self> {
         let stdin = std::io::stdin();
-        let old = termios::tcgetattr(&stdin).or_fail(Kind::Failed, "cannot read the terminal's settings")?;
+        let old =
+            termios::tcgetattr(&stdin).or_fail(ErrorKind::Failed, "cannot read the terminal's settings")?;
         let mut raw = old.clone();
         termios::cfmakeraw(&mut raw);
-        termios::tcsetattr(&stdin, SetArg::TCSANOW, &raw).or_fail(Kind::Failed, "cannot set the terminal")?;
+        termios::tcsetattr(&stdin, SetArg::TCSANOW, &raw)
+            .or_fail(ErrorKind::Failed, "cannot set the terminal")?;
         Ok(Self(old))
     }
 }
@@ -201,7 +203,7 @@ mod tests {
     fn captured_output_is_bounded() {
         let mut captured = CapturedOutput::default();
         captured.stdout(&vec![0; MAX_CAPTURED_BYTES]).unwrap();
-        assert_eq!(captured.stdout(&[0]).unwrap_err().kind, Kind::Failed);
+        assert_eq!(captured.stdout(&[0]).unwrap_err().kind, ErrorKind::Failed);
         captured.stderr(b"room here").unwrap();
     }
 }

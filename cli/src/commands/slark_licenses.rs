@@ -1,73 +1,74 @@
-//! `iono slark tier` and `list`: licenses that are for sale, and those that accounts have.
+//! The commands of `iono slark` about licenses: those that are for sale, and those that accounts have.
 
-use alloy::primitives::U256;
-use futures::future::try_join_all;
-use serde_json::json;
+use std::collections::BTreeSet;
 
-use crate::chain::CallContext;
+use iono_client::Result;
+use iono_client::licenses::{Bought, License, LicensesChanged, format_ranges, name_licenses};
+use iono_client::time::format_span;
+
 use crate::context::Context;
-use crate::error::{Failure, Result};
 use crate::output::{Report, table};
-use crate::slark::{self, License, TIERS};
-use crate::time;
-use crate::token::Tokens;
 
 pub(super) async fn tiers(context: &Context) -> Result<Report> {
-    let chain = context.chain().await?;
-    let (licenses, registry, tokens) =
-        (slark::licenses(&chain)?, slark::registry(&chain)?, Tokens::load(&chain).await?);
-    let read = |tier: u8| {
-        let (licenses, registry, tier) = (&licenses, &registry, U256::from(tier));
-        async move {
-            let sale = licenses.saleOf(tier).call().await.or_call("cannot read what is for sale")?;
-            let places = registry.placesOf(tier).call().await.or_call("cannot read the places of a tier")?;
-            Ok::<_, Failure>((sale, places))
-        }
-    };
-    let found = try_join_all((1..=TIERS).map(read)).await?;
-    let (mut rows, mut json) = (Vec::new(), Vec::new());
-    for (tier, (sale, places)) in (1..=TIERS).zip(found) {
-        // A tier that was never for sale has no token.
-        let token = tokens.find(&sale.asset.to_string()).ok().filter(|_| sale.left > 0);
-        let price = token.map(|token| token.show(U256::from(sale.price)));
-        rows.push(vec![
-            tier.to_string(),
-            price.unwrap_or_else(|| "–".to_owned()),
-            sale.left.to_string(),
-            places.places.to_string(),
-            places.taken.to_string(),
-        ]);
-        json.push(json!({
-            "tier": tier, "for_sale": sale.left, "token": token.map(|token| &token.symbol),
-            "price": token.map(|token| token.plain(U256::from(sale.price))),
-            "places": places.places.saturating_to::<u64>(), "taken": places.taken.saturating_to::<u64>(),
-        }));
-    }
-    Ok(Report::new(&json, table(&["TIER", "PRICE", "FOR SALE", "PLACES", "TAKEN"], rows)))
+    let tiers = context.client().await?.licenses()?.tiers().await?;
+    let rows = tiers.iter().map(|tier| {
+        vec![
+            tier.tier.to_string(),
+            tier.price.as_ref().map_or_else(|| "–".to_owned(), ToString::to_string),
+            tier.for_sale.to_string(),
+            tier.places.to_string(),
+            tier.taken.to_string(),
+        ]
+    });
+    Ok(Report::new(&tiers, table(&["TIER", "PRICE", "FOR SALE", "PLACES", "TAKEN"], rows)))
 }
 
 pub(super) async fn list(context: &Context, operator: Option<u32>) -> Result<Report> {
-    let chain = context.chain().await?;
-    let mut licenses = License::all(&chain).await?;
-    match operator {
-        Some(operator) => licenses.retain(|one| [one.operator, one.offered_to].contains(&operator)),
-        None => {
-            let owner = context.address().await?;
-            licenses.retain(|one| one.owner == owner);
-        }
-    }
+    let client = context.client().await?;
+    let licenses = client.licenses()?.list(operator).await?;
     if licenses.is_empty() {
         context.output.note("no licenses; `iono slark buy TIER` buys one");
-        return Ok(Report::new(&json!([]), ""));
+        return Ok(Report::new(&licenses, ""));
     }
-    let (_, now) = chain.head().await?;
+    let (_, now) = client.chain().head().await?;
     let rows = licenses.iter().map(|one| {
         let transferable = match one.locked_until.saturating_sub(now) {
             0 => "now".to_owned(),
-            left => format!("in {}", time::format_span(left)),
+            left => format!("in {}", format_span(left)),
         };
-        vec![one.id.to_string(), one.tier.to_string(), one.state(), transferable, one.owner.to_string()]
+        vec![one.license.to_string(), one.tier.to_string(), state(one), transferable, one.owner.to_string()]
     });
     let text = table(&["ID", "TIER", "STATE", "TRANSFERABLE", "OWNER"], rows);
-    Ok(Report::new(&licenses.iter().map(License::json).collect::<Vec<_>>(), text))
+    Ok(Report::new(&licenses, text))
+}
+
+fn state(license: &License) -> String {
+    match license {
+        License { banned: true, .. } => "banned".to_owned(),
+        License { operator: Some(operator), .. } => format!("used by operator {operator}"),
+        License { offered_to: Some(operator), .. } => format!("offered to operator {operator}"),
+        _ => "free".to_owned(),
+    }
+}
+
+pub(super) async fn buy(context: &Context, tier: u8, count: u32, max_price: Option<&str>) -> Result<Report> {
+    let bought = context.client().await?.licenses()?.buy(tier, count, max_price).await?;
+    let Bought { licenses, paid, .. } = &bought;
+    let next = format!("iono slark offer {} --to OPERATOR", format_ranges(licenses));
+    Ok(Report::new(&bought, format!("{}: bought for {paid}; next: {next}", name_licenses(licenses))))
+}
+
+pub(super) async fn offer(context: &Context, ids: BTreeSet<u32>, operator: u32) -> Result<Report> {
+    let offered = context.client().await?.licenses()?.offer(ids, operator).await?;
+    let done = if offered.accepted {
+        format!("in use by operator {operator} from the next era on")
+    } else {
+        format!("offered to operator {operator}, whose owner accepts or rejects")
+    };
+    Ok(Report::new(&offered, format!("{}: {done}", name_licenses(&offered.licenses))))
+}
+
+/// `done` completes "license 5: …".
+pub(super) fn report(changed: &LicensesChanged, done: &str) -> Report {
+    Report::new(changed, format!("{}: {done}", name_licenses(&changed.licenses)))
 }

@@ -2,20 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::primitives::{U256, keccak256};
-use serde_json::{Value, json};
+use alloy::primitives::{Address, B256, U256, keccak256};
+use iono_client::chain::CallContext;
+use iono_client::licenses::{License, format_ranges};
+use iono_client::{Result, slark};
+use serde::Serialize;
 
-use crate::chain::CallContext;
 use crate::challenge_reports::{self, RECENT_ERAS, SlotReport};
 use crate::context::Context;
-use crate::error::Result;
 use crate::operator_sets::{OperatorKind, OperatorSets, weight_in};
 use crate::output::{Report, format_pairs, format_percent, table};
-use crate::slark::{self, License, format_ranges};
 
 /// Seats of an operator and how many of them voted with the majority.
 #[derive(Default, Clone, Copy)]
 struct Seats {
+    slots: u64,
+    seats: u64,
+    agreeing: u64,
+}
+
+#[derive(Serialize)]
+struct EraSeats {
+    era: u32,
     slots: u64,
     seats: u64,
     agreeing: u64,
@@ -39,8 +47,8 @@ impl Seats {
         eras.into_iter().map(|era| (era, count(era))).collect()
     }
 
-    fn json(self, era: u32) -> Value {
-        json!({ "era": era, "slots": self.slots, "seats": self.seats, "agreeing": self.agreeing })
+    fn in_era(self, era: u32) -> EraSeats {
+        EraSeats { era, slots: self.slots, seats: self.seats, agreeing: self.agreeing }
     }
 
     fn agreed(self) -> String {
@@ -52,16 +60,35 @@ impl Seats {
     }
 }
 
+#[derive(Serialize)]
+struct OperatorSummary<'a> {
+    operator: u32,
+    licenses: usize,
+    weight: u128,
+    weight_next: u128,
+    seats: u64,
+    agreeing: u64,
+    endpoint: &'a str,
+    ejected: bool,
+}
+
+#[derive(Serialize)]
+struct Operators<'a> {
+    era: u32,
+    last_reported_slot: Option<u64>,
+    operators: Vec<OperatorSummary<'a>>,
+}
+
 pub(super) async fn operators(context: &Context) -> Result<Report> {
     let sets = OperatorSets::open(context, OperatorKind::Slark).await?;
     let (roster, era) = (sets.roster().await?, sets.current_era().await?);
     let (licenses, reports) =
         tokio::try_join!(License::all(&sets.chain), challenge_reports::recent(&sets.chain))?;
     let [now, next] = [era, era + 1].map(|era| roster.set_at(era));
-    let (mut rows, mut json) = (Vec::new(), Vec::new());
+    let (mut rows, mut operators) = (Vec::new(), Vec::new());
     for (number, operator) in roster.operators() {
         let [weight, weight_next] = [&now, &next].map(|set| weight_in(set.as_ref(), number));
-        let used = licenses.iter().filter(|one| one.operator == number).count();
+        let used = licenses.iter().filter(|one| one.operator == Some(number)).count();
         let seats = Seats::count(&reports, number);
         rows.push(vec![
             number.to_string(),
@@ -72,21 +99,44 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
             seats.agreed(),
             if operator.ejected { "ejected".to_owned() } else { operator.endpoint.clone() },
         ]);
-        json.push(json!({
-            "operator": number, "licenses": used, "weight": weight, "weight_next": weight_next, "seats": seats.seats,
-            "agreeing": seats.agreeing, "endpoint": operator.endpoint, "ejected": operator.ejected,
-        }));
+        operators.push(OperatorSummary {
+            operator: number,
+            licenses: used,
+            weight,
+            weight_next,
+            seats: seats.seats,
+            agreeing: seats.agreeing,
+            endpoint: &operator.endpoint,
+            ejected: operator.ejected,
+        });
     }
     let last = reports.last().map(|report| report.slot);
-    let json = json!({ "era": era, "last_reported_slot": last, "operators": json });
+    let result = Operators { era, last_reported_slot: last, operators };
     if rows.is_empty() {
         context.output.note("nobody runs a Slark node: providers are not challenged");
-        return Ok(Report::new(&json, ""));
+        return Ok(Report::new(&result, ""));
     }
     let (now, next) = (format!("ERA {era}"), format!("ERA {}", era + 1));
     let head = ["ID", "LICENSES", &now, &next, "SEATS", "AGREED", "ENDPOINT"];
     let text = format!("weights by era, and seats of the last {RECENT_ERAS} eras\n{}", table(&head, rows));
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&result, text))
+}
+
+#[derive(Serialize)]
+struct OperatorStatus<'a> {
+    operator: u32,
+    owner: Address,
+    key_hash: B256,
+    endpoint: &'a str,
+    state: String,
+    ejected: bool,
+    era: u32,
+    weight: u128,
+    weight_next: u128,
+    licenses: BTreeSet<u32>,
+    offered: BTreeSet<u32>,
+    secrets_from_era: Option<u32>,
+    eras: Vec<EraSeats>,
 }
 
 pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
@@ -106,8 +156,12 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
     } else {
         format!("committed from era {} on", anchor.fromEra)
     };
-    let ids = |wanted: fn(&License) -> u32| {
-        licenses.iter().filter(|one| wanted(one) == number).map(|one| one.id).collect::<BTreeSet<u32>>()
+    let ids = |wanted: fn(&License) -> Option<u32>| {
+        licenses
+            .iter()
+            .filter(|one| wanted(one) == Some(number))
+            .map(|one| one.license)
+            .collect::<BTreeSet<u32>>()
     };
     let (used, offered) = (ids(|one| one.operator), ids(|one| one.offered_to));
     let key_hash = keccak256(operator.key.to_bytes());
@@ -124,12 +178,21 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
         ("secrets", secrets),
     ];
     let eras = Seats::by_era(&reports, number);
-    let json = json!({
-        "operator": number, "owner": owner, "key_hash": key_hash, "endpoint": operator.endpoint, "state": state,
-        "ejected": operator.ejected, "era": era, "weight": now, "weight_next": next, "licenses": used,
-        "offered": offered, "secrets_from_era": (!anchor.tip.is_zero()).then(|| anchor.fromEra.saturating_to::<u32>()),
-        "eras": eras.iter().map(|(era, seats)| seats.json(*era)).collect::<Vec<_>>(),
-    });
+    let result = OperatorStatus {
+        operator: number,
+        owner,
+        key_hash,
+        endpoint: &operator.endpoint,
+        state,
+        ejected: operator.ejected,
+        era,
+        weight: now,
+        weight_next: next,
+        licenses: used,
+        offered,
+        secrets_from_era: (!anchor.tip.is_zero()).then(|| anchor.fromEra.saturating_to()),
+        eras: eras.iter().map(|(era, seats)| seats.in_era(*era)).collect(),
+    };
     let mut text = format_pairs(&pairs);
     if !eras.is_empty() {
         let rows = eras.iter().map(|(era, seats)| {
@@ -137,5 +200,5 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
         });
         text = format!("{text}\n\n{}", table(&["ERA", "SLOTS", "SEATS", "AGREED"], rows));
     }
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&result, text))
 }

@@ -1,144 +1,54 @@
 //! `iono status`: one lease with its funds, services, URLs and ports, or an order that has no lease.
 
-use alloy::primitives::U256;
-use iono_bindings::OrderWords;
-use iono_lease_api::{LeaseStatus, PausedReason};
-use iono_primitives::{OrderState, Rate};
-use serde_json::json;
+use iono_client::lease::{LeaseDetails, OrderDetails, Status};
+use iono_client::{Amount, Result, time};
+use iono_lease_api::PausedReason;
 
-use super::deploy::{WorkloadEndpoints, put_manifest};
-use crate::args::lease::Status;
-use crate::chain::{CallContext, Chain};
+use crate::args;
 use crate::context::Context;
-use crate::error::Result;
-use crate::lease_file::LeaseFile;
-use crate::lease_terms;
-use crate::leases::{cost, lease_words, money_warning, not_found, order_words, seconds_left, state_name};
-use crate::order::per_hour;
 use crate::output::{Report, format_pairs, table};
-use crate::providers::Provider;
-use crate::remote::{self, Permission, RemoteLease};
-use crate::time;
-use crate::token::Tokens;
-use crate::workloads;
 
-pub(crate) async fn run(context: &Context, args: &Status) -> Result<Report> {
-    let chain = context.chain().await?;
-    let tokens = Tokens::load(&chain).await?;
-    let order = order_words(&chain, args.lease).await?;
-    let words = match order.order_state() {
-        None | Some(OrderState::None) => return Err(not_found("order", args.lease)),
-        Some(OrderState::Matched) => lease_words(&chain, args.lease).await?,
-        Some(_) => return Ok(order_status(args.lease, &order, &tokens)),
+pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result<Report> {
+    let status = context.client().await?.lease(args.lease).status().await?;
+    let text = match &status {
+        Status::Order(order) => format_order(order),
+        Status::Lease(lease) => {
+            for warning in lease.warnings() {
+                context.output.warn(&warning);
+            }
+            format_lease(lease) + &format_services(lease)
+        }
     };
-    let (_, now) = chain.head().await?;
-    let token = tokens.by_id(words.token)?;
-    let locked = chain
-        .lease_book()
-        .lockedOf(U256::from(args.lease))
-        .call()
-        .await
-        .or_call("cannot read the lease's lock")?;
-    // Some nodes give no logs. All else is shown without them.
-    let cost = cost(&chain, args.lease, &words, locked, now).await.ok();
-    let warning = money_warning(args.lease, &words, now);
-    if let Some(warning) = &warning {
-        context.output.warn(&warning.message);
-    }
-    let provider = Provider::load(&chain, words.provider).await?;
-    let workload = provider_status(context, &chain, args.lease).await;
-    if let Err(failure) = &workload {
-        context.output.warn(&failure.message);
-    }
-    let reason = words.close_reason().filter(|reason| reason.code() != 0);
-    let (ok, problem) = (workload.as_ref().ok(), workload.as_ref().err());
-    for warning in
-        ok.filter(|_| seconds_left(&words, now).is_some()).map(workloads::warnings).unwrap_or_default()
-    {
-        context.output.warn(&warning);
-    }
-    let endpoints = ok.map(|status| WorkloadEndpoints::from_services(&status.services)).unwrap_or_default();
-    let json = json!({
-        "lease": args.lease,
-        "wallet": words.wallet,
-        "state": state_name(&words),
-        "close_reason": reason,
-        "paused_reason": ok.and_then(|status| status.paused_reason),
-        "provider": words.provider,
-        "endpoint": provider.record.endpoint,
-        "token": token.symbol,
-        "rate_per_hour": words.rate().hourly(),
-        "locked": token.plain(locked),
-        "spent": cost.as_ref().map(|cost| token.plain(cost.spent)),
-        "spent_at_end": cost.as_ref().map(|cost| token.plain(cost.whole)),
-        "ends_at": seconds_left(&words, now).map(|_| words.end),
-        "seconds_left": seconds_left(&words, now),
-        "manifest_hash": ok.and_then(|status| status.manifest_hash),
-        "services": ok.map(|status| &status.services),
-        "urls": endpoints.urls,
-        "ports": endpoints.ports,
-        "warning": warning,
-        "provider_error": problem,
-    });
-    let mut pairs = vec![
-        ("lease", args.lease.to_string()),
-        ("state", reason.map_or_else(|| state_name(&words).to_owned(), |reason| format!("closed: {reason}"))),
-        ("provider", format!("{} ({}, {})", words.provider, provider.record.endpoint, provider.region())),
-        ("price", per_hour(words.rate(), token)),
-        ("spent", cost.map_or_else(|| "unknown".to_owned(), |cost| token.show(cost.spent))),
-        ("locked", token.show(locked)),
-    ];
-    if let Some(left) = seconds_left(&words, now) {
-        pairs.push(("left", time::format_span(left)));
-    }
-    let mut text = format_pairs(&pairs);
-    if let Some(status) = ok {
-        text.push_str(&format_services(status));
-    }
-    Ok(Report::new(&json, text))
+    Ok(Report::new(&status, text))
 }
 
-/// The report for an order without a lease.
-fn order_status(id: u64, order: &OrderWords, tokens: &Tokens) -> Report {
-    let state = order.order_state();
-    let words = state.map_or("unknown", OrderState::describe);
-    let rate = Rate(order.max_rate);
-    let price = tokens.by_id(order.token).map_or_else(|_| rate.hourly(), |token| per_hour(rate, token));
-    let json = json!({
-        "order": id, "lease": null, "wallet": order.wallet, "state": state, "bids": order.occupancy.count_ones(),
-        "close_block": order.close_block, "max_rate_per_hour": rate.hourly(),
-    });
-    let text = format_pairs(&[
-        ("order", id.to_string()),
-        ("state", words.to_owned()),
-        ("bids", order.occupancy.count_ones().to_string()),
-        ("at most", price),
+fn format_order(order: &OrderDetails) -> String {
+    format_pairs(&[
+        ("order", order.order.to_string()),
+        ("state", order.state.describe().to_owned()),
+        ("bids", order.bids.to_string()),
+        ("at most", order.max_rate_per_hour.to_string()),
         ("bidding until", format!("block {}", order.close_block)),
-    ]);
-    Report::new(&json, text)
+    ])
 }
 
-async fn provider_status(context: &Context, chain: &Chain, lease: u64) -> Result<LeaseStatus> {
-    let remote = RemoteLease::open(context, chain, lease, Permission::Read).await?;
-    let ask = async || {
-        let status = remote.client.status(remote.lease).await;
-        status.map_err(|error| remote::failure("the provider does not say how the workload is", error))
-    };
-    let status = ask().await?;
-    if status.paused_reason != Some(PausedReason::AwaitingManifest) {
-        return Ok(status);
-    }
-    // The provider lost the manifest and paused the bill: send the stored copy again.
-    let hash = lease_terms::load(chain, lease).await?.manifest_hash;
-    let Some(kept) = LeaseFile::load(&context.home, hash)? else { return Ok(status) };
-    let remote = RemoteLease::open(context, chain, lease, Permission::Write).await?;
-    put_manifest(&remote, &kept.salted()?).await?;
-    context.output.note("the provider had lost the manifest: sent it again");
-    ask().await
+fn format_lease(lease: &LeaseDetails) -> String {
+    let state =
+        lease.close_reason.map_or_else(|| lease.state.to_owned(), |reason| format!("closed: {reason}"));
+    let mut pairs = vec![
+        ("lease", lease.lease.to_string()),
+        ("state", state),
+        ("provider", format!("{} ({}, {})", lease.provider, lease.endpoint, lease.region)),
+        ("price", lease.rate_per_hour.to_string()),
+        ("spent", lease.spent.as_ref().map_or_else(|| "unknown".to_owned(), Amount::to_string)),
+        ("locked", lease.locked.to_string()),
+    ];
+    pairs.extend(lease.seconds_left.map(|left| ("left", time::format_span(left))));
+    format_pairs(&pairs)
 }
 
 /// Formats services with their replicas, URLs and ports.
-fn format_services(status: &LeaseStatus) -> String {
+fn format_services(status: &LeaseDetails) -> String {
     let mut text = String::new();
     if let Some(reason) = status.paused_reason {
         text.push_str(&format!(
@@ -155,7 +65,8 @@ fn format_services(status: &LeaseStatus) -> String {
             }
         ));
     }
-    let rows = status.services.iter().map(|service| {
+    let services = status.services.as_deref().unwrap_or_default();
+    let rows = services.iter().map(|service| {
         let last = service
             .last_exit
             .as_ref()
@@ -167,15 +78,14 @@ fn format_services(status: &LeaseStatus) -> String {
             last,
         ]
     });
-    if !status.services.is_empty() {
+    if !services.is_empty() {
         text.push_str("\n\n");
         text.push_str(&table(&["SERVICE", "READY", "RESTARTS", "LAST EXIT"], rows));
     }
-    let endpoints = WorkloadEndpoints::from_services(&status.services);
-    for url in &endpoints.urls {
+    for url in &status.urls {
         text.push_str(&format!("\n{url}"));
     }
-    for port in &endpoints.ports {
+    for port in &status.ports {
         text.push_str(&format!("\n{port}"));
     }
     text

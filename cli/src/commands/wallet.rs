@@ -1,18 +1,35 @@
 //! `iono wallet`: keys in the keystore. `iono account`: balances of the key outside escrow.
 
-use alloy::primitives::{hex, utils::format_ether};
+use std::path::PathBuf;
+
+use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
-use futures::future::try_join_all;
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::{IdentityError, Passphrase, keystore};
-use serde_json::{Value, json};
+use serde::Serialize;
 use zeroize::Zeroizing;
 
 use crate::args::setup::{Import, Wallet};
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
 use crate::keys::{self, KeyFile};
 use crate::output::{Report, format_pairs, table};
-use crate::token::{Tokens, ether};
+
+/// A key of the keystore.
+#[derive(Serialize)]
+struct KeyEntry {
+    name: String,
+    address: Option<Address>,
+    file: PathBuf,
+    /// In a list: whether it signs when no key is named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    default: Option<bool>,
+}
+
+impl KeyEntry {
+    fn new(key: &KeyFile, address: Option<Address>) -> Self {
+        Self { name: key.name.clone(), address, file: key.path.clone(), default: None }
+    }
+}
 
 pub(crate) async fn run(context: &Context, args: Wallet) -> Result<Report> {
     match args {
@@ -45,13 +62,13 @@ async fn import_key(context: &Context, import: &Import) -> Result<Report> {
         let old = match &import.keystore_passphrase_file {
             Some(file) => keys::read_secret(file, "a passphrase")?,
             None => {
-                return Err(Failure::new(Kind::Usage, "the keystore file's passphrase is needed")
+                return Err(Error::new(ErrorKind::Usage, "the keystore file's passphrase is needed")
                     .hint("name its file with --keystore-passphrase-file"));
             }
         };
         let old = Passphrase::new(old.trim_end_matches(['\r', '\n']));
         let found =
-            keystore::open(&path, &old).await.or_fail(Kind::Setup, "cannot open the keystore file")?;
+            keystore::open(&path, &old).await.or_fail(ErrorKind::Setup, "cannot open the keystore file")?;
         let bytes = Zeroizing::new(hex::encode(found.to_bytes()));
         keystore::import_key(&key.path, &bytes, &passphrase(context)?).await
     };
@@ -61,7 +78,7 @@ async fn import_key(context: &Context, import: &Import) -> Result<Report> {
 fn unused_key_file(context: &Context, name: &str) -> Result<KeyFile> {
     let key = keys::key_file(&context.home, name)?;
     if key.path.exists() {
-        return Err(Failure::new(Kind::Usage, format!("there is a key `{name}` already"))
+        return Err(Error::new(ErrorKind::Usage, format!("there is a key `{name}` already"))
             .hint("keys are never overwritten: choose another name"));
     }
     Ok(key)
@@ -84,16 +101,16 @@ fn report_created(
     key: &KeyFile,
     signer: Result<PrivateKeySigner, IdentityError>,
 ) -> Result<Report> {
-    let signer = signer.or_fail(Kind::Setup, format_args!("cannot store the key `{}`", key.name))?;
+    let signer = signer.or_fail(ErrorKind::Setup, format_args!("cannot store the key `{}`", key.name))?;
     context.output.note(&format!("wrote {}", key.path.display()));
-    let json = json!({ "name": key.name, "address": signer.address(), "file": key.path });
-    Ok(Report::new(&json, signer.address().to_string()))
+    let entry = KeyEntry::new(key, Some(signer.address()));
+    Ok(Report::new(&entry, signer.address().to_string()))
 }
 
 fn list(context: &Context) -> Result<Report> {
     let default = context.key().ok();
     let mut rows = Vec::new();
-    let mut json = Vec::new();
+    let mut entries = Vec::new();
     for key in keys::list(&context.home)? {
         let address = keys::address(&key)?;
         let is_default = default.as_ref().is_some_and(|default| default.path == key.path);
@@ -101,13 +118,13 @@ fn list(context: &Context) -> Result<Report> {
             if is_default { format!("{} *", key.name) } else { key.name.clone() },
             address.map_or_else(|| "unknown".to_owned(), |address| address.to_string()),
         ]);
-        json.push(json!({ "name": key.name, "address": address, "default": is_default, "file": key.path }));
+        entries.push(KeyEntry { default: Some(is_default), ..KeyEntry::new(&key, address) });
     }
     if rows.is_empty() {
         context.output.note("no key yet: `iono wallet new` makes one");
-        return Ok(Report::new(&json, ""));
+        return Ok(Report::new(&entries, ""));
     }
-    Ok(Report::new(&json, table(&["KEY", "ADDRESS"], rows)))
+    Ok(Report::new(&entries, table(&["KEY", "ADDRESS"], rows)))
 }
 
 fn show(context: &Context, name: Option<&str>) -> Result<Report> {
@@ -123,26 +140,13 @@ fn show(context: &Context, name: Option<&str>) -> Result<Report> {
         ("address", shown),
         ("file", key.path.display().to_string()),
     ]);
-    Ok(Report::new(&json!({ "name": key.name, "address": address, "file": key.path }), text))
+    Ok(Report::new(&KeyEntry::new(&key, address), text))
 }
 
 pub(crate) async fn account(context: &Context) -> Result<Report> {
     let address = context.address().await?;
-    let chain = context.chain().await?;
-    let wei = ether(&chain, address).await?;
-    let tokens = Tokens::load(&chain).await?;
-    let balances = try_join_all(tokens.0.iter().map(|token| token.balance(&chain, address))).await?;
-    let mut pairs = vec![("address", address.to_string()), ("ether", format_ether(wei))];
-    let held = tokens.0.iter().zip(&balances);
-    pairs.extend(held.clone().map(|(token, balance)| (token.symbol.as_str(), token.plain(*balance))));
-    let json_tokens: Vec<Value> = held
-        .map(|(token, balance)| {
-            json!({ "token": token.symbol, "id": token.id, "asset": token.asset, "balance": token.plain(*balance),
-                    "units": balance.to_string() })
-        })
-        .collect();
-    let json = json!({
-        "address": address, "ether": format_ether(wei), "wei": wei.to_string(), "tokens": json_tokens,
-    });
-    Ok(Report::new(&json, format_pairs(&pairs)))
+    let balances = context.client().await?.balances().await?;
+    let mut pairs = vec![("address", address.to_string()), ("ether", balances.ether.clone())];
+    pairs.extend(balances.tokens.iter().map(|held| (held.token.as_str(), held.balance.plain())));
+    Ok(Report::new(&balances, format_pairs(&pairs)))
 }

@@ -1,27 +1,34 @@
-//! The commands that the page may run, and what it may choose.
+//! What the page may do, and what it may choose.
+
+use std::time::Duration;
 
 use alloy::primitives::Address;
+use iono_client::funds::DepositTarget;
+use iono_client::lease::{Change, Status};
+use iono_client::order::Price;
+use iono_client::{Client, Error, ErrorContext, ErrorKind, Level, OrderOptions, Result};
 use iono_primitives::Region;
 use serde::Deserialize;
+use serde_json::Value;
 
-use super::manifest_input::{ManifestInput, WrittenManifest};
-use crate::args::fizz::{Fizz, LightNodeOffer, Register, Side, Subnet};
-use crate::args::gov::{Choice, Gov};
-use crate::args::market::Price;
-use crate::args::provider::Stake;
-use crate::args::rewards::{AutoClaim, Rewards};
-use crate::args::slark::{Licenses, Slark};
-use crate::args::{Command, lease, money, setup};
-use crate::error::{Context as _, Kind, Result};
-use crate::home::Home;
+use super::job::Job;
+use super::manifest_input::ManifestInput;
+use super::network::NetworkAction;
+use super::server::document;
 
 /// How long a deployment may take, with the time that the owner needs to sign.
-const DEPLOY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1_800);
+const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
 
-/// A command with its choices. Amounts are whole tokens.
+/// What a job does.
+pub(super) enum Action {
+    Tenant(TenantAction),
+    Network(NetworkAction),
+}
+
+/// A tenant's action with its choices. Amounts are whole tokens.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
-pub(crate) enum Action {
+pub(super) enum TenantAction {
     Deploy {
         manifest: ManifestInput,
         token: Option<String>,
@@ -77,169 +84,103 @@ pub(crate) enum Action {
         wallet: u64,
         duration: u32,
     },
-    DelegateStake {
-        provider: u32,
-        amount: String,
-    },
-    UndelegateStake {
-        provider: u32,
-        amount: String,
-    },
-    /// Takes out all stake that has unbonded.
-    WithdrawStake {},
-    ClaimRewards {},
-    SetAutoClaim {
-        provider: u32,
-        mode: AutoClaim,
-    },
-    /// Chooses the provider for the earnings of licenses.
-    DelegateEarnings {
-        provider: u32,
-    },
-    /// Votes on a proposal of the network.
-    CastVote {
-        proposal: usize,
-        choice: Choice,
-    },
-    QueueChange {
-        proposal: usize,
-    },
-    ExecuteChange {
-        proposal: usize,
-    },
-    /// Votes on a proposal of a subnet.
-    Vote {
-        proposal: u64,
-        support: bool,
-    },
-    ExecuteProposal {
-        proposal: u64,
-    },
-    RegisterLightNode {
-        provider: u32,
-        pin: String,
-        offer: LightNodeOffer,
-    },
-    AnnouncePrices {
-        fizz: u32,
-        offer: LightNodeOffer,
-    },
-    /// Pays out what a light node has earned.
-    WithdrawEarnings {
-        fizz: u32,
-        token: String,
-    },
-    BuyLicense {
-        tier: u8,
-        max_price: String,
-    },
-    OfferLicense {
-        license: u32,
-        operator: u32,
-    },
-    ReleaseLicense {
-        license: u32,
-    },
-    /// Agrees to promotions of a license up to a tier.
-    Consent {
-        license: u32,
-        tier: u8,
-    },
 }
 
 impl Action {
-    /// The command, and the manifest that has to be kept until it has ended.
-    pub(crate) fn command(self, home: &Home) -> Result<(Command, Option<WrittenManifest>)> {
-        let command = match self {
-            Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
-                let written = manifest.write(home)?;
-                let price = Price { token, max_rate, duration };
-                let command = deploy(Some(&written), price, region, verified);
-                return Ok((command, Some(written)));
+    /// Reads a request. Wrong input is refused here, before a job exists.
+    pub(super) fn parse(request: &Value) -> Result<Self> {
+        let action = match TenantAction::deserialize(request) {
+            // An untagged enum would hide what is wrong with a known action.
+            Err(error) if error.to_string().starts_with("unknown variant") => {
+                NetworkAction::deserialize(request).map(Self::Network)
             }
-            Self::Resume {} => {
-                deploy(None, Price { token: None, max_rate: None, duration: None }, None, false)
-            }
-            Self::Update { lease, manifest, max_rate } => {
-                let written = manifest.write(home)?;
-                let file = written.path.clone();
-                let command = Command::Update(lease::Update { lease, file, max_rate, strict: false });
-                return Ok((command, Some(written)));
-            }
-            Self::Extend { lease, duration } => Command::Extend(lease::Extend { lease, duration }),
-            Self::Close { lease } => Command::Close(lease::Close { lease }),
-            Self::Cancel { order } => Command::Cancel(lease::Cancel { order }),
-            Self::Restart { lease } => Command::Restart(lease::Restart { lease, service: None }),
-            Self::Rate { lease, stars } => Command::Rate(lease::Rate { lease, stars: stars.min(5) }),
-            Self::Connect { lease } => Command::Status(lease::Status { lease }),
-            Self::Faucet { token } => Command::Faucet(setup::Faucet { amount: "100".to_owned(), token }),
-            Self::Deposit { amount, token } => {
-                Command::Deposit(money::Deposit { amount, token, wallet: None, new_wallet: false })
-            }
-            Self::Withdraw { amount, token, wallet } => {
-                Command::Withdraw(money::Withdraw { amount, to: None, token, wallet })
-            }
-            Self::Delegate { account, wallet, duration } => Command::Delegate(lease::Delegate::Add {
-                account,
-                length: duration,
-                write: true,
-                wallet: Some(wallet),
-            }),
-            Self::DelegateStake { provider, amount } => Command::Stake(Stake::Delegate { provider, amount }),
-            Self::UndelegateStake { provider, amount } => {
-                Command::Stake(Stake::Undelegate { provider, amount })
-            }
-            Self::WithdrawStake {} => Command::Stake(Stake::Withdraw { request: None }),
-            Self::ClaimRewards {} => Command::Rewards(Rewards::Claim { account: None }),
-            Self::SetAutoClaim { provider, mode } => Command::Rewards(Rewards::Auto { provider, mode }),
-            Self::DelegateEarnings { provider } => Command::Rewards(Rewards::DelegateTo { provider }),
-            Self::CastVote { proposal, choice } => Command::Gov(Gov::Vote { proposal, choice }),
-            Self::QueueChange { proposal } => Command::Gov(Gov::Queue { proposal }),
-            Self::ExecuteChange { proposal } => Command::Gov(Gov::Execute { proposal }),
-            Self::Vote { proposal, support } => {
-                let side = if support { Side::Yes } else { Side::No };
-                Command::Subnet(Subnet::Vote { proposal, side })
-            }
-            Self::ExecuteProposal { proposal } => Command::Subnet(Subnet::Execute { proposal }),
-            Self::RegisterLightNode { provider, pin, offer } => {
-                let pin = pin.parse().or_fail(Kind::Usage, "the pin cannot be used")?;
-                Command::Fizz(Fizz::Register(Register { provider, pin, payout: None, min_share: 0, offer }))
-            }
-            Self::AnnouncePrices { fizz, offer } => Command::Fizz(Fizz::Price { fizz, offer }),
-            Self::WithdrawEarnings { fizz, token } => {
-                Command::Fizz(Fizz::Withdraw { fizz, token: Some(token) })
-            }
-            Self::BuyLicense { tier, max_price } => {
-                Command::Slark(Slark::Buy { tier, count: 1, max_price: Some(max_price) })
-            }
-            Self::OfferLicense { license, operator } => {
-                Command::Slark(Slark::Offer { licenses: Licenses::one(license), to: operator })
-            }
-            Self::ReleaseLicense { license } => Command::Slark(Slark::Release(Licenses::one(license))),
-            Self::Consent { license, tier } => {
-                Command::Slark(Slark::Consent { licenses: Licenses::one(license), tier })
-            }
+            known => known.map(Self::Tenant),
         };
-        Ok((command, None))
+        let action = action.or_fail(ErrorKind::Usage, "this cannot be done")?;
+        if let Self::Tenant(TenantAction::Deploy { manifest, .. } | TenantAction::Update { manifest, .. }) =
+            &action
+        {
+            manifest.check()?;
+        }
+        Ok(action)
+    }
+
+    /// The result is the document that the command of the same name writes with `--json`.
+    pub(super) async fn run(self, client: &Client, job: &Job) -> Result<Value> {
+        let result = match self {
+            Self::Tenant(action) => action.run(client, job).await,
+            Self::Network(action) => action.run(client).await,
+        };
+        match result {
+            Err(Error { plan: Some(plan), message, .. }) => {
+                job.say(Level::Note, message);
+                document(plan)
+            }
+            other => other,
+        }
     }
 }
 
-fn deploy(
-    manifest: Option<&WrittenManifest>,
-    price: Price,
-    region: Option<Region>,
-    verified: bool,
-) -> Command {
-    Command::Deploy(lease::Deploy {
-        file: manifest.map(|manifest| manifest.path.clone()),
-        price,
-        wallet: None,
-        allow: Vec::new(),
-        deny: Vec::new(),
-        region,
-        verified,
-        strict: false,
-        resume: manifest.is_none(),
-        timeout: DEPLOY_TIMEOUT,
-    })
+impl TenantAction {
+    async fn run(self, client: &Client, job: &Job) -> Result<Value> {
+        match self {
+            Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
+                let (price, timeout) = (Price { token, max_rate, duration }, DEPLOY_TIMEOUT);
+                let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
+                document(client.place_order(&manifest.decode()?, &options).await?.wait().await?)
+            }
+            Self::Resume {} => document(client.resume(DEPLOY_TIMEOUT).await?),
+            Self::Update { lease, manifest, max_rate } => {
+                let updated = client.lease(lease).update(&manifest.decode()?, max_rate.as_deref()).await?;
+                if let Some(Change { problem: Some(problem), .. }) = &updated.change {
+                    job.say(Level::Warning, problem.to_string());
+                }
+                document(updated)
+            }
+            Self::Extend { lease, duration } => document(client.lease(lease).extend(duration).await?),
+            Self::Close { lease } => document(client.lease(lease).close().await?),
+            Self::Cancel { order } => document(client.order(order).cancel().await?),
+            Self::Restart { lease } => document(client.lease(lease).restart(None).await?),
+            Self::Rate { lease, stars } => document(client.lease(lease).rate(stars.min(5)).await?),
+            Self::Connect { lease } => {
+                let status = client.lease(lease).status().await?;
+                if let Status::Lease(details) = &status {
+                    for warning in details.warnings() {
+                        job.say(Level::Warning, warning);
+                    }
+                }
+                document(status)
+            }
+            Self::Faucet { token } => document(client.faucet("100", token.as_deref()).await?),
+            Self::Deposit { amount, token } => {
+                document(client.deposit(&amount, token.as_deref(), DepositTarget::Default).await?)
+            }
+            Self::Withdraw { amount, token, wallet } => {
+                document(client.withdraw(&amount, token.as_deref(), wallet, None).await?)
+            }
+            Self::Delegate { account, wallet, duration } => {
+                document(client.add_delegate(Some(wallet), account, duration, true).await?)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_is_read_or_its_mistake_is_named() {
+        let parse = |text: &str| Action::parse(&text.parse().unwrap());
+        assert!(matches!(parse(r#"{"action": "close", "lease": 1}"#), Ok(Action::Tenant(_))));
+        assert!(matches!(parse(r#"{"action": "claim_rewards"}"#), Ok(Action::Network(_))));
+        for (request, named) in [
+            (r#"{"action": "close"}"#, "`lease`"),
+            (r#"{"action": "release_license"}"#, "`license`"),
+            (r#"{"action": "admin"}"#, "`admin`"),
+        ] {
+            let error = parse(request).err().unwrap();
+            assert!(error.kind == ErrorKind::Usage && error.message.contains(named), "{error}");
+        }
+    }
 }

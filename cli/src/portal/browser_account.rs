@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use alloy::consensus::Transaction as _;
 use alloy::primitives::{Address, B256, Bytes};
-use alloy::providers::Provider;
+use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy_dyn_abi::TypedData;
 use async_trait::async_trait;
+use iono_client::account::{Account, SentTransaction};
+use iono_client::chain::Chain;
+use iono_client::tx::{Step, mined_with_nonce};
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use serde_json::json;
 
 use super::job::Job;
-use crate::account::{Account, SentTransaction};
-use crate::chain::Chain;
-use crate::error::{Context, Failure, Kind, Result};
-use crate::tx::{Step, mined_with_nonce};
 
 /// Interval at which the chain is searched for a transaction while the page gives no answer.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(3);
@@ -36,16 +36,16 @@ impl Account for BrowserAccount {
 
     async fn sign(&self, purpose: &str, data: &TypedData) -> Result<Bytes> {
         let doing = "the data to sign cannot be written";
-        let data = serde_json::to_string(data).or_fail(Kind::Failed, doing)?;
+        let data = serde_json::to_string(data).or_fail(ErrorKind::Failed, doing)?;
         let request = json!({ "method": "eth_signTypedData_v4", "params": [self.address, data] });
         let answer = self.job()?.ask(purpose, request).await?;
-        answer.parse().or_fail(Kind::Declined, "your wallet gave no signature")
+        answer.parse().or_fail(ErrorKind::Declined, "your wallet gave no signature")
     }
 
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let job = self.job()?;
         let next = chain.rpc.get_transaction_count(self.address).await;
-        let next = next.or_fail(Kind::Rpc, "cannot read the account's nonce")?;
+        let next = next.or_fail(ErrorKind::Rpc, "cannot read the account's nonce")?;
         let transaction = json!({
             "from": self.address, "to": step.to, "data": step.input, "value": "0x0",
             "chainId": format!("{:#x}", chain.book.chain_id), "gas": request.gas.map(|gas| format!("{gas:#x}")),
@@ -53,7 +53,7 @@ impl Account for BrowserAccount {
         let request = json!({ "method": "eth_sendTransaction", "params": [transaction] });
         let hash = tokio::select! {
             answer = job.ask(&step.doing, request) => {
-                answer?.parse::<B256>().or_fail(Kind::Declined, "your wallet gave no transaction")?
+                answer?.parse::<B256>().or_fail(ErrorKind::Declined, "your wallet gave no transaction")?
             }
             // The page may be gone after the wallet has sent.
             hash = self.search(chain, step, next) => {
@@ -67,7 +67,9 @@ impl Account for BrowserAccount {
 
 impl BrowserAccount {
     fn job(&self) -> Result<&Arc<Job>> {
-        self.job.as_ref().ok_or_else(|| Failure::new(Kind::Declined, "this needs a signature of your wallet"))
+        self.job
+            .as_ref()
+            .ok_or_else(|| Error::new(ErrorKind::Declined, "this needs a signature of your wallet"))
     }
 
     /// Waits until the transaction of a step is in a block.

@@ -3,10 +3,10 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use iono_client::files;
 use tokio::process::Command;
 
 use crate::context::Context;
-use crate::files;
 
 /// How long the file is kept for the browser to read it.
 const FILE_LIFETIME: Duration = Duration::from_secs(60);

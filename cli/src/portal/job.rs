@@ -1,18 +1,18 @@
-//! A command that runs for the page: what it says, what the wallet has to sign, and how it ended.
+//! An action that runs for the page: what it says, what the wallet has to sign, and how it ended.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use alloy::primitives::Address;
+use iono_client::{Error, ErrorKind, Level, Result};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::{oneshot, watch};
-
-use crate::error::{Failure, Kind, Result};
-use crate::output::Message;
+use ts_rs::TS;
 
 /// How long the owner of the wallet has to sign.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(600);
@@ -22,12 +22,13 @@ const MAX_MESSAGES: usize = 200;
 const MAX_ENDED: usize = 50;
 
 /// What the wallet has to do.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
 pub(crate) struct Prompt {
     pub(crate) id: u64,
     /// Completes "sign to …".
     purpose: String,
     /// The request for the wallet (EIP-1193).
+    #[ts(type = "{ method: string; params: unknown[] }")]
     request: Value,
     /// Whether a page has passed it to its wallet.
     is_taken: bool,
@@ -45,11 +46,19 @@ pub(crate) enum Answer {
     },
 }
 
+/// What a job has said.
+#[derive(Debug, Clone, Serialize, TS)]
+struct Message {
+    kind: Level,
+    text: String,
+}
+
 /// What the page shows of a job.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
 pub(crate) struct JobView {
     pub(crate) id: u64,
     pub(crate) action: String,
+    #[ts(type = "string")]
     pub(crate) account: Address,
     /// Grows with each change.
     pub(crate) version: u64,
@@ -57,8 +66,9 @@ pub(crate) struct JobView {
     waiting: Option<String>,
     messages: Vec<Message>,
     prompt: Option<Prompt>,
+    #[ts(type = "Record<string, unknown> | null")]
     result: Option<Value>,
-    error: Option<Failure>,
+    error: Option<Error>,
 }
 
 /// One job.
@@ -104,14 +114,14 @@ impl Job {
         });
     }
 
-    pub(crate) fn say(&self, message: Message) {
-        self.change(|view| match message {
-            Message::Waiting(text) => view.waiting = Some(text),
-            message => {
+    pub(crate) fn say(&self, kind: Level, text: String) {
+        self.change(|view| match kind {
+            Level::Waiting => view.waiting = Some(text),
+            _ => {
                 if view.messages.len() == MAX_MESSAGES {
                     view.messages.remove(0);
                 }
-                view.messages.push(message);
+                view.messages.push(Message { kind, text });
             }
         });
     }
@@ -140,16 +150,18 @@ impl Job {
             Ok(Ok(Answer::Result(text))) => Ok(text),
             // 4001 of EIP-1193: the user rejected the request.
             Ok(Ok(Answer::Error { code: 4001, .. })) => {
-                Err(Failure::new(Kind::Declined, format!("you did not sign to {purpose}"))
+                Err(Error::new(ErrorKind::Declined, format!("you did not sign to {purpose}"))
                     .hint("nothing was sent by this step"))
             }
-            Ok(Ok(Answer::Error { message, .. })) => {
-                Err(Failure::new(Kind::Declined, format!("your wallet cannot sign to {purpose}: {message}")))
-            }
-            Ok(Err(_)) | Err(_) => {
-                Err(Failure::new(Kind::Declined, format!("your wallet did not answer whether to {purpose}"))
-                    .hint("look into your wallet before you try again"))
-            }
+            Ok(Ok(Answer::Error { message, .. })) => Err(Error::new(
+                ErrorKind::Declined,
+                format!("your wallet cannot sign to {purpose}: {message}"),
+            )),
+            Ok(Err(_)) | Err(_) => Err(Error::new(
+                ErrorKind::Declined,
+                format!("your wallet did not answer whether to {purpose}"),
+            )
+            .hint("look into your wallet before you try again")),
         }
     }
 
@@ -204,7 +216,7 @@ impl Jobs {
 
     pub(crate) fn get(&self, id: u64) -> Result<Arc<Job>> {
         let job = self.all.lock().get(&id).cloned();
-        job.ok_or_else(|| Failure::new(Kind::NotFound, "this job is not known any more"))
+        job.ok_or_else(|| Error::new(ErrorKind::NotFound, "this job is not known any more"))
     }
 
     pub(crate) fn of(&self, account: Address) -> Vec<JobView> {
@@ -250,7 +262,7 @@ mod tests {
         let failure = asked.unwrap_err();
         assert_eq!(
             (failure.kind, failure.message.as_str()),
-            (Kind::Declined, "you did not sign to deposit 5 DUSD")
+            (ErrorKind::Declined, "you did not sign to deposit 5 DUSD")
         );
     }
 
@@ -261,10 +273,10 @@ mod tests {
             jobs.create("close", Address::ZERO).end(Ok(Value::Null));
         }
         let job = jobs.create("close", Address::ZERO);
-        (0..=MAX_MESSAGES).for_each(|number| job.say(Message::Note(number.to_string())));
+        (0..=MAX_MESSAGES).for_each(|number| job.say(Level::Note, number.to_string()));
         let shown = jobs.of(Address::ZERO);
         assert_eq!(shown.len(), MAX_ENDED + 1);
-        assert_eq!(shown.last().unwrap().messages.first(), Some(&Message::Note("1".to_owned())));
+        assert_eq!(shown.last().unwrap().messages[0].text, "1");
         assert!(jobs.get(1).is_err() && jobs.of(Address::repeat_byte(1)).is_empty());
     }
 }

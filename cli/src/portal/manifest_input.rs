@@ -1,20 +1,14 @@
 //! A manifest that was written in the page, with the files that it refers to.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Component, Path};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use iono_client::{Error, ErrorContext, ErrorKind, Manifest, Result};
 use iono_manifest::{MAX_FILE_BYTES, MAX_TEXT_BYTES};
 use serde::Deserialize;
 
-use crate::error::{Context as _, Failure, Kind, Result};
-use crate::files::{self, TemporaryFolder};
-use crate::home::Home;
-use crate::manifest_file;
-
-/// Name of the manifest's own file.
-const MANIFEST_NAME: &str = "deploy.yaml";
 /// Largest number of attached files.
 const MAX_ATTACHMENTS: usize = 32;
 
@@ -27,30 +21,23 @@ pub(crate) struct ManifestInput {
     attachments: BTreeMap<String, String>,
 }
 
-/// The manifest as a file, in a folder that has nothing but its attachments.
-pub(crate) struct WrittenManifest {
-    pub(crate) path: PathBuf,
-    _folder: TemporaryFolder,
-}
-
 impl ManifestInput {
-    pub(crate) fn write(&self, home: &Home) -> Result<WrittenManifest> {
+    /// The manifest with its attachments. It reads no file of this machine.
+    pub(crate) fn decode(self) -> Result<Manifest> {
         self.check()?;
-        let folder = TemporaryFolder::create(&home.temporary())?;
-        let path = folder.path().join(MANIFEST_NAME);
+        let mut manifest = Manifest::from_text(self.text);
         for (name, content) in &self.attachments {
             let content = STANDARD.decode(content);
-            let content =
-                content.or_fail(Kind::Manifest, format_args!("`{name}` did not arrive as it was sent"))?;
-            files::write_private(&folder.path().join(name), &content)?;
+            let content = content
+                .or_fail(ErrorKind::Manifest, format_args!("`{name}` did not arrive as it was sent"))?;
+            manifest = manifest.attach(name, content);
         }
-        files::write_private(&path, self.text.as_bytes())?;
-        Ok(WrittenManifest { path, _folder: folder })
+        Ok(manifest)
     }
 
-    /// Refuses names that lead out of the folder: a manifest from elsewhere could send this machine's files away.
-    fn check(&self) -> Result<()> {
-        let refuse = |message: String| Err(Failure::new(Kind::Manifest, message));
+    /// Refuses large input, and names that no attachment can have.
+    pub(crate) fn check(&self) -> Result<()> {
+        let refuse = |message: String| Err(Error::new(ErrorKind::Manifest, message));
         if self.text.len() > MAX_FILE_BYTES {
             return refuse(format!(
                 "the manifest has {} bytes; at most {MAX_FILE_BYTES} are read",
@@ -61,7 +48,7 @@ impl ManifestInput {
             return refuse(format!("at most {MAX_ATTACHMENTS} files can be attached"));
         }
         for (name, content) in &self.attachments {
-            if !is_inside(Path::new(name)) || name.ends_with(MANIFEST_NAME) {
+            if !is_inside(Path::new(name)) {
                 return refuse(format!("`{name}` cannot be the name of an attached file"));
             }
             if content.len() / 4 * 3 > MAX_TEXT_BYTES + 2 {
@@ -70,7 +57,7 @@ impl ManifestInput {
                 ));
             }
         }
-        let Ok(deployment) = manifest_file::parse(&self.text) else { return Ok(()) };
+        let Ok(deployment) = iono_manifest::parse(&self.text) else { return Ok(()) };
         let mut outside = None;
         let _ = iono_manifest::resolve(&deployment, |file| {
             if !is_inside(file) {
@@ -107,28 +94,29 @@ mod tests {
         include_str!("../../../examples/secrets.yaml").replace("./secrets/tls.key", file)
     }
 
-    #[test]
-    fn only_attached_files_are_read() {
-        let dir = tempfile::tempdir().unwrap();
-        let home = Home::find(Some(dir.path())).unwrap();
+    #[tokio::test]
+    async fn only_attached_files_are_read() {
         for outside in ["/etc/passwd", "../passphrase", "a/../../passphrase"] {
-            let failure = input(with_secret(outside), &[]).write(&home).map(|_| ()).unwrap_err();
+            let failure = input(with_secret(outside), &[]).decode().map(|_| ()).unwrap_err();
             assert!(failure.message.contains(outside), "{failure}");
-            let failure = input(String::new(), &[(outside, "x")]).write(&home).map(|_| ()).unwrap_err();
+            let failure = input(String::new(), &[(outside, "x")]).decode().map(|_| ()).unwrap_err();
             assert!(failure.message.contains("cannot be the name"), "{failure}");
         }
-        let written = input(with_secret("./a/tls.key"), &[("./a/tls.key", "hush")]).write(&home).unwrap();
-        let folder = written.path.parent().unwrap().to_owned();
-        assert_eq!(std::fs::read_to_string(folder.join("a/tls.key")).unwrap(), "hush");
-        drop(written);
-        assert!(!folder.exists(), "secrets are left on the disk");
+        for (attached, is_missing) in [("./a/tls.key", false), ("other.key", true)] {
+            let manifest = input(with_secret("./a/tls.key"), &[(attached, "hush")]).decode().unwrap();
+            let check = manifest.check(async { Err(Error::new(ErrorKind::Rpc, "no chain")) }).await;
+            let missing = check.summary.unwrap().missing_secrets.unwrap_or_default();
+            assert_eq!(
+                missing.iter().any(|one| one.message.contains("a/tls.key")),
+                is_missing,
+                "{missing:?}"
+            );
+        }
     }
 
     #[test]
     fn large_input_is_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        let home = Home::find(Some(dir.path())).unwrap();
-        assert!(input("x".repeat(MAX_FILE_BYTES + 1), &[]).write(&home).is_err());
-        assert!(input(String::new(), &[("a", &"x".repeat(MAX_TEXT_BYTES + 3))]).write(&home).is_err());
+        assert!(input("x".repeat(MAX_FILE_BYTES + 1), &[]).decode().is_err());
+        assert!(input(String::new(), &[("a", &"x".repeat(MAX_TEXT_BYTES + 3))]).decode().is_err());
     }
 }

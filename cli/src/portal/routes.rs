@@ -3,69 +3,53 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy::primitives::Address;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use iono_client::funds::{Balances, EscrowWallet};
+use iono_client::lease::{LeaseSummary, Status};
+use iono_client::market::{ManifestCheck, Market, MarketQuery, Quote, QuoteOptions};
+use iono_client::order::Price;
+use iono_client::{Error, ErrorContext, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
 use reqwest::header::HeaderMap;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use tokio::sync::mpsc::unbounded_channel;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use ts_rs::TS;
+use url::Url;
 
-use super::action::Action;
-use super::browser_account::BrowserAccount;
+use super::action::{Action, TenantAction};
 use super::job::{Answer, Job, JobView, Jobs};
 use super::manifest_input::ManifestInput;
-use super::server::{Answered, Portal, connected, on_thread, read, run};
-use super::{examples, logs, shell};
-use crate::args::fizz::{Fizz, Subnet};
-use crate::args::gov::Gov;
-use crate::args::market::{Manifest, Market, Price, Quote};
-use crate::args::provider::Stake;
-use crate::args::rewards::{RECENT_ERAS, Rewards, Tier};
-use crate::args::slark::Slark;
-use crate::args::{Command, Global, lease, money, setup};
-use crate::commands::faucet::is_anvil;
-use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind};
-use crate::home::Home;
+use super::server::{Answered, Portal, Reader, connected};
+use super::{logs, network, shell};
+use crate::args::Global;
 use crate::keys;
-use crate::output::Output;
-use crate::token::Tokens;
 
 /// How long a request waits for a job's next change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
-/// How long providers have to say their prices.
-const PRICES_TIMEOUT: Duration = Duration::from_secs(3);
-/// Number of past blocks whose bids count as recent.
-const RECENT_BLOCKS: u64 = 50_000;
+
+/// Manifests to start from: a name and the text.
+const EXAMPLES: [(&str, &str); 4] = [
+    ("Web server", include_str!("../../../examples/hello.yaml")),
+    ("Web server and database", include_str!("../../../examples/web-and-database.yaml")),
+    ("Language model on a GPU", include_str!("../../../examples/gpu.yaml")),
+    ("Secrets", include_str!("../../../examples/secrets.yaml")),
+];
 
 pub(super) fn api(global: Global) -> Router {
     let portal = Arc::new(Portal { global, jobs: Jobs::default() });
     Router::new()
         .route("/api/info", get(info))
-        .route("/api/market", read(|()| Command::Market(recent_market())))
+        .route("/api/market", get(market))
         .route("/api/account", get(account))
-        .route("/api/leases", read(|()| Command::Ps(lease::Ps { all: true })))
-        .route("/api/leases/{lease}", read(|lease| Command::Status(lease::Status { lease })))
+        .route("/api/leases", get(leases))
+        .route("/api/leases/{lease}", get(status))
         .route("/api/leases/{lease}/logs", get(logs::read))
         .route("/api/leases/{lease}/events", get(logs::events))
         .route("/api/leases/{lease}/shell", get(shell::open))
-        .route("/api/stakes", read(|()| Command::Stake(Stake::Show)))
-        .route(
-            "/api/subnets/{provider}/proposals",
-            read(|provider| Command::Subnet(Subnet::Proposals { provider })),
-        )
-        .route(
-            "/api/rewards",
-            read(|()| Command::Rewards(Rewards::Show { account: None, eras: RECENT_ERAS })),
-        )
-        .route("/api/tiers/{provider}", read(|provider| Command::Tier(Tier { provider: Some(provider) })))
-        .route("/api/proposals", read(|()| Command::Gov(Gov::List)))
-        .route("/api/light-nodes", read(|()| Command::Fizz(Fizz::List { provider: None })))
-        .route("/api/light-nodes/{fizz}", read(|fizz| Command::Fizz(Fizz::Status { fizz })))
-        .route("/api/licenses", read(|()| Command::Slark(Slark::List { operator: None })))
-        .route("/api/licenses/tiers", read(|()| Command::Slark(Slark::Tier)))
+        .merge(network::routes())
         .route("/api/manifest/check", post(check))
         .route("/api/manifest/quote", post(quote))
         .route("/api/jobs", get(jobs).post(start))
@@ -77,46 +61,73 @@ pub(super) fn api(global: Global) -> Router {
         .with_state(portal)
 }
 
-fn recent_market() -> Market {
-    Market { gpu: None, region: None, blocks: RECENT_BLOCKS, timeout: PRICES_TIMEOUT }
-}
-
 /// The chain for the wallet, and what else the page needs at its start.
-async fn info(State(portal): State<Arc<Portal>>, headers: HeaderMap) -> Answered {
-    let context = portal.reader(&headers)?;
-    let info = on_thread(async move || {
-        let chain = context.chain().await?;
-        let tokens = Tokens::load(&chain).await?;
-        let enabled = tokens.0.iter().filter(|token| token.enabled);
-        Ok(json!({
-            "chain_id": chain.book.chain_id,
-            "rpc": chain.url,
-            "tokens": enabled.map(|token| &token.symbol).collect::<Vec<_>>(),
-            "token": context.pick_token(&tokens, None).ok().map(|token| &token.symbol),
-            "is_devnet": is_anvil(&chain).await,
-            "version": env!("CARGO_PKG_VERSION"),
-            "terminal_account": context.key().ok().and_then(|key| keys::address(&key).ok().flatten()),
-            "examples": examples(),
-        }))
-    });
-    Ok(Json(info.await?))
+#[derive(Serialize, TS)]
+pub(super) struct Info {
+    chain_id: u64,
+    #[ts(as = "String")]
+    rpc: Url,
+    tokens: Vec<String>,
+    /// The token that is used unless another one is chosen.
+    token: Option<String>,
+    is_devnet: bool,
+    version: &'static str,
+    /// The key of `iono` on this machine.
+    #[ts(as = "Option<String>")]
+    terminal_account: Option<Address>,
+    examples: Vec<Example>,
 }
 
-async fn account(State(portal): State<Arc<Portal>>, headers: HeaderMap) -> Answered {
-    let Json(account) = portal.read(&headers, Command::Account(setup::Account {})).await?;
-    let Json(wallets) = portal.read(&headers, Command::Wallets(money::Wallets {})).await?;
-    Ok(Json(json!({ "account": account, "wallets": wallets })))
+/// A manifest to start from.
+#[derive(Serialize, TS)]
+pub(super) struct Example {
+    name: &'static str,
+    text: &'static str,
+}
+
+async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answered<Info> {
+    let (tokens, is_devnet) = (client.tokens().await?, client.is_devnet().await);
+    let enabled = tokens.0.iter().filter(|token| token.enabled);
+    Ok(Json(Info {
+        chain_id: client.chain().book.chain_id,
+        rpc: client.chain().url.clone(),
+        tokens: enabled.map(|token| token.symbol.clone()).collect(),
+        token: client.pick_token(&tokens, None).ok().map(|token| token.symbol.clone()),
+        is_devnet,
+        version: env!("CARGO_PKG_VERSION"),
+        terminal_account: portal.context()?.key().ok().and_then(|key| keys::address(&key).ok().flatten()),
+        examples: EXAMPLES.map(|(name, text)| Example { name, text }).into(),
+    }))
+}
+
+async fn market(Reader(client): Reader) -> Answered<Market> {
+    Ok(Json(client.market(&MarketQuery::default()).await?))
+}
+
+/// What the account holds, outside of escrow and in it.
+#[derive(Serialize, TS)]
+pub(super) struct Funds {
+    account: Balances,
+    wallets: Vec<EscrowWallet>,
+}
+
+async fn account(Reader(client): Reader) -> Answered<Funds> {
+    Ok(Json(Funds { account: client.balances().await?, wallets: client.wallets().await? }))
+}
+
+async fn leases(Reader(client): Reader) -> Answered<Vec<LeaseSummary>> {
+    Ok(Json(client.leases(true).await?.leases))
+}
+
+async fn status(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<Status> {
+    Ok(Json(client.lease(lease).status().await?))
 }
 
 async fn check(
     State(portal): State<Arc<Portal>>,
-    headers: HeaderMap,
     Json(manifest): Json<ManifestInput>,
-) -> Answered {
-    let context = portal.reader(&headers)?;
-    let written = manifest.write(&context.home)?;
-    let command = Command::Manifest(Manifest::Check { file: written.path.clone(), strict: false });
-    Ok(Json(run(context, command).await?.json))
+) -> Answered<ManifestCheck> {
+    Ok(Json(manifest.decode()?.check(portal.reader(Address::ZERO)).await))
 }
 
 #[derive(Deserialize)]
@@ -128,55 +139,42 @@ struct QuoteInput {
     duration: Option<u32>,
 }
 
-async fn quote(
-    State(portal): State<Arc<Portal>>,
-    headers: HeaderMap,
-    Json(input): Json<QuoteInput>,
-) -> Answered {
-    let context = portal.reader(&headers)?;
-    let written = input.manifest.write(&context.home)?;
+async fn quote(Reader(client): Reader, Json(input): Json<QuoteInput>) -> Answered<Quote> {
     let price = Price { token: input.token, max_rate: input.max_rate, duration: input.duration };
-    let file = written.path.clone();
-    let command = Command::Quote(Quote { file, price, blocks: RECENT_BLOCKS, timeout: PRICES_TIMEOUT });
-    Ok(Json(run(context, command).await?.json))
+    let options = QuoteOptions { price, ..QuoteOptions::default() };
+    Ok(Json(client.quote(&input.manifest.decode()?, &options).await?))
 }
 
 async fn jobs(State(portal): State<Arc<Portal>>, headers: HeaderMap) -> Json<Vec<JobView>> {
     Json(connected(&headers).map(|account| portal.jobs.of(account)).unwrap_or_default())
 }
 
-/// Starts a command for the connected account.
+/// Starts an action for the connected account.
 async fn start(
     State(portal): State<Arc<Portal>>,
     headers: HeaderMap,
     Json(request): Json<Value>,
 ) -> Answered<JobView> {
     let name = request["action"].as_str().unwrap_or_default().to_owned();
-    let action: Action = serde_json::from_value(request).or_fail(Kind::Usage, "this cannot be done")?;
+    let action = Action::parse(&request)?;
     let address = connected(&headers)
-        .ok_or_else(|| Failure::new(Kind::Usage, "no wallet is connected").hint("connect one first"))?;
+        .ok_or_else(|| Error::new(ErrorKind::Usage, "no wallet is connected").hint("connect one first"))?;
     let is_deploying = |job: &JobView| job.running && matches!(job.action.as_str(), "deploy" | "resume");
-    if matches!(action, Action::Resume {}) && portal.jobs.of(address).iter().any(is_deploying) {
-        return Err(Failure::new(Kind::Usage, "a deployment is still running").into());
+    if matches!(action, Action::Tenant(TenantAction::Resume {}))
+        && portal.jobs.of(address).iter().any(is_deploying)
+    {
+        return Err(Error::new(ErrorKind::Usage, "a deployment is still running").into());
     }
-    let home = Home::find(portal.global.home.as_deref())?;
-    let (command, manifest) = action.command(&home)?;
     let job = portal.jobs.create(&name, address);
-    let (messages, mut said) = unbounded_channel();
-    let output = Output { messages: Some(messages), ..Output::default() };
-    let signer = BrowserAccount { address, job: Some(Arc::clone(&job)) };
-    let context = Context::for_account(portal.global.clone(), Arc::new(signer), output)?;
     let (running, view) = (Arc::clone(&job), job.view());
-    tokio::spawn(async move {
-        let pass_on = async {
-            while let Some(message) = said.recv().await {
-                running.say(message);
-            }
-        };
-        let (result, ()) = tokio::join!(run(context, command), pass_on);
-        drop(manifest);
-        running.end(result.map(|report| report.json));
+    let task = tokio::spawn(async move {
+        let client = portal.client_for(Arc::clone(&running)).await?;
+        action.run(&client, &running).await
     });
+    // A second task ends the job, also after a panic.
+    tokio::spawn(
+        async move { job.end(task.await.or_fail(ErrorKind::Failed, "the command broke off").flatten()) },
+    );
     Ok(Json(view))
 }
 

@@ -1,26 +1,23 @@
-//! What all requests of the page share: the accounts that they are for, commands that they run, and failures.
+//! What all requests of the page share: the accounts that they are for, their clients, and failures.
 
 use std::sync::Arc;
 
 use alloy::primitives::Address;
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, get};
+use iono_client::{Client, Error, ErrorContext, ErrorKind, Result};
 use reqwest::StatusCode;
 use reqwest::header::HeaderMap;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
-use tokio::runtime::Handle;
-use tokio::sync::mpsc::unbounded_channel;
+use serde::Serialize;
+use serde_json::Value;
 
 use super::browser_account::BrowserAccount;
-use super::job::Jobs;
-use crate::args::{Command, Global};
-use crate::commands;
+use super::job::{Job, Jobs};
+use crate::args::Global;
 use crate::context::Context;
-use crate::error::{Context as _, Failure, Kind, Result};
-use crate::output::{Output, Report};
+use crate::output::{ErrorDocument, Output};
 
 /// The header with the account that is connected in the browser.
 const ACCOUNT_HEADER: &str = "x-account";
@@ -32,10 +29,10 @@ pub(super) struct Portal {
 }
 
 /// A failure as an answer.
-pub(super) struct Refusal(Failure);
+pub(super) struct Refusal(Error);
 
-impl From<Failure> for Refusal {
-    fn from(failure: Failure) -> Self {
+impl From<Error> for Refusal {
+    fn from(failure: Error) -> Self {
         Self(failure)
     }
 }
@@ -43,59 +40,52 @@ impl From<Failure> for Refusal {
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         let status = match self.0.kind {
-            Kind::Usage | Kind::Manifest => StatusCode::BAD_REQUEST,
-            Kind::NotFound => StatusCode::NOT_FOUND,
-            Kind::Rpc | Kind::Provider | Kind::Timeout => StatusCode::BAD_GATEWAY,
+            ErrorKind::Usage | ErrorKind::Manifest => StatusCode::BAD_REQUEST,
+            ErrorKind::NotFound => StatusCode::NOT_FOUND,
+            ErrorKind::Rpc | ErrorKind::Provider | ErrorKind::Timeout => StatusCode::BAD_GATEWAY,
             _ => StatusCode::CONFLICT,
         };
-        (status, Json(json!({ "error": self.0 }))).into_response()
+        (status, Json(ErrorDocument { error: &self.0 })).into_response()
     }
 }
 
-pub(super) type Answered<T = Value> = std::result::Result<Json<T>, Refusal>;
-
-impl Portal {
-    /// For a command that only reads. Without a connected wallet the account is zero.
-    pub(super) fn reader(&self, headers: &HeaderMap) -> Result<Context> {
-        self.reader_for(connected(headers).unwrap_or_default())
-    }
-
-    pub(super) fn reader_for(&self, address: Address) -> Result<Context> {
-        // What a command says beside its result is lost.
-        let output = Output { messages: Some(unbounded_channel().0), ..Output::default() };
-        Context::for_account(self.global.clone(), Arc::new(BrowserAccount { address, job: None }), output)
-    }
-
-    pub(super) async fn read(&self, headers: &HeaderMap, command: Command) -> Answered {
-        let context = self.reader(headers)?;
-        Ok(Json(run(context, command).await?.json))
-    }
-}
-
-/// Answers with what a command reports, which may depend on a part of the path.
-pub(super) fn read<P>(command: fn(P) -> Command) -> MethodRouter<Arc<Portal>>
-where
-    P: DeserializeOwned + Send + 'static,
-{
-    get(async move |State(portal): State<Arc<Portal>>, headers: HeaderMap, Path(part): Path<P>| {
-        portal.read(&headers, command(part)).await
-    })
-}
-
-/// Runs a command on a thread of its own, since commands need not be able to change threads.
-pub(super) async fn run(context: Context, command: Command) -> Result<Report> {
-    on_thread(async move || commands::run(&context, command).await).await
-}
-
-/// Runs something that cannot change threads.
-pub(super) async fn on_thread<T: Send + 'static>(
-    work: impl AsyncFnOnce() -> Result<T> + Send + 'static,
-) -> Result<T> {
-    let runtime = Handle::current();
-    let done = tokio::task::spawn_blocking(move || runtime.block_on(work())).await;
-    done.or_fail(Kind::Failed, "the command broke off")?
-}
+pub(super) type Answered<T> = std::result::Result<Json<T>, Refusal>;
 
 pub(super) fn connected(headers: &HeaderMap) -> Option<Address> {
     headers.get(ACCOUNT_HEADER)?.to_str().ok()?.parse().ok()
+}
+
+/// A job's result for the page.
+pub(super) fn document(result: impl Serialize) -> Result<Value> {
+    serde_json::to_value(result).or_fail(ErrorKind::Failed, "cannot write JSON")
+}
+
+impl Portal {
+    /// The configuration as it is now.
+    pub(super) fn context(&self) -> Result<Context> {
+        Context::new(self.global.clone(), Output::default())
+    }
+
+    /// A client that cannot sign.
+    pub(super) async fn reader(&self, address: Address) -> Result<Client> {
+        self.context()?.builder()?.account(Arc::new(BrowserAccount { address, job: None })).connect().await
+    }
+
+    /// A client that reports to a job, and asks its page to sign.
+    pub(super) async fn client_for(&self, job: Arc<Job>) -> Result<Client> {
+        let account = BrowserAccount { address: job.view().account, job: Some(Arc::clone(&job)) };
+        let builder = self.context()?.builder()?.account(Arc::new(account));
+        builder.on_event(move |event| job.say(event.level(), event.to_string())).connect().await
+    }
+}
+
+/// The client of a request that only reads. Without a connected wallet its account is zero.
+pub(super) struct Reader(pub(super) Client);
+
+impl FromRequestParts<Arc<Portal>> for Reader {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+        Ok(Self(portal.reader(connected(&parts.headers).unwrap_or_default()).await?))
+    }
 }

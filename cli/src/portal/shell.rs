@@ -8,14 +8,12 @@ use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use futures::{SinkExt as _, StreamExt as _};
-use iono_lease_api::{ClientError, ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize};
+use iono_client::{Error, Result};
+use iono_lease_api::{ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::server::{Portal, Refusal, on_thread};
-use crate::context::Context;
-use crate::error::Result;
-use crate::remote::{Permission, RemoteContext, RemoteLease};
+use super::server::Portal;
 
 /// The protocol that the page asks for, beside the one that carries its session.
 const PROTOCOL: &str = "ionosphere-shell";
@@ -35,25 +33,23 @@ pub(super) async fn open(
     Path(lease): Path<u64>,
     Query(wanted): Query<Wanted>,
     upgrade: WebSocketUpgrade,
-) -> std::result::Result<Response, Refusal> {
-    let context = portal.reader_for(wanted.account)?;
-    Ok(upgrade.protocols([PROTOCOL]).on_upgrade(async move |mut socket| {
-        match on_thread(async move || start(&context, lease, wanted).await).await {
+) -> Response {
+    upgrade.protocols([PROTOCOL]).on_upgrade(async move |mut socket| {
+        match start(&portal, lease, wanted).await {
             Ok(session) => forward(socket, session).await,
             Err(failure) => {
                 let _ = socket.send(end(&failure.message)).await;
             }
         }
-    }))
+    })
 }
 
-async fn start(context: &Context, lease: u64, wanted: Wanted) -> Result<ShellSession<ClientError>> {
-    let chain = context.chain().await?;
-    let remote = RemoteLease::open(context, &chain, lease, Permission::Write).await?;
+async fn start(portal: &Portal, lease: u64, wanted: Wanted) -> Result<ShellSession<Error>> {
+    let client = portal.reader(wanted.account).await?;
     let tty = Some(TtySize { rows: wanted.rows, columns: wanted.columns });
     let request =
         ShellRequest { service: wanted.service, replica: None, command: vec!["/bin/sh".to_owned()], tty };
-    remote.client.shell(remote.lease, &request).await.or_remote("the shell did not start")
+    client.lease(lease).shell(&request).await
 }
 
 fn end(reason: &str) -> Message {
@@ -61,7 +57,7 @@ fn end(reason: &str) -> Message {
 }
 
 /// Passes messages on until the shell or the page ends.
-async fn forward(socket: WebSocket, session: ShellSession<ClientError>) {
+async fn forward(socket: WebSocket, session: ShellSession<Error>) {
     let (mut to_page, mut from_page) = socket.split();
     let ShellSession { input, mut output } = session;
     let typed = async {
@@ -82,7 +78,7 @@ async fn forward(socket: WebSocket, session: ShellSession<ClientError>) {
                     continue;
                 }
                 Ok(ShellOutput::Exit(code)) => format!("The shell has ended with code {code}."),
-                Err(error) => format!("The shell was cut off: {error}"),
+                Err(error) => error.message.replacen("the", "The", 1),
             };
             let _ = to_page.send(end(&reason)).await;
         }

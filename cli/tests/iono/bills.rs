@@ -6,7 +6,7 @@ use iono_primitives::Rate;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use crate::person::{HELLO, Person, market, quick_market, repository};
+use crate::person::{HELLO, Person, quick_market, repository};
 use crate::test_provider::{Behaviour, TestProvider, compile_and_deploy};
 
 alloy::sol! {
@@ -71,7 +71,7 @@ async fn added_seconds_cost_what_the_contract_says() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_empty_wallet_extends_its_lease() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use iono_testkit::guide;
 
-use crate::person::{IONO, market};
+use crate::person::{IONO, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_reference_works_as_written() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let (rpc, book) = (devnet.anvil.url(), devnet.book_path().to_owned());
     let followed =

@@ -4,12 +4,12 @@ use alloy::primitives::B256;
 use iono_bindings::{IProviderRegistry, ProviderRecord};
 use serde_json::Value;
 
-use crate::person::{HELLO, Person, market};
+use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lease_is_deployed_used_and_closed() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let other =
         TestProvider::start(&devnet, 3, Behaviour { bid: None, matchmaker: false, ..Behaviour::default() })
@@ -163,7 +163,7 @@ async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_accounts_with_rights_reach_a_lease() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
     let file = ann.write("hello.yaml", HELLO);
@@ -217,7 +217,7 @@ async fn only_accounts_with_rights_reach_a_lease() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_that_misses_its_confirmation_costs_nothing() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let provider =
         TestProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
     let ann = Person::funded(&devnet);
@@ -246,7 +246,7 @@ async fn a_provider_that_misses_its_confirmation_costs_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forged_quote_is_refused_before_anything_is_sent() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _host =
         TestProvider::start(&devnet, 1, Behaviour { forges_quotes: true, ..Behaviour::default() }).await;
     let ann = Person::funded(&devnet);
@@ -263,7 +263,7 @@ async fn a_forged_quote_is_refused_before_anything_is_sent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_without_its_deposit_leaves_nothing_to_resume() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
@@ -279,7 +279,7 @@ async fn an_update_without_its_deposit_leaves_nothing_to_resume() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_lost_on_both_sides_is_replaced() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);

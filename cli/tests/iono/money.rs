@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, U256};
 use iono_bindings::{IERC20, ILeaseBook};
 
-use crate::person::{HELLO, Person, market, quick_market};
+use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -43,7 +43,7 @@ async fn a_newcomer_gets_spon_and_sends_it_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn anyone_may_pay_out_earnings() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);

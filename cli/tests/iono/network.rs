@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::person::{HELLO, Person, market};
+use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 /// A host name that only the proxy can resolve.
@@ -91,7 +91,7 @@ async fn socks(client: &mut TcpStream) -> std::io::Result<Option<u16>> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_is_reached_through_a_proxy_and_still_pinned() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _host =
         TestProvider::start(&devnet, 1, Behaviour { name: PROVIDER_HOST, ..Behaviour::default() }).await;
     let other =

@@ -2,7 +2,7 @@
 
 use iono_testkit::{Fault, PublicRpc};
 
-use crate::person::{HELLO, Person, market, quick_market};
+use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 /// The output of `iono wallets`.
@@ -35,7 +35,7 @@ async fn money_moves_once_whatever_the_endpoint_does() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lease_works_over_a_restricted_endpoint() {
-    let devnet = market().await;
+    let devnet = quick_market().await;
     let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);

@@ -7,11 +7,13 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use alloy::contract::SolCallBuilder;
 use alloy::primitives::aliases::{U40, U80};
 use alloy::primitives::{Address, B256, U256, keccak256};
+use alloy::providers::{DynProvider, Provider as _, ext::AnvilApi as _};
 use alloy::signers::SignerSync;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::{SolStruct, SolValue, eip712_domain};
+use alloy::sol_types::{SolCall, SolStruct, SolValue, eip712_domain};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
@@ -30,7 +32,7 @@ use tokio::sync::{mpsc, watch};
 pub(crate) struct Behaviour {
     /// Bids this rate an hour; `None` bids nothing.
     pub(crate) bid: Option<&'static str>,
-    /// Resolves orders as a matchmaker does.
+    /// Mines the blocks of the bidding after its bid, and resolves the order. So no bid is late on a busy machine.
     pub(crate) matchmaker: bool,
     pub(crate) confirms: bool,
     /// Signs quotes with another key than its hot key.
@@ -79,7 +81,7 @@ struct ProviderState {
     book: iono_bindings::AddressBook,
     hot: PrivateKeySigner,
     behaviour: Behaviour,
-    rpc: alloy::providers::DynProvider,
+    rpc: DynProvider,
     manifests: Mutex<HashMap<LeaseId, SaltedManifest>>,
     /// Port of the HTTP server that replaces all containers.
     http_port: u16,
@@ -96,7 +98,8 @@ pub(crate) struct TestProvider {
 }
 
 impl TestProvider {
-    /// Registers and stakes, starts the lease API, and bids in the background.
+    /// Registers and stakes, starts the lease API, and bids in the background. The chain has to mine a block for
+    /// every transaction.
     pub(crate) async fn start(devnet: &Devnet, keys: usize, behaviour: Behaviour) -> Self {
         let (owner, hot) = (devnet.anvil.key(keys), devnet.anvil.key(keys + 1));
         let files = tempfile::tempdir().unwrap();
@@ -163,28 +166,28 @@ impl TestProvider {
 
 impl ProviderState {
     /// Bids for open orders, resolves closed ones, confirms won leases and resumes paused ones.
-    async fn run_loop(self: Arc<Self>, id: u32, signing: alloy::providers::DynProvider) {
+    async fn run_loop(self: Arc<Self>, id: u32, signing: DynProvider) {
         let orders = IOrderBook::new(self.book.order_book, &signing);
         let leases = ILeaseBook::new(self.book.lease_book, &signing);
-        let mut bids_sent = std::collections::HashSet::new();
         loop {
             tokio::time::sleep(Duration::from_millis(100)).await;
             let Ok(count) = orders.orderCount().call().await else { continue };
-            let Ok(head) = alloy::providers::Provider::get_block_number(&signing).await else { continue };
             for order in 1..=count.to::<u64>() {
                 let words = orders.orderWords(U256::from(order)).call().await.unwrap();
                 let words = OrderWords::read([words.word0, words.word1]);
                 let number = U256::from(order);
                 if words.order_state() == Some(OrderState::Open) {
                     if let Some(rate) = self.behaviour.bid
-                        && head < words.close_block
-                        && bids_sent.insert(order)
+                        && words.occupancy == 0
                     {
                         let rate = U80::from(Rate::from_hourly(rate).unwrap().0);
-                        let _ = orders.placeBid(number, rate, 0).send().await;
+                        send(orders.placeBid(number, rate, 0)).await;
                     }
-                    if self.behaviour.matchmaker && head > words.close_block {
-                        let _ = orders.resolve(number).send().await;
+                    if self.behaviour.matchmaker {
+                        while self.rpc.get_block_number().await.unwrap() <= words.close_block {
+                            self.rpc.evm_mine(None).await.unwrap();
+                        }
+                        send(orders.resolve(number)).await;
                     }
                     continue;
                 }
@@ -193,13 +196,13 @@ impl ProviderState {
                     && lease.provider == id
                     && lease.lease_state() == Some(LeaseState::Pending)
                 {
-                    let _ = leases.confirm(number).send().await;
+                    send(leases.confirm(number)).await;
                     self.changes.send_modify(|n| *n += 1);
                 }
                 let can_resume = lease.lease_state() == Some(LeaseState::Paused)
                     && self.manifest(LeaseId(order)).is_some();
                 if lease.provider == id && can_resume {
-                    let _ = leases.resume(number).send().await;
+                    send(leases.resume(number)).await;
                 }
             }
         }
@@ -217,6 +220,11 @@ impl ProviderState {
     fn manifest(&self, lease: LeaseId) -> Option<SaltedManifest> {
         self.manifests.lock().unwrap().get(&lease).cloned()
     }
+}
+
+/// Sends a transaction and waits for its block.
+async fn send(call: SolCallBuilder<&&DynProvider, impl SolCall>) {
+    assert!(call.send_sync().await.unwrap().status());
 }
 
 /// An HTTP server that says hello.
@@ -491,6 +499,6 @@ pub(crate) async fn compile_and_deploy(anvil: &Anvil, source: &str, name: &str) 
     let request =
         alloy::network::TransactionBuilder::with_deploy_code(request, alloy::hex::decode(code).unwrap());
     let provider = anvil.signing(&anvil.key(0));
-    let pending = alloy::providers::Provider::send_transaction(&provider, request).await.unwrap();
+    let pending = provider.send_transaction(request).await.unwrap();
     pending.get_receipt().await.unwrap().contract_address.unwrap()
 }

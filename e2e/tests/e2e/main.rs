@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod addresses;
+mod client;
 mod diagnostics;
 mod eras;
 mod examples;

@@ -4,14 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use iono_lease_api::{ClientError, FilePath, ShellOutput, ShellRequest, ShellSession};
+use iono_client::{Error, ErrorContext, ErrorKind, Lease, Result};
+use iono_lease_api::{FilePath, ShellOutput, ShellRequest, ShellSession};
 use tokio::io::{AsyncWriteExt as _, BufReader, DuplexStream};
 use tokio::task::JoinHandle;
 
-use crate::commands::copy::send_files;
 use crate::commands::shell::forward_input;
-use crate::error::{Context as _, Failure, Kind, Result};
-use crate::remote::{RemoteContext, RemoteLease};
 
 const PROGRAM: &str = "slark-runner";
 /// MiB that the program and its libraries need at most.
@@ -33,19 +31,21 @@ pub(super) struct Runner {
 
 impl Runner {
     /// Copies and starts the program.
-    pub(super) async fn start(remote: &RemoteLease, service: &str, replica: u32) -> Result<Self> {
+    pub(super) async fn start(lease: &Lease, service: &str, replica: u32) -> Result<Self> {
         let program = find()?;
-        let folder = tempfile::tempdir().or_fail(Kind::Failed, "cannot create a temporary folder")?;
+        let folder = tempfile::tempdir().or_fail(ErrorKind::Failed, "cannot create a temporary folder")?;
         let libraries = gather(&program, folder.path())
-            .or_fail(Kind::Failed, format_args!("cannot copy {}", program.display()))?;
-        let name = format!("ionosphere-check-{:08x}", rand::random::<u32>());
-        let to = FilePath { service: service.to_owned(), replica: Some(replica), path: FOLDER.to_owned() };
-        send_files(remote, (folder.path(), true), &to, name.clone()).await?;
-        let command = command(&format!("{FOLDER}/{name}"), &libraries);
+            .or_fail(ErrorKind::Failed, format_args!("cannot copy {}", program.display()))?;
+        let path = format!("{FOLDER}/ionosphere-check-{:08x}", rand::random::<u32>());
+        let to = FilePath { service: service.to_owned(), replica: Some(replica), path };
+        lease.upload(folder.path(), &to).await?;
+        let command = command(&to.path, &libraries);
         let request =
             ShellRequest { service: service.to_owned(), replica: Some(replica), command, tty: None };
-        let session = remote.client.shell(remote.lease, &request).await;
-        let session = session.or_remote("the copied program did not start")?;
+        let session = lease.shell(&request).await.map_err(|error| Error {
+            message: error.message.replacen("the shell", "the copied program", 1),
+            ..error
+        })?;
         let (near, far) = tokio::io::duplex(PIPE_SIZE);
         Ok(Self { stream: BufReader::new(near), errors: tokio::spawn(forward(session, far)) })
     }
@@ -61,12 +61,12 @@ impl Runner {
 
 /// The program beside this one, as packages install it.
 fn find() -> Result<PathBuf> {
-    let own = std::env::current_exe().or_fail(Kind::Failed, "cannot find this program's folder")?;
+    let own = std::env::current_exe().or_fail(ErrorKind::Failed, "cannot find this program's folder")?;
     let program = own.with_file_name(PROGRAM);
     if program.is_file() {
         return Ok(program);
     }
-    Err(Failure::new(Kind::Setup, format!("there is no {}", program.display()))
+    Err(Error::new(ErrorKind::Setup, format!("there is no {}", program.display()))
         .hint("install the package ionosphere-slark-runner, or put that program beside iono"))
 }
 
@@ -93,7 +93,7 @@ fn command(folder: &str, libraries: &[String]) -> Vec<String> {
 }
 
 /// Connects a command with a stream, until it ends. Returns its error output.
-async fn forward(mut session: ShellSession<ClientError>, stream: DuplexStream) -> String {
+async fn forward(mut session: ShellSession<Error>, stream: DuplexStream) -> String {
     let (reader, mut writer) = tokio::io::split(stream);
     let input = tokio::spawn(forward_input(session.input, reader, false));
     let mut errors = String::new();

@@ -48,7 +48,7 @@ pub enum PausedReason {
 }
 
 /// One service of the manifest.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ServiceStatus {
     /// Its name.
@@ -78,7 +78,7 @@ pub struct ServiceStatus {
 }
 
 /// Why a service does not run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct Problem {
     /// `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added.
@@ -103,7 +103,7 @@ impl Problem {
 }
 
 /// A service that crashes repeatedly.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct CrashWarning {
     /// Number of consecutive crashes, without a run of at least a minute between them.
@@ -115,7 +115,7 @@ pub struct CrashWarning {
 }
 
 /// A public port.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PortStatus {
     /// In the container.
@@ -129,7 +129,7 @@ pub struct PortStatus {
 }
 
 /// One container.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStatus {
     /// Number within the service, from 0.
@@ -147,7 +147,7 @@ pub struct ReplicaStatus {
 }
 
 /// A container's state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ReplicaState {
@@ -164,7 +164,7 @@ pub enum ReplicaState {
 }
 
 /// How a process ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LastExit {
     /// Exit code; 128 + signal when killed.
@@ -176,7 +176,7 @@ pub struct LastExit {
 }
 
 /// A warning that the paid time ends soon.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct MoneyWarning {
     /// The threshold that was passed: 24, 6 or 1 hours.

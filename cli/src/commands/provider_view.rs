@@ -1,0 +1,137 @@
+//! `iono provider list` and `show`: registered providers.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::{Address, U256};
+use futures::future::try_join_all;
+use iono_client::chain::CallContext;
+use iono_client::offers::{self, ListPrices, OfferSummary, ProviderOffer};
+use iono_client::providers::{self, Provider, ProviderSummary, format_rating};
+use iono_client::token::Tokens;
+use iono_client::{Error, Result};
+use iono_identity::Pin;
+use serde::Serialize;
+
+use super::provider_challenges::{ChallengeSummary, ProviderChallenges};
+use crate::context::Context;
+use crate::output::{Report, format_pairs, table};
+
+pub(super) async fn list(context: &Context) -> Result<Report> {
+    let chain = context.chain().await?;
+    let all = Provider::all(&chain).await?;
+    let rows = all.iter().map(|provider| {
+        let profile = &provider.profile;
+        vec![
+            provider.id.to_string(),
+            provider.state().to_owned(),
+            provider.region().to_string(),
+            format!("{}/{}", profile.free_units, profile.total_units),
+            provider.format_gpus(),
+            profile.trust_tier.to_string(),
+            format_rating(profile.rating),
+            profile.stake.to_string(),
+            provider.record.endpoint.clone(),
+        ]
+    });
+    let head = ["ID", "STATE", "REGION", "FREE UNITS", "FREE GPUS", "TIER", "RATING", "SPON", "ENDPOINT"];
+    let text = if all.is_empty() { String::new() } else { table(&head, rows) };
+    if all.is_empty() {
+        context.output.note("no provider is registered");
+    }
+    Ok(Report::new(&all.iter().map(Provider::summary).collect::<Vec<_>>(), text))
+}
+
+#[derive(Serialize)]
+struct ProviderDetails<'a> {
+    #[serde(flatten)]
+    summary: ProviderSummary,
+    challenges: Option<ChallengeSummary>,
+    owner: Address,
+    account: Address,
+    payout: Address,
+    pins: &'a [String],
+    own_stake_wei: String,
+    counted_stake_wei: String,
+    to_cash_out: &'a BTreeMap<String, String>,
+    offer: Option<OfferSummary>,
+    offer_error: Option<&'a String>,
+}
+
+pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
+    let chain = context.chain().await?;
+    let provider = Provider::load(&chain, id).await?;
+    let number = U256::from(id);
+    let registry = chain.registry();
+    let owner = registry.ownerOf(number).call().await.or_call("cannot read the provider's owner")?;
+    let account = registry.accountOf(number).call().await.or_call("cannot read the provider's account")?;
+    let payout = chain.escrow().payoutOf(number).call().await.or_call("cannot read the provider's payout")?;
+    let stake = chain.staking().stakeOf(number).call().await.or_call("cannot read the provider's stake")?;
+    let pins: Vec<String> =
+        providers::pins(&chain, &provider).await?.into_iter().map(|pin| Pin(pin).to_string()).collect();
+    let tokens = Tokens::load(&chain).await?;
+    let escrow = chain.escrow();
+    let ledgers = tokens.0.iter().map(async |token| {
+        let ledger = escrow.ledgerOf(number, U256::from(token.id)).call().await;
+        Ok::<_, Error>((token, ledger.or_call("cannot read the ledger")?.net))
+    });
+    let ledgers = try_join_all(ledgers).await?;
+    let earned = ledgers.into_iter().filter(|(_, net)| !net.is_zero());
+    let earned: BTreeMap<_, _> =
+        earned.map(|(token, net)| (token.symbol.clone(), token.plain(net))).collect();
+    let offer = offers::fetch(&chain, [&provider], offers::ANSWER_TIMEOUT).await.remove(&id);
+    if let Some(Err(why)) = &offer {
+        context.output.note(&format!("it does not say its prices: {why}"));
+    }
+    let challenges = ProviderChallenges::load(&chain, id).await?;
+    let result = ProviderDetails {
+        summary: provider.summary(),
+        challenges: challenges.as_ref().map(ProviderChallenges::summary),
+        owner,
+        account,
+        payout,
+        pins: &pins,
+        own_stake_wei: stake.own.to_string(),
+        counted_stake_wei: stake.counted.to_string(),
+        to_cash_out: &earned,
+        offer: offer.as_ref().and_then(|offer| offer.as_ref().ok()).map(ProviderOffer::summary),
+        offer_error: offer.as_ref().and_then(|offer| offer.as_ref().err()),
+    };
+    let profile = &provider.profile;
+    let mut pairs = vec![
+        ("provider", id.to_string()),
+        ("state", provider.state().to_owned()),
+        ("region", provider.region().to_string()),
+        ("endpoint", provider.record.endpoint.clone()),
+        ("pins", pins.join(", ")),
+        (
+            "capacity",
+            provider.capacity.map_or_else(|| "malformed".to_owned(), |capacity| capacity.to_string()),
+        ),
+        (
+            "free",
+            format!("{} of {} units, {} GPUs", profile.free_units, profile.total_units, profile.free_gpus),
+        ),
+        ("tiers", provider.tiers().to_string()),
+        ("trust tier", profile.trust_tier.to_string()),
+        ("rating", format_rating(profile.rating)),
+        ("slashed", format!("{} times", profile.slashes)),
+        ("stake", format!("{} SPON", profile.stake)),
+        ("owner", owner.to_string()),
+        ("hot key", provider.record.hotKey.to_string()),
+        ("account", account.to_string()),
+        ("payout", payout.to_string()),
+        (
+            "earned",
+            earned.iter().map(|(symbol, amount)| format!("{amount} {symbol}")).collect::<Vec<_>>().join(", "),
+        ),
+    ];
+    pairs.extend(challenges.iter().flat_map(ProviderChallenges::pairs));
+    if let Some(Ok(offer)) = &offer {
+        pairs.push(("GPUs", offer.format_gpus()));
+        if let Some([core, memory, disk, gpus]) = offer.prices.as_ref().map(ListPrices::columns) {
+            let each = format!("a core {core}, a GiB of memory {memory}, of disk {disk}; GPUs: {gpus}");
+            pairs.push(("an hour of", each));
+        }
+    }
+    Ok(Report::new(&result, format_pairs(&pairs)))
+}

@@ -1,0 +1,64 @@
+//! What signs for an account: a key on this machine, or the wallet in a browser.
+
+use std::sync::Arc;
+
+use alloy::primitives::{Address, B256, Bytes, Signature};
+use alloy::rpc::types::TransactionRequest;
+use alloy_dyn_abi::TypedData;
+use async_trait::async_trait;
+
+use crate::chain::Chain;
+use crate::error::Result;
+use crate::step::Step;
+
+/// A transaction that may be in a block soon.
+#[derive(Debug, Clone)]
+pub struct SentTransaction {
+    /// Its hash.
+    pub hash: B256,
+    /// The account's nonce that it uses.
+    pub nonce: u64,
+    /// The signed form, to send it again if the nodes lose it. `None` if only the account's wallet has it, which may
+    /// also replace it by one with higher fees.
+    pub raw: Option<Vec<u8>>,
+}
+
+/// Signs and sends for one account.
+#[async_trait]
+pub trait Account: Send + Sync {
+    /// The account's address.
+    fn address(&self) -> Address;
+
+    /// Signs EIP-712 data. `purpose` tells the owner what the signature allows.
+    async fn sign(&self, purpose: &str, data: &TypedData) -> Result<Bytes>;
+
+    /// Sends the transaction of a step.
+    async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction>;
+}
+
+/// An ECDSA signature as contracts take it; `None` for the longer ones of contract wallets.
+pub(crate) fn ecdsa(signature: &Bytes) -> Option<Signature> {
+    Signature::from_raw(signature).ok()
+}
+
+/// Gives an account when it is first needed, for example by decrypting a keystore. It is asked before each
+/// operation that signs, so it should keep its answer.
+#[async_trait]
+pub trait AccountSource: Send + Sync {
+    /// The account's address, which is enough for reading.
+    async fn address(&self) -> Result<Address>;
+
+    /// The account, ready to sign.
+    async fn account(&self) -> Result<Arc<dyn Account>>;
+}
+
+#[async_trait]
+impl AccountSource for Arc<dyn Account> {
+    async fn address(&self) -> Result<Address> {
+        Ok(Account::address(&**self))
+    }
+
+    async fn account(&self) -> Result<Arc<dyn Account>> {
+        Ok(Arc::clone(self))
+    }
+}

@@ -1,0 +1,62 @@
+//! Amounts and prices that know their token.
+
+use std::fmt;
+
+use alloy::primitives::U256;
+use iono_primitives::Rate;
+use iono_primitives::money::format_decimal;
+use serde::Serialize;
+use ts_rs::TS;
+
+/// An exact amount of a token. It is displayed as `12.5 DUSD`, and is `"12.5"` in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, TS)]
+#[ts(type = "string")]
+pub struct Amount {
+    /// In the token's smallest unit.
+    pub units: U256,
+    /// Decimals of a whole token.
+    pub decimals: u8,
+    /// The token's symbol.
+    pub symbol: String,
+}
+
+impl Amount {
+    /// In whole tokens, without the symbol.
+    pub fn plain(&self) -> String {
+        format_decimal(self.units, self.decimals)
+    }
+}
+
+impl fmt::Display for Amount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.plain(), self.symbol)
+    }
+}
+
+impl Serialize for Amount {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.plain())
+    }
+}
+
+/// A price for time. It is displayed as `0.5 DUSD/h`, and is `"0.5"` in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, TS)]
+#[ts(type = "string")]
+pub struct HourlyRate {
+    /// As the contracts store it.
+    pub rate: Rate,
+    /// The token's symbol.
+    pub symbol: String,
+}
+
+impl fmt::Display for HourlyRate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}/h", self.rate.hourly(), self.symbol)
+    }
+}
+
+impl Serialize for HourlyRate {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.rate.hourly())
+    }
+}

@@ -1,0 +1,212 @@
+//! The client and its builder.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::Address;
+use alloy::signers::local::PrivateKeySigner;
+use iono_bindings::AddressBook;
+use url::Url;
+
+use crate::account::{Account, AccountSource};
+use crate::chain::Chain;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::local_account::LocalAccount;
+use crate::store::{DeploymentRecord, MemoryStore, Store};
+use crate::token::{Token, Tokens};
+use crate::tx::{Sender, Step, StepReceipt};
+
+/// How long a transaction may take to be mined, unless the builder sets it.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// A connection to one market, for one account. Clones are cheap and share everything.
+#[derive(Clone)]
+pub struct Client {
+    chain: Arc<Chain>,
+    settings: Arc<Settings>,
+}
+
+/// Configures a [`Client`].
+#[must_use]
+pub struct ClientBuilder {
+    rpc: Vec<Url>,
+    book: AddressBook,
+    settings: Settings,
+}
+
+struct Settings {
+    account: Option<Arc<dyn AccountSource>>,
+    store: Box<dyn Store>,
+    on_event: Box<dyn Fn(Event) + Send + Sync>,
+    token: Option<String>,
+    wallet: Option<u64>,
+    receipt_timeout: Duration,
+    dry_run: bool,
+}
+
+impl ClientBuilder {
+    /// Signs with a key. Without an account, a client reads only public data.
+    pub fn signer(self, signer: PrivateKeySigner) -> Self {
+        self.account(Arc::new(LocalAccount::new(signer)))
+    }
+
+    /// Signs with an account whose key is elsewhere.
+    pub fn account(self, account: Arc<dyn Account>) -> Self {
+        self.account_source(Arc::new(account))
+    }
+
+    /// Signs with an account that is unlocked when it is first needed.
+    pub fn account_source(mut self, source: Arc<dyn AccountSource>) -> Self {
+        self.settings.account = Some(source);
+        self
+    }
+
+    /// Keeps manifests and certificates in this store instead of a [`MemoryStore`].
+    pub fn store(mut self, store: impl Store + 'static) -> Self {
+        self.settings.store = Box::new(store);
+        self
+    }
+
+    /// Reports progress. The handler runs in the operation's task and must not block.
+    pub fn on_event(mut self, handler: impl Fn(Event) + Send + Sync + 'static) -> Self {
+        self.settings.on_event = Box::new(handler);
+        self
+    }
+
+    /// The payment token of operations that name none: a symbol, number or address.
+    pub fn token(mut self, token: impl Into<String>) -> Self {
+        self.settings.token = Some(token.into());
+        self
+    }
+
+    /// The escrow wallet of operations that name none.
+    pub fn wallet(mut self, wallet: u64) -> Self {
+        self.settings.wallet = Some(wallet);
+        self
+    }
+
+    /// How long to wait until a transaction is mined; 90 seconds by default.
+    pub fn receipt_timeout(mut self, timeout: Duration) -> Self {
+        self.settings.receipt_timeout = timeout;
+        self
+    }
+
+    /// Sends no transaction. An operation that would send one ends with an error that has a [plan](Error::plan).
+    pub fn dry_run(mut self, dry_run: bool) -> Self {
+        self.settings.dry_run = dry_run;
+        self
+    }
+
+    /// Connects to the chain.
+    pub async fn connect(self) -> Result<Client> {
+        let chain = Chain::connect(&self.rpc, self.book).await?;
+        Ok(Client { chain: Arc::new(chain), settings: Arc::new(self.settings) })
+    }
+}
+
+impl Client {
+    /// A builder for the market of an address book. Each RPC replaces another that fails.
+    pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> ClientBuilder {
+        let settings = Settings {
+            account: None,
+            store: Box::<MemoryStore>::default(),
+            on_event: Box::new(drop),
+            token: None,
+            wallet: None,
+            receipt_timeout: RECEIPT_TIMEOUT,
+            dry_run: false,
+        };
+        ClientBuilder { rpc: rpc.into_iter().collect(), book, settings }
+    }
+
+    /// The chain, for reads that have no method here.
+    pub fn chain(&self) -> &Chain {
+        &self.chain
+    }
+
+    /// The store of manifests and certificates.
+    pub fn store(&self) -> &dyn Store {
+        &*self.settings.store
+    }
+
+    /// Whether transactions are only planned.
+    pub fn is_dry_run(&self) -> bool {
+        self.settings.dry_run
+    }
+
+    /// The account's address.
+    pub async fn address(&self) -> Result<Address> {
+        self.account_source()?.address().await
+    }
+
+    /// A sender for the transactions of one operation.
+    pub async fn sender(&self) -> Result<Sender> {
+        Ok(Sender::new(
+            self.chain().clone(),
+            self.account().await?,
+            self.is_dry_run(),
+            self.receipt_timeout(),
+        ))
+    }
+
+    /// Sends an operation's only transaction, and waits until it is mined.
+    pub async fn send(&self, step: Step) -> Result<StepReceipt> {
+        self.sender().await?.send_last(step).await
+    }
+
+    /// The market's payment tokens.
+    pub async fn tokens(&self) -> Result<Tokens> {
+        Tokens::load(&self.chain).await
+    }
+
+    /// The requested payment token, else the configured one, else the only one besides SPON.
+    pub fn pick_token<'a>(&self, tokens: &'a Tokens, asked: Option<&str>) -> Result<&'a Token> {
+        match asked.or(self.default_token()) {
+            Some(text) => tokens.find(text),
+            None => tokens.default(),
+        }
+    }
+
+    /// The requested escrow wallet, else the configured one.
+    pub(crate) fn wallet(&self, asked: Option<u64>) -> Option<u64> {
+        asked.or(self.settings.wallet)
+    }
+
+    pub(crate) fn default_token(&self) -> Option<&str> {
+        self.settings.token.as_deref()
+    }
+
+    pub(crate) fn receipt_timeout(&self) -> Duration {
+        self.settings.receipt_timeout
+    }
+
+    pub(crate) fn emit(&self, event: Event) {
+        (self.settings.on_event)(event);
+    }
+
+    pub(crate) async fn account(&self) -> Result<Arc<dyn Account>> {
+        self.account_source()?.account().await
+    }
+
+    fn account_source(&self) -> Result<&dyn AccountSource> {
+        self.settings.account.as_deref().ok_or_else(|| {
+            Error::new(ErrorKind::Setup, "this client has no account").hint("give its builder a signer")
+        })
+    }
+
+    /// The stored deployments of this market, oldest first.
+    pub(crate) async fn records(&self) -> Result<Vec<DeploymentRecord>> {
+        let (book, mut records) = (&self.chain.book, self.store().deployments().await?);
+        records.retain(|record| record.chain_id == book.chain_id && record.order_book == book.order_book);
+        records.sort_by_key(|record| record.created);
+        Ok(records)
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client").field("chain_id", &self.chain.book.chain_id).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,132 @@
+//! The contracts of rewards, the records of closed eras, and what a provider would earn next.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::{Address, U256};
+use alloy::providers::DynProvider;
+use iono_bindings::IEraManager::{IEraManagerInstance, ProviderEraApplied};
+use iono_bindings::ILicenseRewards::ILicenseRewardsInstance;
+use iono_bindings::IRewardRules::IRewardRulesInstance;
+use iono_bindings::IStakeRewards::IStakeRewardsInstance;
+use iono_bindings::{EraRules, IProviderRegistry, ProviderEra};
+use iono_challenge::SLOTS_PER_ERA;
+use iono_primitives::money::format_decimal;
+use iono_rewards::math::{self, SPON};
+use iono_rewards::{Budget, Class, tiers};
+
+use crate::chain::{CallContext, Chain, topic};
+use crate::providers::{self, Provider};
+use crate::spon::Spon;
+use crate::staking::StakingPools;
+use crate::{Error, ErrorKind, Result, slark};
+
+/// Basis points as percent, and multipliers and ratings as numbers.
+pub fn hundredths(value: impl Into<u128>) -> String {
+    format_decimal(U256::from(value.into()), 2)
+}
+
+/// The address of a contract of rewards or votes; an error if the deployment has none.
+pub fn deployed(address: Option<Address>) -> Result<Address> {
+    address.ok_or_else(|| {
+        Error::new(ErrorKind::Setup, "the address book names no contracts for rewards and votes")
+            .hint("markets of the first release have none; otherwise ask the deployer for the present book")
+    })
+}
+
+/// The contracts of rewards.
+pub struct Eras {
+    /// Their chain.
+    pub chain: Chain,
+    pub(crate) manager: IEraManagerInstance<DynProvider>,
+    /// The contract with the rules and the emission.
+    pub rules: IRewardRulesInstance<DynProvider>,
+    pub(crate) stakes: IStakeRewardsInstance<DynProvider>,
+    pub(crate) licenses: ILicenseRewardsInstance<DynProvider>,
+    /// The present era.
+    pub era: u32,
+}
+
+/// A provider's latest record, and its next era if it is online throughout.
+pub(crate) struct Forecast {
+    pub(crate) latest: ProviderEraApplied,
+    /// The latest record with the present tier, stake and rating.
+    pub(crate) record: ProviderEra,
+    /// For the provider and its delegators, if all others earn as in the latest closed era.
+    pub(crate) reward: Spon,
+}
+
+impl Eras {
+    /// Finds them; an error if the market has none.
+    pub async fn of(chain: Chain) -> Result<Self> {
+        let (book, rpc) = (&chain.book, || chain.rpc.clone());
+        Ok(Self {
+            manager: IEraManagerInstance::new(deployed(book.era_manager)?, rpc()),
+            rules: IRewardRulesInstance::new(deployed(book.reward_rules)?, rpc()),
+            stakes: IStakeRewardsInstance::new(deployed(book.stake_rewards)?, rpc()),
+            licenses: ILicenseRewardsInstance::new(deployed(book.license_rewards)?, rpc()),
+            era: slark::registry(&chain)?
+                .currentEra()
+                .call()
+                .await
+                .or_call("cannot read the era")?
+                .saturating_to(),
+            chain,
+        })
+    }
+
+    /// The rules of the next era.
+    pub async fn next_rules(&self) -> Result<EraRules> {
+        self.rules.rulesAt(U256::from(self.era + 1)).call().await.or_call("cannot read the rules")
+    }
+
+    /// The providers from which an account may have rewards: those it staked with, and those it owns.
+    pub(crate) async fn providers_of(&self, account: Address) -> Result<BTreeSet<U256>> {
+        let chain = &self.chain;
+        let mut pools = StakingPools::of_providers(chain).joined_by(chain, account).await?;
+        let count = U256::from(providers::count(chain).await?);
+        let owners =
+            chain.view_each::<IProviderRegistry::ownerOfCall, 1>(chain.book.provider_registry, count).await?;
+        let owned =
+            (1_u32..).zip(owners).filter(|(_, [owner])| Address::from_word((*owner).into()) == account);
+        pools.extend(owned.map(|(provider, _)| U256::from(provider)));
+        Ok(pools)
+    }
+
+    /// `None` for a provider without any record.
+    pub(crate) async fn forecast(&self, rules: &EraRules, provider: &Provider) -> Result<Option<Forecast>> {
+        let of_provider = [topic(provider.id.into()), None, None];
+        let mut applied =
+            self.chain.all_events::<ProviderEraApplied>(*self.manager.address(), of_provider).await?;
+        let Some((latest, _)) = applied.pop() else { return Ok(None) };
+        let pool = self
+            .chain
+            .staking()
+            .poolOf(U256::from(provider.id))
+            .call()
+            .await
+            .or_call("cannot read the stake")?;
+        let record = ProviderEra {
+            tier: provider.profile.trust_tier,
+            stake: (pool.tokens / U256::from(SPON)).saturating_to(),
+            rating: tiers::rating(provider.profile.rating),
+            rewardedHours: SLOTS_PER_ERA as u8,
+            ..latest.record.clone()
+        };
+        let emission = self
+            .rules
+            .emissionAt(U256::from(self.era + 1))
+            .call()
+            .await
+            .or_call("cannot read the emission")?;
+        let mut totals =
+            self.manager.latest().call().await.or_call("cannot read the latest era")?.summary.totals;
+        let own =
+            [(Class::Liveness, math::liveness(rules, &record)), (Class::Bonus, math::bonus(rules, &record))];
+        for (class, part) in own {
+            totals[class as usize] = totals[class as usize].max(part);
+        }
+        let (funds, _) = Budget::default().close(rules, emission.saturating_to(), totals);
+        let reward = Spon(own.into_iter().map(|(class, part)| funds.scale(class, part)).sum());
+        Ok(Some(Forecast { latest, record, reward }))
+    }
+}

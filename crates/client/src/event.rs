@@ -1,0 +1,290 @@
+//! Progress of operations.
+
+mod details;
+
+use std::fmt;
+use std::path::PathBuf;
+
+use alloy::primitives::Address;
+use iono_lease_api::{Problem, ServiceStatus};
+use iono_manifest::Diagnostic;
+use iono_primitives::CloseReason;
+use serde::Serialize;
+use ts_rs::TS;
+
+pub use self::details::{OrderCost, Unfinished};
+pub(crate) use self::details::{describe_problem, format_finding};
+use crate::amount::{Amount, HourlyRate};
+use crate::error::Error;
+use crate::spon::Spon;
+use crate::time;
+
+/// What happens while an operation runs. It is displayed as a sentence for people.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "each variant's text covers its fields")]
+pub enum Event {
+    /// A line of the manifest is ignored or looks like a mistake.
+    ManifestWarning { file: PathBuf, finding: Diagnostic },
+    /// Neither manifest nor options name a duration.
+    DefaultDuration,
+    /// The manifest's price is not in whole tokens an hour.
+    PriceInterpreted { explanation: String },
+    /// The manifest's price is in another token than the payment.
+    PriceConverted { from: HourlyRate, to: HourlyRate },
+    /// Nobody could bid for the quoted manifest.
+    NoEligibleProvider,
+    /// Providers are asked for their price lists.
+    AskingPrices,
+    /// Providers are asked why they did not bid.
+    AskingReasons,
+    /// Providers are asked about their workloads.
+    AskingStatus,
+    /// The highest cost of the order that is about to be sent.
+    OrderPriced { cost: Box<OrderCost>, rate: HourlyRate, seconds: u32 },
+    /// The order comes with a deposit; without `wallet` into a new one.
+    Depositing { amount: Amount, wallet: Option<u64>, reason: String },
+    /// The order is being sent.
+    Ordering,
+    /// The order is in a block.
+    Ordered { order: u64, block: u64, reserve: Amount },
+    /// The order takes bids.
+    Bidding { bids: u32, close_block: u64, head: u64 },
+    /// Bidding is over, and the order is not decided yet.
+    Matching { bids: u32, ready_block: u64, head: u64 },
+    /// The client decides the order itself.
+    Resolving,
+    /// A provider has won the order.
+    Matched { lease: u64, provider: u32 },
+    /// The winner has not confirmed yet.
+    Confirming { provider: u32, seconds_left: u64 },
+    /// The lease is billed from now on.
+    Confirmed { provider: u32 },
+    /// The manifest is on its way to the provider.
+    SendingManifest,
+    /// The provider has accepted the manifest.
+    ManifestSent,
+    /// The workload is not ready yet.
+    Starting { services: Vec<ServiceStatus> },
+    /// A service has not been able to run for some time.
+    ServiceBlocked { service: String, problem: Problem },
+    /// All replicas are ready, and the URLs answer.
+    Ready { url: Option<String> },
+    /// A re-org has removed the order. It may come back with another number.
+    Reorganised { order: u64 },
+    /// The wait has failed, but the lease has not ended.
+    LeaseContinues { lease: u64 },
+    /// An earlier deployment was interrupted and still holds funds.
+    FoundUnfinished { deployment: Unfinished },
+    /// An interrupted deployment continues.
+    Resuming { order: u64 },
+    /// One deployment could not be finished; the others are still tried.
+    ResumeFailed { order: u64, error: Error },
+    /// Another process works on a deployment.
+    SkippedInProgress,
+    /// The order of an interrupted deployment may still be mined.
+    SkippedUnmined,
+    /// No deployment was continued.
+    NothingToResume,
+    /// The lease runs on a machine that is not the provider's.
+    OnLightNode { fizz: u32, provider: u32 },
+    /// The provider got the stored manifest again.
+    ManifestResent,
+    /// An update has nothing to do.
+    ManifestUnchanged { is_paused: bool },
+    /// An update changes the price, and the locked funds by `difference`.
+    PriceChanged { old: HourlyRate, new: HourlyRate, difference: Amount, is_refund: bool },
+    /// What a wallet lacks is deposited first.
+    ToppingUp { wallet: u64, amount: Amount },
+    /// The faucet has paid for gas.
+    EtherGiven { account: Address },
+    /// A followed stream has lost its provider.
+    Reconnecting,
+    /// A followed log ends with its lease.
+    LeaseClosed { lease: u64, reason: Option<CloseReason> },
+    /// One claim does not cover all eras of a provider.
+    RewardsRemain { provider: u32 },
+    /// Earnings of licenses cannot be delegated before a provider is chosen.
+    EarningsWithoutProvider,
+    /// One call of a proposal in words, before anything is signed.
+    ProposedChange { change: String },
+    /// A vote is in a block.
+    Voted { votes: Spon },
+    /// The status of a light node lacks its announced prices.
+    AnnouncementUnreadable { reason: String },
+}
+
+/// How to show an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum Level {
+    /// What the operation waits for now. It is repeated often, and replaces the one before.
+    Waiting,
+    /// A finished step.
+    Done,
+    /// Information.
+    Note,
+    /// Something may be wrong.
+    Warning,
+}
+
+impl Event {
+    /// How to show it.
+    pub fn level(&self) -> Level {
+        match self {
+            Self::AskingPrices
+            | Self::AskingReasons
+            | Self::AskingStatus
+            | Self::Ordering
+            | Self::Bidding { .. }
+            | Self::Matching { .. }
+            | Self::Resolving
+            | Self::Confirming { .. }
+            | Self::SendingManifest
+            | Self::Starting { .. } => Level::Waiting,
+            Self::Ordered { .. }
+            | Self::Matched { .. }
+            | Self::Confirmed { .. }
+            | Self::ManifestSent
+            | Self::Ready { .. } => Level::Done,
+            Self::ManifestWarning { .. }
+            | Self::NoEligibleProvider
+            | Self::ServiceBlocked { .. }
+            | Self::Reorganised { .. }
+            | Self::ResumeFailed { .. }
+            | Self::SkippedUnmined
+            | Self::RewardsRemain { .. }
+            | Self::EarningsWithoutProvider
+            | Self::AnnouncementUnreadable { .. } => Level::Warning,
+            _ => Level::Note,
+        }
+    }
+}
+
+impl fmt::Display for Event {
+    #[expect(clippy::too_many_lines, reason = "one sentence for each event")]
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::ManifestWarning { file, finding } => write!(f, "{}", format_finding(file, finding)),
+            Self::DefaultDuration => {
+                write!(f, "the manifest names no duration: a day is taken; --duration changes it")
+            }
+            Self::PriceInterpreted { explanation } => write!(f, "{explanation}"),
+            Self::PriceConverted { from, to } => write!(
+                f,
+                "{} {} an hour is taken as {} {}",
+                from.rate.hourly(),
+                from.symbol,
+                to.rate.hourly(),
+                to.symbol
+            ),
+            Self::NoEligibleProvider => write!(f, "no registered provider can take this order now"),
+            Self::AskingPrices => write!(f, "asking the providers for their prices"),
+            Self::AskingReasons => write!(f, "asking the providers that did not bid"),
+            Self::AskingStatus => write!(f, "asking the providers"),
+            Self::OrderPriced { cost, rate, seconds } => write!(
+                f,
+                "costs at most {} ({rate} for {}), {} payer's fee and {} match fee: {} are reserved",
+                cost.max_cost,
+                time::format_span((*seconds).into()),
+                cost.payer_fee,
+                cost.match_fee,
+                cost.reserve
+            ),
+            Self::Depositing { amount, wallet, reason } => write!(
+                f,
+                "deposits {amount} from your account into {}: {reason}. What is not spent stays yours: \
+                 `iono withdraw all`",
+                wallet.map_or("a new escrow wallet".to_owned(), |wallet| format!("escrow wallet {wallet}"))
+            ),
+            Self::Ordering => write!(f, "ordering"),
+            Self::Ordered { order, block, reserve } => {
+                write!(f, "order {order} in block {block}: reserves {reserve} at most")
+            }
+            Self::Bidding { bids, close_block, head } => {
+                write!(f, "{bids} bids, bidding until block {close_block} (now {head})")
+            }
+            Self::Matching { bids, ready_block, head } => {
+                write!(f, "{bids} bids, waiting for the match from block {ready_block} on (now {head})")
+            }
+            Self::Resolving => write!(f, "no matchmaker decided: resolving the order"),
+            Self::Matched { lease, provider } => write!(f, "lease {lease} goes to provider {provider}"),
+            Self::Confirming { provider, seconds_left } => {
+                write!(f, "waiting for provider {provider} to confirm ({seconds_left} s left)")
+            }
+            Self::Confirmed { provider } => write!(f, "provider {provider} confirmed: billing starts now"),
+            Self::SendingManifest => write!(f, "sending the manifest"),
+            Self::ManifestSent => write!(f, "the provider has the manifest"),
+            Self::Starting { services } => write!(f, "{}", summary(services)),
+            Self::ServiceBlocked { service, problem } => write!(f, "{}", describe_problem(service, problem)),
+            Self::Ready { url: Some(url) } => write!(f, "{url} answers"),
+            Self::Ready { url: None } => write!(f, "everything runs"),
+            Self::Reorganised { order } => {
+                write!(f, "the chain was re-organised: order {order} is not ours any more")
+            }
+            Self::LeaseContinues { lease } => write!(
+                f,
+                "lease {lease} goes on: `iono deploy --resume` continues, `iono close {lease}` ends it"
+            ),
+            Self::FoundUnfinished { deployment } => write!(f, "unfinished: {deployment}"),
+            Self::Resuming { order } => write!(f, "continuing order {order}"),
+            Self::ResumeFailed { order, error } => write!(f, "order {order}: {error}"),
+            Self::SkippedInProgress => {
+                write!(f, "another command is still working on a deployment, which is left to it")
+            }
+            Self::SkippedUnmined => {
+                write!(f, "something was interrupted before it was in a block; look again later")
+            }
+            Self::NothingToResume => write!(f, "no deployment was interrupted"),
+            Self::OnLightNode { fizz, provider } => write!(
+                f,
+                "light node {fizz} of provider {provider}: its owner can see what runs on it; keep secrets \
+                 off it"
+            ),
+            Self::ManifestResent => write!(f, "the provider had lost the manifest: sent it again"),
+            Self::ManifestUnchanged { is_paused } => {
+                let lost = "; `iono send-manifest LEASE` sends it again if the provider lost it";
+                let more = if *is_paused { lost } else { "" };
+                write!(f, "the manifest is the one agreed on: nothing to update{more}")
+            }
+            Self::PriceChanged { old, new, difference, is_refund } => write!(
+                f,
+                "price: {old} → {new}; for the time left {difference} {}, before fees",
+                if *is_refund { "become free" } else { "more are locked" }
+            ),
+            Self::ToppingUp { wallet, amount } => {
+                write!(f, "wallet {wallet} lacks {amount}: deposited first")
+            }
+            Self::EtherGiven { account } => write!(f, "gave {account} one ether for gas"),
+            Self::RewardsRemain { provider } => {
+                write!(f, "provider {provider} has more eras than one claim covers: claim again")
+            }
+            Self::EarningsWithoutProvider => write!(
+                f,
+                "80% of the licenses' earnings wait for a provider: `iono rewards delegate-to PROVIDER`"
+            ),
+            Self::ProposedChange { change } => write!(f, "the proposal is to {change}"),
+            Self::Voted { votes } => write!(f, "you voted with {votes} SPON"),
+            Self::AnnouncementUnreadable { reason } => {
+                write!(f, "the announced prices are not shown: {reason}")
+            }
+            Self::Reconnecting => write!(f, "the provider is gone for the moment; waiting for it"),
+            Self::LeaseClosed { lease, reason } => {
+                write!(f, "lease {lease} is closed: {}", reason.map_or("unknown", CloseReason::describe))
+            }
+        }
+    }
+}
+
+fn summary(services: &[ServiceStatus]) -> String {
+    if services.is_empty() {
+        return "waiting for the containers".to_owned();
+    }
+    let parts = services.iter().map(|service| {
+        let exit = service.last_exit.as_ref().map(|exit| format!("ended before: {}", exit.reason));
+        let why = service.problem.as_ref().map(|problem| problem.message.clone()).or(exit);
+        let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
+        format!("{} {}/{}{why}", service.name, service.ready, service.desired)
+    });
+    parts.collect::<Vec<_>>().join(", ")
+}

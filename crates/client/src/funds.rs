@@ -1,0 +1,168 @@
+//! An account's tokens and its escrow wallets (SP-17).
+
+pub(crate) mod delegates;
+mod escrow;
+mod faucet;
+pub(crate) mod holdings;
+
+use alloy::primitives::utils::format_ether;
+use alloy::primitives::{Address, U256};
+use futures::future::try_join_all;
+use iono_bindings::IEscrow;
+use serde::Serialize;
+use ts_rs::TS;
+
+pub use self::delegates::{Access, Grant, Granted, Revoked};
+pub use self::escrow::{DepositTarget, Deposited, Transferred, Withdrawn};
+pub use self::faucet::Funded;
+use crate::amount::Amount;
+use crate::chain::{CallContext, Chain};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::token::{Token, ether};
+
+/// What an account holds outside of escrow.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Balances {
+    /// The account.
+    #[ts(as = "String")]
+    pub address: Address,
+    /// Its ether, which pays for gas.
+    pub ether: String,
+    /// The same in wei.
+    pub wei: String,
+    /// Its payment tokens.
+    pub tokens: Vec<TokenBalance>,
+}
+
+/// An account's balance of one token.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct TokenBalance {
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The token's number.
+    pub id: u16,
+    /// The token's contract.
+    #[ts(as = "String")]
+    pub asset: Address,
+    /// The balance.
+    pub balance: Amount,
+    /// The same in the smallest unit.
+    pub units: String,
+}
+
+/// An escrow wallet.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct EscrowWallet {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// Its owner.
+    #[ts(as = "String")]
+    pub owner: Address,
+    /// The tokens in it.
+    pub balances: Vec<EscrowBalance>,
+}
+
+/// A wallet's funds in one token.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct EscrowBalance {
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The token's number.
+    pub id: u16,
+    /// What can be spent or withdrawn.
+    pub free: Amount,
+    /// What open orders hold.
+    pub reserved: Amount,
+    /// What leases hold.
+    pub locked: Amount,
+    /// `free` in the smallest unit.
+    pub free_units: String,
+}
+
+impl Client {
+    /// What the account holds outside of escrow.
+    pub async fn balances(&self) -> Result<Balances> {
+        let address = self.address().await?;
+        let chain = self.chain();
+        let wei = ether(chain, address).await?;
+        let tokens = self.tokens().await?;
+        let balances = try_join_all(tokens.0.iter().map(|token| token.balance(chain, address))).await?;
+        let held = tokens.0.iter().zip(balances).map(|(token, units)| TokenBalance {
+            token: token.symbol.clone(),
+            id: token.id,
+            asset: token.asset,
+            balance: token.amount(units),
+            units: units.to_string(),
+        });
+        Ok(Balances { address, ether: format_ether(wei), wei: wei.to_string(), tokens: held.collect() })
+    }
+
+    /// The account's escrow wallets, lowest number first.
+    pub async fn wallets(&self) -> Result<Vec<EscrowWallet>> {
+        let (chain, owner, tokens) = (self.chain(), self.address().await?, self.tokens().await?);
+        let (mut wallets, mut is_first) = (Vec::new(), true);
+        for wallet in wallets_of(chain, owner).await? {
+            let held = holdings::of_wallet(chain, wallet).await?;
+            let free = try_join_all(tokens.0.iter().map(|token| free_balance(chain, wallet, token))).await?;
+            let mut balances = Vec::new();
+            for (token, free) in tokens.0.iter().zip(free) {
+                let (reserved, locked) = held.get(&token.id).copied().unwrap_or_default();
+                let has_funds = [free, reserved, locked] != [U256::ZERO; 3];
+                // A list of empty wallets still shows one token.
+                if has_funds || (is_first && token.enabled && !token.spon) {
+                    is_first = false;
+                    balances.push(EscrowBalance {
+                        token: token.symbol.clone(),
+                        id: token.id,
+                        free: token.amount(free),
+                        reserved: token.amount(reserved),
+                        locked: token.amount(locked),
+                        free_units: free.to_string(),
+                    });
+                }
+            }
+            wallets.push(EscrowWallet { wallet, owner, balances });
+        }
+        Ok(wallets)
+    }
+
+    /// The escrow wallet to use: the requested one, the configured one, or the only one that the account has.
+    pub(crate) async fn choose_wallet(&self, asked: Option<u64>) -> Result<u64> {
+        if let Some(wallet) = self.wallet(asked) {
+            return Ok(wallet);
+        }
+        let owner = self.address().await?;
+        match wallets_of(self.chain(), owner).await?.as_slice() {
+            [] => Err(Error::new(ErrorKind::NotFound, format!("{owner} has no escrow wallet"))
+                .hint("`iono deposit AMOUNT` opens one")),
+            [only] => Ok(*only),
+            several => {
+                let list: Vec<String> = several.iter().map(ToString::to_string).collect();
+                Err(Error::new(
+                    ErrorKind::Usage,
+                    format!("{owner} has several escrow wallets: {}", list.join(", ")),
+                )
+                .hint("say which with --wallet N, or set `wallet` in config.toml"))
+            }
+        }
+    }
+}
+
+/// The escrow wallets that an account owns now, lowest number first.
+pub(crate) async fn wallets_of(chain: &Chain, owner: Address) -> Result<Vec<u64>> {
+    let count = chain.escrow().walletCount().call().await.or_call("cannot read the number of wallets")?;
+    let owners = chain.view_each::<IEscrow::ownerOfCall, 1>(chain.book.escrow, count).await?;
+    let owned = (1..).zip(owners).filter(|(_, [holder])| *holder == U256::from_be_slice(owner.as_slice()));
+    Ok(owned.map(|(wallet, _)| wallet).collect())
+}
+
+/// A wallet's free balance.
+pub(crate) async fn free_balance(chain: &Chain, wallet: u64, token: &Token) -> Result<U256> {
+    chain
+        .escrow()
+        .balanceOf(U256::from(wallet), U256::from(token.id))
+        .call()
+        .await
+        .or_call("cannot read the wallet's balance")
+}

@@ -1,0 +1,179 @@
+//! Access of other accounts to a wallet's leases.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy::primitives::aliases::U40;
+use alloy::primitives::{Address, U256};
+use iono_bindings::ILeaseAccess;
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::wallets_of;
+use crate::chain::{CallContext, Chain, topic};
+use crate::client::Client;
+use crate::error::Result;
+use crate::tx::{Step, StepReceipt};
+
+/// An account's access to a wallet's leases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum Access {
+    /// Full access, including the wallet's funds.
+    Owner,
+    /// A delegate with access to status, logs and events.
+    Read,
+    /// A delegate that may also use shell, copy, manifest and restart.
+    Write,
+}
+
+/// A delegate's access to a wallet's leases.
+#[derive(Debug, Clone, Serialize)]
+pub struct Grant {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// The account that has it.
+    pub delegate: Address,
+    /// Its end in unix seconds; 0 if it was removed.
+    pub until: u64,
+    /// Whether it includes shell, copy, manifest and restart.
+    pub write: bool,
+}
+
+/// A changed grant.
+#[derive(Debug, Clone, Serialize)]
+pub struct Granted {
+    /// The grant as it is now.
+    #[serde(flatten)]
+    pub grant: Grant,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// The end of all client certificates of a wallet.
+#[derive(Debug, Clone, Serialize)]
+pub struct Revoked {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// What new certificates have to contain.
+    pub nonce: u64,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+impl Client {
+    /// Lets another account reach a wallet's leases for some time.
+    pub async fn add_delegate(
+        &self,
+        wallet: Option<u64>,
+        account: Address,
+        seconds: u32,
+        write: bool,
+    ) -> Result<Granted> {
+        self.set_delegate(wallet, account, Some(seconds), write).await
+    }
+
+    /// Ends a delegate's access.
+    pub async fn remove_delegate(&self, wallet: Option<u64>, account: Address) -> Result<Granted> {
+        self.set_delegate(wallet, account, None, false).await
+    }
+
+    async fn set_delegate(
+        &self,
+        wallet: Option<u64>,
+        account: Address,
+        length: Option<u32>,
+        write: bool,
+    ) -> Result<Granted> {
+        let chain = self.chain();
+        let sender = self.sender().await?;
+        let wallet = self.choose_wallet(wallet).await?;
+        let (_, now) = chain.head().await?;
+        let until = length.map_or(0, |length| now + u64::from(length));
+        let call = ILeaseAccess::setDelegateCall {
+            wallet: U256::from(wallet),
+            delegate: account,
+            until: U40::saturating_from(until),
+            write,
+        };
+        let (name, doing) = match length {
+            Some(_) => ("delegate_add", format!("make {account} a delegate of wallet {wallet}")),
+            None => ("delegate_remove", format!("remove {account} from wallet {wallet}'s delegates")),
+        };
+        let step = Step::new(name, doing, chain.book.lease_access, &call);
+        let transactions = vec![sender.send_last(step).await?];
+        Ok(Granted { grant: Grant { wallet, delegate: account, until, write }, transactions })
+    }
+
+    /// The present delegates of a wallet, or of all wallets of the account.
+    pub async fn delegates(&self, wallet: Option<u64>) -> Result<Vec<Grant>> {
+        let chain = self.chain();
+        let wallets = match wallet {
+            Some(wallet) => vec![wallet],
+            None => wallets_of(chain, self.address().await?).await?,
+        };
+        let (_, now) = chain.head().await?;
+        let mut grants = Vec::new();
+        for wallet in wallets {
+            for (delegate, (until, write)) in delegates(chain, wallet).await? {
+                if until > now {
+                    grants.push(Grant { wallet, delegate, until, write });
+                }
+            }
+        }
+        Ok(grants)
+    }
+
+    /// Makes every client certificate of a wallet void.
+    pub async fn revoke_certificates(&self, wallet: u64) -> Result<Revoked> {
+        let chain = self.chain();
+        let sender = self.sender().await?;
+        let call = ILeaseAccess::revokeAuthorisationsCall { wallet: U256::from(wallet) };
+        let doing = format!("revoke the certificates of wallet {wallet}");
+        let sent = sender.send_last(Step::new("revoke", doing, chain.book.lease_access, &call)).await?;
+        let nonce: u64 = sent
+            .event::<ILeaseAccess::AuthorisationsRevoked>()
+            .map_or(0, |event| event.nonce.saturating_to());
+        Ok(Revoked { wallet, nonce, transactions: vec![sent] })
+    }
+}
+
+/// The wallets whose leases `account` may access as a delegate at `now` (unix seconds).
+pub(crate) async fn delegated_to(chain: &Chain, account: Address, now: u64) -> Result<Vec<(u64, Access)>> {
+    let by_account = [None, Some(account.into_word()), None];
+    let named = chain.all_events::<ILeaseAccess::DelegateSet>(chain.book.lease_access, by_account).await?;
+    let wallets: BTreeSet<u64> = named.into_iter().map(|(event, _)| event.wallet.saturating_to()).collect();
+    let mut found = Vec::new();
+    for wallet in wallets {
+        let (until, write) = current_grant(chain, wallet, account).await?;
+        if until > now {
+            found.push((wallet, if write { Access::Write } else { Access::Read }));
+        }
+    }
+    Ok(found)
+}
+
+/// The access granted by the wallet's current owner: its end in unix seconds, and whether it includes writing.
+async fn current_grant(chain: &Chain, wallet: u64, account: Address) -> Result<(u64, bool)> {
+    let grant = chain
+        .access()
+        .delegateOf(U256::from(wallet), account)
+        .call()
+        .await
+        .or_call("cannot read a delegate's rights")?;
+    Ok((grant.until.saturating_to(), grant.write))
+}
+
+/// All accounts that were ever delegates, with the access that the current owner grants.
+async fn delegates(chain: &Chain, wallet: u64) -> Result<BTreeMap<Address, (u64, bool)>> {
+    let named = chain
+        .all_events::<ILeaseAccess::DelegateSet>(chain.book.lease_access, [topic(wallet), None, None])
+        .await?;
+    let mut found = BTreeMap::new();
+    for (event, _) in named {
+        if found.contains_key(&event.delegate) {
+            continue;
+        }
+        found.insert(event.delegate, current_grant(chain, wallet, event.delegate).await?);
+    }
+    Ok(found)
+}

@@ -1,0 +1,289 @@
+//! Moves tokens into and out of escrow wallets, and wallets to other owners.
+
+use alloy::primitives::{Address, U256};
+use iono_bindings::IEscrow;
+use serde::Serialize;
+
+use super::{free_balance, wallets_of};
+use crate::allowance;
+use crate::amount::Amount;
+use crate::chain::{CallContext, Chain};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::permit::SignedPermit;
+use crate::token::Token;
+use crate::tx::{Sender, Step, StepReceipt};
+
+/// The wallet that takes a deposit.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum DepositTarget {
+    /// The client's wallet, else the account's only one, else a new one.
+    #[default]
+    Default,
+    /// This wallet, whoever owns it.
+    Wallet(u64),
+    /// A new wallet of the account.
+    New,
+}
+
+/// A deposit into a wallet.
+#[derive(Debug, Clone, Serialize)]
+pub struct Deposited {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// What was paid in.
+    pub deposited: Amount,
+    /// The wallet's free balance now.
+    pub free: Amount,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A withdrawal from a wallet.
+#[derive(Debug, Clone, Serialize)]
+pub struct Withdrawn {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// What was paid out.
+    pub withdrawn: Amount,
+    /// Who got it.
+    pub to: Address,
+    /// The wallet's free balance now.
+    pub free: Amount,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A wallet that has a new owner.
+#[derive(Debug, Clone, Serialize)]
+pub struct Transferred {
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// The former owner.
+    pub from: Address,
+    /// The new owner.
+    pub to: Address,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+impl Client {
+    /// Pays whole tokens, such as `12.5`, from the account into a wallet.
+    pub async fn deposit(
+        &self,
+        amount: &str,
+        token: Option<&str>,
+        target: DepositTarget,
+    ) -> Result<Deposited> {
+        let chain = self.chain();
+        let tokens = self.tokens().await?;
+        let token = self.pick_token(&tokens, token)?;
+        let amount = token.parse(amount)?;
+        if amount.is_zero() {
+            return Err(Error::new(ErrorKind::Usage, "the amount is zero"));
+        }
+        let sender = self.sender().await?;
+        token.require_balance(chain, sender.address(), amount).await?;
+        let mut sent = Vec::new();
+        let wallet = match self.existing_target(target).await? {
+            Some(wallet) => wallet,
+            None => create_wallet(chain, &sender, &mut sent).await?,
+        };
+        deposit_into(chain, &sender, token, wallet, amount, &mut sent).await?;
+        sender.finish()?;
+        let free = free_balance(chain, wallet, token).await?;
+        Ok(Deposited {
+            wallet,
+            token: token.symbol.clone(),
+            deposited: token.amount(amount),
+            free: token.amount(free),
+            transactions: sent,
+        })
+    }
+
+    /// Pays whole tokens, or `all`, of a wallet's free balance to the account, or to another address.
+    pub async fn withdraw(
+        &self,
+        amount: &str,
+        token: Option<&str>,
+        wallet: Option<u64>,
+        to: Option<Address>,
+    ) -> Result<Withdrawn> {
+        let chain = self.chain();
+        let tokens = self.tokens().await?;
+        let token = self.pick_token(&tokens, token)?;
+        let sender = self.sender().await?;
+        let wallet = self.choose_wallet(wallet).await?;
+        let free = free_balance(chain, wallet, token).await?;
+        let amount = if amount == "all" { free } else { token.parse(amount)? };
+        if amount.is_zero() {
+            return Err(Error::new(
+                ErrorKind::Funds,
+                format!("wallet {wallet} has no {} to withdraw", token.symbol),
+            ));
+        }
+        if amount > free {
+            return Err(Error::new(
+                ErrorKind::Funds,
+                format!("wallet {wallet} has {} free, less than {}", token.show(free), token.show(amount)),
+            )
+            .hint("orders and leases hold the rest: `iono wallets` shows how much, `iono close` frees it"));
+        }
+        let to = to.unwrap_or_else(|| sender.address());
+        let call =
+            IEscrow::withdrawCall { wallet: U256::from(wallet), token: U256::from(token.id), amount, to };
+        let step =
+            Step::new("withdraw", format!("withdraw {}", token.show(amount)), chain.book.escrow, &call);
+        let sent = sender.send_last(step).await?;
+        let free = free_balance(chain, wallet, token).await?;
+        Ok(Withdrawn {
+            wallet,
+            token: token.symbol.clone(),
+            withdrawn: token.amount(amount),
+            to,
+            free: token.amount(free),
+            transactions: vec![sent],
+        })
+    }
+
+    /// Gives a wallet with its funds and leases to another account.
+    pub async fn transfer_wallet(&self, wallet: u64, to: Address) -> Result<Transferred> {
+        let chain = self.chain();
+        let sender = self.sender().await?;
+        let call = IEscrow::transferWalletCall { wallet: U256::from(wallet), to };
+        let doing = format!("transfer wallet {wallet}");
+        let sent = sender.send_last(Step::new("transfer", doing, chain.book.escrow, &call)).await?;
+        Ok(Transferred { wallet, from: sender.address(), to, transactions: vec![sent] })
+    }
+
+    /// The target's number; `None` if a wallet has to be opened.
+    async fn existing_target(&self, target: DepositTarget) -> Result<Option<u64>> {
+        let (chain, owner) = (self.chain(), self.address().await?);
+        let asked = match target {
+            DepositTarget::New => return Ok(None),
+            DepositTarget::Wallet(wallet) => Some(wallet),
+            DepositTarget::Default => None,
+        };
+        if let Some(wallet) = self.wallet(asked) {
+            let known: u64 = chain
+                .escrow()
+                .walletCount()
+                .call()
+                .await
+                .or_call("cannot count the wallets")?
+                .saturating_to();
+            return if (1..=known).contains(&wallet) {
+                Ok(Some(wallet))
+            } else {
+                Err(wallet_not_found(wallet))
+            };
+        }
+        match wallets_of(chain, owner).await?.as_slice() {
+            [] => Ok(None),
+            [only] => Ok(Some(*only)),
+            _ => self.choose_wallet(None).await.map(Some),
+        }
+    }
+
+    /// Deposits what a wallet lacks, from the sender's own tokens, and reports it.
+    pub(crate) async fn top_up(
+        &self,
+        sender: &Sender,
+        token: &Token,
+        wallet: u64,
+        missing: U256,
+        sent: &mut Vec<StepReceipt>,
+    ) -> Result<()> {
+        let held = token.balance(self.chain(), sender.address()).await?;
+        if held < missing {
+            return Err(Error::new(
+                ErrorKind::Funds,
+                format!(
+                    "wallet {wallet} lacks {}, and {} holds {}",
+                    token.show(missing),
+                    sender.address(),
+                    token.show(held)
+                ),
+            )
+            .hint("send tokens to this address; on a devnet `iono faucet` mints some"));
+        }
+        self.emit(Event::ToppingUp { wallet, amount: token.amount(missing) });
+        deposit_into(self.chain(), sender, token, wallet, missing, sent).await
+    }
+}
+
+fn wallet_not_found(wallet: u64) -> Error {
+    Error::new(ErrorKind::NotFound, format!("there is no escrow wallet {wallet}"))
+        .hint("`iono wallets` lists yours")
+}
+
+/// Opens a wallet for the sender.
+async fn create_wallet(chain: &Chain, sender: &Sender, sent: &mut Vec<StepReceipt>) -> Result<u64> {
+    let call = IEscrow::createWalletCall { owner: sender.address() };
+    let step = Step::new("create_wallet", "open a wallet", chain.book.escrow, &call);
+    match sender.send(step).await? {
+        Some(done) => {
+            let wallet = done
+                .event::<IEscrow::WalletCreated>()
+                .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no new wallet"))?
+                .wallet
+                .saturating_to();
+            sent.push(done);
+            Ok(wallet)
+        }
+        // In a dry run: the number that the next wallet would get.
+        None => Ok(chain
+            .escrow()
+            .walletCount()
+            .call()
+            .await
+            .or_call("cannot count the wallets")?
+            .saturating_to::<u64>()
+            + 1),
+    }
+}
+
+/// Deposits tokens of the sender into a wallet, by permit if the token has one, else after an approval.
+async fn deposit_into(
+    chain: &Chain,
+    sender: &Sender,
+    token: &Token,
+    wallet: u64,
+    amount: U256,
+    sent: &mut Vec<StepReceipt>,
+) -> Result<()> {
+    let (escrow, id, wallet) = (chain.book.escrow, U256::from(token.id), U256::from(wallet));
+    let doing = format!("deposit {}", token.show(amount));
+    let permit = allowance::permit_or_approve(chain, sender, token, escrow, amount, sent).await?;
+    let step = if chain.book.has_market_lens() {
+        // In a dry run a new wallet does not exist yet.
+        let found = chain.escrow().ownerOf(wallet).call().await.or_call("cannot read the wallet's owner")?;
+        let owner = if found.is_zero() { sender.address() } else { found };
+        match permit {
+            Some(SignedPermit { deadline, v, r, s }) => {
+                let call =
+                    IEscrow::permitAndDepositToCall { owner, wallet, token: id, amount, deadline, v, r, s };
+                Step::new("deposit", doing, escrow, &call)
+            }
+            None => {
+                let call = IEscrow::depositToCall { owner, wallet, token: id, amount };
+                Step::new("deposit", doing, escrow, &call)
+            }
+        }
+    } else {
+        match permit {
+            Some(SignedPermit { deadline, v, r, s }) => {
+                let call = IEscrow::permitAndDepositCall { wallet, token: id, amount, deadline, v, r, s };
+                Step::new("deposit", doing, escrow, &call)
+            }
+            None => Step::new("deposit", doing, escrow, &IEscrow::depositCall { wallet, token: id, amount }),
+        }
+    };
+    sent.extend(sender.send(step).await?);
+    Ok(())
+}

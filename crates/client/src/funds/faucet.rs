@@ -1,0 +1,177 @@
+//! Test money on a devnet. The test dollar is minted; SPON is sent from the deployer's account.
+
+use std::time::Duration;
+
+use alloy::network::TransactionBuilder as _;
+use alloy::primitives::utils::parse_ether;
+use alloy::primitives::{Address, U256};
+use alloy::providers::Provider as _;
+use alloy::providers::ext::AnvilApi as _;
+use alloy::rpc::types::TransactionRequest;
+use alloy::sol_types::SolCall as _;
+use iono_bindings::{IDevDollar, IERC20};
+use serde::Serialize;
+
+use crate::amount::Amount;
+use crate::chain::Chain;
+use crate::client::Client;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::event::Event;
+use crate::local_account::is_nonce_race;
+use crate::token::{Token, ether};
+use crate::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
+
+/// Attempts to send from the deployer's account while other faucets do so too.
+const MAX_ATTEMPTS: u32 = 20;
+/// Average delay between these attempts.
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+
+/// A gift of the faucet.
+#[derive(Debug, Clone, Serialize)]
+pub struct Funded {
+    /// The account that got it.
+    pub address: Address,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The gift.
+    pub given: Amount,
+    /// What the account holds now.
+    pub balance: Amount,
+    /// Wei that it got for gas.
+    pub ether_given: String,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+impl Client {
+    /// Gives whole tokens to the account, and ether if it cannot pay for gas. Works on a devnet only.
+    pub async fn faucet(&self, amount: &str, token: Option<&str>) -> Result<Funded> {
+        let chain = self.chain();
+        let tokens = self.tokens().await?;
+        let token = self.pick_token(&tokens, token)?;
+        let amount = token.parse(amount)?;
+        let sender = self.sender().await?;
+        let account = sender.address();
+        let gift = give_ether(self, account).await?;
+        let sent = if token.spon {
+            let transfer = IERC20::transferCall { to: account, amount };
+            if self.is_dry_run() {
+                let step = PlannedStep {
+                    step: "transfer",
+                    contract: "spon".to_owned(),
+                    to: token.asset,
+                    function: IERC20::transferCall::SIGNATURE,
+                    data: transfer.abi_encode().into(),
+                    gas: None,
+                };
+                return Err(end_dry_run(deployer(chain)?, vec![step]));
+            }
+            send_spon(self, token, &transfer).await?
+        } else {
+            let call = IDevDollar::mintCall { to: account, amount };
+            let step = Step::new("mint", format!("mint {}", token.symbol), token.asset, &call);
+            match sender.send_last(step).await {
+                Ok(sent) => sent,
+                Err(failure) if failure.kind == ErrorKind::Refused => {
+                    let hint = "there are faucets on devnets only; `iono admin token list` shows the tokens";
+                    let why = format!("{} is no test token: nobody can mint it", token.symbol);
+                    return Err(Error::new(ErrorKind::Refused, why).hint(hint));
+                }
+                Err(failure) => return Err(failure),
+            }
+        };
+        let balance = token.balance(chain, account).await?;
+        Ok(Funded {
+            address: account,
+            token: token.symbol.clone(),
+            given: token.amount(amount),
+            balance: token.amount(balance),
+            ether_given: gift.to_string(),
+            transactions: vec![sent],
+        })
+    }
+
+    /// Whether the chain is Anvil.
+    pub async fn is_devnet(&self) -> bool {
+        self.chain().rpc.get_client_version().await.is_ok_and(|version| version.starts_with("anvil/"))
+    }
+}
+
+/// The deployer, who holds a devnet's SPON.
+fn deployer(chain: &Chain) -> Result<Address> {
+    chain.book.deployer.ok_or_else(|| {
+        Error::new(
+            ErrorKind::Setup,
+            "the address book does not say who deployed this market and holds its SPON",
+        )
+        .hint("`iono admin deploy` writes a book that does")
+    })
+}
+
+/// Sends SPON from the deployer's account. Works only on Anvil, which can impersonate any account.
+async fn send_spon(client: &Client, token: &Token, transfer: &IERC20::transferCall) -> Result<StepReceipt> {
+    let chain = client.chain();
+    let from = deployer(chain)?;
+    if !client.is_devnet().await {
+        return Err(Error::new(ErrorKind::Refused, "SPON has no faucet on this chain: nobody can mint it")
+            .hint(format!(
+                "on a devnet {from} holds it, and sends some by `iono send AMOUNT --token SPON --to ADDRESS`"
+            )));
+    }
+    let held = token.balance(chain, from).await?;
+    if held < transfer.amount {
+        let why = format!("the devnet's deployer, {from}, holds {} and no more", token.show(held));
+        return Err(Error::new(ErrorKind::Funds, why).hint("ask for less with --amount"));
+    }
+    // The impersonation stays on: another faucet may need it, and ending it would not protect anything on Anvil.
+    chain
+        .rpc
+        .anvil_impersonate_account(from)
+        .await
+        .or_fail(ErrorKind::Rpc, "Anvil does not act for the deployer")?;
+    let request =
+        TransactionRequest::default().with_from(from).with_to(token.asset).with_input(transfer.abi_encode());
+    let mut attempts = 0;
+    let pending = loop {
+        attempts += 1;
+        match chain.rpc.send_transaction(request.clone()).await {
+            // Another faucet used the same nonce.
+            Err(error) if attempts < MAX_ATTEMPTS && is_nonce_race(&error) => {
+                tokio::time::sleep(RETRY_DELAY.mul_f64(rand::random_range(0.5..1.5))).await;
+            }
+            sent => break sent.or_fail(ErrorKind::Rpc, "the deployer's SPON cannot be sent")?,
+        }
+    };
+    let receipt = pending
+        .with_timeout(Some(client.receipt_timeout()))
+        .get_receipt()
+        .await
+        .or_fail(ErrorKind::Timeout, "the transfer of SPON is in no block yet")?;
+    if !receipt.status() {
+        return Err(Error::new(ErrorKind::Refused, "the transfer of the deployer's SPON failed"));
+    }
+    Ok(StepReceipt {
+        step: "transfer",
+        hash: receipt.transaction_hash,
+        block: receipt.block_number.unwrap_or_default(),
+        gas: receipt.gas_used,
+        logs: receipt.logs().to_vec(),
+    })
+}
+
+/// Gives one ether to an account that cannot pay for gas. Works only on Anvil, which can set balances.
+async fn give_ether(client: &Client, account: Address) -> Result<U256> {
+    let chain = client.chain();
+    let enough = parse_ether("0.05").or_fail(ErrorKind::Failed, "cannot count ether")?;
+    let gift = parse_ether("1").or_fail(ErrorKind::Failed, "cannot count ether")?;
+    let have = ether(chain, account).await?;
+    if have >= enough || client.is_dry_run() {
+        return Ok(U256::ZERO);
+    }
+    if !client.is_devnet().await {
+        return Ok(U256::ZERO);
+    }
+    chain.rpc.anvil_set_balance(account, have + gift).await.or_fail(ErrorKind::Rpc, "Anvil gave no ether")?;
+    client.emit(Event::EtherGiven { account });
+    Ok(gift)
+}

@@ -1,0 +1,228 @@
+//! The calls of a proposal in words. They are decoded from what will be executed, since a title can say anything.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::utils::format_ether;
+use alloy::primitives::{Address, U256};
+use alloy::rpc::types::Log;
+use alloy::sol_types::{SolCall as _, SolInterface as _};
+use iono_bindings::IAccessManager::IAccessManagerCalls as Roles;
+use iono_bindings::IArbiter::IArbiterCalls as Judges;
+use iono_bindings::IGuardian::IGuardianCalls as Guardian;
+use iono_bindings::IPaymentTokens::{IPaymentTokensCalls as Payments, TermsSet};
+use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, ProviderProposed};
+use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet};
+use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
+use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
+use iono_bindings::{AddressBook, IMatchPolicy, IPenalties, IStakingManager, TermsWord};
+use iono_primitives::Attributes;
+use iono_primitives::money::format_decimal;
+
+use super::{Call, PRICE_DECIMALS, ROLES, WEIGHT_NAMES, era_rules, terms};
+use crate::Result;
+use crate::chain::Chain;
+use crate::spon::Spon;
+use crate::time::format_span;
+use crate::token::Tokens;
+
+/// The block for changes that are compared with the present values.
+pub(super) const PRESENT: u64 = u64::MAX;
+
+/// What calls refer to.
+pub(super) struct Changes {
+    book: AddressBook,
+    tokens: Tokens,
+    terms: Vec<(TermsSet, Log)>,
+    rules: Vec<(RulesSet, Log)>,
+    applicants: BTreeMap<U256, ProviderProposed>,
+}
+
+impl Changes {
+    pub(super) async fn load(chain: &Chain) -> Result<Self> {
+        let book = chain.book.clone();
+        let applicants = chain.all_events::<ProviderProposed>(book.provider_registry, [None; 3]).await?;
+        Ok(Self {
+            tokens: Tokens::load(chain).await?,
+            terms: chain.all_events(book.payment_tokens, [None; 3]).await?,
+            rules: match book.reward_rules {
+                Some(rules) => chain.all_events(rules, [None; 3]).await?,
+                None => Vec::new(),
+            },
+            applicants: applicants.into_iter().map(|(event, _)| (event.proposal, event)).collect(),
+            book,
+        })
+    }
+
+    /// One line for each call. Terms and rules are compared with those of a block.
+    pub(super) fn describe(&self, calls: &[Call], block: u64) -> Vec<String> {
+        let describe = |Call { to, ether, data }: &Call| {
+            let words = self.known(*to, data, block).filter(|_| ether.is_zero()).unwrap_or_else(|| {
+                let name = self.book.name_of(*to).map_or_else(String::new, |name| format!(" ({name})"));
+                let ether = if ether.is_zero() {
+                    String::new()
+                } else {
+                    format!("{} ether and ", format_ether(*ether))
+                };
+                format!("UNKNOWN call of {to}{name} with {ether}the data {data}")
+            });
+            one_line(&words)
+        };
+        calls.iter().map(describe).collect()
+    }
+
+    fn known(&self, to: Address, data: &[u8], block: u64) -> Option<String> {
+        // Tokens have names too, which they choose themselves.
+        if self.book.tokens.values().any(|token| *token == to) {
+            return None;
+        }
+        Some(match self.book.name_of(to)? {
+            "paymentTokens" => self.payments(Payments::abi_decode(data).ok()?, block)?,
+            "providerRegistry" => self.providers(Providers::abi_decode(data).ok()?)?,
+            "rewardRules" => self.rules(Rules::abi_decode(data).ok()?, block)?,
+            "slarkLicense" => self.licenses(Licenses::abi_decode(data).ok()?)?,
+            "penalties" => punishment(&IPenalties::punishCall::abi_decode(data).ok()?),
+            "stakingManager" => {
+                let call = IStakingManager::setTierStakeCall::abi_decode(data).ok()?;
+                format!("ask for {} SPON of stake in trust tier {}", Spon::from(call.tokens), call.tier)
+            }
+            "matchPolicy" => {
+                let word = IMatchPolicy::addVersionCall::abi_decode(data).ok()?.weights;
+                let weights = WEIGHT_NAMES
+                    .iter()
+                    .enumerate()
+                    .map(|(index, name)| format!("{name} {}", (word >> (16 * index)).wrapping_to::<u16>()));
+                format!("add matching weights: {}, stake cap {}", list(weights), word >> 128_usize)
+            }
+            "slarkRegistry" => match LicenseTiers::abi_decode(data).ok()? {
+                LicenseTiers::setTier(c) => format!("move license {} into tier {}", c.license, c.tier),
+                LicenseTiers::setPlaces(c) => {
+                    format!("let {} licenses be promoted into tier {}", c.places, c.tier)
+                }
+                _ => return None,
+            },
+            "arbiter" => match Judges::abi_decode(data).ok()? {
+                Judges::appoint(c) => format!("appoint {} as a judge, who can slash any provider", c.judge),
+                Judges::dismiss(c) => format!("dismiss {} as a judge", c.judge),
+                _ => return None,
+            },
+            "guardian" => match Guardian::abi_decode(data).ok()? {
+                Guardian::setGuardian(c) => format!("make {} the guardian, who can pause entry", c.account),
+                Guardian::pause(_) => "pause deposits, orders and new providers".to_owned(),
+                Guardian::resume(_) => "resume deposits, orders and new providers".to_owned(),
+                _ => return None,
+            },
+            "accessManager" => match Roles::abi_decode(data).ok()? {
+                Roles::grantRole(c) if c.delay == 0 => {
+                    format!("give {} the role of the {}", c.account, ROLES.get(c.role as usize)?)
+                }
+                Roles::revokeRole(c) => {
+                    format!("take the role of the {} from {}", ROLES.get(c.role as usize)?, c.account)
+                }
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+
+    fn payments(&self, call: Payments, block: u64) -> Option<String> {
+        let token =
+            |id: U256| Some(format!("token {id} ({})", self.tokens.by_id(id.saturating_to()).ok()?.symbol));
+        let dollars = |price| format_decimal(price, PRICE_DECIMALS);
+        Some(match call {
+            Payments::enableToken(c) => {
+                format!("enable {} as a payment token at ${}", c.asset, dollars(c.price))
+            }
+            Payments::disableToken(c) => format!("disable {} for deposits and orders", token(c.token)?),
+            Payments::setPrice(c) => format!("count {} as ${}", token(c.token)?, dollars(c.price)),
+            Payments::setTerms(c) => {
+                let [before, after] =
+                    [at_block(&self.terms, block)?.terms, c.terms].map(|word| TermsWord::read([word]));
+                format!("change the terms of new orders: {}", list(terms::differences(&before, &after)))
+            }
+            _ => return None,
+        })
+    }
+
+    fn providers(&self, call: Providers) -> Option<String> {
+        let applicant = |id: U256| {
+            let ProviderProposed { owner, record, .. } = self.applicants.get(&id)?;
+            Some(format!("provider proposal {id} of {owner} at {}", record.endpoint))
+        };
+        Some(match call {
+            Providers::setAutoApproval(c) if c.on => "approve new providers automatically".to_owned(),
+            Providers::setAutoApproval(_) => "let new providers wait for approval".to_owned(),
+            Providers::approve(c) => format!("approve {}", applicant(c.proposal)?),
+            Providers::reject(c) => format!("reject {}", applicant(c.proposal)?),
+            Providers::setTrustTier(c) => format!("move provider {} into trust tier {}", c.provider, c.tier),
+            Providers::setSuspended(c) if c.suspended => format!("suspend provider {}", c.provider),
+            Providers::setSuspended(c) => format!("end the suspension of provider {}", c.provider),
+            _ => return None,
+        })
+    }
+
+    fn rules(&self, call: Rules, block: u64) -> Option<String> {
+        Some(match call {
+            Rules::setRules(c) => format!(
+                "change the rules of eras: {}",
+                list(era_rules::differences(&at_block(&self.rules, block)?.rules, &c.rules))
+            ),
+            Rules::setEmission(c) => {
+                let steps = c
+                    .steps
+                    .iter()
+                    .map(|step| format!("{} SPON an era from era {}", Spon(step.perEra.to()), step.fromEra));
+                format!("replace the future steps of the emission by: {}", list(steps))
+            }
+            Rules::attest(c) => {
+                format!("attest for provider {}: {}", c.provider, Attributes::read(c.attributes.into()))
+            }
+            _ => return None,
+        })
+    }
+
+    fn licenses(&self, call: Licenses) -> Option<String> {
+        Some(match call {
+            Licenses::setSale(c) => {
+                let price = self
+                    .tokens
+                    .0
+                    .iter()
+                    .find(|token| token.asset == c.sale.asset)?
+                    .show(U256::from(c.sale.price));
+                format!("sell {} licenses of tier {} at {price} each", c.sale.left, c.tier)
+            }
+            Licenses::grant(c) => format!("give {} a license of tier {}", c.to, c.tier),
+            Licenses::setBanned(c) if c.banned => format!("ban license {}", c.license),
+            Licenses::setBanned(c) => format!("end the ban of license {}", c.license),
+            _ => return None,
+        })
+    }
+}
+
+fn punishment(call: &IPenalties::punishCall) -> String {
+    let harms =
+        call.harms.iter().map(|harm| format!("lease {} for {}", harm.lease, format_span(harm.secs.into())));
+    let reporter = (!call.reporter.is_zero()).then(|| call.reporter.to_string());
+    format!(
+        "slash {}% of provider {}; compensated: {}; reporter: {}; evidence: {}",
+        format_decimal(call.bp, 2),
+        call.provider,
+        list(harms),
+        list(reporter),
+        call.evidence
+    )
+}
+
+fn at_block<E>(events: &[(E, Log)], block: u64) -> Option<&E> {
+    events.iter().rfind(|(_, log)| log.block_number <= Some(block)).map(|(event, _)| event)
+}
+
+fn list(items: impl IntoIterator<Item = String>) -> String {
+    let items: Vec<String> = items.into_iter().collect();
+    if items.is_empty() { "none".to_owned() } else { items.join(", ") }
+}
+
+/// Escapes what is not printable, so that a proposer's text cannot add or hide lines.
+pub(super) fn one_line(text: &str) -> String {
+    text.escape_debug().to_string().replace("\\'", "'").replace("\\\"", "\"")
+}

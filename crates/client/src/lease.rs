@@ -1,0 +1,106 @@
+//! Leases: status, logs, shell, files, update, extension and close.
+
+mod archive;
+mod copy;
+pub(crate) mod endpoints;
+mod list;
+mod logs;
+pub(crate) mod manifest;
+mod payment;
+pub(crate) mod problems;
+mod rollout;
+mod signed_quote;
+mod status;
+pub(crate) mod terms;
+mod update;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use futures::StreamExt as _;
+use iono_bindings::LeaseWords;
+pub use iono_lease_api::{
+    EventQuery, FilePath, LeaseEvent, LeaseStatus, LogLine, LogQuery, ServiceStatus, ShellInput, ShellOutput,
+    ShellRequest, ShellSession, TtySize,
+};
+use serde::Serialize;
+
+pub use self::copy::{Downloaded, Uploaded};
+pub use self::endpoints::PublicPort;
+pub use self::list::{LeaseList, LeaseSummary, ServiceSummary};
+pub use self::manifest::{AgreedManifest, ManifestSent, ManifestSource};
+pub use self::payment::{Closed, Extended, Rated};
+pub use self::status::{LeaseDetails, OrderDetails, Status};
+pub use self::update::{Change, Updated};
+use crate::client::Client;
+use crate::error::{Error, Result};
+use crate::event::Event;
+use crate::remote::{Permission, RemoteContext, RemoteLease};
+
+/// A handle of a lease. Each operation reads the provider's address and the account's rights from the chain, so a
+/// handle stays valid. Dropping it does not close the lease.
+#[derive(Debug, Clone)]
+pub struct Lease {
+    client: Client,
+    id: u64,
+    /// Whether [`Event::OnLightNode`] was reported.
+    has_warned: Arc<AtomicBool>,
+}
+
+/// A restarted workload.
+#[derive(Debug, Clone, Serialize)]
+pub struct Restarted {
+    /// The lease's number.
+    pub lease: u64,
+    /// The service; `None` for all.
+    pub service: Option<String>,
+}
+
+impl Client {
+    /// The lease with this number. Nothing is read yet.
+    pub fn lease(&self, id: u64) -> Lease {
+        Lease { client: self.clone(), id, has_warned: Arc::default() }
+    }
+}
+
+impl Lease {
+    /// Its number, which is that of its order.
+    pub fn id(&self) -> u64 {
+        self.id
+    }
+
+    /// Its services, as the provider reports them.
+    pub async fn services(&self) -> Result<Vec<ServiceStatus>> {
+        let remote = self.connect(Permission::Read).await?;
+        let status = remote.api.status(remote.lease).await;
+        Ok(status.or_remote("the provider does not say which services there are")?.services)
+    }
+
+    /// Starts a command in a service.
+    pub async fn shell(&self, request: &ShellRequest) -> Result<ShellSession<Error>> {
+        let remote = self.connect(Permission::Write).await?;
+        let session = remote.api.shell(remote.lease, request).await.or_remote("the shell did not start")?;
+        let output = session.output.map(|item| item.or_remote("the shell was cut off")).boxed();
+        Ok(ShellSession { input: session.input, output })
+    }
+
+    /// Restarts one service, or all.
+    pub async fn restart(&self, service: Option<&str>) -> Result<Restarted> {
+        let remote = self.connect(Permission::Write).await?;
+        remote
+            .api
+            .restart(remote.lease, service)
+            .await
+            .or_remote("the provider did not restart the workload")?;
+        Ok(Restarted { lease: self.id, service: service.map(str::to_owned) })
+    }
+
+    pub(crate) async fn connect(&self, permission: Permission) -> Result<RemoteLease> {
+        let remote = RemoteLease::open(&self.client, self.id, permission).await?;
+        let LeaseWords { fizz, provider, .. } = remote.words;
+        if fizz != 0 && permission == Permission::Write && !self.has_warned.swap(true, Ordering::Relaxed) {
+            self.client.emit(Event::OnLightNode { fizz, provider });
+        }
+        Ok(remote)
+    }
+}

@@ -1,0 +1,282 @@
+//! The orders and leases of an account, including those of wallets that were delegated to it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use alloy::primitives::Address;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_bindings::{LeaseWords, OrderWords};
+use iono_lease_api::{CrashWarning, LastExit, LeaseStatus, MoneyWarning, Problem, ServiceStatus};
+use iono_primitives::{CloseReason, LeaseState, OrderState, Rate};
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::endpoints::WorkloadEndpoints;
+use super::problems::service_warning;
+use crate::amount::HourlyRate;
+use crate::chain::{CONCURRENT_READS, Chain};
+use crate::client::Client;
+use crate::error::Result;
+use crate::event::Event;
+use crate::funds::delegates::delegated_to;
+use crate::funds::holdings::orders_of;
+use crate::funds::{Access, wallets_of};
+use crate::leases::{lease_words, money_warning, order_words, seconds_left, state_name};
+use crate::remote::{CONCURRENT_REQUESTS, Permission, RemoteLease};
+use crate::token::Token;
+
+/// Largest number of leases whose providers are queried.
+const MAX_STATUS_REQUESTS: usize = 100;
+
+/// Limit for one provider's answer.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Orders and leases of an account.
+#[derive(Debug, Clone)]
+pub struct LeaseList {
+    /// Lowest number first.
+    pub leases: Vec<LeaseSummary>,
+    /// Number of ended ones that are left out.
+    pub omitted: usize,
+}
+
+/// An order or lease in a list.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct LeaseSummary {
+    /// The order's number.
+    pub order: u64,
+    /// The same number, once it is matched.
+    pub lease: Option<u64>,
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// The account's right to it.
+    pub access: Access,
+    /// `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`.
+    pub state: &'static str,
+    /// Why the lease was closed.
+    #[ts(as = "Option<String>")]
+    pub close_reason: Option<CloseReason>,
+    /// The provider's number.
+    pub provider: Option<u32>,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The lease's price, or the order's highest one.
+    pub rate_per_hour: HourlyRate,
+    /// End of the paid time in unix seconds.
+    pub ends_at: Option<u64>,
+    /// Paid time that remains.
+    pub seconds_left: Option<u64>,
+    /// Set when the paid time ends soon.
+    pub warning: Option<MoneyWarning>,
+    /// The manifest's name, else the names of its services.
+    pub name: Option<String>,
+    /// Ready replicas of a live lease.
+    pub ready: Option<u32>,
+    /// Desired replicas of a live lease.
+    pub desired: Option<u32>,
+    /// Public URLs.
+    pub urls: Vec<String>,
+    /// Its services, if the provider was asked and answered.
+    pub services: Option<Vec<ServiceSummary>>,
+    /// Why the provider of a live lease gave no answer.
+    pub provider_error: Option<String>,
+}
+
+/// A service in a list.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct ServiceSummary {
+    /// Its name.
+    pub name: String,
+    /// Replicas that are ready.
+    pub ready: u32,
+    /// Replicas in the manifest.
+    pub desired: u32,
+    /// Restarts of all replicas.
+    pub restarts: u32,
+    /// How a replica ended last.
+    pub last_exit: Option<LastExit>,
+    /// Why it does not run.
+    pub problem: Option<Problem>,
+    /// Set when more crashes would end the lease.
+    pub crash_warning: Option<CrashWarning>,
+}
+
+impl LeaseSummary {
+    /// Sentences about what needs the tenant's attention.
+    pub fn warnings(&self) -> Vec<String> {
+        let money = self.warning.iter().map(|warning| warning.message.clone());
+        let running = self.services.iter().flatten().filter(|_| self.seconds_left.is_some());
+        let services = running.filter_map(|service| {
+            service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
+        });
+        let others = self.provider_error.iter().cloned().chain(services);
+        money.chain(others.map(|what| format!("lease {}: {what}", self.order))).collect()
+    }
+}
+
+impl Client {
+    /// The account's orders and leases. Providers are asked in parallel and briefly, so that an unreachable one
+    /// does not delay the list.
+    pub async fn leases(&self, with_ended: bool) -> Result<LeaseList> {
+        let (account, tokens) = (self.address().await?, self.tokens().await?);
+        let (_, now) = self.chain().head().await?;
+        let entries = load_entries(self.chain(), account, now).await?;
+        let (shown, omitted): (Vec<_>, Vec<_>) =
+            entries.into_iter().partition(|entry| with_ended || entry.is_live());
+        let mut asked: Vec<u64> =
+            shown.iter().filter(|entry| entry.needs_provider_status()).map(|entry| entry.order).collect();
+        // Only the newest: providers forget leases that ended long ago.
+        asked.drain(..asked.len().saturating_sub(MAX_STATUS_REQUESTS));
+        self.emit(Event::AskingStatus);
+        let answers =
+            stream::iter(asked).map(|lease| async move { (lease, ask_provider(self, lease).await) });
+        let mut answers: BTreeMap<_, _> = answers.buffer_unordered(CONCURRENT_REQUESTS).collect().await;
+        // The newest record wins, since an update may have changed the name.
+        let records = self.records().await?.into_iter();
+        let mut names: BTreeMap<_, _> = records.filter_map(|record| record.order.zip(record.name)).collect();
+        let mut leases = Vec::new();
+        for entry in shown {
+            let token = tokens.by_id(entry.words.token)?;
+            leases.push(entry.summary(token, now, answers.remove(&entry.order), names.remove(&entry.order)));
+        }
+        Ok(LeaseList { leases, omitted: omitted.len() })
+    }
+}
+
+/// An order and its lease.
+struct Entry {
+    order: u64,
+    wallet: u64,
+    access: Access,
+    words: OrderWords,
+    /// Set once the order is matched.
+    lease: Option<LeaseWords>,
+}
+
+impl Entry {
+    async fn load(chain: &Chain, wallet: u64, access: Access, order: u64) -> Result<Self> {
+        let words = order_words(chain, order).await?;
+        let lease = if words.order_state() == Some(OrderState::Matched) {
+            Some(lease_words(chain, order).await?)
+        } else {
+            None
+        };
+        Ok(Self { order, wallet, access, words, lease })
+    }
+
+    /// Open, pending, active or paused.
+    fn is_live(&self) -> bool {
+        match &self.lease {
+            Some(lease) => lease.lease_state() != Some(LeaseState::Closed),
+            None => self.words.order_state() == Some(OrderState::Open),
+        }
+    }
+
+    /// Whether to query its provider: the lease runs, or it ended without the tenant asking for it.
+    fn needs_provider_status(&self) -> bool {
+        let Some(lease) = &self.lease else { return false };
+        match lease.lease_state() {
+            Some(LeaseState::Active | LeaseState::Paused) => true,
+            Some(LeaseState::Closed) => matches!(
+                lease.close_reason(),
+                Some(CloseReason::CrashLoop | CloseReason::ImageUnavailable | CloseReason::ProviderClosed)
+            ),
+            _ => false,
+        }
+    }
+
+    fn state(&self) -> &'static str {
+        match &self.lease {
+            Some(lease) => state_name(lease),
+            None => match self.words.order_state() {
+                Some(OrderState::Open) => "bidding",
+                Some(OrderState::Void) => "void",
+                Some(OrderState::Cancelled) => "cancelled",
+                _ => "unknown",
+            },
+        }
+    }
+
+    fn rate(&self) -> Rate {
+        self.lease.as_ref().map_or(Rate(self.words.max_rate), LeaseWords::rate)
+    }
+
+    fn summary(
+        &self,
+        token: &Token,
+        now: u64,
+        answer: Option<Result<LeaseStatus, String>>,
+        name: Option<String>,
+    ) -> LeaseSummary {
+        let lease = self.lease.as_ref();
+        let workload = answer.as_ref().and_then(|answer| answer.as_ref().ok());
+        let services = workload.map(|status| status.services.as_slice()).unwrap_or_default();
+        let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+        let seconds_left = lease.and_then(|lease| seconds_left(lease, now));
+        let (ready, desired) = workload.filter(|_| self.is_live()).map(replicas).unzip();
+        LeaseSummary {
+            order: self.order,
+            lease: lease.map(|_| self.order),
+            wallet: self.wallet,
+            access: self.access,
+            state: self.state(),
+            close_reason: lease.and_then(LeaseWords::close_reason).filter(|reason| reason.code() != 0),
+            provider: lease.map(|lease| lease.provider),
+            token: token.symbol.clone(),
+            rate_per_hour: token.hourly(self.rate()),
+            ends_at: lease.filter(|_| seconds_left.is_some()).map(|lease| lease.end),
+            seconds_left,
+            warning: lease.and_then(|lease| money_warning(self.order, lease, now)),
+            name: name.or_else(|| (!names.is_empty()).then(|| names.join(","))),
+            ready,
+            desired,
+            urls: WorkloadEndpoints::from_services(services).urls,
+            services: workload.map(|_| services.iter().cloned().map(service_summary).collect()),
+            provider_error: answer.and_then(Result::err).filter(|_| self.is_live()),
+        }
+    }
+}
+
+/// All orders and leases that an account may access, lowest number first.
+async fn load_entries(chain: &Chain, account: Address, now: u64) -> Result<Vec<Entry>> {
+    let (own, mut delegated) =
+        tokio::try_join!(wallets_of(chain, account), delegated_to(chain, account, now))?;
+    // An owner may also be a delegate of its own wallet: list the wallet once.
+    delegated.retain(|(wallet, _)| !own.contains(wallet));
+    let wallets: Vec<_> = own.iter().map(|wallet| (*wallet, Access::Owner)).chain(delegated).collect();
+    let mut wanted = Vec::new();
+    for (wallet, access) in wallets {
+        wanted.extend(orders_of(chain, wallet).await?.into_iter().map(|order| (wallet, access, order)));
+    }
+    wanted.sort_by_key(|(_, _, order)| *order);
+    stream::iter(wanted)
+        .map(|(wallet, access, order)| Entry::load(chain, wallet, access, order))
+        .buffered(CONCURRENT_READS)
+        .try_collect()
+        .await
+}
+
+/// A lease's status as its provider reports it, or why there is none.
+async fn ask_provider(client: &Client, lease: u64) -> Result<LeaseStatus, String> {
+    let answer = async {
+        let remote =
+            RemoteLease::open(client, lease, Permission::Read).await.map_err(|failure| failure.message)?;
+        remote.api.once().status(remote.lease).await.map_err(|error| error.to_string())
+    };
+    let timed_out =
+        || Err(format!("its provider did not answer within {}", humantime::format_duration(STATUS_TIMEOUT)));
+    tokio::time::timeout(STATUS_TIMEOUT, answer).await.unwrap_or_else(|_| timed_out())
+}
+
+/// Ready and desired replicas, summed over all services.
+fn replicas(status: &LeaseStatus) -> (u32, u32) {
+    status.services.iter().fold((0, 0), |(ready, desired), service| {
+        // During an update there are more replicas than desired.
+        (ready + service.ready.min(service.desired), desired + service.desired)
+    })
+}
+
+fn service_summary(service: ServiceStatus) -> ServiceSummary {
+    let ServiceStatus { name, ready, desired, restarts, last_exit, problem, crash_warning, .. } = service;
+    ServiceSummary { name, ready, desired, restarts, last_exit, problem, crash_warning }
+}

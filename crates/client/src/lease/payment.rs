@@ -1,0 +1,139 @@
+//! Extends, closes and rates a lease.
+
+use alloy::primitives::U256;
+use iono_bindings::{ILeaseBook, IRatings};
+use serde::Serialize;
+
+use super::Lease;
+use crate::amount::Amount;
+use crate::error::{Error, ErrorKind, Result};
+use crate::funds::free_balance;
+use crate::funds::holdings::lock_of;
+use crate::leases::existing_lease;
+use crate::tx::{Step, StepReceipt};
+
+/// By rounding, an extension may cost this many units more than the lock for the added seconds.
+const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
+
+/// An extended lease.
+#[derive(Debug, Clone, Serialize)]
+pub struct Extended {
+    /// The lease's number.
+    pub lease: u64,
+    /// End of the paid time in unix seconds.
+    pub ends_at: u64,
+    /// Paid time that remains.
+    pub seconds_left: u64,
+    /// What was locked for the added time.
+    pub locked: Amount,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A closed lease.
+#[derive(Debug, Clone, Serialize)]
+pub struct Closed {
+    /// The lease's number.
+    pub lease: u64,
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// What is free in the wallet again.
+    pub refund: Amount,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A rating of a lease's provider.
+#[derive(Debug, Clone, Serialize)]
+pub struct Rated {
+    /// The lease's number.
+    pub lease: u64,
+    /// The provider's number.
+    pub provider: u32,
+    /// This rating.
+    pub stars: u8,
+    /// The provider's average with it.
+    pub average: f64,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+impl Lease {
+    /// Pays for more time, and deposits what the wallet lacks for it.
+    pub async fn extend(&self, seconds: u32) -> Result<Extended> {
+        let chain = self.client.chain();
+        let words = existing_lease(chain, self.id).await?;
+        let tokens = self.client.tokens().await?;
+        let token = tokens.by_id(words.token)?;
+        let sender = self.client.sender().await?;
+        let (payable, added) = (words.payable_seconds(), u64::from(seconds));
+        let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
+        let free = free_balance(chain, words.wallet, token).await?;
+        let mut sent = Vec::new();
+        if free < price {
+            // A settlement in the meantime changes the rounding by at most this much.
+            let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
+            self.client.top_up(&sender, token, words.wallet, most - free, &mut sent).await?;
+        }
+        let call = ILeaseBook::extendCall { lease: U256::from(self.id), secs: seconds };
+        let step = Step::new("extend", format!("extend lease {}", self.id), chain.book.lease_book, &call);
+        let extended = sender.send_last(step).await?;
+        let event = extended
+            .event::<ILeaseBook::LeaseExtended>()
+            .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no extension"))?;
+        sent.push(extended);
+        let (_, now) = chain.head().await?;
+        let ends_at: u64 = event.end.saturating_to();
+        let left = ends_at.saturating_sub(now);
+        Ok(Extended {
+            lease: self.id,
+            ends_at,
+            seconds_left: left,
+            locked: token.amount(event.amount),
+            token: token.symbol.clone(),
+            transactions: sent,
+        })
+    }
+
+    /// Ends the lease. The provider removes the workload with its data.
+    pub async fn close(&self) -> Result<Closed> {
+        let chain = self.client.chain();
+        let words = existing_lease(chain, self.id).await?;
+        let tokens = self.client.tokens().await?;
+        let token = tokens.by_id(words.token)?;
+        let sender = self.client.sender().await?;
+        let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
+        let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
+        let sent = sender.send_last(step).await?;
+        let refund = sent.event::<ILeaseBook::LeaseClosed>().map_or(U256::ZERO, |event| event.refund);
+        Ok(Closed {
+            lease: self.id,
+            wallet: words.wallet,
+            refund: token.amount(refund),
+            token: token.symbol.clone(),
+            transactions: vec![sent],
+        })
+    }
+
+    /// Gives the provider 0 to 5 stars.
+    pub async fn rate(&self, stars: u8) -> Result<Rated> {
+        let chain = self.client.chain();
+        let words = existing_lease(chain, self.id).await?;
+        let sender = self.client.sender().await?;
+        let call = IRatings::rateCall { lease: U256::from(self.id), stars: U256::from(stars) };
+        let step = Step::new("rate", format!("rate lease {}", self.id), chain.book.ratings, &call);
+        let sent = sender.send_last(step).await?;
+        let average: u16 = sent.event::<IRatings::Rated>().map_or(0, |event| event.average.saturating_to());
+        Ok(Rated {
+            lease: self.id,
+            provider: words.provider,
+            stars,
+            average: f64::from(average) / 100.0,
+            transactions: vec![sent],
+        })
+    }
+}

@@ -1,0 +1,193 @@
+//! One lease with its funds, services, URLs and ports, or an order that has no lease.
+
+use alloy::primitives::{B256, U256};
+use iono_lease_api::{LeaseStatus, MoneyWarning, PausedReason, ServiceStatus};
+use iono_primitives::{CloseReason, OrderState, Rate, Region};
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::endpoints::{PublicPort, WorkloadEndpoints};
+use super::manifest::put_manifest;
+use super::problems::service_warning;
+use super::{Lease, terms};
+use crate::amount::{Amount, HourlyRate};
+use crate::chain::CallContext;
+use crate::error::{Error, Result};
+use crate::event::Event;
+use crate::leases::{self, lease_words, money_warning, not_found, order_words, seconds_left, state_name};
+use crate::providers::Provider;
+use crate::remote::{self, Permission};
+
+/// What became of an order.
+#[derive(Debug, Clone, Serialize, TS)]
+#[serde(untagged)]
+pub enum Status {
+    /// It has no lease.
+    Order(OrderDetails),
+    /// It was matched.
+    Lease(Box<LeaseDetails>),
+}
+
+/// An order without a lease.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct OrderDetails {
+    /// The order's number.
+    pub order: u64,
+    /// `null` in JSON, which tells it from a lease.
+    pub lease: (),
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// Open, void or cancelled.
+    #[ts(as = "String")]
+    pub state: OrderState,
+    /// Number of its bids.
+    pub bids: u32,
+    /// The last block that takes bids.
+    pub close_block: u64,
+    /// The highest price that the tenant accepts.
+    pub max_rate_per_hour: HourlyRate,
+}
+
+/// A lease as chain and provider describe it.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct LeaseDetails {
+    /// The lease's number.
+    pub lease: u64,
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// `pending`, `active`, `paused` or `closed`.
+    pub state: &'static str,
+    /// Why the lease was closed.
+    #[ts(as = "Option<String>")]
+    pub close_reason: Option<CloseReason>,
+    /// Why it is paused.
+    #[ts(as = "Option<String>")]
+    pub paused_reason: Option<PausedReason>,
+    /// The provider's number.
+    pub provider: u32,
+    /// Address of the provider's lease API.
+    pub endpoint: String,
+    /// The provider's region.
+    #[serde(skip)]
+    pub region: Region,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The price, before fees.
+    pub rate_per_hour: HourlyRate,
+    /// What it holds for the time that is not settled.
+    pub locked: Amount,
+    /// Its cost until now, with fees; `None` if the RPC gives no logs.
+    pub spent: Option<Amount>,
+    /// The same until its end.
+    pub spent_at_end: Option<Amount>,
+    /// End of the paid time in unix seconds.
+    pub ends_at: Option<u64>,
+    /// Paid time that remains.
+    pub seconds_left: Option<u64>,
+    /// Hash of the manifest that the provider has.
+    #[ts(as = "Option<String>")]
+    pub manifest_hash: Option<B256>,
+    /// Its services, if the provider answers.
+    pub services: Option<Vec<ServiceStatus>>,
+    /// Public URLs.
+    pub urls: Vec<String>,
+    /// Public ports.
+    pub ports: Vec<PublicPort>,
+    /// Set when the paid time ends soon.
+    pub warning: Option<MoneyWarning>,
+    /// Why the provider gave no answer.
+    pub provider_error: Option<Error>,
+}
+
+impl LeaseDetails {
+    /// Sentences about what needs the tenant's attention.
+    pub fn warnings(&self) -> Vec<String> {
+        let money = self.warning.iter().map(|warning| warning.message.clone());
+        let running = self.services.iter().flatten().filter(|_| self.seconds_left.is_some());
+        let services = running.filter_map(|service| {
+            service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
+        });
+        money.chain(self.provider_error.iter().map(Error::to_string)).chain(services).collect()
+    }
+}
+
+impl Lease {
+    /// Its state, also while the provider does not answer. A provider that has lost the manifest gets it again.
+    pub async fn status(&self) -> Result<Status> {
+        let chain = self.client.chain();
+        let tokens = self.client.tokens().await?;
+        let order = order_words(chain, self.id).await?;
+        let words = match order.order_state() {
+            None | Some(OrderState::None) => return Err(not_found("order", self.id)),
+            Some(OrderState::Matched) => lease_words(chain, self.id).await?,
+            Some(state) => {
+                return Ok(Status::Order(OrderDetails {
+                    order: self.id,
+                    lease: (),
+                    wallet: order.wallet,
+                    state,
+                    bids: order.occupancy.count_ones(),
+                    close_block: order.close_block,
+                    max_rate_per_hour: tokens.by_id(order.token)?.hourly(Rate(order.max_rate)),
+                }));
+            }
+        };
+        let (_, now) = chain.head().await?;
+        let token = tokens.by_id(words.token)?;
+        let locked = chain
+            .lease_book()
+            .lockedOf(U256::from(self.id))
+            .call()
+            .await
+            .or_call("cannot read the lease's lock")?;
+        // Some nodes give no logs. All else is shown without them.
+        let cost = leases::cost(chain, self.id, &words, locked, now).await.ok();
+        let provider = Provider::load(chain, words.provider).await?;
+        let workload = self.provider_status().await;
+        let ok = workload.as_ref().ok();
+        let endpoints =
+            ok.map(|status| WorkloadEndpoints::from_services(&status.services)).unwrap_or_default();
+        Ok(Status::Lease(Box::new(LeaseDetails {
+            lease: self.id,
+            wallet: words.wallet,
+            state: state_name(&words),
+            close_reason: words.close_reason().filter(|reason| reason.code() != 0),
+            paused_reason: ok.and_then(|status| status.paused_reason),
+            provider: words.provider,
+            region: provider.region(),
+            endpoint: provider.record.endpoint,
+            token: token.symbol.clone(),
+            rate_per_hour: token.hourly(words.rate()),
+            locked: token.amount(locked),
+            spent: cost.as_ref().map(|cost| token.amount(cost.spent)),
+            spent_at_end: cost.as_ref().map(|cost| token.amount(cost.whole)),
+            ends_at: seconds_left(&words, now).map(|_| words.end),
+            seconds_left: seconds_left(&words, now),
+            manifest_hash: ok.and_then(|status| status.manifest_hash),
+            services: ok.map(|status| status.services.clone()),
+            urls: endpoints.urls,
+            ports: endpoints.ports,
+            warning: money_warning(self.id, &words, now),
+            provider_error: workload.err(),
+        })))
+    }
+
+    async fn provider_status(&self) -> Result<LeaseStatus> {
+        let remote = self.connect(Permission::Read).await?;
+        let ask = || async {
+            let status = remote.api.status(remote.lease).await;
+            status.map_err(|error| remote::failure("the provider does not say how the workload is", error))
+        };
+        let status = ask().await?;
+        if status.paused_reason != Some(PausedReason::AwaitingManifest) {
+            return Ok(status);
+        }
+        // The provider lost the manifest and paused the bill: send the stored copy again.
+        let hash = terms::load(self.client.chain(), self.id).await?.manifest_hash;
+        let Some(kept) = self.client.store().deployment(hash).await? else { return Ok(status) };
+        let remote = self.connect(Permission::Write).await?;
+        put_manifest(&remote, &kept.salted()?).await?;
+        self.client.emit(Event::ManifestResent);
+        ask().await
+    }
+}

@@ -1,0 +1,220 @@
+//! Changes a lease's manifest. With the same resources, one transaction sets the new hash; this
+//! also works while the lease is paused because its manifest is lost. With other resources, the provider signs a
+//! quote, and one transaction accepts it (SP-23).
+
+use alloy::primitives::{B256, U256};
+use iono_bindings::{ILeaseBook, LeaseWords, TermsWord};
+use iono_lease_api::SaltedManifest;
+use iono_primitives::{LeaseState, Rate, Resources};
+use serde::Serialize;
+
+use super::terms::{self, LeaseTerms};
+use super::{Lease, rollout, signed_quote};
+use crate::amount::HourlyRate;
+use crate::chain::{CallContext, Chain};
+use crate::draft::{self, OrderDraft, Price, ProviderFilter, bracket_steps};
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::funds::free_balance;
+use crate::funds::holdings::lock_of;
+use crate::manifest::Manifest;
+use crate::remote::{Permission, RemoteLease};
+use crate::store::DeploymentRecord;
+use crate::token::Token;
+use crate::tx::{Step, StepReceipt};
+
+/// Largest number of seconds until the update is mined.
+const MAX_INCLUSION_DELAY: u64 = 60;
+
+/// A lease after an update.
+#[derive(Debug, Clone, Serialize)]
+pub struct Updated {
+    /// The lease's number.
+    pub lease: u64,
+    /// Whether the manifest differs from the one before.
+    pub changed: bool,
+    /// Salted hash of the manifest.
+    pub manifest_hash: B256,
+    /// What has changed, if anything.
+    #[serde(flatten)]
+    pub change: Option<Change>,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// The effects of a new manifest.
+#[derive(Debug, Clone, Serialize)]
+pub struct Change {
+    /// Whether it needs other resources.
+    pub resources_changed: bool,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The price until now.
+    pub old_rate_per_hour: HourlyRate,
+    /// The price, before fees.
+    pub rate_per_hour: HourlyRate,
+    /// Whether the workload runs as the new manifest says.
+    pub ready: bool,
+    /// Why it does not. The lease has the new manifest all the same.
+    pub problem: Option<Error>,
+}
+
+impl Lease {
+    /// Replaces the manifest, and waits until the provider runs it. Other resources get a new price of at most
+    /// `max_rate` whole tokens an hour, or else the manifest's.
+    pub async fn update(&self, manifest: &Manifest, max_rate: Option<&str>) -> Result<Updated> {
+        let chain = self.client.chain();
+        let tokens = self.client.tokens().await?;
+        let deployment = manifest.deployable(&self.client)?;
+        let sender = self.client.sender().await?;
+        let remote = self.connect(Permission::Write).await?;
+        let is_paused = check_state(&remote)?;
+        let terms = terms::load(chain, self.id).await?;
+        let token = tokens.by_id(remote.words.token)?;
+        let manifest = manifest.with_new_salt(&deployment)?;
+        if self.is_unchanged(&terms, &manifest).await? {
+            self.client.emit(Event::ManifestUnchanged { is_paused });
+            return Ok(Updated {
+                lease: self.id,
+                changed: false,
+                manifest_hash: terms.manifest_hash,
+                change: None,
+                transactions: Vec::new(),
+            });
+        }
+        let spec = draft::spec(&deployment.order(), manifest.hash());
+        let same = spec.resources == terms.spec.resources && spec.groups == terms.spec.groups;
+        if is_paused && !same {
+            let why = format!(
+                "lease {} is paused, and this manifest asks for other resources than it has",
+                self.id
+            );
+            return Err(Error::new(ErrorKind::Refused, why).hint(
+                "a paused lease takes a manifest within the same resources; other ones once it serves again",
+            ));
+        }
+
+        let mut record =
+            DeploymentRecord::new(chain, sender.address(), &manifest, deployment.name.as_deref())?;
+        record.order = Some(self.id);
+        let mut sent = Vec::new();
+        let (step, rate) = if same {
+            (manifest_step(chain, self.id, &manifest), remote.words.rate())
+        } else {
+            let price = Price {
+                token: Some(token.id.to_string()),
+                max_rate: max_rate.map(str::to_owned),
+                duration: None,
+            };
+            let draft = OrderDraft::new(&deployment, &tokens, None, &price, None, ProviderFilter::Anyone)?;
+            let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
+            let rate = quote.rate();
+            self.client.emit(price_change(&remote.words, rate, token));
+            let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
+            if !missing.is_zero() {
+                let wallet = remote.words.wallet;
+                self.client.top_up(&sender, token, wallet, missing, &mut sent).await?;
+            }
+            (quote.accept_step(chain, spec), rate)
+        };
+        // Saved before the transaction is sent, so that the manifest can always be sent again after it.
+        if !self.client.is_dry_run() {
+            self.client.store().save_deployment(&record).await?;
+        }
+        match sender.send_last(step).await {
+            Ok(last) => sent.push(last),
+            Err(failure) => {
+                // The transaction was refused, so the new manifest is not needed.
+                if matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds) {
+                    self.client.store().remove_deployment(record.hash).await?;
+                }
+                return Err(failure);
+            }
+        }
+        let problem = rollout::run(&self.client, &remote, &terms, &manifest, record).await?;
+        let change = Change {
+            resources_changed: !same,
+            token: token.symbol.clone(),
+            old_rate_per_hour: token.hourly(remote.words.rate()),
+            rate_per_hour: token.hourly(rate),
+            ready: problem.is_none(),
+            problem,
+        };
+        Ok(Updated {
+            lease: self.id,
+            changed: true,
+            manifest_hash: manifest.hash(),
+            change: Some(change),
+            transactions: sent,
+        })
+    }
+
+    /// Whether the new manifest equals the current one, apart from the salt.
+    async fn is_unchanged(&self, terms: &LeaseTerms, manifest: &SaltedManifest) -> Result<bool> {
+        let kept = self.client.store().deployment(terms.manifest_hash).await?.filter(|kept| kept.done);
+        Ok(kept
+            .map(|kept| kept.salted())
+            .transpose()?
+            .is_some_and(|kept| kept.manifest() == manifest.manifest()))
+    }
+}
+
+/// Checks that the lease can be updated; returns whether it is paused.
+fn check_state(remote: &RemoteLease) -> Result<bool> {
+    match remote.words.lease_state() {
+        Some(LeaseState::Active) => Ok(false),
+        Some(LeaseState::Paused) => Ok(true),
+        other => {
+            let state = other.map_or("unknown", LeaseState::describe);
+            Err(Error::new(ErrorKind::Refused, format!("lease {} is {state}", remote.lease))
+                .hint("only an active or paused lease can be updated"))
+        }
+    }
+}
+
+/// The transaction that agrees on another manifest within the same resources.
+fn manifest_step(chain: &Chain, lease: u64, manifest: &SaltedManifest) -> Step {
+    let call = ILeaseBook::setManifestHashCall { lease: U256::from(lease), manifestHash: manifest.hash() };
+    let doing = format!("change the manifest of lease {lease}");
+    Step::new("set_manifest_hash", doing, chain.book.lease_book, &call)
+}
+
+/// The amount that the wallet lacks for the new terms: for the price of the remaining time, and for the resource
+/// bracket (SP-25).
+async fn missing_deposit(
+    chain: &Chain,
+    words: &LeaseWords,
+    rate: Rate,
+    resources: &Resources,
+    token: &Token,
+) -> Result<U256> {
+    let (_, now) = chain.head().await?;
+    let terms = chain.tokens().termsWord().call().await.or_call("cannot read the market's terms")?;
+    let cents = bracket_steps(resources) * u64::from(TermsWord::read([terms]).bracket);
+    let bracket = chain
+        .tokens()
+        .unitsFor(U256::from(token.id), U256::from(cents))
+        .call()
+        .await
+        .or_call("cannot read the resource bracket")?;
+    let free = free_balance(chain, words.wallet, token).await?;
+    let left = |from: u64| {
+        words.end.saturating_sub(from.max(words.settled_to)).saturating_sub(u64::from(words.unbilled))
+    };
+    let lock = |rate, seconds| lock_of(rate, seconds, words.decimals, words.payer_fee);
+    // The transaction settles the old terms; it may be mined a little later than now.
+    let held = lock(words.rate(), left(now + MAX_INCLUSION_DELAY));
+    let needed = lock(rate, left(now));
+    Ok(bracket.max(needed).saturating_sub(free + held))
+}
+
+fn price_change(words: &LeaseWords, rate: Rate, token: &Token) -> Event {
+    let left = words.payable_seconds();
+    let (before, after) = (words.rate().gross(left, words.decimals), rate.gross(left, words.decimals));
+    Event::PriceChanged {
+        old: token.hourly(words.rate()),
+        new: token.hourly(rate),
+        difference: token.amount(after.abs_diff(before)),
+        is_refund: after < before,
+    }
+}

@@ -1,0 +1,63 @@
+//! Rents compute on Ionosphere: funds, quotes, orders and leases. `iono` and its portal are built on it.
+//!
+//! A [`Client`] places an order for a [`Manifest`], and gives handles of an [`Order`] or a [`Lease`]. Operations
+//! return typed results or an [`Error`], report progress as [`Event`]s, and can run in `tokio::spawn`. The modules
+//! [`chain`] and [`tx`] reach the contracts directly. `docs/client.md` is the manual.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/rent.rs")]
+//! ```
+
+pub mod account;
+pub mod allowance;
+mod amount;
+pub mod chain;
+mod client;
+mod draft;
+pub mod earnings;
+pub mod eras;
+mod error;
+mod event;
+#[doc(hidden)]
+pub mod files;
+#[cfg(test)]
+mod fixtures;
+pub mod funds;
+pub mod governance;
+pub mod lease;
+pub mod leases;
+pub mod licenses;
+pub mod light_nodes;
+mod local_account;
+pub mod manifest;
+pub mod market;
+pub mod offers;
+pub mod order;
+pub mod permit;
+mod prices;
+mod probe;
+pub mod providers;
+mod remote;
+pub mod rewards;
+pub mod slark;
+pub mod spon;
+pub mod staking;
+mod step;
+pub mod store;
+pub mod subnets;
+pub mod time;
+pub mod token;
+pub mod tx;
+
+pub use alloy::primitives::{Address, B256, U256};
+pub use alloy::signers::local::PrivateKeySigner;
+pub use iono_bindings::AddressBook;
+
+pub use self::amount::{Amount, HourlyRate};
+pub use self::client::{Client, ClientBuilder};
+pub use self::error::{Error, ErrorContext, ErrorKind, Result};
+pub use self::event::{Event, Level};
+pub use self::lease::Lease;
+pub use self::local_account::LocalAccount;
+pub use self::manifest::Manifest;
+pub use self::order::{Order, OrderOptions, PendingOrder};

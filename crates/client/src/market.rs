@@ -1,0 +1,193 @@
+//! The market: providers and free capacity from the registry, exact GPUs and price lists from the providers,
+//! and prices of recent bids.
+
+mod check;
+mod eligibility;
+mod quote;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use iono_matching::eligibility::in_region;
+use iono_primitives::{GpuModel, Region};
+use serde::Serialize;
+use ts_rs::TS;
+
+pub use self::check::{ManifestCheck, ManifestCost, ManifestSummary, ServiceImage};
+pub use self::eligibility::{Eligibility, TierEligibility};
+pub use self::quote::{ListedRange, PriceLists, Quote, QuoteOptions, RecentBids};
+use crate::client::Client;
+use crate::error::Result;
+use crate::event::Event;
+use crate::offers::{self, OfferSummary, Offers, ProviderOffer};
+use crate::prices::{BidPrices, gpu_label};
+pub use crate::prices::{PricePeriod, PriceRange, format_dollars};
+use crate::providers::{Provider, ProviderSummary};
+
+/// Number of past blocks whose bids count as recent, unless an option sets it.
+const RECENT_BLOCKS: u64 = 50_000;
+
+/// Which part of the market to read.
+#[derive(Debug, Clone)]
+pub struct MarketQuery {
+    /// Only providers with this GPU.
+    pub gpu: Option<GpuModel>,
+    /// Only providers of this region.
+    pub region: Option<Region>,
+    /// Number of past blocks whose bids count as recent.
+    pub blocks: u64,
+    /// How long providers have to give their prices.
+    pub timeout: Duration,
+}
+
+impl Default for MarketQuery {
+    fn default() -> Self {
+        Self { gpu: None, region: None, blocks: RECENT_BLOCKS, timeout: offers::ANSWER_TIMEOUT }
+    }
+}
+
+/// Who offers what, and at which prices.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Market {
+    /// The providers that match the query.
+    pub providers: Vec<Listing>,
+    /// Free capacity of those that may bid.
+    pub regions: Vec<RegionCapacity>,
+    /// Their free GPUs.
+    pub gpus: Vec<FreeGpus>,
+    /// Recent bids for a `unit`, and for each GPU model.
+    pub prices: BTreeMap<String, PriceRange>,
+    /// Bids for a unit over time.
+    pub price_history: Vec<PricePeriod>,
+    /// What a unit of capacity is.
+    pub unit: &'static str,
+}
+
+/// A provider on the market.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Listing {
+    /// What the chain says.
+    #[serde(flatten)]
+    pub registered: ProviderSummary,
+    /// What the provider says.
+    pub offer: Option<OfferSummary>,
+    /// Why it gave no answer.
+    pub offer_error: Option<String>,
+    /// Free and total GPUs by model, such as `2/4 h100-sxm-80gi`.
+    #[serde(skip)]
+    pub gpu_counts: String,
+}
+
+/// Free capacity in a region.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct RegionCapacity {
+    /// The region.
+    pub region: String,
+    /// Number of its providers.
+    pub providers: u32,
+    /// Free units of capacity.
+    pub free_units: u32,
+    /// Number of free GPUs.
+    pub free_gpus: u32,
+}
+
+/// Free GPUs of one model in one region.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct FreeGpus {
+    /// The model, or `mixed`.
+    pub model: String,
+    /// The region.
+    pub region: String,
+    /// Their number.
+    pub free: u32,
+}
+
+impl Client {
+    /// Reads the market. Needs no account.
+    pub async fn market(&self, query: &MarketQuery) -> Result<Market> {
+        let chain = self.chain();
+        let tokens = self.tokens().await?;
+        let (all, prices) =
+            tokio::try_join!(Provider::all(chain), BidPrices::recent(chain, &tokens, query.blocks))?;
+        let candidates: Vec<&Provider> = all.iter().filter(|provider| may_fit(provider, query)).collect();
+        self.emit(Event::AskingPrices);
+        let offers = offers::fetch(chain, candidates.clone(), query.timeout).await;
+        let shown: Vec<&Provider> =
+            candidates.into_iter().filter(|provider| fits(provider, query, &offers)).collect();
+        // Some nodes lack old blocks. All else is shown without them.
+        let history = prices.history(chain).await.unwrap_or_default();
+        let gpus = free_gpus(&shown, &offers, query.gpu.as_ref());
+        Ok(Market {
+            providers: shown.iter().map(|provider| listing(provider, &offers)).collect(),
+            regions: regions(&shown),
+            gpus: gpus.into_iter().map(|((model, region), free)| FreeGpus { model, region, free }).collect(),
+            prices: prices.classes(),
+            price_history: history,
+            unit: "1 CPU, 4 GiB memory, 64 GiB storage",
+        })
+    }
+}
+
+/// Whether a provider may match the filters, by the registry's data.
+fn may_fit(provider: &Provider, query: &MarketQuery) -> bool {
+    query.region.is_none_or(|region| in_region(region, provider.region()))
+        && query.gpu.as_ref().is_none_or(|gpu| provider.may_have_gpu(gpu))
+}
+
+/// Whether a provider matches the filters, by its own answer if there is one.
+fn fits(provider: &Provider, query: &MarketQuery, offers: &Offers) -> bool {
+    match (&query.gpu, offers.get(&provider.id)) {
+        (Some(gpu), Some(Ok(offer))) => offer.has_gpu(gpu),
+        _ => true,
+    }
+}
+
+/// Free GPUs by model and region, of providers that may bid. Exact where the provider answers.
+fn free_gpus(
+    shown: &[&Provider],
+    offers: &Offers,
+    wanted: Option<&GpuModel>,
+) -> BTreeMap<(String, String), u32> {
+    let mut free: BTreeMap<(String, String), u32> = BTreeMap::new();
+    for provider in shown.iter().filter(|provider| provider.state() == "open") {
+        let models: Vec<(String, u32)> = match offers.get(&provider.id) {
+            Some(Ok(offer)) => {
+                let fitting =
+                    offer.gpus.iter().filter(|(model, _)| wanted.is_none_or(|w| model.satisfies(w)));
+                fitting.map(|(model, (free, _))| (gpu_label(model).to_owned(), *free)).collect()
+            }
+            _ => vec![(provider.gpu_model_name(), provider.profile.free_gpus.into())],
+        };
+        for (model, count) in models.into_iter().filter(|(_, count)| *count > 0) {
+            let sum = free.entry((model, provider.region().to_string())).or_default();
+            *sum = sum.saturating_add(count);
+        }
+    }
+    free
+}
+
+fn regions(shown: &[&Provider]) -> Vec<RegionCapacity> {
+    let mut regions: BTreeMap<String, (u32, u32, u32)> = BTreeMap::new();
+    for provider in shown.iter().filter(|provider| provider.state() == "open") {
+        let (profile, sums) = (&provider.profile, regions.entry(provider.region().to_string()).or_default());
+        *sums = (sums.0 + 1, sums.1 + profile.free_units, sums.2 + u32::from(profile.free_gpus));
+    }
+    let capacity = |(region, (providers, free_units, free_gpus))| RegionCapacity {
+        region,
+        providers,
+        free_units,
+        free_gpus,
+    };
+    regions.into_iter().map(capacity).collect()
+}
+
+fn listing(provider: &Provider, offers: &Offers) -> Listing {
+    let answer = offers.get(&provider.id);
+    let offer = answer.and_then(|answer| answer.as_ref().ok());
+    Listing {
+        registered: provider.summary(),
+        offer: offer.map(ProviderOffer::summary),
+        offer_error: answer.and_then(|answer| answer.as_ref().err()).cloned(),
+        gpu_counts: offer.map_or_else(|| provider.format_gpus(), ProviderOffer::format_gpus),
+    }
+}

@@ -1,0 +1,64 @@
+//! Counts the registered providers that could take an order, and the reasons why the others cannot, by the chain's
+//! data.
+
+use std::collections::BTreeMap;
+
+use iono_matching::eligibility::why_not_any;
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::draft::OrderDraft;
+use crate::providers::Provider;
+
+/// Counts of providers that could take an order.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Eligibility {
+    /// All providers.
+    pub registered: usize,
+    /// Those that could bid.
+    pub eligible: usize,
+    /// The same by trust tier.
+    pub by_tier: Vec<TierEligibility>,
+    /// Number of the others, by the first requirement that they miss.
+    pub lacking: BTreeMap<&'static str, u32>,
+}
+
+/// The counts of one trust tier.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct TierEligibility {
+    /// The trust tier.
+    pub tier: u8,
+    /// Its providers that could bid.
+    pub eligible: u32,
+    /// All of its providers.
+    pub registered: u32,
+}
+
+/// Checks all providers against an order, and against the GPU model if the order asks for GPUs.
+pub(super) fn eligible_providers<'p>(
+    all: &'p [Provider],
+    draft: &OrderDraft,
+) -> (Vec<&'p Provider>, Eligibility) {
+    let (order, gpu) = (draft.order_words(), &draft.plan.resources.gpu_model);
+    let (mut eligible, mut tiers, mut lacking) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    for provider in all {
+        let tier = provider.profile.trust_tier;
+        let counts = tiers.entry(tier).or_insert(TierEligibility { tier, eligible: 0, registered: 0 });
+        counts.registered += 1;
+        let missed = match why_not_any(&order, draft.provider_filter.ids(), &provider.profile) {
+            Some(why) => Some(why.dimension()),
+            // The order on the chain has only a number of GPUs; the model is in the provider's record.
+            None => (order.gpus > 0 && !provider.may_have_gpu(gpu)).then_some("gpu_model"),
+        };
+        match missed {
+            Some(missed) => *lacking.entry(missed).or_default() += 1,
+            None => {
+                counts.eligible += 1;
+                eligible.push(provider);
+            }
+        }
+    }
+    let by_tier = tiers.into_values().collect();
+    let counts = Eligibility { registered: all.len(), eligible: eligible.len(), by_tier, lacking };
+    (eligible, counts)
+}

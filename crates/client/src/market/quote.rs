@@ -1,0 +1,174 @@
+//! The expected cost of a deployment by recent bids, or by the providers' price lists, and its maximum.
+
+use std::time::Duration;
+
+use iono_manifest::{Deployment, Diagnostic};
+use iono_primitives::Resources;
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::RECENT_BLOCKS;
+use super::eligibility::{Eligibility, eligible_providers};
+use crate::amount::{Amount, HourlyRate};
+use crate::client::Client;
+use crate::draft::{OrderDraft, Price, ProviderFilter};
+use crate::error::Result;
+use crate::event::Event;
+use crate::manifest::Manifest;
+use crate::offers::{self, Offers};
+use crate::prices::{BidPrices, PriceRange, dollars};
+use crate::providers::Provider;
+
+/// What a quote sets beside its manifest.
+#[derive(Debug, Clone)]
+pub struct QuoteOptions {
+    /// Token, highest price and duration.
+    pub price: Price,
+    /// Number of past blocks whose bids count as recent.
+    pub blocks: u64,
+    /// How long providers have to give their price lists, if there are no recent bids. `None` asks nobody.
+    pub timeout: Option<Duration>,
+}
+
+impl Default for QuoteOptions {
+    fn default() -> Self {
+        Self { price: Price::default(), blocks: RECENT_BLOCKS, timeout: Some(offers::ANSWER_TIMEOUT) }
+    }
+}
+
+/// What a deployment would cost.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Quote {
+    /// The resources of all services together.
+    #[ts(type = "unknown")]
+    pub resources: Resources,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The time that would be paid for.
+    pub duration_seconds: u32,
+    /// What such resources were offered for.
+    pub recent_bids: Option<RecentBids>,
+    /// What providers publish, if there are no recent bids.
+    pub price_lists: Option<PriceLists>,
+    /// The highest price that the tenant accepts.
+    pub max_rate_per_hour: HourlyRate,
+    /// The same in dollars, for display.
+    pub max_dollars_per_hour: f64,
+    /// Highest possible bill, without fees.
+    pub max_cost: Amount,
+    /// The payer's fee on that bill.
+    pub payer_fee: Amount,
+    /// The fee for deciding the order.
+    pub match_fee: Amount,
+    /// What the order reserves: bill and fees.
+    pub reserve: Amount,
+    /// Minimum free balance for any order.
+    pub min_deposit: Amount,
+    /// Minimum free balance for resources of this size (SP-25).
+    pub bracket: Amount,
+    /// The largest of reserve, minimum and bracket.
+    pub wallet_needs: Amount,
+    /// Who could take the order.
+    pub providers: Eligibility,
+    /// Features that no provider supports yet.
+    pub unavailable: Vec<Diagnostic>,
+}
+
+/// Prices by recent bids.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct RecentBids {
+    /// For an hour.
+    pub dollars_per_hour: PriceRange,
+    /// For the whole time.
+    pub dollars_in_all: PriceRange,
+}
+
+/// Prices by the providers' price lists, without ports.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct PriceLists {
+    /// Number of providers that were asked.
+    pub asked: usize,
+    /// Those that did not answer.
+    pub silent: usize,
+    /// Those with free capacity and prices.
+    pub with_room: usize,
+    /// Their prices.
+    pub dollars_per_hour: Option<ListedRange>,
+}
+
+/// The range of published prices.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct ListedRange {
+    /// The lowest price.
+    pub low: f64,
+    /// The median.
+    pub median: f64,
+    /// The highest price.
+    pub high: f64,
+}
+
+impl Client {
+    /// What a manifest would cost. Needs no account.
+    pub async fn quote(&self, manifest: &Manifest, options: &QuoteOptions) -> Result<Quote> {
+        let deployment = manifest.parse()?;
+        manifest.warn(self, &deployment.warnings);
+        manifest.warn(self, &deployment.unavailable);
+        self.estimate(&deployment, options).await
+    }
+
+    pub(crate) async fn estimate(&self, deployment: &Deployment, options: &QuoteOptions) -> Result<Quote> {
+        let (chain, tokens) = (self.chain(), self.tokens().await?);
+        let filter = ProviderFilter::from_names(chain, &deployment.providers).await?;
+        let draft = OrderDraft::new(deployment, &tokens, self.default_token(), &options.price, None, filter)?;
+        for note in &draft.notes {
+            self.emit(note.clone());
+        }
+        let cost = draft.cost(chain).await?;
+        let (prices, all) =
+            tokio::try_join!(BidPrices::recent(chain, &tokens, options.blocks), Provider::all(chain))?;
+        let (eligible, providers) = eligible_providers(&all, &draft);
+        if eligible.is_empty() && !all.is_empty() {
+            self.emit(Event::NoEligibleProvider);
+        }
+        let (token, resources) = (&draft.token, draft.plan.resources);
+        let range = prices.for_resources(&resources);
+        let price_lists = match (range, options.timeout) {
+            (None, Some(timeout)) => {
+                self.emit(Event::AskingPrices);
+                Some(price_lists(&offers::fetch(chain, eligible, timeout).await, &resources))
+            }
+            _ => None,
+        };
+        let hours = f64::from(draft.duration) / 3_600.0;
+        Ok(Quote {
+            resources,
+            token: token.symbol.clone(),
+            duration_seconds: draft.duration,
+            recent_bids: range
+                .map(|range| RecentBids { dollars_per_hour: range, dollars_in_all: range.times(hours) }),
+            price_lists,
+            max_rate_per_hour: token.hourly(draft.rate),
+            max_dollars_per_hour: dollars(draft.rate, token.price),
+            max_cost: token.amount(cost.gross),
+            payer_fee: token.amount(cost.payer_fee),
+            match_fee: token.amount(cost.match_fee),
+            reserve: token.amount(cost.reserve),
+            min_deposit: token.amount(cost.min_deposit),
+            bracket: token.amount(cost.bracket),
+            wallet_needs: token.amount(cost.needed()),
+            providers,
+            unavailable: deployment.unavailable.clone(),
+        })
+    }
+}
+
+fn price_lists(offers: &Offers, resources: &Resources) -> PriceLists {
+    let costs: Vec<f64> = offers.values().flatten().filter_map(|offer| offer.estimate(resources)).collect();
+    PriceLists {
+        asked: offers.len(),
+        silent: offers.values().filter(|answer| answer.is_err()).count(),
+        with_room: costs.len(),
+        dollars_per_hour: PriceRange::from_prices(costs)
+            .map(|PriceRange { low, median, high, .. }| ListedRange { low, median, high }),
+    }
+}

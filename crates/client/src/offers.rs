@@ -1,0 +1,328 @@
+//! Exact free capacity and price lists, which providers publish at `GET /v1/provider`. The answers are not
+//! trusted: invalid numbers and models are ignored.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::{StreamExt as _, stream};
+use iono_lease_api::{Capacity, GpuCount, PriceList, ProviderInfo};
+use iono_primitives::money::parse_decimal;
+use iono_primitives::{GpuModel, Resources};
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::chain::Chain;
+use crate::error::Result;
+use crate::prices::{format_dollars, gpu_label};
+use crate::providers::Provider;
+use crate::remote;
+
+/// Limit for a provider's answer, where no option sets it.
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Largest number of GPU models that are read per provider.
+const MAX_MODELS: usize = 64;
+/// Decimals that are read of a price.
+const PRICE_DECIMALS: u8 = 18;
+
+/// By provider id: its answer, or why there is none.
+pub type Offers = BTreeMap<u32, Result<ProviderOffer, String>>;
+
+/// A provider's published capacity and prices.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ProviderOffer {
+    free: Capacity,
+    /// Free and total GPUs by model.
+    pub gpus: BTreeMap<GpuModel, (u32, u32)>,
+    /// Its prices, if it publishes them.
+    pub prices: Option<ListPrices>,
+}
+
+/// Published prices in dollars an hour. They are only displayed; payments are calculated in integers.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
+pub struct ListPrices {
+    /// Of one core.
+    pub core: f64,
+    /// Of a GiB of memory.
+    pub memory_gib: f64,
+    /// `None` if it has no price for disk.
+    pub storage_gib: Option<f64>,
+    /// Of one GPU, by model.
+    #[ts(as = "BTreeMap<String, f64>")]
+    pub gpus: BTreeMap<GpuModel, f64>,
+}
+
+/// A provider's answer as a document.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct OfferSummary {
+    /// What it has free.
+    pub free: FreeCapacity,
+    /// Its GPUs.
+    pub gpus: Vec<OfferedGpus>,
+    /// Its prices, if it publishes them.
+    pub dollars_per_hour: Option<ListPrices>,
+}
+
+/// Free resources of a provider.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct FreeCapacity {
+    /// Thousandths of a core.
+    pub cpu_millicores: u64,
+    /// Memory in MiB.
+    pub memory_mib: u64,
+    /// Disk in MiB.
+    pub storage_mib: u64,
+    /// Public addresses to lease.
+    pub addresses: u32,
+}
+
+/// A provider's GPUs of one model.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct OfferedGpus {
+    /// The model.
+    #[ts(as = "String")]
+    pub model: GpuModel,
+    /// How many are free.
+    pub free: u32,
+    /// How many it has.
+    pub total: u32,
+}
+
+/// Queries many providers in parallel, each for at most `timeout`.
+pub async fn fetch<'p>(
+    chain: &Chain,
+    providers: impl IntoIterator<Item = &'p Provider>,
+    timeout: Duration,
+) -> Offers {
+    // Collected first: a stream with a closure over references would not be `Send`.
+    let answers: Vec<_> = providers.into_iter().map(|provider| ask(chain, provider, timeout)).collect();
+    stream::iter(answers).buffer_unordered(remote::CONCURRENT_REQUESTS).collect().await
+}
+
+async fn ask(chain: &Chain, provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOffer, String>) {
+    let answer = remote::query_provider(chain, provider, timeout, |api| async move { api.provider().await });
+    (provider.id, answer.await.map(|info| ProviderOffer::read(&info)))
+}
+
+impl ProviderOffer {
+    fn read(info: &ProviderInfo) -> Self {
+        let mut gpus: BTreeMap<GpuModel, (u32, u32)> = BTreeMap::new();
+        for (model, count) in parse_gpu_counts(&info.capacity.gpus) {
+            let total = &mut gpus.entry(model).or_default().1;
+            *total = total.saturating_add(count);
+        }
+        for (model, count) in parse_gpu_counts(&info.free.gpus) {
+            let free = &mut gpus.entry(model).or_default().0;
+            *free = free.saturating_add(count);
+        }
+        Self { free: info.free.clone(), gpus, prices: info.prices.as_ref().and_then(ListPrices::read) }
+    }
+
+    /// Whether it has GPUs of this model, free or not.
+    pub fn has_gpu(&self, wanted: &GpuModel) -> bool {
+        self.gpus.keys().any(|model| model.satisfies(wanted))
+    }
+
+    /// Free public addresses that a lease can have for itself.
+    pub fn addresses(&self) -> usize {
+        self.free.addresses as usize
+    }
+
+    /// The first resource that is short, described for people; `None` when everything fits.
+    pub fn missing_capacity(&self, wanted: &Resources) -> Option<String> {
+        let free = &self.free;
+        let amounts = [
+            ("CPU", "m", u64::from(wanted.cpu), free.cpu_millicores),
+            ("memory", " MiB", u64::from(wanted.memory), free.memory_mib),
+            ("storage", " MiB", u64::from(wanted.storage), free.storage_mib),
+        ];
+        let short = amounts.into_iter().find(|(_, _, wanted, free)| wanted > free);
+        if let Some((what, unit, wanted, free)) = short {
+            return Some(format!("{what}: {free}{unit} free of the {wanted}{unit} asked for"));
+        }
+        let fitting = self.gpus.iter().filter(|(model, _)| model.satisfies(&wanted.gpu_model));
+        let free = fitting.fold(0_u32, |sum, (_, (free, _))| sum.saturating_add(*free));
+        (u32::from(wanted.gpus) > free).then(|| {
+            let model = gpu_label(&wanted.gpu_model);
+            format!("GPUs: {free} free of the {} asked for ({model})", wanted.gpus)
+        })
+    }
+
+    /// The price of these resources in dollars an hour; `None` when they do not fit or a price is missing. Ports
+    /// and the provider's minimum price are not in the list and not included.
+    pub fn estimate(&self, wanted: &Resources) -> Option<f64> {
+        let free = &self.free;
+        let fits = free.cpu_millicores >= u64::from(wanted.cpu)
+            && free.memory_mib >= u64::from(wanted.memory)
+            && free.storage_mib >= u64::from(wanted.storage);
+        let list = self.prices.as_ref().filter(|_| fits)?;
+        let gpus =
+            if wanted.gpus == 0 { 0.0 } else { self.cheapest_gpu_price(wanted)? * f64::from(wanted.gpus) };
+        Some(
+            list.core * f64::from(wanted.cpu) / 1_000.0
+                + list.memory_gib * f64::from(wanted.memory) / 1_024.0
+                + list.storage_gib? * f64::from(wanted.storage) / 1_024.0
+                + gpus,
+        )
+    }
+
+    /// The price of one GPU of the cheapest matching model that has enough free ones.
+    fn cheapest_gpu_price(&self, wanted: &Resources) -> Option<f64> {
+        let list = self.prices.as_ref()?;
+        let fitting = self.gpus.iter().filter(|(model, (free, _))| {
+            *free >= u32::from(wanted.gpus) && model.satisfies(&wanted.gpu_model)
+        });
+        fitting.filter_map(|(model, _)| list.gpu(model)).min_by(f64::total_cmp)
+    }
+
+    /// Free and total GPUs by model, such as `2/4 h100-sxm-80gi, 1/1 rtx4090-24gi`.
+    pub fn format_gpus(&self) -> String {
+        let parts =
+            self.gpus.iter().map(|(model, (free, total))| format!("{free}/{total} {}", gpu_label(model)));
+        let parts: Vec<String> = parts.collect();
+        if parts.is_empty() { "–".to_owned() } else { parts.join(", ") }
+    }
+
+    /// The answer as a document.
+    pub fn summary(&self) -> OfferSummary {
+        let Capacity { cpu_millicores, memory_mib, storage_mib, addresses, .. } = self.free;
+        let gpus = self.gpus.iter().map(|(&model, &(free, total))| OfferedGpus { model, free, total });
+        OfferSummary {
+            free: FreeCapacity { cpu_millicores, memory_mib, storage_mib, addresses },
+            gpus: gpus.collect(),
+            dollars_per_hour: self.prices.clone(),
+        }
+    }
+}
+
+impl ListPrices {
+    fn read(list: &PriceList) -> Option<Self> {
+        let gpus = list.gpus.iter().take(MAX_MODELS);
+        Some(Self {
+            core: dollars(&list.core)?,
+            memory_gib: dollars(&list.memory_gib)?,
+            storage_gib: dollars(&list.storage_gib),
+            gpus: gpus.filter_map(|(model, price)| Some((model.parse().ok()?, dollars(price)?))).collect(),
+        })
+    }
+
+    /// The price of the most specific matching line, as the provider reads its own list: `a100` applies to
+    /// `a100-sxm-80gi` unless that has its own line.
+    fn gpu(&self, model: &GpuModel) -> Option<f64> {
+        let lines = self.gpus.iter().filter(|(line, _)| **line != GpuModel::ANY && model.satisfies(line));
+        lines.max_by_key(|(line, _)| line.as_str().len()).map(|(_, price)| *price)
+    }
+
+    /// Prices of a core, a GiB of memory, a GiB of disk, and GPUs, for tables.
+    pub fn columns(&self) -> [String; 4] {
+        let gpus: Vec<String> = self
+            .gpus
+            .iter()
+            .map(|(model, price)| format!("{} {}", gpu_label(model), format_dollars(*price)))
+            .collect();
+        let disk = self.storage_gib.map_or_else(|| "–".to_owned(), format_dollars);
+        let gpus = if gpus.is_empty() { "–".to_owned() } else { gpus.join(", ") };
+        [format_dollars(self.core), format_dollars(self.memory_gib), disk, gpus]
+    }
+}
+
+fn parse_gpu_counts(counts: &[GpuCount]) -> impl Iterator<Item = (GpuModel, u32)> {
+    counts.iter().take(MAX_MODELS).filter_map(|gpu| Some((gpu.model.parse().ok()?, gpu.count)))
+}
+
+/// Parses a price in dollars; `None` when it is not a decimal number.
+fn dollars(text: &str) -> Option<f64> {
+    parse_decimal(text, PRICE_DECIMALS).ok()?;
+    text.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy::primitives::Address;
+    use iono_primitives::ProviderId;
+
+    use super::*;
+
+    fn model(text: &str) -> GpuModel {
+        text.parse().unwrap()
+    }
+
+    fn gpu(model: &str, count: u32) -> GpuCount {
+        GpuCount { model: model.into(), count }
+    }
+
+    fn info() -> ProviderInfo {
+        let capacity = Capacity {
+            addresses: 2,
+            cpu_millicores: 16_000,
+            memory_mib: 65_536,
+            storage_mib: 1 << 20,
+            gpus: vec![gpu("h100-sxm-80gi", 4), gpu("rtx4090-24gi", 2), gpu("no model, this one", 9)],
+        };
+        let free =
+            Capacity { gpus: vec![gpu("h100-sxm-80gi", 1), gpu("rtx4090-24gi", 2)], ..capacity.clone() };
+        ProviderInfo {
+            provider: ProviderId(1),
+            software: "test".into(),
+            api: 1,
+            chain_id: 1,
+            lease_access: Address::ZERO,
+            region: "local".into(),
+            draining: false,
+            capacity,
+            free,
+            prices: Some(PriceList {
+                core: "0.01".into(),
+                memory_gib: "0.002".into(),
+                storage_gib: "0.0001".into(),
+                gpus: [("h100", "1.99"), ("rtx4090", "0.35"), ("rtx4090-24gi", "0.4"), ("a100", "cheap")]
+                    .map(|(model, price)| (model.into(), price.into()))
+                    .into(),
+            }),
+        }
+    }
+
+    #[test]
+    fn models_are_found_by_the_name_that_people_use() {
+        let offer = ProviderOffer::read(&info());
+        assert_eq!(offer.format_gpus(), "1/4 h100-sxm-80gi, 2/2 rtx4090-24gi");
+        assert!(
+            offer.has_gpu(&model("h100"))
+                && offer.has_gpu(&model("h100-80gi"))
+                && offer.has_gpu(&GpuModel::ANY)
+        );
+        assert!(!offer.has_gpu(&model("h100-pcie")) && !offer.has_gpu(&model("a100")));
+    }
+
+    #[test]
+    fn estimates_add_up_list_prices() {
+        let offer = ProviderOffer::read(&info());
+        let plain = Resources { cpu: 1_500, memory: 2_048, storage: 10_240, ..Resources::default() };
+        let near = |found: Option<f64>, wanted: f64| (found.unwrap() - wanted).abs() < 1e-9;
+        assert!(near(offer.estimate(&plain), 0.015 + 0.004 + 0.001));
+        let with = |gpus: u8, name: &str| Resources { gpus, gpu_model: model(name), ..plain };
+        assert!(near(offer.estimate(&with(1, "h100")), 0.02 + 1.99));
+        // The most specific matching line applies; without a requested model, the cheapest one.
+        assert!(near(offer.estimate(&with(2, "rtx4090")), 0.02 + 0.8));
+        assert!(near(offer.estimate(&with(1, "")), 0.02 + 0.4));
+        assert_eq!(offer.estimate(&with(2, "h100")), None, "one is free");
+        assert_eq!(offer.estimate(&Resources { cpu: 17_000, ..plain }), None);
+        assert_eq!(offer.missing_capacity(&plain), None);
+        assert_eq!(offer.missing_capacity(&with(1, "h100")), None);
+        assert!(offer.missing_capacity(&with(2, "h100")).unwrap().contains("1 free of the 2"));
+        let large = offer.missing_capacity(&Resources { memory: 70_000, ..plain }).unwrap();
+        assert_eq!(large, "memory: 65536 MiB free of the 70000 MiB asked for");
+        let silent = ProviderOffer { prices: None, ..offer };
+        assert_eq!(silent.estimate(&plain), None);
+    }
+
+    #[test]
+    fn invalid_prices_are_ignored() {
+        for text in ["", "-1", "1e400", "NaN", "inf", "1,5", "0x1"] {
+            assert_eq!(dollars(text), None, "{text}");
+        }
+        assert_eq!(dollars("0.025"), Some(0.025));
+        let mut odd = info();
+        odd.prices = Some(PriceList { core: "free".into(), ..odd.prices.unwrap() });
+        assert_eq!(ProviderOffer::read(&odd).prices, None);
+    }
+}

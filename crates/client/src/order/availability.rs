@@ -1,0 +1,78 @@
+//! Checks before an order is sent whether any provider can take it: the chain tells which ones may bid, and the
+//! providers report their free capacity. One suitable provider is enough.
+
+use futures::{StreamExt as _, stream};
+use iono_bindings::order_flags;
+use iono_matching::eligibility::why_not_any;
+
+use crate::chain::{CONCURRENT_READS, Chain};
+use crate::draft::{OrderDraft, ProviderFilter};
+use crate::error::{Error, ErrorKind, Result};
+use crate::offers;
+use crate::providers::{self, Provider};
+
+/// Largest number of reasons that are printed.
+const MAX_REASONS: usize = 5;
+
+/// Whether a provider can take the order.
+enum Availability {
+    Available,
+    Unavailable(String),
+    /// It does not answer, so its free capacity is not known.
+    Unknown,
+}
+
+/// Refuses an order that no provider can take. An empty market is accepted, because a provider may join.
+pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft) -> Result<()> {
+    let ids: Vec<u32> = match &draft.provider_filter {
+        ProviderFilter::Allowed(ids) => ids.clone(),
+        _ => {
+            let count = providers::count(chain).await?;
+            // Start with a random provider to spread the load.
+            let first = if count == 0 { 0 } else { rand::random_range(0..count) };
+            (0..count).map(|place| (first + place) % count + 1).collect()
+        }
+    };
+    let mut checks =
+        stream::iter(ids).map(|id| check_provider(chain, draft, id)).buffer_unordered(CONCURRENT_READS);
+    let mut reasons = Vec::new();
+    let mut all_known = true;
+    while let Some(availability) = checks.next().await {
+        match availability? {
+            Availability::Available => return Ok(()),
+            Availability::Unavailable(why) => reasons.push(why),
+            Availability::Unknown => all_known = false,
+        }
+    }
+    if !all_known || reasons.is_empty() {
+        return Ok(());
+    }
+    let more = reasons.len().saturating_sub(MAX_REASONS);
+    reasons.truncate(MAX_REASONS);
+    let more = if more == 0 { String::new() } else { format!("\nand {more} more") };
+    Err(Error::new(
+        ErrorKind::NoMatch,
+        format!("nobody can take this order now:\n{}{more}", reasons.join("\n")),
+    )
+    .hint("nothing was sent and nothing is paid; `iono market` shows who offers what"))
+}
+
+async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32) -> Result<Availability> {
+    let provider = Provider::load(chain, id).await?;
+    let unavailable = |why: String| Ok(Availability::Unavailable(format!("provider {id}: {why}")));
+    if let Some(why) = why_not_any(&draft.order_words(), draft.provider_filter.ids(), &provider.profile) {
+        return unavailable(why.to_string());
+    }
+    let resources = &draft.plan.resources;
+    if resources.gpus > 0 && !provider.may_have_gpu(&resources.gpu_model) {
+        return unavailable(format!("it has no {}", resources.gpu_model.as_str()));
+    }
+    // Only gateways know the free capacity of their light nodes.
+    if draft.flags & order_flags::FIZZ != 0 {
+        return Ok(Availability::Available);
+    }
+    match offers::fetch(chain, [&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {
+        Some(Ok(offer)) => offer.missing_capacity(resources).map_or(Ok(Availability::Available), unavailable),
+        _ => Ok(Availability::Unknown),
+    }
+}

@@ -1,0 +1,250 @@
+//! An order from its block until its workload answers.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::B256;
+use iono_bindings::{IOrderBook, LeaseWords};
+use iono_primitives::Region;
+use serde::Serialize;
+
+use crate::amount::HourlyRate;
+use crate::chain::{Chain, topic};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::{Event, OrderCost};
+use crate::funds::wallets_of;
+use crate::lease::{PublicPort, terms};
+use crate::remote::Permission;
+use crate::store::DeploymentRecord;
+use crate::tx::StepReceipt;
+
+/// How long to wait until an order that a re-org removed is in a block again.
+const REORG_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Time of each step in seconds since the order was placed or resumed.
+#[derive(Debug, Clone, Copy, Default, Serialize)]
+pub struct Seconds {
+    /// Until the order was in a block.
+    pub order: f64,
+    /// Until the lease existed.
+    pub lease: f64,
+    /// Until the provider had confirmed.
+    pub confirm: f64,
+    /// Until the provider had the manifest.
+    pub manifest: f64,
+    /// Until every replica served and every URL answered.
+    pub ready: f64,
+    /// From sending the manifest to the first answer of the first URL; absent without URLs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub manifest_to_http: Option<f64>,
+}
+
+/// The blocks in which a deployment took its steps.
+#[derive(Debug, Clone, Serialize)]
+pub struct Blocks {
+    /// Of the order.
+    pub order: u64,
+    /// Of the match.
+    pub lease: Option<u64>,
+    /// Of the provider's confirmation.
+    pub confirm: Option<u64>,
+}
+
+/// A lease whose workload is ready.
+#[derive(Debug, Clone, Serialize)]
+pub struct Deployed {
+    /// The order's number.
+    pub order: u64,
+    /// The lease's number.
+    pub lease: u64,
+    /// The escrow wallet's number.
+    pub wallet: u64,
+    /// The provider's number.
+    pub provider: u32,
+    /// Address of the provider's lease API.
+    pub endpoint: String,
+    /// The provider's region.
+    #[serde(skip)]
+    pub region: Region,
+    /// Symbol of the payment token.
+    pub token: String,
+    /// The price, before fees.
+    pub rate_per_hour: HourlyRate,
+    /// The time that is paid for.
+    #[serde(skip)]
+    pub duration_seconds: u32,
+    /// End of the paid time in unix seconds.
+    pub ends_at: u64,
+    /// Salted hash of the manifest.
+    pub manifest_hash: B256,
+    /// Public URLs.
+    pub urls: Vec<String>,
+    /// Public ports.
+    pub ports: Vec<PublicPort>,
+    /// Leased addresses.
+    pub ips: Vec<String>,
+    /// The block of each step.
+    pub blocks: Blocks,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+    /// The order's amounts; `None` when it was resumed.
+    pub money: Option<OrderCost>,
+    /// The time of each step.
+    pub seconds: Seconds,
+}
+
+/// An order that is in a block. Dropping it ends nothing: [`Client::resume`] continues with it.
+#[must_use = "the provider gets the manifest only in `wait`"]
+pub struct PendingOrder {
+    pub(super) client: Client,
+    /// 0 until the order is placed.
+    pub(super) id: u64,
+    pub(super) record: DeploymentRecord,
+    pub(super) seconds: Seconds,
+    pub(super) receipts: Vec<StepReceipt>,
+    pub(super) cost: Option<OrderCost>,
+    started: Instant,
+    timeout: Duration,
+}
+
+impl PendingOrder {
+    pub(super) fn new(client: &Client, record: DeploymentRecord, timeout: Duration) -> Self {
+        Self {
+            client: client.clone(),
+            id: record.order.unwrap_or_default(),
+            record,
+            seconds: Seconds::default(),
+            receipts: Vec::new(),
+            cost: None,
+            started: Instant::now(),
+            timeout,
+        }
+    }
+
+    /// The number of the order, and of its lease. A re-org can still change it.
+    pub fn id(&self) -> u64 {
+        self.id
+    }
+
+    /// Waits for the lease, sends the manifest, and waits until the workload answers. After a failure the lease may
+    /// go on and be billed: [`Client::resume`] continues, [`Lease::close`](crate::Lease::close) ends it.
+    pub async fn wait(mut self) -> Result<Deployed> {
+        let done = self.run_steps().await;
+        // An ended order or lease cannot be resumed.
+        if done.as_ref().is_err_and(|failure| failure.kind == ErrorKind::NoMatch) {
+            self.client.store().remove_deployment(self.record.hash).await?;
+        }
+        // The provider has the manifest: an update can fix the workload, resuming cannot.
+        if done.as_ref().is_err_and(|failure| failure.kind == ErrorKind::Workload) {
+            self.record.done = true;
+            self.client.store().save_deployment(&self.record).await?;
+        }
+        if done.as_ref().is_err_and(|failure| matches!(failure.kind, ErrorKind::Provider | ErrorKind::Rpc)) {
+            self.client.emit(Event::LeaseContinues { lease: self.id });
+        }
+        done
+    }
+
+    async fn run_steps(&mut self) -> Result<Deployed> {
+        let tokens = self.client.tokens().await?;
+        let words = self.wait_for_lease().await?;
+        let order = self.id;
+        let (lease_block, confirm_block) = terms::lease_blocks(self.client.chain(), order).await?;
+        let order_block = terms::load(self.client.chain(), order).await?.order_block;
+        let remote = self.client.lease(order).connect(Permission::Write).await?;
+        let endpoints = self.start(&remote, &self.record.salted()?).await?;
+        self.record.done = true;
+        self.client.store().save_deployment(&self.record).await?;
+
+        let token = tokens.by_id(words.token)?;
+        Ok(Deployed {
+            order,
+            lease: order,
+            wallet: words.wallet,
+            provider: words.provider,
+            region: remote.provider.region(),
+            endpoint: remote.provider.record.endpoint,
+            token: token.symbol.clone(),
+            rate_per_hour: token.hourly(words.rate()),
+            duration_seconds: words.duration,
+            ends_at: words.end,
+            manifest_hash: self.record.hash,
+            urls: endpoints.urls,
+            ports: endpoints.ports,
+            ips: endpoints.ips,
+            blocks: Blocks { order: order_block, lease: lease_block, confirm: confirm_block },
+            transactions: std::mem::take(&mut self.receipts),
+            money: self.cost.take(),
+            seconds: self.seconds,
+        })
+    }
+
+    /// Waits for the confirmed lease. Starts again when a re-org removes the order or gives its number to another
+    /// one.
+    async fn wait_for_lease(&mut self) -> Result<LeaseWords> {
+        loop {
+            let order = self.id;
+            match self.follow_order(order).await {
+                Ok(words) if order_of(self.client.chain(), &self.record).await? == Some(order) => {
+                    return Ok(words);
+                }
+                Err(failure) if failure.kind != ErrorKind::NotFound => return Err(failure),
+                _ => {}
+            }
+            self.client.emit(Event::Reorganised { order });
+            self.id = self.find_after_reorg().await?;
+            self.record.order = Some(self.id);
+            self.client.store().save_deployment(&self.record).await?;
+        }
+    }
+
+    /// Waits until an order that a re-org removed is in another block, which normally happens.
+    async fn find_after_reorg(&self) -> Result<u64> {
+        let until = Instant::now() + REORG_TIMEOUT;
+        while Instant::now() < until {
+            if let Some(order) = order_of(self.client.chain(), &self.record).await? {
+                return Ok(order);
+            }
+            tokio::time::sleep(REORG_TIMEOUT / 20).await;
+        }
+        Err(Error::new(
+            ErrorKind::NoMatch,
+            "a re-organisation of the chain took the order away; nothing was paid",
+        )
+        .hint("deploy again"))
+    }
+
+    pub(super) fn elapsed_seconds(&self) -> f64 {
+        self.started.elapsed().as_secs_f64()
+    }
+
+    /// Fails after the deployment's deadline; the deployment can be resumed.
+    pub(super) fn check_deadline(&self, waiting_for: &str) -> Result<()> {
+        if self.started.elapsed() < self.timeout {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Timeout, format!("gave up waiting for {waiting_for}"))
+            .hint("`iono deploy --resume` continues; --timeout waits longer"))
+    }
+}
+
+/// Finds the order or lease of a stored manifest. The stored number is checked against the chain, because a re-org
+/// may have changed it, and an update may never have been mined.
+pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result<Option<u64>> {
+    if let Some(order) = record.order {
+        match terms::load(chain, order).await {
+            Ok(terms) if terms.manifest_hash == record.hash => return Ok(Some(order)),
+            Err(failure) if failure.kind != ErrorKind::NotFound => return Err(failure),
+            _ => {}
+        }
+    }
+    for wallet in wallets_of(chain, record.account).await? {
+        let topics = [None, topic(wallet), None];
+        let orders = chain.all_events::<IOrderBook::OrderCreated>(chain.book.order_book, topics).await?;
+        let found = orders.into_iter().find(|(event, _)| event.spec.manifestHash == record.hash);
+        if let Some((event, _)) = found {
+            return Ok(Some(event.order.saturating_to()));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,290 @@
+//! Places the order: chooses the wallet, deposits missing funds, and needs only one signature if the token has a
+//! permit.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::{Address, B256, U256};
+use alloy::providers::Provider as _;
+use iono_bindings::IOrderBook;
+use iono_primitives::Region;
+
+use super::addresses::filter_providers;
+use super::availability::require_provider;
+use super::pending::PendingOrder;
+use crate::allowance;
+use crate::chain::{CallContext, Chain};
+use crate::client::Client;
+use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::event::{Event, OrderCost};
+use crate::funds::{free_balance, wallets_of};
+use crate::manifest::Manifest;
+use crate::permit::SignedPermit;
+use crate::store::DeploymentRecord;
+use crate::token::Token;
+use crate::tx::{Step, StepReceipt};
+
+/// Attempts when another operation of the same key moves funds in the meantime.
+const MAX_ATTEMPTS: u32 = 5;
+
+/// How long to wait for pending transactions of other operations.
+const PENDING_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// What an order sets beside its manifest.
+#[derive(Debug, Clone)]
+pub struct OrderOptions {
+    /// Token, highest price and duration.
+    pub price: Price,
+    /// The escrow wallet that pays; else the client's, the account's richest, or a new one.
+    pub wallet: Option<u64>,
+    /// Who may bid.
+    pub providers: ProviderFilter,
+    /// Only providers of this region, in place of the manifest's.
+    pub region: Option<Region>,
+    /// Only providers whose hardware Slark operators have checked.
+    pub verified: bool,
+    /// How long it may take until the workload is ready; ten minutes by default.
+    pub timeout: Duration,
+}
+
+impl Default for OrderOptions {
+    fn default() -> Self {
+        Self {
+            price: Price::default(),
+            wallet: None,
+            providers: ProviderFilter::Anyone,
+            region: None,
+            verified: false,
+            timeout: Duration::from_secs(600),
+        }
+    }
+}
+
+impl Client {
+    /// Orders a manifest's resources, and deposits what the wallet lacks. Returns when the order is in a block.
+    pub async fn place_order(&self, manifest: &Manifest, options: &OrderOptions) -> Result<PendingOrder> {
+        let (chain, tokens) = (self.chain(), self.tokens().await?);
+        let account = self.account().await?.address();
+        let mut deployment = manifest.deployable(self)?;
+        deployment.verified |= options.verified;
+        let filter = match &options.providers {
+            ProviderFilter::Anyone => ProviderFilter::from_names(chain, &deployment.providers).await?,
+            listed => listed.clone(),
+        };
+        let filter = filter_providers(chain, &deployment, filter).await?;
+        let draft = OrderDraft::new(
+            &deployment,
+            &tokens,
+            self.default_token(),
+            &options.price,
+            options.region,
+            filter,
+        )?;
+        for note in &draft.notes {
+            self.emit(note.clone());
+        }
+        let salted = manifest.with_new_salt(&deployment)?;
+        let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
+
+        self.report_unfinished().await?;
+        require_provider(chain, &draft).await?;
+        let mut order = PendingOrder::new(self, record, options.timeout);
+        order.place(&draft, options.wallet).await?;
+        Ok(order)
+    }
+}
+
+/// The available funds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Funds {
+    /// The escrow wallet; 0 if the order has to create one.
+    wallet: u64,
+    /// Its free balance.
+    free: U256,
+    /// The account's balance outside of escrow.
+    held: U256,
+}
+
+impl PendingOrder {
+    /// Places the order and waits until it is in a block.
+    async fn place(&mut self, draft: &OrderDraft, wallet: Option<u64>) -> Result<()> {
+        let cost = draft.cost(self.client.chain()).await?;
+        let mut funds = self.funds(wallet, &draft.token).await?;
+        let mut attempts = 1;
+        let sent = loop {
+            match self.send_order(draft, &cost, funds).await {
+                Ok(sent) => break sent,
+                // Two deployments at the same time may count on the same funds: read the balances again.
+                Err(failure) if matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds) => {
+                    let has_waited = self.wait_for_pending().await?;
+                    let now = self.funds(wallet, &draft.token).await?;
+                    if attempts >= MAX_ATTEMPTS || (now == funds && !has_waited) {
+                        return Err(failure);
+                    }
+                    (funds, attempts) = (now, attempts + 1);
+                }
+                Err(failure) => return Err(failure),
+            }
+        };
+        let created = sent
+            .event::<IOrderBook::OrderCreated>()
+            .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no order"))?;
+        let order: u64 = created.order.saturating_to();
+        (self.id, self.record.order) = (order, Some(order));
+        self.client.store().save_deployment(&self.record).await?;
+        self.seconds.order = self.elapsed_seconds();
+        let reserve = draft.token.amount(cost.reserve);
+        self.client.emit(Event::Ordered { order, block: sent.block, reserve });
+        self.receipts.push(sent);
+        Ok(())
+    }
+
+    /// Waits for pending transactions of this key; returns whether there were any.
+    async fn wait_for_pending(&self) -> Result<bool> {
+        let (rpc, account) = (&self.client.chain().rpc, self.record.account);
+        let until = Instant::now() + PENDING_TIMEOUT;
+        let mut has_waited = false;
+        while Instant::now() < until {
+            let (sent, mined) =
+                tokio::try_join!(async { rpc.get_transaction_count(account).pending().await }, async {
+                    rpc.get_transaction_count(account).await
+                })
+                .or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?;
+            if sent <= mined {
+                break;
+            }
+            has_waited = true;
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        Ok(has_waited)
+    }
+
+    async fn funds(&self, wallet: Option<u64>, token: &Token) -> Result<Funds> {
+        let (chain, owner) = (self.client.chain(), self.record.account);
+        let (wallet, free) = paying_wallet(self.client.wallet(wallet), chain, owner, token).await?;
+        Ok(Funds { wallet, free, held: token.balance(chain, owner).await? })
+    }
+
+    /// Reports the cost and sends the order once.
+    async fn send_order(&mut self, draft: &OrderDraft, cost: &Cost, funds: Funds) -> Result<StepReceipt> {
+        let (chain, token, owner) = (self.client.chain(), &draft.token, self.record.account);
+        let missing = cost.needed().saturating_sub(funds.free);
+        if funds.held < missing {
+            return Err(insufficient_funds(token, cost, funds.wallet, funds.free, owner, funds.held));
+        }
+        let amounts = OrderCost {
+            max_cost: token.amount(cost.gross),
+            payer_fee: token.amount(cost.payer_fee),
+            match_fee: token.amount(cost.match_fee),
+            reserve: token.amount(cost.reserve),
+            deposit: token.amount(missing),
+        };
+        self.cost = Some(amounts.clone());
+        let (rate, seconds) = (token.hourly(draft.rate), draft.duration);
+        self.client.emit(Event::OrderPriced { cost: Box::new(amounts), rate, seconds });
+        if !missing.is_zero() {
+            let (amount, wallet) = (token.amount(missing), (funds.wallet != 0).then_some(funds.wallet));
+            self.client.emit(Event::Depositing { amount, wallet, reason: explain_needed(cost) });
+        }
+        self.client.emit(Event::Ordering);
+        let sender = self.client.sender().await?;
+        let (terms, spec) = (draft.terms(funds.wallet), draft.spec(self.record.hash));
+        let step = if missing.is_zero() {
+            let call = IOrderBook::createOrderCall { terms, spec };
+            Step::new("create_order", "order", chain.book.order_book, &call)
+        } else {
+            let (escrow, sent) = (chain.book.escrow, &mut self.receipts);
+            let permit = allowance::permit_or_approve(chain, &sender, token, escrow, missing, sent).await?;
+            // If the allowance exists, an empty permit is sent, which the contract ignores.
+            let permit =
+                permit.unwrap_or(SignedPermit { deadline: U256::ZERO, v: 0, r: B256::ZERO, s: B256::ZERO });
+            let call = IOrderBook::permitAndCreateCall {
+                terms,
+                spec,
+                amount: missing,
+                deadline: permit.deadline,
+                v: permit.v,
+                r: permit.r,
+                s: permit.s,
+            };
+            Step::new("permit_and_create", "order", chain.book.order_book, &call)
+        };
+        // Saved before the order is sent, so that it can be resumed if this process dies.
+        if !self.client.is_dry_run() {
+            self.client.store().save_deployment(&self.record).await?;
+        }
+        let sent = sender.send_last(step).await;
+        // A refused order cannot be resumed. After a timeout it may still be mined.
+        if sent.as_ref().is_err_and(|failure| {
+            matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
+        }) {
+            self.client.store().remove_deployment(self.record.hash).await?;
+        }
+        sent
+    }
+}
+
+/// Names the rule that decides how much the wallet must have.
+fn explain_needed(cost: &Cost) -> String {
+    let needed = cost.needed();
+    if needed == cost.reserve {
+        "its price for the whole time, and fees".to_owned()
+    } else if needed == cost.bracket {
+        format!("resources of this size ask for ${} in the wallet", cost.bracket_cents / 100)
+    } else {
+        "the least that any order needs".to_owned()
+    }
+}
+
+/// The paying wallet and its free balance: the requested wallet, else the owner's wallet with the highest balance,
+/// else 0 for a new one.
+async fn paying_wallet(
+    asked: Option<u64>,
+    chain: &Chain,
+    owner: Address,
+    token: &Token,
+) -> Result<(u64, U256)> {
+    if let Some(wallet) = asked {
+        let holder = chain
+            .escrow()
+            .ownerOf(U256::from(wallet))
+            .call()
+            .await
+            .or_call("cannot read the wallet's owner")?;
+        if holder != owner {
+            return Err(Error::new(ErrorKind::Refused, format!("{owner} does not own wallet {wallet}"))
+                .hint("`iono wallets` lists yours; --wallet names another one"));
+        }
+        return Ok((wallet, free_balance(chain, wallet, token).await?));
+    }
+    let mut best = (0, U256::ZERO);
+    for wallet in wallets_of(chain, owner).await? {
+        let free = free_balance(chain, wallet, token).await?;
+        if best.0 == 0 || free > best.1 {
+            best = (wallet, free);
+        }
+    }
+    Ok(best)
+}
+
+fn insufficient_funds(
+    token: &Token,
+    cost: &Cost,
+    wallet: u64,
+    free: U256,
+    owner: Address,
+    held: U256,
+) -> Error {
+    let (needed, why) = (cost.needed(), explain_needed(cost));
+    let place = if wallet == 0 {
+        "there is no wallet yet".to_owned()
+    } else {
+        format!("wallet {wallet} has {}", token.show(free))
+    };
+    Error::new(
+        ErrorKind::Funds,
+        format!("the order needs {} ({why}); {place}, and {owner} holds {}", token.show(needed), token.show(held)),
+    )
+    .hint("send tokens to this address (`iono faucet` on a devnet), or order less with --duration or --max-rate")
+}

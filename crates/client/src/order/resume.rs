@@ -1,0 +1,101 @@
+//! Interrupted deployments: what remains of them, and how they continue.
+
+use std::time::Duration;
+
+use iono_identity::unix_now;
+use iono_primitives::{LeaseState, OrderState};
+
+use super::pending::{Deployed, PendingOrder, order_of};
+use crate::client::Client;
+use crate::error::Result;
+use crate::event::{Event, Unfinished};
+use crate::leases::{lease_words, order_words};
+use crate::store::DeploymentRecord;
+
+/// Seconds after which an order that is in no block is considered lost.
+const UNMINED_ORDER_TIMEOUT: u64 = 3_600;
+
+impl Client {
+    /// Continues the account's interrupted deployments, each for at most `timeout`. Those of another running process
+    /// are left to it; those of this process are not, so call it while no [`PendingOrder`] waits. If one fails, the
+    /// others are still tried, and the last error is returned.
+    pub async fn resume(&self, timeout: Duration) -> Result<Vec<Deployed>> {
+        // A key that cannot sign is reported once, before any wait.
+        self.account().await?;
+        let (mut deployed, mut failed) = (Vec::new(), None);
+        for mut record in self.unfinished().await? {
+            if record.is_in_progress() {
+                self.emit(Event::SkippedInProgress);
+                continue;
+            }
+            let Some(order) = order_of(self.chain(), &record).await? else {
+                if may_be_mined(&record) {
+                    self.emit(Event::SkippedUnmined);
+                } else {
+                    // It never reached a block, so nothing can be continued and nothing was paid.
+                    self.store().remove_deployment(record.hash).await?;
+                }
+                continue;
+            };
+            (record.order, record.process) = (Some(order), Some(std::process::id()));
+            self.store().save_deployment(&record).await?;
+            self.emit(Event::Resuming { order });
+            match PendingOrder::new(self, record, timeout).wait().await {
+                Ok(done) => deployed.push(done),
+                Err(error) => {
+                    self.emit(Event::ResumeFailed { order, error: error.clone() });
+                    failed = Some(error);
+                }
+            }
+        }
+        if failed.is_none() && deployed.is_empty() {
+            self.emit(Event::NothingToResume);
+        }
+        failed.map_or(Ok(deployed), Err)
+    }
+
+    /// The account's stored deployments that have not finished, oldest first.
+    pub async fn unfinished(&self) -> Result<Vec<DeploymentRecord>> {
+        let (account, mut records) = (self.address().await?, self.records().await?);
+        records.retain(|record| record.account == account && !record.done);
+        Ok(records)
+    }
+
+    /// What remains of a deployment on the chain; `None` if its order was never mined, or has ended with its lease.
+    pub async fn state_of(&self, record: &DeploymentRecord) -> Result<Option<Unfinished>> {
+        let chain = self.chain();
+        let Some(order) = order_of(chain, record).await? else {
+            return Ok(may_be_mined(record).then_some(Unfinished::Unmined));
+        };
+        let words = order_words(chain, order).await?;
+        Ok(match words.order_state() {
+            Some(OrderState::Open) => Some(Unfinished::Open { order, close_block: words.close_block }),
+            Some(OrderState::Matched) => match lease_words(chain, order).await?.lease_state() {
+                Some(LeaseState::Closed) => None,
+                state => {
+                    Some(Unfinished::Leased { lease: order, is_billed: state == Some(LeaseState::Active) })
+                }
+            },
+            _ => None,
+        })
+    }
+
+    /// Reports earlier interrupted deployments. Records of ended ones are removed, since they may contain secrets.
+    pub(super) async fn report_unfinished(&self) -> Result<()> {
+        for record in self.unfinished().await? {
+            if record.is_in_progress() {
+                continue;
+            }
+            match self.state_of(&record).await? {
+                Some(Unfinished::Unmined) => {}
+                Some(deployment) => self.emit(Event::FoundUnfinished { deployment }),
+                None => self.store().remove_deployment(record.hash).await?,
+            }
+        }
+        Ok(())
+    }
+}
+
+fn may_be_mined(record: &DeploymentRecord) -> bool {
+    unix_now().saturating_sub(record.created) < UNMINED_ORDER_TIMEOUT
+}

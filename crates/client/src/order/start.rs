@@ -1,0 +1,162 @@
+//! From the confirmed lease to the running workload: sends the manifest, and waits until all replicas are ready
+//! and the URLs answer.
+
+use std::time::{Duration, Instant};
+
+use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest};
+use iono_primitives::LeaseState;
+use url::Url;
+
+use super::pending::PendingOrder;
+use crate::error::Result;
+use crate::event::Event;
+use crate::lease::endpoints::WorkloadEndpoints;
+use crate::lease::manifest::{is_behind, put_manifest};
+use crate::lease::problems::ProblemTracker;
+use crate::leases::lease_words;
+use crate::probe::Probe;
+use crate::remote::{self, RemoteLease};
+
+/// Interval of status requests. It is short because users wait for the first answer.
+const STATUS_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval at which a URL is tried.
+const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+
+impl PendingOrder {
+    /// Sends the manifest and waits until the workload is ready.
+    pub(super) async fn start(
+        &mut self,
+        remote: &RemoteLease,
+        manifest: &SaltedManifest,
+    ) -> Result<WorkloadEndpoints> {
+        self.client.emit(Event::SendingManifest);
+        let started = Instant::now();
+        put_manifest(remote, manifest).await?;
+        self.seconds.manifest = self.elapsed_seconds();
+        self.client.emit(Event::ManifestSent);
+        let mut answered = false;
+        let mut problems = ProblemTracker::default();
+        loop {
+            if let Some(status) = self.poll_status(remote, manifest).await? {
+                if let Some(failure) =
+                    problems.update(&status, Instant::now(), |event| self.client.emit(event))
+                {
+                    return Err(failure);
+                }
+                let endpoints = WorkloadEndpoints::from_services(&status.services);
+                if !answered && let Some(url) = endpoints.urls.first().and_then(|url| url.parse::<Url>().ok())
+                {
+                    answered = self.probe_first_url(&url).await?;
+                    if answered {
+                        self.seconds.manifest_to_http = Some(started.elapsed().as_secs_f64());
+                    }
+                }
+                if is_ready(&status)
+                    && (answered || endpoints.urls.is_empty())
+                    && self.probe_other_urls(&endpoints).await?
+                {
+                    self.seconds.ready = self.elapsed_seconds();
+                    self.client.emit(Event::Ready { url: endpoints.urls.first().cloned() });
+                    return Ok(endpoints);
+                }
+            }
+            let waiting_for = problems.describe().map(|why| format!("the workload: {why}"));
+            self.check_deadline(waiting_for.as_deref().unwrap_or("the workload"))?;
+            tokio::time::sleep(STATUS_INTERVAL).await;
+        }
+    }
+
+    /// The lease's status at the provider; `None` while the provider does not answer. Fails when the lease is
+    /// closed.
+    async fn poll_status(
+        &self,
+        remote: &RemoteLease,
+        manifest: &SaltedManifest,
+    ) -> Result<Option<LeaseStatus>> {
+        match remote.api.status(remote.lease).await {
+            Ok(status) => {
+                if status.state == LeaseState::Closed {
+                    let words = lease_words(self.client.chain(), remote.lease.0).await?;
+                    return Err(self.closed_failure(remote.lease.0, &words).await);
+                }
+                if status.paused_reason == Some(PausedReason::AwaitingManifest) {
+                    put_manifest(remote, manifest).await?;
+                }
+                self.client.emit(Event::Starting { services: status.services.clone() });
+                Ok(Some(status))
+            }
+            Err(error) if is_behind(&error) => {
+                let words = lease_words(self.client.chain(), remote.lease.0).await?;
+                if words.lease_state() == Some(LeaseState::Closed) {
+                    return Err(self.closed_failure(remote.lease.0, &words).await);
+                }
+                Ok(None)
+            }
+            Err(error) => Err(remote::failure("the provider does not say how the lease is", error)),
+        }
+    }
+
+    /// Tries the first URL repeatedly for a second.
+    async fn probe_first_url(&self, url: &Url) -> Result<bool> {
+        let probe = Probe::new(std::slice::from_ref(url))?;
+        let until = Instant::now() + Duration::from_secs(1);
+        while Instant::now() < until {
+            if probe.status(url).await.is_some() {
+                return Ok(true);
+            }
+            tokio::time::sleep(PROBE_INTERVAL).await;
+        }
+        Ok(false)
+    }
+
+    /// Tries all other URLs once.
+    async fn probe_other_urls(&self, endpoints: &WorkloadEndpoints) -> Result<bool> {
+        let urls: Vec<Url> = endpoints.urls.iter().skip(1).filter_map(|url| url.parse().ok()).collect();
+        let probe = Probe::new(&urls)?;
+        for url in &urls {
+            // The tenant's own domains may not point to the provider yet, so they are skipped.
+            if url.host_str().is_some_and(|host| !is_provider_domain(host, endpoints)) {
+                continue;
+            }
+            if probe.status(url).await.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Whether a host is in the same domain as the first URL, which the provider assigned.
+fn is_provider_domain(host: &str, endpoints: &WorkloadEndpoints) -> bool {
+    let first = endpoints.urls.first().and_then(|url| url.parse::<Url>().ok());
+    let domain =
+        first.as_ref().and_then(|url| url.host_str()?.split_once('.').map(|(_, domain)| domain.to_owned()));
+    domain.is_some_and(|domain| host.ends_with(&format!(".{domain}")))
+}
+
+fn is_ready(status: &LeaseStatus) -> bool {
+    !status.services.is_empty() && status.services.iter().all(|service| service.ready >= service.desired)
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_lease_api::ServiceStatus;
+
+    use super::*;
+    use crate::fixtures::{lease, service};
+
+    #[test]
+    fn a_workload_is_ready_when_all_replicas_are() {
+        assert!(!is_ready(&lease(Vec::new())));
+        assert!(!is_ready(&lease(vec![service(1, 1), service(2, 1)])));
+        assert!(is_ready(&lease(vec![service(1, 1), service(2, 2)])));
+    }
+
+    #[test]
+    fn the_tenants_own_domains_are_not_waited_for() {
+        let urls = vec!["http://web-1.apps.example/".into()];
+        let endpoints = WorkloadEndpoints::from_services(&[ServiceStatus { urls, ..service(1, 1) }]);
+        assert!(is_provider_domain("web-80-1.apps.example", &endpoints));
+        assert!(!is_provider_domain("www.tenant.example", &endpoints));
+    }
+}

@@ -1,0 +1,249 @@
+//! Prices of recent bids in dollars an hour: per unit of capacity, and per GPU. A bid for a specific model
+//! (`h100-sxm-80gi`) also counts for each more general one (`h100`).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use iono_bindings::{BidWord, IOrderBook};
+use iono_primitives::{GpuModel, Rate, Resources};
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::chain::Chain;
+use crate::error::Result;
+use crate::token::Tokens;
+
+/// Number of periods by which prices over time are shown.
+const PERIODS: u64 = 24;
+/// Largest number of bids that are evaluated, newest first.
+const MAX_BIDS: usize = 5_000;
+/// One dollar in the unit of governed prices, 1e-8 dollars.
+const PRICE_SCALE: f64 = 1e8;
+
+/// Lowest, median and highest price in dollars an hour. Only displayed; payments are calculated in integers.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, TS)]
+pub struct PriceRange {
+    /// The lowest price.
+    pub low: f64,
+    /// The median.
+    pub median: f64,
+    /// The highest price.
+    pub high: f64,
+    /// Number of bids or price lists behind it.
+    #[serde(rename = "bids")]
+    pub count: usize,
+}
+
+impl PriceRange {
+    pub(crate) fn from_prices(mut prices: Vec<f64>) -> Option<Self> {
+        prices.sort_by(f64::total_cmp);
+        let (low, high) = (*prices.first()?, *prices.last()?);
+        let middle = prices.len() / 2;
+        let median =
+            if prices.len() % 2 == 1 { prices[middle] } else { (prices[middle - 1] + prices[middle]) / 2.0 };
+        Some(Self { low, median, high, count: prices.len() })
+    }
+
+    /// The range for `factor` times the resources.
+    #[must_use]
+    pub fn times(self, factor: f64) -> Self {
+        Self { low: self.low * factor, median: self.median * factor, high: self.high * factor, ..self }
+    }
+}
+
+/// Recent bids in dollars an hour.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct BidPrices {
+    /// Price of one unit, from orders without GPUs.
+    units: Vec<f64>,
+    /// Price of one GPU including its share of the other resources, with the ordered model.
+    gpus: Vec<(GpuModel, f64)>,
+    /// The first and the last block that was read.
+    blocks: (u64, u64),
+    /// The block of each price in `units`.
+    unit_blocks: Vec<u64>,
+}
+
+/// Prices of one unit in a part of the time that was read.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct PricePeriod {
+    /// Its start in unix seconds.
+    pub since: u64,
+    /// Its end.
+    pub until: u64,
+    /// `None` without bids.
+    pub dollars_per_hour: Option<PriceRange>,
+}
+
+/// The model's name for tables and `--json`; `gpu` for any model.
+pub(crate) fn gpu_label(model: &GpuModel) -> &str {
+    if *model == GpuModel::ANY { "gpu" } else { model.as_str() }
+}
+
+impl BidPrices {
+    /// Reads the bids of the newest `blocks` blocks.
+    pub(crate) async fn recent(chain: &Chain, tokens: &Tokens, blocks: u64) -> Result<Self> {
+        let head = chain.block_number().await?;
+        let from = head.saturating_sub(blocks).max(chain.book.start_block);
+        let none = [None, None, None];
+        let (orders, bids) = tokio::try_join!(
+            chain.events::<IOrderBook::OrderCreated>(chain.book.order_book, none, from),
+            chain.events::<IOrderBook::BidPlaced>(chain.book.order_book, none, from),
+        )?;
+        let orders: HashMap<_, _> = orders
+            .into_iter()
+            .filter_map(|(event, _)| {
+                let token = iono_bindings::OrderWords::read([event.word0, event.word1]).token;
+                Some((event.order, (Resources::from_word(event.spec.resources)?, token)))
+            })
+            .collect();
+        let mut prices = Self { blocks: (from.min(head), head), ..Self::default() };
+        for (event, log) in bids.iter().rev().take(MAX_BIDS) {
+            let Some((resources, token)) = orders.get(&event.order) else { continue };
+            let Ok(token) = tokens.by_id(*token) else { continue };
+            let rate = BidWord::read([event.bid]).rate();
+            prices.add(resources, dollars(rate, token.price), log.block_number.unwrap_or(head));
+        }
+        Ok(prices)
+    }
+
+    /// With GPUs the whole price is attributed to them, since they dominate it.
+    fn add(&mut self, resources: &Resources, hourly: f64, block: u64) {
+        if resources.gpus == 0 {
+            self.units.push(hourly / f64::from(resources.units()));
+            self.unit_blocks.push(block);
+        } else {
+            self.gpus.push((resources.gpu_model, hourly / f64::from(resources.gpus)));
+        }
+    }
+
+    /// The price range of these resources in recent bids.
+    pub(crate) fn for_resources(&self, resources: &Resources) -> Option<PriceRange> {
+        if resources.gpus == 0 {
+            return Some(PriceRange::from_prices(self.units.clone())?.times(f64::from(resources.units())));
+        }
+        let wanted = resources.gpu_model;
+        // Without bids for this model, use those for a more general name of it.
+        let range = self.gpu(|bid_model| bid_model.satisfies(&wanted)).or_else(|| {
+            self.gpu(|bid_model| {
+                *bid_model != GpuModel::ANY && wanted != GpuModel::ANY && wanted.satisfies(bid_model)
+            })
+        });
+        Some(range?.times(f64::from(resources.gpus)))
+    }
+
+    /// Prices of one unit over time, in equal periods.
+    pub(crate) async fn history(&self, chain: &Chain) -> Result<Vec<PricePeriod>> {
+        let (first, last) = self.blocks;
+        let (since, until) = tokio::try_join!(chain.time_of(first), chain.time_of(last))?;
+        Ok(self.periods(since, until))
+    }
+
+    /// `since` and `until` are the times of the first and the last block.
+    fn periods(&self, since: u64, until: u64) -> Vec<PricePeriod> {
+        let (first, last) = self.blocks;
+        let period_of = |block: u64| block.saturating_sub(first) * PERIODS / (last - first + 1);
+        let start = |period: u64| since + until.saturating_sub(since) * period / PERIODS;
+        let prices_of = |period: u64| {
+            let dated = self.unit_blocks.iter().zip(&self.units);
+            dated.filter(|(block, _)| period_of(**block) == period).map(|(_, price)| *price).collect()
+        };
+        let period = |period| PricePeriod {
+            since: start(period),
+            until: start(period + 1),
+            dollars_per_hour: PriceRange::from_prices(prices_of(period)),
+        };
+        (0..PERIODS).map(period).collect()
+    }
+
+    /// Ranges by class: `unit`, and each ordered GPU model with all bids that match it.
+    pub(crate) fn classes(&self) -> BTreeMap<String, PriceRange> {
+        let models: BTreeSet<GpuModel> = self.gpus.iter().map(|(model, _)| *model).collect();
+        let gpus = models
+            .iter()
+            .map(|model| (gpu_label(model).to_owned(), self.gpu(|bid_model| bid_model.satisfies(model))));
+        let units = std::iter::once(("unit".to_owned(), PriceRange::from_prices(self.units.clone())));
+        units.chain(gpus).filter_map(|(class, range)| Some((class, range?))).collect()
+    }
+
+    fn gpu(&self, counts: impl Fn(&GpuModel) -> bool) -> Option<PriceRange> {
+        let prices = self.gpus.iter().filter(|(model, _)| counts(model)).map(|(_, price)| *price);
+        PriceRange::from_prices(prices.collect())
+    }
+}
+
+/// Converts a rate to dollars an hour by the token's governed price; only for display.
+pub(crate) fn dollars(rate: Rate, price: u128) -> f64 {
+    rate.0 as f64 / 1e18 * 3_600.0 * (price as f64 / PRICE_SCALE)
+}
+
+/// Formats dollars, with more decimals for small amounts.
+pub fn format_dollars(dollars: f64) -> String {
+    if dollars >= 1.0 { format!("${dollars:.2}") } else { format!("${dollars:.4}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ranges_have_a_median() {
+        assert_eq!(PriceRange::from_prices(vec![]), None);
+        assert_eq!(
+            PriceRange::from_prices(vec![3.0, 1.0, 2.0]),
+            Some(PriceRange { low: 1.0, median: 2.0, high: 3.0, count: 3 })
+        );
+        assert_eq!(PriceRange::from_prices(vec![4.0, 2.0]).unwrap().median, 3.0);
+    }
+
+    #[test]
+    fn rates_become_dollars() {
+        let cent = Rate::from_hourly("0.01").unwrap();
+        assert_eq!(format_dollars(dollars(cent, 100_000_000)), "$0.0100");
+        assert_eq!(format_dollars(dollars(cent, 50_000_000_000)), "$5.00");
+    }
+
+    #[test]
+    fn prices_over_time_are_in_equal_periods() {
+        let mut prices = BidPrices { blocks: (100, 339), ..BidPrices::default() };
+        let unit = Resources { cpu: 1_000, ..Resources::default() };
+        for (price, block) in [(0.1, 100), (0.3, 109), (0.2, 110), (0.4, 339)] {
+            prices.add(&unit, price, block);
+        }
+        let periods = prices.periods(1_000, 3_400);
+        assert_eq!(periods.len(), 24);
+        let shown = |at: usize| {
+            let PricePeriod { since, until, dollars_per_hour } = &periods[at];
+            (*since, *until, dollars_per_hour.map(|range| (range.low, range.high)))
+        };
+        assert_eq!(shown(0), (1_000, 1_100, Some((0.1, 0.3))));
+        assert_eq!(shown(1), (1_100, 1_200, Some((0.2, 0.2))));
+        assert_eq!(shown(2), (1_200, 1_300, None));
+        assert_eq!(shown(23), (3_300, 3_400, Some((0.4, 0.4))));
+        assert_eq!(BidPrices::default().periods(5, 5).len(), 24, "a chain with one block");
+    }
+
+    #[test]
+    fn bids_for_specific_models_count_for_general_ones() {
+        let small = Resources { cpu: 3_500, ..Resources::default() };
+        let with = |gpus: u8, model: &str| Resources { gpus, gpu_model: model.parse().unwrap(), ..small };
+        let mut prices = BidPrices::default();
+        assert!(prices.for_resources(&small).is_none() && prices.for_resources(&with(1, "h100")).is_none());
+        prices.add(&small, 0.4, 1);
+        prices.add(&with(2, "h100-sxm-80gi"), 5.0, 1);
+        prices.add(&with(1, "h100"), 1.5, 1);
+        prices.add(&with(1, "rtx4090-24gi"), 0.3, 1);
+        prices.add(&with(1, ""), 0.2, 1);
+
+        let classes = prices.classes();
+        let names: Vec<&str> = classes.keys().map(String::as_str).collect();
+        assert_eq!(names, ["gpu", "h100", "h100-sxm-80gi", "rtx4090-24gi", "unit"]);
+        assert_eq!((classes["h100"].low, classes["h100"].high, classes["h100"].count), (1.5, 2.5, 2));
+        assert_eq!((classes["h100-sxm-80gi"].median, classes["gpu"].count), (2.5, 4));
+        assert_eq!(classes["unit"].median, 0.1, "four units");
+
+        let high = |gpus: u8, model: &str| prices.for_resources(&with(gpus, model)).map(|range| range.high);
+        assert_eq!((high(2, "h100"), high(1, "rtx4090")), (Some(5.0), Some(0.3)));
+        // There are no bids for PCIe, so bids for any H100 count. Bids for other models do not count for an A100.
+        assert_eq!((high(1, "h100-pcie"), high(1, "a100")), (Some(1.5), None));
+    }
+}

@@ -1,0 +1,168 @@
+//! The connection to a lease's provider: endpoint and pins come from the registry, the client certificate is
+//! authorised by the wallet. There is no trust on first use.
+
+use std::time::Duration;
+
+use alloy::primitives::U256;
+use iono_bindings::LeaseWords;
+use iono_identity::client::LIFETIME;
+use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity, unix_now};
+use iono_lease_api::{Client as ApiClient, ClientError};
+use iono_primitives::{LeaseId, LightNodeId, WalletId};
+
+use crate::chain::{CallContext, Chain};
+use crate::client::Client;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::leases::existing_lease;
+use crate::light_nodes;
+use crate::providers::{self, Provider};
+
+/// Number of providers that are queried at the same time.
+pub(crate) const CONCURRENT_REQUESTS: usize = 64;
+
+/// The right to a lease that an operation needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permission {
+    Read,
+    Write,
+}
+
+/// A lease with a client for the lease API that serves it.
+pub(crate) struct RemoteLease {
+    pub(crate) api: ApiClient,
+    pub(crate) lease: LeaseId,
+    pub(crate) words: LeaseWords,
+    pub(crate) provider: Provider,
+}
+
+impl RemoteLease {
+    /// Finds the lease's provider and makes or reuses the client certificate.
+    pub(crate) async fn open(client: &Client, lease: u64, permission: Permission) -> Result<Self> {
+        let chain = client.chain();
+        let words = existing_lease(chain, lease).await?;
+        let provider = Provider::load(chain, words.provider).await?;
+        let identity = client_identity(client, words.wallet, permission).await?;
+        let api = match words.fizz {
+            0 => provider_client(chain, &provider, Some(&identity)).await?,
+            fizz => light_node_client(chain, &provider, fizz, &identity).await?,
+        };
+        Ok(Self { api, lease: LeaseId(lease), words, provider })
+    }
+}
+
+/// A client for a provider's lease API; without an identity it can use public routes only.
+pub(crate) async fn provider_client(
+    chain: &Chain,
+    provider: &Provider,
+    identity: Option<&ClientIdentity>,
+) -> Result<ApiClient> {
+    let pins = providers::pins(chain, provider).await?.into_iter().map(Pin).collect();
+    ApiClient::new(&provider.record.endpoint, pins, identity).or_fail(
+        ErrorKind::Provider,
+        format_args!("provider {} has an endpoint that cannot be used", provider.id),
+    )
+}
+
+/// A client for a light node's lease API. The provider forwards the connection without decrypting it.
+async fn light_node_client(
+    chain: &Chain,
+    provider: &Provider,
+    fizz: u32,
+    identity: &ClientIdentity,
+) -> Result<ApiClient> {
+    let node = light_nodes::load(chain, fizz).await?;
+    let pins = [node.pin, node.nextPin].into_iter().filter(|pin| !pin.is_zero()).map(Pin).collect();
+    ApiClient::for_light_node(&provider.record.endpoint, LightNodeId(fizz), pins, Some(identity)).or_fail(
+        ErrorKind::Provider,
+        format_args!("provider {} has an endpoint that cannot be used", provider.id),
+    )
+}
+
+/// Sends one public request to a provider, without retries and for at most `timeout`; the error says why there is
+/// no answer.
+pub(crate) async fn query_provider<T, F: Future<Output = Result<T, ClientError>>>(
+    chain: &Chain,
+    provider: &Provider,
+    timeout: Duration,
+    query: impl FnOnce(ApiClient) -> F,
+) -> std::result::Result<T, String> {
+    let answer = async {
+        let client = provider_client(chain, provider, None).await.map_err(|failure| failure.message)?;
+        query(client.once()).await.map_err(|error| error.to_string())
+    };
+    match tokio::time::timeout(timeout, answer).await {
+        Ok(answer) => answer,
+        Err(_) => Err(format!("no answer within {}", humantime::format_duration(timeout))),
+    }
+}
+
+async fn client_identity(client: &Client, wallet: u64, permission: Permission) -> Result<ClientIdentity> {
+    let (chain, signer) = (client.chain(), client.account().await?);
+    let account = signer.address();
+    let access = chain
+        .access()
+        .access(U256::from(wallet), account)
+        .call()
+        .await
+        .or_call("cannot read the wallet's rights")?;
+    let write = permission == Permission::Write;
+    if !access.read || (write && !access.write) {
+        let what = if access.read { "may only read" } else { "has no right to" };
+        return Err(Error::new(
+            ErrorKind::Refused,
+            format!("{account} {what} the leases of wallet {wallet}"),
+        )
+        .hint("use the wallet owner's key (--key), or have the owner run `iono delegate add`"));
+    }
+    // A certificate with write access also allows reading, so one per wallet is enough.
+    let request = IdentityRequest {
+        domain: Domain { chain_id: chain.book.chain_id, lease_access: chain.book.lease_access },
+        wallet: WalletId(wallet),
+        lease: None,
+        write: access.write,
+        nonce: access.nonce.saturating_to(),
+        lifetime: LIFETIME,
+    };
+    let name = format!(
+        "{}-{:.10}-{wallet}-{:.10}",
+        chain.book.chain_id,
+        chain.book.lease_access.to_string(),
+        account.to_string()
+    );
+    let cached = client.store().certificate(&name).await?;
+    if let Some(cached) = cached.filter(|cached| cached.serves(&request, account, unix_now())) {
+        return Ok(cached);
+    }
+    let doing = "cannot make a client certificate";
+    let unsigned = UnsignedIdentity::new(&request, account).or_fail(ErrorKind::Setup, doing)?;
+    let purpose = format!("reach the leases of wallet {wallet} for {}", humantime::format_duration(LIFETIME));
+    let signature = signer.sign(&purpose, &unsigned.typed_data()).await?;
+    let identity = unsigned.finish(signature).or_fail(ErrorKind::Setup, doing)?;
+    client.store().save_certificate(&name, &identity).await?;
+    Ok(identity)
+}
+
+/// Turns an error of the lease API into a failure; the provider's hint is passed on.
+pub(crate) fn failure(doing: impl std::fmt::Display, error: ClientError) -> Error {
+    match error {
+        ClientError::Refused { body, .. } => {
+            let kind = if body.code == "not_found" { ErrorKind::NotFound } else { ErrorKind::Provider };
+            let failure = Error::new(kind, format!("{doing}: {} [{}]", body.message, body.code));
+            if body.hint.is_empty() { failure } else { failure.hint(body.hint) }
+        }
+        ClientError::Unreachable { .. } => Error::new(ErrorKind::Provider, format!("{doing}: {error}"))
+            .hint("the lease is not affected by this; try again"),
+        other => Error::new(ErrorKind::Provider, format!("{doing}: {other}")),
+    }
+}
+
+/// Turns a lease API's error into an [`Error`].
+pub(crate) trait RemoteContext<T> {
+    fn or_remote(self, doing: &str) -> Result<T>;
+}
+
+impl<T> RemoteContext<T> for std::result::Result<T, ClientError> {
+    fn or_remote(self, doing: &str) -> Result<T> {
+        self.map_err(|error| failure(doing, error))
+    }
+}

@@ -1,0 +1,247 @@
+//! Stakes and delegations of SPON (SP-3, SP-4, SP-15).
+
+mod pools;
+
+use alloy::primitives::{Address, U256};
+use alloy::sol_types::SolCall;
+use iono_bindings::IStakingManager;
+use serde::Serialize;
+use ts_rs::TS;
+
+pub use self::pools::{Pool, StakingPools, UnbondingRequest, Unstaked};
+use crate::chain::{CallContext, Chain};
+use crate::permit::SignedPermit;
+use crate::spon::Spon;
+use crate::token::Token;
+use crate::tx::{Sender, Step, StepReceipt};
+use crate::{Client, Error, ErrorKind, Result, allowance, providers};
+
+/// An account's stakes. Amounts are whole tokens, such as `12.5`.
+#[derive(Clone)]
+pub struct Staking {
+    client: Client,
+    pools: StakingPools,
+}
+
+/// What an account has staked with providers.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Stakes {
+    /// The staker.
+    #[ts(type = "string")]
+    pub account: Address,
+    /// One for each provider.
+    pub stakes: Vec<Stake>,
+    /// The oldest first.
+    pub unbonding: Vec<UnbondingRequest>,
+}
+
+/// An account's part of a provider's pool.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Stake {
+    /// The provider.
+    pub provider: u32,
+    /// What the shares are worth.
+    pub tokens: Spon,
+    /// Their number, in decimal digits.
+    pub shares: String,
+}
+
+/// Stake that an owner has added.
+#[derive(Debug, Clone, Serialize)]
+pub struct Staked {
+    /// The pool that has it.
+    #[serde(flatten)]
+    pub pool: Pool,
+    /// The amount.
+    pub staked: Spon,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A delegation; it counts from the next era.
+#[derive(Debug, Clone, Serialize)]
+pub struct Delegated {
+    /// The provider that has it.
+    pub provider: u32,
+    /// The amount.
+    pub delegated: Spon,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A delegation that moves when it has unbonded.
+#[derive(Debug, Clone, Serialize)]
+pub struct Redelegated {
+    /// The provider that it leaves.
+    pub from: u32,
+    /// The provider that receives it.
+    pub to: u32,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// Unbonded stake that was paid out.
+#[derive(Debug, Clone, Serialize)]
+pub struct StakeWithdrawn {
+    /// The sum of all requests.
+    pub withdrawn: Spon,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+impl Client {
+    /// The account's stakes with providers.
+    pub fn staking(&self) -> Staking {
+        Staking { client: self.clone(), pools: StakingPools::of_providers(self.chain()) }
+    }
+
+    /// The account's stakes with operators of the matching quorum.
+    pub fn operator_staking(&self) -> Staking {
+        Staking { client: self.clone(), pools: StakingPools::of_operators(self.chain()) }
+    }
+
+    /// What the account has staked with providers, and what is unbonding.
+    pub async fn stakes(&self) -> Result<Stakes> {
+        let (chain, account) = (self.chain(), self.address().await?);
+        let mut stakes = Vec::new();
+        for provider in 1..=providers::count(chain).await? {
+            let id = U256::from(provider);
+            let shares =
+                chain.staking().sharesOf(id, account).call().await.or_call("cannot read your stake")?;
+            if shares.is_zero() {
+                continue;
+            }
+            let tokens =
+                chain.staking().tokensFor(id, shares).call().await.or_call("cannot read your stake")?;
+            stakes.push(Stake { provider, tokens: tokens.into(), shares: shares.to_string() });
+        }
+        let unbonding = StakingPools::of_providers(chain).unbonding_requests(chain, account).await?;
+        Ok(Stakes { account, stakes, unbonding })
+    }
+}
+
+impl Staking {
+    /// Adds to the stake of a pool that the account owns.
+    pub async fn add(&self, holder: u32, amount: &str) -> Result<Staked> {
+        let (chain, spon, sender) = (self.client.chain(), &self.spon().await?, &self.client.sender().await?);
+        let tokens = parse_payment(chain, sender, spon, amount).await?;
+        let (id, staking, pool) = (U256::from(holder), self.pools.address(), (self.pools.pool)(holder));
+        let doing = format!("stake {} for {pool}", spon.show(tokens));
+        let mut sent = Vec::new();
+        let step = match allowance::permit_or_approve(chain, sender, spon, staking, tokens, &mut sent).await?
+        {
+            Some(SignedPermit { deadline, v, r, s }) => {
+                let call = IStakingManager::permitAndStakeCall { provider: id, tokens, deadline, v, r, s };
+                Step::new("stake", doing, staking, &call)
+            }
+            None => Step::new("stake", doing, staking, &IStakingManager::stakeCall { provider: id, tokens }),
+        };
+        sent.push(sender.send_last(step).await?);
+        Ok(Staked { pool, staked: tokens.into(), transactions: sent })
+    }
+
+    /// Delegates to a provider.
+    pub async fn delegate(&self, provider: u32, amount: &str) -> Result<Delegated> {
+        let (chain, spon, sender) = (self.client.chain(), &self.spon().await?, &self.client.sender().await?);
+        let tokens = parse_payment(chain, sender, spon, amount).await?;
+        let staking = self.pools.address();
+        let mut sent = Vec::new();
+        allowance::approve(chain, sender, spon, staking, tokens, &mut sent).await?;
+        let floor = self.pools.min_shares(provider, tokens).await?;
+        let call = IStakingManager::delegateCall { provider: U256::from(provider), tokens, minShares: floor };
+        let doing = format!("delegate {} to provider {provider}", spon.show(tokens));
+        let step = Step::new("delegate", doing, staking, &call);
+        sent.push(sender.send_last(step).await?);
+        Ok(Delegated { provider, delegated: tokens.into(), transactions: sent })
+    }
+
+    /// Begins to unbond an amount, or `all`.
+    pub async fn undelegate(&self, holder: u32, amount: &str) -> Result<Unstaked> {
+        let shares = self.own_shares(holder, amount).await?;
+        let call = IStakingManager::unstakeCall { provider: U256::from(holder), shares };
+        let doing = format!("unstake from {}", (self.pools.pool)(holder));
+        let sent = self.client.send(Step::new("unstake", doing, self.pools.address(), &call)).await?;
+        self.pools.unbonding_started(holder, sent)
+    }
+
+    /// Begins to move an amount, or `all`, to another provider. [`Self::withdraw`] completes it.
+    pub async fn redelegate(&self, from: u32, to: u32, amount: &str) -> Result<Redelegated> {
+        let shares = self.own_shares(from, amount).await?;
+        let call = IStakingManager::redelegateCall {
+            from: U256::from(from),
+            to: U256::from(to),
+            shares,
+            minShares: U256::ZERO,
+        };
+        let doing = format!("redelegate from provider {from} to {to}");
+        let step = Step::new("redelegate", doing, self.pools.address(), &call);
+        Ok(Redelegated { from, to, transactions: vec![self.client.send(step).await?] })
+    }
+
+    /// Withdraws one request, or all that have unbonded.
+    pub async fn withdraw(&self, request: Option<u64>) -> Result<StakeWithdrawn> {
+        let (chain, pools, sender) = (self.client.chain(), &self.pools, self.client.sender().await?);
+        let requests = pools.withdrawable_requests(chain, sender.address(), request).await?;
+        if requests.is_empty() {
+            return Err(Error::new(ErrorKind::NotFound, "nothing has unbonded yet")
+                .hint(format_args!("`{}` says when", pools.show_command)));
+        }
+        let call = |request| IStakingManager::withdrawCall { request };
+        let sent = send_withdrawals(&sender, pools.address(), requests, call).await?;
+        let paid = sent.iter().filter_map(StepReceipt::event::<IStakingManager::StakeWithdrawn>);
+        let total: U256 = paid.map(|event| event.tokens).sum();
+        Ok(StakeWithdrawn { withdrawn: total.into(), transactions: sent })
+    }
+
+    async fn spon(&self) -> Result<Token> {
+        self.client.tokens().await?.by_id(0).cloned()
+    }
+
+    /// The number of the account's shares that are worth `amount`, or all of them.
+    async fn own_shares(&self, holder: u32, amount: &str) -> Result<U256> {
+        let (pools, account) = (&self.pools, self.client.address().await?);
+        let pool = (pools.pool)(holder);
+        let have = pools.staking.sharesOf(U256::from(holder), account).call().await;
+        let have = have.or_call("cannot read your stake")?;
+        if have.is_zero() {
+            return Err(Error::new(ErrorKind::NotFound, format!("{account} has no stake at {pool}"))
+                .hint(format_args!("`{}` shows it", pools.show_command)));
+        }
+        if amount == "all" {
+            return Ok(have);
+        }
+        let shares = pools.shares_for(holder, self.spon().await?.parse(amount)?).await?;
+        if shares > have {
+            return Err(Error::new(
+                ErrorKind::Funds,
+                format!("your stake at {pool} is smaller than {amount} SPON"),
+            )
+            .hint("`all` takes everything"));
+        }
+        Ok(shares)
+    }
+}
+
+/// Parses an amount of SPON and checks that the sender holds it.
+pub async fn parse_payment(chain: &Chain, sender: &Sender, spon: &Token, amount: &str) -> Result<U256> {
+    let tokens = spon.parse(amount)?;
+    spon.require_balance(chain, sender.address(), tokens).await?;
+    Ok(tokens)
+}
+
+/// Sends a withdrawal of each request to a contract.
+pub async fn send_withdrawals<C: SolCall>(
+    sender: &Sender,
+    contract: Address,
+    requests: Vec<u64>,
+    call: impl Fn(U256) -> C,
+) -> Result<Vec<StepReceipt>> {
+    let mut sent = Vec::new();
+    for request in requests {
+        let doing = format!("withdraw request {request}");
+        let step = Step::new("withdraw", doing, contract, &call(U256::from(request)));
+        sent.extend(sender.send(step).await?);
+    }
+    sender.finish()?;
+    Ok(sent)
+}

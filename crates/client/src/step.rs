@@ -1,0 +1,55 @@
+//! A call of a contract that is sent as a transaction, and the list of those that a dry run would send.
+
+use alloy::primitives::{Address, Bytes};
+use alloy::sol_types::SolCall;
+use serde::Serialize;
+
+/// A transaction to send.
+#[derive(Debug, Clone)]
+pub struct Step {
+    /// Name in results, such as `create_order`.
+    pub name: &'static str,
+    /// Description for people that completes "cannot …".
+    pub doing: String,
+    /// The contract.
+    pub to: Address,
+    /// The encoded call.
+    pub input: Bytes,
+    /// The function's signature.
+    pub function: &'static str,
+}
+
+impl Step {
+    /// A step that makes `call` at the contract `to`.
+    pub fn new<C: SolCall>(name: &'static str, doing: impl Into<String>, to: Address, call: &C) -> Self {
+        Self { name, doing: doing.into(), to, input: call.abi_encode().into(), function: C::SIGNATURE }
+    }
+}
+
+/// What a dry run would have sent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Plan {
+    /// Always true: it tells this document from a result.
+    pub dry_run: bool,
+    /// The account that would send.
+    pub from: Address,
+    /// The transactions in their order.
+    pub transactions: Vec<PlannedStep>,
+}
+
+/// A transaction that a dry run lists instead of sending it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct PlannedStep {
+    /// The step's name.
+    pub step: &'static str,
+    /// The contract's name in the address book.
+    pub contract: String,
+    /// The contract.
+    pub to: Address,
+    /// The function's signature.
+    pub function: &'static str,
+    /// The encoded call.
+    pub data: Bytes,
+    /// `None` when the step cannot be simulated because it depends on an earlier one.
+    pub gas: Option<u64>,
+}

@@ -1,0 +1,109 @@
+//! A store in a folder.
+
+use std::path::{Path, PathBuf};
+
+use alloy::primitives::B256;
+use async_trait::async_trait;
+use iono_identity::ClientIdentity;
+
+use super::Store;
+use super::record::DeploymentRecord;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::files;
+
+/// Keeps `leases/HASH.json` and `certificates/NAME.pem` in a folder, with mode 0600. Several processes may share
+/// it.
+#[derive(Debug, Clone)]
+pub struct DirectoryStore {
+    leases: PathBuf,
+    certificates: PathBuf,
+}
+
+impl DirectoryStore {
+    /// A store below `root`, which is created at the first write.
+    pub fn new(root: impl AsRef<Path>) -> Self {
+        Self { leases: root.as_ref().join("leases"), certificates: root.as_ref().join("certificates") }
+    }
+
+    fn deployment_path(&self, hash: B256) -> PathBuf {
+        self.leases.join(format!("{hash}.json"))
+    }
+
+    fn certificate_path(&self, name: &str) -> PathBuf {
+        self.certificates.join(format!("{name}.pem"))
+    }
+}
+
+#[async_trait]
+impl Store for DirectoryStore {
+    async fn deployment(&self, hash: B256) -> Result<Option<DeploymentRecord>> {
+        let path = self.deployment_path(hash);
+        if !path.is_file() {
+            return Ok(None);
+        }
+        let text = files::read_text(&path, ErrorKind::Setup)?;
+        // The parser's message may quote the file, which contains secrets, so only the position is shown.
+        let damaged = |error: serde_json::Error| {
+            let place = format!("line {}, column {}", error.line(), error.column());
+            Error::new(ErrorKind::Setup, format!("{} is damaged at {place}", path.display()))
+                .hint("remove it: the provider has the manifest too")
+        };
+        serde_json::from_str(&text).map(Some).map_err(damaged)
+    }
+
+    async fn deployments(&self) -> Result<Vec<DeploymentRecord>> {
+        let folder = &self.leases;
+        if !folder.is_dir() {
+            return Ok(Vec::new());
+        }
+        let entries = std::fs::read_dir(folder)
+            .or_fail(ErrorKind::Setup, format_args!("cannot read {}", folder.display()))?;
+        let mut found = Vec::new();
+        for entry in entries.flatten() {
+            let hash = entry.path().file_stem().and_then(|stem| stem.to_str()?.parse::<B256>().ok());
+            if let Some(hash) = hash {
+                found.extend(self.deployment(hash).await?);
+            }
+        }
+        Ok(found)
+    }
+
+    async fn save_deployment(&self, record: &DeploymentRecord) -> Result<()> {
+        let text =
+            serde_json::to_vec_pretty(record).or_fail(ErrorKind::Failed, "cannot write the lease's file")?;
+        files::write_private(&self.deployment_path(record.hash), &text)
+    }
+
+    async fn remove_deployment(&self, hash: B256) -> Result<()> {
+        match std::fs::remove_file(self.deployment_path(hash)) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                Err(error).or_fail(ErrorKind::Setup, "cannot remove the lease's file")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    async fn certificate(&self, name: &str) -> Result<Option<ClientIdentity>> {
+        Ok(ClientIdentity::load(&self.certificate_path(name)).ok())
+    }
+
+    async fn save_certificate(&self, name: &str, identity: &ClientIdentity) -> Result<()> {
+        identity
+            .save(&self.certificate_path(name))
+            .or_fail(ErrorKind::Setup, "cannot make a client certificate")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_damaged_file_is_named_without_what_is_in_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = DirectoryStore::new(dir.path());
+        files::write_private(&store.deployment_path(B256::ZERO), b"{\n\"chain_id\": \"hunter2\"}").unwrap();
+        let failure = store.deployment(B256::ZERO).await.err().unwrap();
+        assert!(failure.message.contains("line 2") && !failure.message.contains("hunter2"), "{failure}");
+    }
+}

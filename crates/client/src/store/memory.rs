@@ -1,0 +1,51 @@
+//! A store in memory.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::B256;
+use async_trait::async_trait;
+use iono_identity::ClientIdentity;
+use parking_lot::Mutex;
+use zeroize::Zeroizing;
+
+use super::Store;
+use super::record::DeploymentRecord;
+use crate::error::Result;
+
+/// A store that ends with the process, so another one cannot resume its deployments.
+#[derive(Default)]
+pub struct MemoryStore {
+    deployments: Mutex<BTreeMap<B256, DeploymentRecord>>,
+    /// As PEM.
+    certificates: Mutex<BTreeMap<String, Zeroizing<String>>>,
+}
+
+#[async_trait]
+impl Store for MemoryStore {
+    async fn deployment(&self, hash: B256) -> Result<Option<DeploymentRecord>> {
+        Ok(self.deployments.lock().get(&hash).cloned())
+    }
+
+    async fn deployments(&self) -> Result<Vec<DeploymentRecord>> {
+        Ok(self.deployments.lock().values().cloned().collect())
+    }
+
+    async fn save_deployment(&self, record: &DeploymentRecord) -> Result<()> {
+        self.deployments.lock().insert(record.hash, record.clone());
+        Ok(())
+    }
+
+    async fn remove_deployment(&self, hash: B256) -> Result<()> {
+        self.deployments.lock().remove(&hash);
+        Ok(())
+    }
+
+    async fn certificate(&self, name: &str) -> Result<Option<ClientIdentity>> {
+        Ok(self.certificates.lock().get(name).and_then(|pem| ClientIdentity::from_pem(pem, name).ok()))
+    }
+
+    async fn save_certificate(&self, name: &str, identity: &ClientIdentity) -> Result<()> {
+        self.certificates.lock().insert(name.to_owned(), identity.to_pem());
+        Ok(())
+    }
+}

@@ -1,0 +1,281 @@
+//! Sends the transactions of an operation: one after the other, with a margin on the gas estimate; waits for each
+//! receipt and explains each refusal. (Daemons use the durable sender of `iono-chain`; here the user can decide
+//! what to do.)
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::consensus::Transaction as _;
+use alloy::network::TransactionBuilder as _;
+use alloy::primitives::utils::format_ether;
+use alloy::primitives::{Address, B256, Bytes, U256};
+use alloy::providers::Provider as _;
+use alloy::rpc::types::{Log, TransactionRequest};
+use alloy::sol_types::SolEvent;
+use alloy::transports::{RpcError, TransportErrorKind};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_bindings::errors;
+use iono_chain::transaction_with_nonce;
+use iono_primitives::with_causes;
+use parking_lot::Mutex;
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::account::{Account, SentTransaction};
+use crate::chain::{CONCURRENT_READS, Chain, revert_failure};
+use crate::error::{Error, ErrorKind, Result};
+pub use crate::step::{Plan, PlannedStep, Step};
+
+/// Gas limit in percent of the estimate: the state may change between estimate and block.
+const GAS_MARGIN: u64 = 130;
+/// Added to that limit: a bill that is zero at the estimate may be positive a second later, and then writes up to
+/// two new ledger slots. Unused gas is not paid.
+const GAS_EXTRA: u64 = 50_000;
+/// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
+/// that reports "already known" means this very transaction.
+const GAS_JITTER: u64 = 10_000;
+/// Interval of receipt polls, and the number of polls after which the transaction is looked after.
+const RECEIPT_POLL: (Duration, u32) = (Duration::from_millis(200), 25);
+
+/// A transaction that was mined and succeeded.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct StepReceipt {
+    /// The step's name.
+    pub step: &'static str,
+    /// The transaction's hash.
+    #[ts(type = "string")]
+    pub hash: B256,
+    /// Its block.
+    pub block: u64,
+    /// The gas that it used.
+    pub gas: u64,
+    /// Its events.
+    #[serde(skip)]
+    pub logs: Vec<Log>,
+}
+
+impl StepReceipt {
+    /// The first event `E` of the receipt.
+    pub fn event<E: SolEvent>(&self) -> Option<E> {
+        self.logs.iter().find_map(|log| E::decode_log(&log.inner).ok().map(|decoded| decoded.data))
+    }
+}
+
+/// Sends for one account.
+pub struct Sender {
+    chain: Chain,
+    account: Arc<dyn Account>,
+    dry_run: bool,
+    timeout: Duration,
+    planned: Mutex<Vec<PlannedStep>>,
+}
+
+impl Sender {
+    pub(crate) fn new(chain: Chain, account: Arc<dyn Account>, dry_run: bool, timeout: Duration) -> Self {
+        Self { chain, account, dry_run, timeout, planned: Mutex::default() }
+    }
+
+    /// The address that sends.
+    pub fn address(&self) -> Address {
+        self.account.address()
+    }
+
+    /// The account that signs.
+    pub fn account(&self) -> &dyn Account {
+        &*self.account
+    }
+
+    fn request(&self, step: &Step) -> TransactionRequest {
+        TransactionRequest::default()
+            .with_from(self.address())
+            .with_to(step.to)
+            .with_input(step.input.clone())
+    }
+
+    async fn simulate(&self, step: &Step) -> Result<()> {
+        match self.chain.rpc.call(self.request(step)).await {
+            Ok(_) => Ok(()),
+            Err(error) => Err(self.explain(step, &error).await),
+        }
+    }
+
+    /// Sends steps that do not depend on each other. All are simulated before, so that nothing is sent if a
+    /// contract refuses one of them.
+    pub async fn send_each(&self, steps: Vec<Step>) -> Result<Vec<StepReceipt>> {
+        let simulations: Vec<_> = steps.iter().map(|step| self.simulate(step)).collect();
+        stream::iter(simulations).buffered(CONCURRENT_READS).try_collect::<()>().await?;
+        let (mut sent, total) = (Vec::new(), steps.len());
+        for step in steps {
+            match self.send(step).await {
+                Ok(receipt) => sent.extend(receipt),
+                Err(failure) if sent.is_empty() => return Err(failure),
+                Err(failure) => {
+                    let message = format!("{} ({} of {total} are done)", failure.message, sent.len());
+                    return Err(Error { message, ..failure });
+                }
+            }
+        }
+        Ok(sent)
+    }
+
+    /// Simulates, signs and sends a transaction and waits for the receipt. `None` in a dry run: the step is
+    /// only recorded.
+    pub async fn send(&self, step: Step) -> Result<Option<StepReceipt>> {
+        let request = self.request(&step);
+        if self.dry_run {
+            return self.plan_step(step, request).await;
+        }
+        let rpc = &self.chain.rpc;
+        let gas = match rpc.estimate_gas(request.clone()).await {
+            Ok(gas) => gas.saturating_mul(GAS_MARGIN) / 100 + GAS_EXTRA + rand::random_range(0..GAS_JITTER),
+            Err(error) if error.as_error_resp().is_none() => {
+                return Err(self
+                    .explain(&step, &error)
+                    .await
+                    .hint("nothing was sent: try again, or name another --rpc"));
+            }
+            Err(error) => return Err(self.explain(&step, &error).await),
+        };
+        let sent = self.account.send(&self.chain, &step, request.with_gas_limit(gas)).await?;
+        self.wait_for_receipt(&step, sent).await.map(Some)
+    }
+
+    /// Sends an operation's last step. A dry run ends here.
+    pub async fn send_last(&self, step: Step) -> Result<StepReceipt> {
+        self.send(step).await?.ok_or_else(|| self.end_dry_run())
+    }
+
+    /// Ends a dry run after its last step; does nothing otherwise.
+    pub fn finish(&self) -> Result<()> {
+        if self.dry_run { Err(self.end_dry_run()) } else { Ok(()) }
+    }
+
+    async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
+        let (mut hash, deadline) = (sent.hash, tokio::time::Instant::now() + self.timeout);
+        let mut polls = 0;
+        loop {
+            polls += 1;
+            // A failed poll does not mean a failed transaction: only the deadline ends the wait.
+            if let Ok(Some(receipt)) = self.chain.rpc.get_transaction_receipt(hash).await {
+                let block = receipt.block_number.unwrap_or_default();
+                if !receipt.status() {
+                    return Err(self.explain_reverted(step, hash, block).await);
+                }
+                let (gas, logs) = (receipt.gas_used, receipt.logs().to_vec());
+                return Ok(StepReceipt { step: step.name, hash, block, gas, logs });
+            }
+            if tokio::time::Instant::now() >= deadline {
+                let waited = humantime::format_duration(self.timeout);
+                return Err(Error::new(
+                    ErrorKind::Timeout,
+                    format!("cannot {}: transaction {hash} is not in a block after {waited}", step.doing),
+                )
+                .hint("it may still be mined: look before you send again; --receipt-timeout waits longer"));
+            }
+            tokio::time::sleep(RECEIPT_POLL.0).await;
+            if polls % RECEIPT_POLL.1 == 0 {
+                match &sent.raw {
+                    // The node may have lost the transaction. Sending it twice has no effect.
+                    Some(raw) => _ = self.chain.rpc.send_raw_transaction(raw).await,
+                    None => hash = self.replacement(step, sent.nonce).await?.unwrap_or(hash),
+                }
+            }
+        }
+    }
+
+    /// The transaction that used a nonce, if there is one. Wallets can replace a transaction by one with higher fees,
+    /// or cancel it by an empty one.
+    async fn replacement(&self, step: &Step, nonce: u64) -> Result<Option<B256>> {
+        match mined_with_nonce(&self.chain, self.address(), nonce).await {
+            Some((hash, to, input)) if to == Some(step.to) && input == step.input => Ok(Some(hash)),
+            Some(_) => {
+                let message =
+                    format!("cannot {}: your wallet replaced the transaction by another one", step.doing);
+                Err(Error::new(ErrorKind::Declined, message).hint("nothing was done and nothing is paid"))
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// Why a mined transaction failed: simulates the same call on the state of its block.
+    async fn explain_reverted(&self, step: &Step, hash: B256, block: u64) -> Error {
+        match self.chain.rpc.call(self.request(step)).block(block.into()).await {
+            Err(error) => self.explain(step, &error).await,
+            Ok(_) => Error::new(
+                ErrorKind::Refused,
+                format!(
+                    "cannot {}: transaction {hash} failed in block {block}, and the same call works now",
+                    step.doing
+                ),
+            )
+            .hint("another transaction came between; try again"),
+        }
+    }
+
+    async fn explain(&self, step: &Step, error: &RpcError<TransportErrorKind>) -> Error {
+        explain(&self.chain, self.address(), step, error).await
+    }
+
+    async fn plan_step(&self, step: Step, request: TransactionRequest) -> Result<Option<StepReceipt>> {
+        let first = self.planned.lock().is_empty();
+        let gas = match self.chain.rpc.estimate_gas(request).await {
+            Ok(gas) => Some(gas),
+            Err(error) if first => return Err(self.explain(&step, &error).await),
+            Err(_) => None,
+        };
+        let contract = self.chain.book.name_of(step.to).unwrap_or("token").to_owned();
+        self.planned.lock().push(PlannedStep {
+            step: step.name,
+            contract,
+            to: step.to,
+            function: step.function,
+            data: step.input,
+            gas,
+        });
+        Ok(None)
+    }
+
+    /// The error that ends a dry run, with the recorded steps as its plan.
+    pub fn end_dry_run(&self) -> Error {
+        end_dry_run(self.address(), self.planned.lock().clone())
+    }
+}
+
+/// The mined transaction of an account with this nonce: its hash, receiver and data. `None` if there is none yet, or if
+/// the RPC does not answer.
+pub async fn mined_with_nonce(
+    chain: &Chain,
+    account: Address,
+    nonce: u64,
+) -> Option<(B256, Option<Address>, Bytes)> {
+    let head = chain.block_number().await.ok()?;
+    let hash = transaction_with_nonce(&chain.rpc, account, nonce, head).await.ok()??;
+    let transaction = chain.rpc.get_transaction_by_hash(hash).await.ok()??;
+    Some((hash, transaction.to(), transaction.input().clone()))
+}
+
+/// Explains why a node refuses the transaction of a step.
+pub(crate) async fn explain(
+    chain: &Chain,
+    account: Address,
+    step: &Step,
+    error: &RpcError<TransportErrorKind>,
+) -> Error {
+    if let Some(explained) = errors::revert_from_rpc(error) {
+        return revert_failure(&format!("cannot {}", step.doing), &explained);
+    }
+    let ether = chain.rpc.get_balance(account).await.unwrap_or(U256::MAX);
+    let message = with_causes(error);
+    if ether.is_zero() || message.contains("nsufficient funds") {
+        let message =
+            format!("cannot {}: {account} has {} ether to pay for gas", step.doing, format_ether(ether));
+        return Error::new(ErrorKind::Funds, message)
+            .hint("send ether to this address; on a devnet `iono faucet` gives some");
+    }
+    Error::new(ErrorKind::Rpc, format!("cannot {}: {message}", step.doing))
+}
+
+pub(crate) fn end_dry_run(from: Address, transactions: Vec<PlannedStep>) -> Error {
+    let plan = Plan { dry_run: true, from, transactions };
+    Error { plan: Some(Box::new(plan)), ..Error::new(ErrorKind::Failed, "dry run: nothing was sent") }
+}
