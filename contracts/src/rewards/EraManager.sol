@@ -32,6 +32,11 @@ contract EraManager is EraBudgets {
     uint256 private constant WORST_TRUST_TIER = 7;
     uint256 private constant BEST_LICENSE_TIER = 6;
     uint256 private constant TIER_GAS = 500_000;
+    /// Indices of `EraRules.streaks`.
+    uint256 private constant PROVIDER_PROMOTION = 0;
+    uint256 private constant PROVIDER_DEMOTION = 1;
+    uint256 private constant LICENSE_PROMOTION = 2;
+    uint256 private constant LICENSE_DEMOTION = 3;
 
     IProviderRegistry private immutable REGISTRY;
     IStakingManager private immutable STAKING;
@@ -110,7 +115,9 @@ contract EraManager is EraBudgets {
         tier = REGISTRY.profile(r.provider).trustTier();
         TierProgress storage p = _providers[r.provider];
         _count(p, tier, tier > 1 && rules.meets(r, tier - 1), tier < WORST_TRUST_TIER && !rules.meets(r, tier));
-        uint256 next = p.above >= rules.streaks[0] ? tier - 1 : p.below >= rules.streaks[1] ? tier + 1 : tier;
+        uint256 next = p.above >= rules.streaks[PROVIDER_PROMOTION]
+            ? tier - 1
+            : p.below >= rules.streaks[PROVIDER_DEMOTION] ? tier + 1 : tier;
         if (next == tier) return tier;
         (, uint256 stake) = STAKING.stakeOf(r.provider);
         if (stake < STAKING.tierStake(next)) return tier;
@@ -122,7 +129,9 @@ contract EraManager is EraBudgets {
         TierProgress storage p = _licenses[r.license];
         bool isAbove = tier < BEST_LICENSE_TIER && r.accuracy > rules.accuracy[tier];
         _count(p, tier, isAbove, tier > 1 && r.accuracy <= rules.accuracy[tier - 1]);
-        uint256 next = p.above >= rules.streaks[2] ? tier + 1 : p.below >= rules.streaks[3] ? tier - 1 : tier;
+        uint256 next = p.above >= rules.streaks[LICENSE_PROMOTION]
+            ? tier + 1
+            : p.below >= rules.streaks[LICENSE_DEMOTION] ? tier - 1 : tier;
         if (next == tier) return tier;
         return _move(p, next, OPERATORS, abi.encodeCall(ISlarkRegistry.setTier, (r.license, next)));
     }

@@ -10,6 +10,18 @@ import {BP} from "../lib/Bill.sol";
 /// @title  RewardMath: rewards and penalties of a provider's era, in wei (SP-5, SP-6, SP-8, SP-49, SP-50)
 /// @notice `crates/rewards/src/math.rs` computes the same; a test compares them on random records.
 library RewardMath {
+    /// Fields of a provider's attributes (layout in Types.sol).
+    uint256 private constant COMPUTE_MASK = 0x3;
+    uint256 private constant DISK_SHIFT = 2;
+    uint256 private constant DISK_MASK = 0x3;
+    uint256 private constant GPU_SHIFT = 4;
+    uint256 private constant GPU_MASK = 0xf;
+    uint256 private constant CONNECTIVITY_SHIFT = 8;
+    uint256 private constant CONNECTIVITY_MASK = 0x7;
+    uint256 private constant SOC2_BIT = 11;
+    uint256 private constant HIPAA_BIT = 12;
+    uint256 private constant GDPR_BIT = 13;
+
     /// @notice Liveness reward of an hour. It is linear in capacity and stake, so splitting a machine gains nothing.
     function hourly(EraRules memory rules, ProviderEra calldata r) internal pure returns (uint256) {
         uint256 trust = rules.trust[r.tier - 1];
@@ -44,17 +56,17 @@ library RewardMath {
     }
 
     function _attributeMultiplier(EraRules memory rules, uint256 attributes) private pure returns (uint256 sum) {
-        uint256 tier = attributes & 3;
+        uint256 tier = attributes & COMPUTE_MASK;
         if (tier != 0) sum += rules.compute[tier - 1];
-        tier = (attributes >> 2) & 3;
+        tier = (attributes >> DISK_SHIFT) & DISK_MASK;
         if (tier != 0) sum += rules.disk[tier - 1];
-        tier = (attributes >> 4) & 15;
+        tier = (attributes >> GPU_SHIFT) & GPU_MASK;
         if (tier != 0) sum += rules.gpu[tier - 1];
-        tier = (attributes >> 8) & 7;
+        tier = (attributes >> CONNECTIVITY_SHIFT) & CONNECTIVITY_MASK;
         if (tier != 0) sum += rules.connectivity[tier - 1];
     }
 
     function _standards(uint256 attributes) private pure returns (uint256) {
-        return ((attributes >> 11) & 1) + ((attributes >> 12) & 1) + ((attributes >> 13) & 1);
+        return ((attributes >> SOC2_BIT) & 1) + ((attributes >> HIPAA_BIT) & 1) + ((attributes >> GDPR_BIT) & 1);
     }
 }

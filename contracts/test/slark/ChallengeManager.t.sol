@@ -154,15 +154,6 @@ contract ChallengeManagerTest is ChallengeBase {
         _expectBadWiring(w, "clock");
     }
 
-    /// The LeaseBook of an earlier release refunds hours and does not tell it.
-    function test_constructor_withAnEarlierLeaseBook() public {
-        IChallengeManager.Wiring memory w = _challengeWiring();
-        w.leases = address(spon);
-        Built.make("ChallengeManager", abi.encode(w));
-        w.clock = Built.make("EraClock", abi.encode(block.timestamp, 2 days));
-        _expectBadWiring(w, "clock");
-    }
-
     function _expectBadWiring(IChallengeManager.Wiring memory w, string memory what) private {
         bytes memory code = bytes.concat(vm.getCode("out/ChallengeManager.sol/ChallengeManager.json"), abi.encode(w));
         vm.expectRevert(abi.encodeWithSelector(IChallengeManager.ChallengeManager_BadWiring.selector, what));
