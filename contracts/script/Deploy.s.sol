@@ -70,7 +70,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         _deployBooks();
         _deployOnce(
             "Ratings",
-            type(Ratings).creationCode,
+            type(Ratings).name,
             abi.encode(
                 _addr("Escrow"),
                 _addr("LeaseBook"),
@@ -80,8 +80,8 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
                 ratingCents()
             )
         );
-        _deployOnce("LeaseAccess", type(LeaseAccess).creationCode, abi.encode(_addr("Escrow")));
-        _deployOnce("BlsVerifier", type(BlsVerifier).creationCode, "");
+        _deployOnce("LeaseAccess", type(LeaseAccess).name, abi.encode(_addr("Escrow")));
+        _deployOnce("BlsVerifier", type(BlsVerifier).name, "");
         // A LeaseBook with another arbiter is from a release that lacks functions which Arbiter and MarketLens call.
         if (ILeaseBook(_addr("LeaseBook")).wiring().arbiter == _addr("Arbiter")) {
             _deployArbiter(authority);
@@ -98,12 +98,12 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
 
     /// @dev Governance, SPON, and the market's tokens and terms.
     function _deployTokens(address authority) private {
-        _deployOnce("AccessManager", type(AccessManager).creationCode, abi.encode(_deployer));
-        _deployOnce("Spon", type(SPON).creationCode, abi.encode(authority));
-        _deployOnce("MatchPolicy", type(MatchPolicy).creationCode, abi.encode(authority, weights()));
+        _deployOnce("AccessManager", type(AccessManager).name, abi.encode(_deployer));
+        _deployOnce("Spon", type(SPON).name, abi.encode(authority));
+        _deployOnce("MatchPolicy", type(MatchPolicy).name, abi.encode(authority, weights()));
         _deployOnce(
             "PaymentTokens",
-            type(PaymentTokens).creationCode,
+            type(PaymentTokens).name,
             abi.encode(authority, _addr("MatchPolicy"), _addr("Spon"), sponPrice(), terms())
         );
     }
@@ -112,21 +112,21 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     function _deployProviders(address authority) private {
         // Eras begin with a slot, whose number is the unix time divided by its length.
         uint256 genesis = block.timestamp - block.timestamp % slotLength();
-        _deployOnce("EraClock", type(EraClock).creationCode, abi.encode(genesis, eraLength()));
+        _deployOnce("EraClock", type(EraClock).name, abi.encode(genesis, eraLength()));
         _deployOnce(
             "ProviderRegistry",
-            type(ProviderRegistry).creationCode,
+            type(ProviderRegistry).name,
             abi.encode(authority, _addr("LeaseBook"), _addr("StakingManager"), _addr("Ratings"))
         );
         address[4] memory slashers = [_addr("LeaseBook"), _addr("Arbiter"), address(0), address(0)];
         _deployOnce(
             "StakingManager",
-            type(StakingManager).creationCode,
+            type(StakingManager).name,
             abi.encode(authority, _addr("Spon"), _addr("ProviderRegistry"), _addr("EraClock"), unbonding(), slashers)
         );
         _deployOnce(
             "FoundationDelegation",
-            type(FoundationDelegation).creationCode,
+            type(FoundationDelegation).name,
             abi.encode(
                 _addr("Spon"),
                 _addr("StakingManager"),
@@ -142,7 +142,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     function _deployBooks() private {
         _deployOnce(
             "Escrow",
-            type(Escrow).creationCode,
+            type(Escrow).name,
             abi.encode(
                 IEscrow.Wiring({
                     orderBook: _addr("OrderBook"),
@@ -154,10 +154,10 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
                 })
             )
         );
-        if (isDrand()) _deployOnce("Randomness", type(DrandRandomness).creationCode, abi.encode(drand()));
-        else _deployOnce("Randomness", type(BlockHashRandomness).creationCode, "");
-        _deployOnce("LeaseBook", type(LeaseBook).creationCode, abi.encode(_leaseWiring(), faultDelay(), slotLength()));
-        _deployOnce("OrderBook", type(OrderBook).creationCode, abi.encode(_orderWiring()));
+        if (isDrand()) _deployOnce("Randomness", type(DrandRandomness).name, abi.encode(drand()));
+        else _deployOnce("Randomness", type(BlockHashRandomness).name, "");
+        _deployOnce("LeaseBook", type(LeaseBook).name, abi.encode(_leaseWiring(), faultDelay(), slotLength()));
+        _deployOnce("OrderBook", type(OrderBook).name, abi.encode(_orderWiring()));
     }
 
     /// @dev The Arbiter and its role. Governance keeps the same rights. The contract is deployed last, so that an
@@ -169,7 +169,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setVerified.selector);
         _deployOnce(
             "Arbiter",
-            type(Arbiter).creationCode,
+            type(Arbiter).name,
             abi.encode(authority, _addr("LeaseBook"), _addr("StakingManager"), _addr("ProviderRegistry"), judgeDelay())
         );
     }
@@ -177,7 +177,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     function _deployLens() private {
         _deployOnce(
             "MarketLens",
-            type(MarketLens).creationCode,
+            type(MarketLens).name,
             abi.encode(
                 _addr("OrderBook"),
                 _addr("LeaseBook"),
@@ -192,12 +192,12 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     function _deploySubnets() private {
         _deployOnce(
             "FizzRegistry",
-            type(FizzRegistry).creationCode,
+            type(FizzRegistry).name,
             abi.encode(_addr("ProviderRegistry"), _addr("StakingManager"), _addr("EraClock"), _addr("SubnetGovernor"))
         );
         _deployOnce(
             "SubnetGovernor",
-            type(SubnetGovernor).creationCode,
+            type(SubnetGovernor).name,
             abi.encode(
                 _addr("FizzRegistry"),
                 _addr("StakingManager"),
@@ -212,7 +212,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     function _deployQuorum(address authority) private {
         _deployOnce(
             "OperatorRegistry",
-            type(OperatorRegistry).creationCode,
+            type(OperatorRegistry).name,
             abi.encode(
                 IOperatorRegistry.Wiring({
                     clock: _addr("EraClock"),
@@ -227,12 +227,12 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         address[4] memory slashers = [_addr("MatchTaskManager"), address(0), address(0), address(0)];
         _deployOnce(
             "OperatorStaking",
-            type(StakingManager).creationCode,
+            type(StakingManager).name,
             abi.encode(authority, _addr("Spon"), _addr("OperatorRegistry"), _addr("EraClock"), unbonding(), slashers)
         );
         _deployOnce(
             "MatchTaskManager",
-            type(MatchTaskManager).creationCode,
+            type(MatchTaskManager).name,
             abi.encode(
                 IMatchTaskManager.Wiring({
                     orders: _addr("OrderBook"),
@@ -253,7 +253,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         if (eigenLayer() == address(0)) return address(0);
         _deployOnce(
             "RestakingSource",
-            type(EigenLayerSource).creationCode,
+            type(EigenLayerSource).name,
             abi.encode(eigenLayer(), _addr("PaymentTokens"), eigenStrategies())
         );
         return _addr("RestakingSource");
@@ -291,7 +291,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     /// @dev Adds a test dollar as token 1, and SPON for the deployer.
     function _setUpDevnet() private {
         if (!isDevnet()) return;
-        _deployOnce("DevDollar", type(DevDollar).creationCode, "");
+        _deployOnce("DevDollar", type(DevDollar).name, "");
         PaymentTokens tokens = PaymentTokens(_addr("PaymentTokens"));
         if (tokens.tokenCount() == 1) tokens.enableToken(_addr("DevDollar"), 1e8);
         SPON spon = SPON(_addr("Spon"));

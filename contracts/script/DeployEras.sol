@@ -34,25 +34,23 @@ abstract contract DeployEras is Deployer, Parameters {
         address eras = _addr("EraManager");
         if (eras.code.length != 0 || _addr("ChallengeManager").code.length == 0) return;
         address authority = _addr("AccessManager");
-        _deployOnce("RewardRules", type(RewardRules).creationCode, abi.encode(authority, _addr("EraClock"), emission()));
+        _deployOnce("RewardRules", type(RewardRules).name, abi.encode(authority, _addr("EraClock"), emission()));
         _deployOnce(
             "StakeRewards",
-            type(StakeRewards).creationCode,
+            type(StakeRewards).name,
             abi.encode(_addr("EraClock"), _addr("Spon"), _addr("StakingManager"), _addr("ProviderRegistry"), eras)
         );
         _deployOnce(
-            "LicenseRewards",
-            type(LicenseRewards).creationCode,
-            abi.encode(_addr("Spon"), _addr("StakingManager"), eras)
+            "LicenseRewards", type(LicenseRewards).name, abi.encode(_addr("Spon"), _addr("StakingManager"), eras)
         );
-        _deployOnce("Penalties", type(Penalties).creationCode, abi.encode(authority, _penaltyWiring()));
+        _deployOnce("Penalties", type(Penalties).name, abi.encode(authority, _penaltyWiring()));
         IArbiter(_addr("Arbiter")).appoint(_addr("Penalties"));
         _createRole(MINTER, "minter", eras);
         _allow(MINTER, "Spon", SPON.mint.selector);
         _createRole(TIER_SETTER, "tier setter", eras);
         _allow(TIER_SETTER, "ProviderRegistry", IProviderRegistry.setTrustTier.selector);
         _allow(TIER_SETTER, "SlarkRegistry", ISlarkRegistry.setTier.selector);
-        _deployOnce("EraManager", type(EraManager).creationCode, abi.encode(_eraWiring()));
+        _deployOnce("EraManager", type(EraManager).name, abi.encode(_eraWiring()));
     }
 
     /// @dev The timelock has no rights until the administrator hands them over.
@@ -61,13 +59,11 @@ abstract contract DeployEras is Deployer, Parameters {
         address[] memory governor = new address[](1);
         governor[0] = _addr("NetworkGovernor");
         _deployOnce(
-            "Timelock",
-            type(TimelockController).creationCode,
-            abi.encode(timelockDelay(), governor, governor, address(0))
+            "Timelock", type(TimelockController).name, abi.encode(timelockDelay(), governor, governor, address(0))
         );
         _deployOnce(
             "NetworkGovernor",
-            type(NetworkGovernor).creationCode,
+            type(NetworkGovernor).name,
             abi.encode(_addr("Spon"), _addr("StakingManager"), _addr("EraClock"), _addr("Timelock"), voting())
         );
         _createRole(PAUSER, "pauser", _addr("Guardian"));
@@ -76,7 +72,7 @@ abstract contract DeployEras is Deployer, Parameters {
         _allow(PAUSER, "ProviderRegistry", IProviderRegistry.setAutoApproval.selector);
         _deployOnce(
             "Guardian",
-            type(Guardian).creationCode,
+            type(Guardian).name,
             abi.encode(_addr("AccessManager"), _addr("PaymentTokens"), _addr("ProviderRegistry"), guardian(_deployer))
         );
     }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
-
 import {IChallengeManager} from "../src/interfaces/IChallengeManager.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
@@ -23,12 +21,12 @@ abstract contract DeploySlark is Deployer, Parameters {
         if (manager.code.length != 0 || Slots.lengthFor(_addr("EraClock"), _addr("LeaseBook")) == 0) return;
         _deployOnce(
             "SlarkLicense",
-            type(SlarkLicense).creationCode,
+            type(SlarkLicense).name,
             abi.encode(authority, foundation(_deployer), slarkLock(), _addr("SlarkRegistry"))
         );
         _deployOnce(
             "SlarkRegistry",
-            type(SlarkRegistry).creationCode,
+            type(SlarkRegistry).name,
             abi.encode(
                 authority,
                 ISlarkRegistry.Wiring({
@@ -39,10 +37,8 @@ abstract contract DeploySlark is Deployer, Parameters {
                 })
             )
         );
-        // Otherwise governance appoints it.
-        (bool governs,) = AccessManager(authority).hasRole(AccessManager(authority).ADMIN_ROLE(), _deployer);
-        if (governs) Arbiter(_addr("Arbiter")).appoint(manager);
-        _deployOnce("ChallengeManager", type(ChallengeManager).creationCode, abi.encode(_challengeWiring()));
+        Arbiter(_addr("Arbiter")).appoint(manager);
+        _deployOnce("ChallengeManager", type(ChallengeManager).name, abi.encode(_challengeWiring()));
     }
 
     function _challengeWiring() private view returns (IChallengeManager.Wiring memory) {

@@ -28,7 +28,10 @@ abstract contract Deployer is Script {
         return _factory.addressOf(_deployer, keccak256(bytes(name)));
     }
 
-    function _deployOnce(string memory name, bytes memory code, bytes memory args) internal {
-        if (_addr(name).code.length == 0) _factory.deploy(keccak256(bytes(name)), bytes.concat(code, args));
+    /// @param artifact name of the compiled contract. With `creationCode` the script would contain every contract, and
+    ///        the compiler would assemble each a second time.
+    function _deployOnce(string memory name, string memory artifact, bytes memory args) internal {
+        if (_addr(name).code.length != 0) return;
+        _factory.deploy(keccak256(bytes(name)), bytes.concat(vm.getCode(artifact), args));
     }
 }
