@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
+mod admin_deploy;
 mod bills;
 mod chain;
 mod docs;

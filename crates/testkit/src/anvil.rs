@@ -12,7 +12,7 @@ use alloy::rpc::types::anvil::ReorgOptions;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 
-use crate::{eventually, paths};
+use crate::{eventually, http, paths};
 
 /// Time to wait until another test releases the same chain.
 const CHAIN_LOCK_TIMEOUT: Duration = Duration::from_secs(300);
@@ -103,7 +103,8 @@ impl Anvil {
         // Loading a saved state is a large request.
         let builder = builder.arg("--no-request-size-limit").args(args.iter().copied());
         let instance = tokio::task::spawn_blocking(move || builder.try_spawn()).await??;
-        let provider = ProviderBuilder::new().connect_http(instance.endpoint_url()).erased();
+        let provider =
+            ProviderBuilder::new().connect_reqwest(http::client(), instance.endpoint_url()).erased();
         provider.client().set_poll_interval(Duration::from_millis(50));
         Ok(Self { instance, provider, _claim: claim })
     }
@@ -147,7 +148,7 @@ impl Anvil {
         let provider = ProviderBuilder::new()
             .with_simple_nonce_management()
             .wallet(EthereumWallet::from(key.clone()))
-            .connect_http(self.instance.endpoint_url())
+            .connect_reqwest(http::client(), self.instance.endpoint_url())
             .erased();
         provider.client().set_poll_interval(Duration::from_millis(50));
         provider

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256, Bytes, U256, Uint};
+use alloy::primitives::{Address, B256, U256, Uint};
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi;
 use alloy::rpc::types::{TransactionReceipt, TransactionRequest};
@@ -71,20 +71,15 @@ impl ProviderSetup {
     }
 }
 
-/// Saved state of a chain with the contracts, and their addresses.
-async fn cached() -> Result<(Bytes, AddressBook)> {
-    let cached = deployment::cached().await?;
-    Ok((fs::read(cached.join("state"))?.into(), AddressBook::load(cached.join("addresses.json"))?))
-}
-
 impl Devnet {
     /// Starts a chain that mines a block for every transaction.
     ///
     /// # Errors
     /// When npm's packages are missing or the deployment fails.
     pub async fn start() -> Result<Self> {
-        let (state, book) = cached().await?;
-        Self::loaded(Anvil::start().await?, state, book).await
+        let anvil = Anvil::start().await?;
+        let book = deployment::record::replay(&anvil).await?;
+        Self::with_book(anvil, book).await
     }
 
     /// Starts a chain that mines a block every `seconds`.
@@ -102,26 +97,26 @@ impl Devnet {
     /// # Errors
     /// As [`Devnet::start`].
     pub async fn with_empty_blocks(blocks: u64) -> Result<Self> {
-        let (state, book) = cached().await?;
-        let miner = Self::loaded(Anvil::for_many_blocks().await?, state, book).await?;
+        let miner = Self::start().await?.moved_to(Anvil::for_many_blocks().await?).await?;
         miner.anvil.mine(blocks).await?;
-        let state = miner.anvil.provider().anvil_dump_state().await?;
-        Self::loaded(Anvil::start().await?, state, miner.book).await
+        miner.moved_to(Anvil::start().await?).await
     }
 
-    /// Loads a saved state. The chain must not mine in intervals yet, since a block in the meantime would have the
-    /// old head as its parent.
-    async fn loaded(anvil: Anvil, state: Bytes, book: AddressBook) -> Result<Self> {
+    /// Copies the state to another chain. That must not mine in intervals yet, since a block in the meantime would
+    /// have the old head as its parent.
+    async fn moved_to(self, anvil: Anvil) -> Result<Self> {
+        let state = self.anvil.provider().anvil_dump_state().await?;
         ensure!(anvil.provider().anvil_load_state(state).await?, "Anvil refused the saved state");
-        Self::with_book(anvil, book).await
+        Self::with_book(anvil, self.book).await
     }
 
     /// Deploys the market on a chain that may already have other contracts, with parameters of `Parameters.sol`.
+    /// Unlike [`Devnet::start`] it needs the compiled contracts, and compiles them if they have changed.
     ///
     /// # Errors
     /// As [`Devnet::start`].
     pub async fn deployed_on(anvil: Anvil, parameters: &[(&str, String)]) -> Result<Self> {
-        let book = deployment::run(&anvil, parameters).await?;
+        let book = deployment::script::run(&anvil, parameters).await?;
         Self::with_book(anvil, book).await
     }
 

@@ -1,8 +1,6 @@
 //! Modules that lie side by side must not import each other in circles, so that each can be read after those below it. A
 //! child may use its parent's items.
 
-#![allow(clippy::unwrap_used)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::LazyLock;

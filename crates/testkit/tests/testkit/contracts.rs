@@ -1,7 +1,5 @@
 //! Compares docs/contracts.md with the contracts: their storage slots, and who may call which function.
 
-#![allow(clippy::unwrap_used)]
-
 use std::collections::BTreeMap;
 use std::path::Path;
 

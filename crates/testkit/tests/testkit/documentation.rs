@@ -1,7 +1,5 @@
 //! Links between files lead somewhere, and docs/features.md defines each feature id that source and documentation use.
 
-#![allow(clippy::unwrap_used)]
-
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

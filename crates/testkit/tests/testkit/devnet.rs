@@ -1,7 +1,5 @@
 //! Tests the devnet: an order can be created, matched and leased.
 
-#![allow(clippy::unwrap_used)]
-
 use iono_bindings::{IEscrow, IOrderBook, OrderWords};
 use iono_primitives::{OrderState, Rate};
 use iono_testkit::{Devnet, ProviderSetup};

@@ -1,0 +1,9 @@
+//! Tests of the devnet, and of the repository as a whole.
+
+#![allow(clippy::unwrap_used)]
+
+mod bindings;
+mod contracts;
+mod devnet;
+mod documentation;
+mod modules;
