@@ -1,15 +1,12 @@
-//! A measured figure with its bound, the printed table of figures, and `bench/results.json`.
+//! A measured figure with its bound, and the printed table of figures.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
-use std::path::Path;
 
-use anyhow::{Context, Result};
 use comfy_table::{Cell, CellAlignment, Color, Table, presets};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The bound that a figure must meet.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Bound {
     /// The value must not be lower.
@@ -26,7 +23,7 @@ impl Bound {
         }
     }
 
-    fn describe(self) -> String {
+    pub(crate) fn describe(self) -> String {
         match self {
             Self::AtLeast(bound) => format!("≥ {}", format_number(bound)),
             Self::AtMost(bound) => format!("≤ {}", format_number(bound)),
@@ -35,21 +32,23 @@ impl Bound {
 }
 
 /// One measured number.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Figure {
     /// Key in the results, such as `backfill_ratio`.
-    #[serde(skip)]
     pub(crate) name: Cow<'static, str>,
     /// Description in the table.
     pub(crate) what: String,
     pub(crate) value: f64,
-    pub(crate) unit: &'static str,
+    pub(crate) unit: Cow<'static, str>,
     /// `None` for figures that are only reported.
     #[serde(flatten)]
     pub(crate) bound: Option<Bound>,
     /// Values of the single runs, if there were several.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) runs: Vec<f64>,
+    /// Whether `docs/bench.md` leaves it out, since another row has its value.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_detail: bool,
 }
 
 impl Figure {
@@ -61,7 +60,15 @@ impl Figure {
         unit: &'static str,
     ) -> Self {
         let name = name.into();
-        Self { name, what: what.into(), value, unit, bound: None, runs: Vec::new() }
+        Self {
+            name,
+            what: what.into(),
+            value,
+            unit: unit.into(),
+            bound: None,
+            runs: Vec::new(),
+            is_detail: false,
+        }
     }
 
     pub(crate) fn at_least(mut self, bound: f64) -> Self {
@@ -79,8 +86,13 @@ impl Figure {
         self
     }
 
+    pub(crate) fn detail(mut self) -> Self {
+        self.is_detail = true;
+        self
+    }
+
     /// Whether the value meets the bound; `None` without a bound.
-    fn holds(&self) -> Option<bool> {
+    pub(crate) fn holds(&self) -> Option<bool> {
         self.bound.map(|bound| bound.holds(self.value))
     }
 }
@@ -88,14 +100,6 @@ impl Figure {
 /// All measured figures.
 #[derive(Debug, Default)]
 pub(crate) struct Report(Vec<Figure>);
-
-#[derive(Serialize)]
-struct Entry<'a> {
-    #[serde(flatten)]
-    figure: &'a Figure,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    holds: Option<bool>,
-}
 
 impl Report {
     pub(crate) fn extend(&mut self, figures: Vec<Figure>) {
@@ -123,28 +127,17 @@ impl Report {
             table.add_row([
                 Cell::new(&figure.what),
                 Cell::new(format_number(figure.value)).set_alignment(CellAlignment::Right),
-                Cell::new(figure.unit),
+                Cell::new(&figure.unit),
                 Cell::new(figure.bound.map(Bound::describe).unwrap_or_default()),
                 Cell::new(mark).fg(color),
             ]);
         }
         table
     }
-
-    /// Writes `{"cores", "figures": {NAME: {what, value, unit, at_least | at_most, holds, runs}}}`.
-    pub(crate) fn write(&self, path: &Path) -> Result<()> {
-        let entries =
-            self.0.iter().map(|figure| (figure.name.as_ref(), Entry { figure, holds: figure.holds() }));
-        let figures: BTreeMap<&str, Entry<'_>> = entries.collect();
-        let cores = std::thread::available_parallelism()?.get();
-        let document = serde_json::json!({ "cores": cores, "figures": figures });
-        let text = serde_json::to_string_pretty(&document)? + "\n";
-        std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
-    }
 }
 
 /// Separates thousands, and shows small fractions with three digits.
-fn format_number(value: f64) -> String {
+pub(crate) fn format_number(value: f64) -> String {
     if value.fract() != 0.0 && value.abs() < 100.0 {
         return format!("{value:.3}");
     }
@@ -164,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bound_is_met_or_missed_and_both_are_written() {
+    fn a_bound_is_met_or_missed() {
         let mut report = Report::default();
         report.extend(vec![
             Figure::new("fast", "fast enough", 1_000_000.0, "a second").at_least(1_000_000.0),
@@ -177,14 +170,5 @@ mod tests {
             table.contains("1 000 000") && table.contains("≤ 1.200") && table.contains("MISSED"),
             "{table}"
         );
-
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("results.json");
-        report.write(&path).unwrap();
-        let written: serde_json::Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
-        assert_eq!(written["figures"]["slow"]["at_most"], 1.2);
-        assert_eq!(written["figures"]["slow"]["holds"], false);
-        assert_eq!(written["figures"]["fast"]["at_least"], 1_000_000.0);
-        assert!(written["figures"]["plain"].get("holds").is_none());
     }
 }

@@ -13,10 +13,12 @@ mod gas;
 mod gas_snapshot;
 mod matching;
 mod memory;
+mod page;
 mod portal;
 mod quorum_gas;
 mod quorum_market;
 mod refusals;
+mod results;
 mod router;
 mod scale;
 mod shares;
@@ -37,7 +39,7 @@ use clap::{Parser, ValueEnum};
 struct Args {
     /// Parts to measure; all when left out.
     part: Vec<Part>,
-    /// File for the results; `bench/results.json` when left out.
+    /// File for the results, in place of `bench/results.json` and `docs/bench.md`.
     #[arg(long)]
     out: Option<PathBuf>,
 }
@@ -83,6 +85,11 @@ enum Part {
 }
 
 impl Part {
+    /// As on the command line.
+    fn name(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    }
+
     async fn measure(self) -> Result<Vec<figure::Figure>> {
         match self {
             Self::Matching => matching::measure(),
@@ -115,19 +122,19 @@ async fn main() -> Result<ExitCode> {
     }
     let args = Args::parse();
     let parts = if args.part.is_empty() { Part::value_variants().to_vec() } else { args.part };
-    let out = match args.out {
-        Some(out) => out,
-        None => iono_testkit::repo_root()?.join("bench/results.json"),
-    };
+    let root = iono_testkit::repo_root()?;
+    let out = args.out.clone().unwrap_or_else(|| root.join(results::FILE));
+    let mut results = results::Results::load(&out)?;
     let mut report = figure::Report::default();
     for part in parts {
-        eprintln!(
-            "measuring: {}",
-            part.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
-        );
-        report.extend(part.measure().await.with_context(|| format!("{part:?}"))?);
+        eprintln!("measuring: {}", part.name());
+        let figures = part.measure().await.with_context(|| part.name())?;
         // Results are saved after each part, in case a later part is interrupted.
-        report.write(&out)?;
+        results.record(&out, &part.name(), figures.clone())?;
+        if args.out.is_none() {
+            page::update(&root)?;
+        }
+        report.extend(figures);
     }
     println!("{}", report.table());
     eprintln!("written to {}", out.display());

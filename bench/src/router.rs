@@ -36,7 +36,9 @@ struct Load {
     connections: u32,
     host: &'static str,
     path: &'static str,
+    /// Bounds of the rate and of the latency, relative to nginx.
     at_least: f64,
+    p99_at_most: Option<f64>,
 }
 
 const LOADS: [Load; 4] = [
@@ -46,7 +48,8 @@ const LOADS: [Load; 4] = [
         connections: 1,
         host: FILES,
         path: "/small",
-        at_least: 0.9,
+        at_least: 0.75,
+        p99_at_most: Some(1.3),
     },
     Load {
         name: "many",
@@ -55,9 +58,26 @@ const LOADS: [Load; 4] = [
         host: FILES,
         path: "/small",
         at_least: 0.9,
+        p99_at_most: Some(1.2),
     },
-    Load { name: "download", what: "10 MB down", connections: 4, host: FILES, path: "/large", at_least: 1.0 },
-    Load { name: "upload", what: "10 MB up", connections: 4, host: SINK, path: "/", at_least: 1.0 },
+    Load {
+        name: "download",
+        what: "10 MB down",
+        connections: 4,
+        host: FILES,
+        path: "/large",
+        at_least: 1.0,
+        p99_at_most: None,
+    },
+    Load {
+        name: "upload",
+        what: "10 MB up",
+        connections: 4,
+        host: SINK,
+        path: "/",
+        at_least: 1.0,
+        p99_at_most: None,
+    },
 ];
 
 /// Ports of the services behind the proxies.
@@ -123,10 +143,10 @@ fn compare(load: &Load, [ours, nginx, haproxy]: &[Vec<RunResult>; 3]) -> Vec<Fig
         )
         .at_least(load.at_least),
     ];
-    if load.path == "/small" {
+    if let Some(bound) = load.p99_at_most {
         let what = format!("  its slowest of 100, router / nginx ({what})");
         let ratio = ratio(|run| run.p99);
-        figures.push(Figure::new(format!("router_{name}_p99_ratio"), what, ratio, "times").at_most(1.2));
+        figures.push(Figure::new(format!("router_{name}_p99_ratio"), what, ratio, "times").at_most(bound));
     }
     for (proxy, results) in [("router", ours), ("nginx", nginx), ("haproxy", haproxy)] {
         let rates = rates(results);

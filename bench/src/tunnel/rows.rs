@@ -71,19 +71,21 @@ impl Row {
         (ratios[BOOTSTRAP_SAMPLES / 40], ratios[BOOTSTRAP_SAMPLES - 1 - BOOTSTRAP_SAMPLES / 40])
     }
 
-    /// Description, ratio and interval in one line.
+    /// Description, medians, ratio and interval in one line.
     fn summary(&self) -> String {
-        let Self { what, runs: [ours, theirs], .. } = self;
+        let Self { what, unit, runs: [ours, theirs], .. } = self;
         let ratio = self.ratio(ours, theirs);
         let (low, high) = self.interval();
-        format!("{what}: ratio {ratio:.2}, 95% in {low:.2} to {high:.2}")
+        let (ours, theirs) = (median(ours), median(theirs));
+        format!(
+            "{what}: {ours:.2} against {theirs:.2} {unit}, ratio {ratio:.2}, 95% in {low:.2} to {high:.2}"
+        )
     }
 
     /// Prints the row as progress.
     #[allow(clippy::print_stderr)] // progress goes to stderr
     pub(crate) fn print_progress(self) -> Self {
-        let Self { unit, runs: [ours, theirs], .. } = &self;
-        eprintln!("  {} ({:.2} against {:.2} {unit})", self.summary(), median(ours), median(theirs));
+        eprintln!("  {}", self.summary());
         self
     }
 
@@ -95,9 +97,11 @@ impl Row {
         let summary = format!("{}; lower end", self.summary());
         vec![
             Figure::new(format!("tunnel_{name}_ratio_low"), summary, low, "times").at_least(MIN_RATIO),
-            Figure::new(format!("tunnel_{name}_ratio"), "  ratio of the medians", ratio, "times"),
-            Figure::new(format!("tunnel_{name}"), "  ours", median(ours), unit).runs(ours),
-            Figure::new(format!("tunnel_{name}_rathole"), "  rathole", median(theirs), unit).runs(theirs),
+            Figure::new(format!("tunnel_{name}_ratio"), "  ratio of the medians", ratio, "times").detail(),
+            Figure::new(format!("tunnel_{name}"), "  ours", median(ours), unit).runs(ours).detail(),
+            Figure::new(format!("tunnel_{name}_rathole"), "  rathole", median(theirs), unit)
+                .runs(theirs)
+                .detail(),
         ]
     }
 }
