@@ -23,8 +23,8 @@ check: ## Linters, and the tests of changed crates and their dependants; BASE=CO
 test: ## Every test: contracts, Rust, end to end; ONLY=TEXT runs the Rust tests with that text in their name
 	@tools/setup test && tools/test $(if $(ONLY),'test($(ONLY))')
 
-soak: ## Long random tests with new seeds, and installations from packages
-	@tools/setup test && tools/soak
+soak: ## Long random tests with new seeds, and installations from packages; PARTS=fuzz chooses a part
+	@tools/setup test && tools/soak $(PARTS)
 
 lint: ## Formatting, warnings, licences, static analysis
 	@tools/setup lint && tools/lint
