@@ -1,9 +1,8 @@
 //! Slark nodes find the providers that do not have what they registered, or are offline, and close eras.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use iono_e2e::eras::{self, EraFigures};
 use iono_e2e::slark::ChallengedNetwork;
-use tokio::process::Command;
 
 use crate::figures::SlarkFigures;
 use crate::story::Story;
@@ -37,12 +36,5 @@ impl Story {
     pub(crate) async fn eras(&mut self) -> Result<EraFigures> {
         self.build(&["slark"]).await?;
         eras::run_scenario(&mut |who, what, mined, note| self.timeline.step(who, what, mined, note)).await
-    }
-
-    /// Builds programs that the first stages need not wait for.
-    async fn build(&self, programs: &[&str]) -> Result<()> {
-        let build = Command::new(self.root.join("tools/build")).args(programs).status().await?;
-        ensure!(build.success(), "the Slark node does not build");
-        Ok(())
     }
 }

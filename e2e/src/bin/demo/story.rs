@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use iono_bindings::{IEscrow, ILeaseBook};
 use iono_e2e::engine::Engine;
 use iono_e2e::operators::{self, Operator};
@@ -98,6 +98,13 @@ impl Story {
         Ok(())
     }
 
+    /// Builds programs that the first stages need not wait for.
+    pub(crate) async fn build(&self, programs: &[&str]) -> Result<()> {
+        let build = tokio::process::Command::new(self.root.join("tools/build")).args(programs).status();
+        ensure!(build.await?.success(), "cannot build {}", programs.join(" and "));
+        Ok(())
+    }
+
     /// Runs the chosen stages.
     pub(crate) async fn run(&mut self) -> Result<()> {
         for stage in self.figures.stages.clone() {
@@ -121,6 +128,7 @@ impl Story {
 
     /// A machine behind a router serves through the fair provider's gateway; it loses its network for a while.
     async fn light_node(&mut self) -> Result<LightNodeFigures> {
+        self.build(&["fizz"]).await?;
         let timeline = &mut self.timeline;
         let mut report = |who: &str, what: &str, mined: Option<(u64, u64)>, note: &str| {
             timeline.step(who, what, mined, note);
