@@ -56,41 +56,10 @@ pub struct Matchmaker {
 }
 
 impl Network {
-    /// Starts an empty chain and deploys the contracts onto it as an administrator would.
-    ///
-    /// # Errors
-    /// When Anvil does not start or the deployment fails.
-    pub async fn deploy() -> Result<Self> {
-        let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
-        // A block for each transaction until the contracts are deployed.
-        let anvil = Anvil::start().await?;
-        let book_path = dir.path().join("addresses.json");
-        let key_file = dir.path().join("deployer.key");
-        private_file(&key_file, &hex_key(&anvil.key(0)))?;
-        let admin = Iono::new(dir.path().join("admin"))?;
-        let (out, key) = (path(&book_path)?, path(&key_file)?);
-        admin
-            .json(&[
-                "admin",
-                "deploy",
-                "--dev",
-                "--rpc",
-                &anvil.url(),
-                "--private-key-file",
-                key,
-                "--out",
-                out,
-            ])
-            .await?;
-        anvil.mine_every(BLOCK_SECONDS).await?;
-        let book = AddressBook::load(&book_path)?;
-        Ok(Self::new(anvil, book, book_path, dir))
-    }
-
     /// Starts a chain with the contracts already deployed, which takes less than a second.
     ///
     /// # Errors
-    /// As [`Network::deploy`].
+    /// When Anvil does not start.
     pub async fn start() -> Result<Self> {
         Self::from_devnet(Devnet::with_block_time(BLOCK_SECONDS).await?)
     }

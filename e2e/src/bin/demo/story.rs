@@ -53,10 +53,10 @@ impl Story {
         hello::build(engine).await?;
         timeline.step(engine.name(), "build the image of examples/hello.yaml", None, examples::HELLO_IMAGE);
 
-        let mut network = Network::deploy().await?;
+        let mut network = Network::start().await?;
         network.engine = engine;
         let block = format!("block {}", network.anvil.provider().get_block_number().await?);
-        timeline.step("admin", "deploy the contracts on a chain with 1-second blocks", None, &block);
+        timeline.step("chain", "start with the deployed contracts and 1-second blocks", None, &block);
         let matchmaker = network.matchmaker("matchmaker").await?;
         timeline.step("matchmaker", "start", None, "it resolves each order as soon as its seed exists");
         let tunnel = iono_testkit::free_port()?;
