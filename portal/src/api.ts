@@ -15,6 +15,9 @@ export class ApiError extends Error {
   }
 }
 
+/** The server did not answer at all. */
+export class OfflineError extends ApiError {}
+
 /** Opens a WebSocket, whose protocols carry the session: a browser sends no other headers with it. */
 export function openSocket(path: string, protocol: string): WebSocket {
   const url = `ws://${location.host}/api/${path}&account=${account.value}`;
@@ -47,8 +50,8 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal): 
     response = await fetch(`/api/${path}`, request);
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new ApiError({
-      code: "offline",
+    throw new OfflineError({
+      code: "failed",
       message: "The portal does not answer.",
       hint: "Does `iono portal` still run in the terminal?",
     });

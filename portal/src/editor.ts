@@ -6,7 +6,7 @@ import { setDiagnostics } from "@codemirror/lint";
 import { EditorState } from "@codemirror/state";
 import { EditorView, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
-import type { Finding } from "./types";
+import type { Diagnostic } from "./types";
 
 /** In the colours of the page, which differ by day and night. */
 const COLOURS = HighlightStyle.define([
@@ -36,7 +36,7 @@ export function createEditor(parent: HTMLElement, text: string, onChange: (text:
   view.scrollDOM.tabIndex = 0;
   return {
     /** Shows another text, and marks what was found in it. */
-    update(next: string, findings: Finding[]): void {
+    update(next: string, findings: Diagnostic[]): void {
       if (view.state.doc.toString() !== next) {
         view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next } });
       }

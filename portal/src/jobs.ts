@@ -1,15 +1,15 @@
 // Commands that run for this page. The server keeps them, so that they survive a reload.
 import { signal } from "@preact/signals";
-import { ApiError, call } from "./api";
-import type { Failure, Info, Job } from "./types";
+import { ApiError, call, OfflineError } from "./api";
+import type { Failure, Info, JobView } from "./types";
 import { sign, toWalletError } from "./wallet";
 
 const RETRY_DELAY = 2_000;
 
-export const jobs = signal<Job[]>([]);
+export const jobs = signal<JobView[]>([]);
 const watched = new Set<number>();
 
-function show(job: Job): void {
+function show(job: JobView): void {
   jobs.value = [...jobs.value.filter((other) => other.id !== job.id), job].sort((a, b) => b.id - a.id);
 }
 
@@ -24,7 +24,7 @@ export async function start(
   done?: (result: Record<string, unknown>) => void,
 ): Promise<Failure | null> {
   try {
-    const job = await call<Job>("jobs", action);
+    const job = await call<JobView>("jobs", action);
     show(job);
     void watch(info, job.id, true).then((ended) => ended?.result && done?.(ended.result));
     return null;
@@ -35,7 +35,7 @@ export async function start(
 
 /** Shows the jobs that were started before this page was loaded. */
 export async function loadJobs(info: Info): Promise<void> {
-  for (const job of await call<Job[]>("jobs")) {
+  for (const job of await call<JobView[]>("jobs")) {
     if (!job.running) continue;
     show(job);
     void watch(info, job.id, false);
@@ -43,27 +43,26 @@ export async function loadJobs(info: Info): Promise<void> {
 }
 
 /** Follows a job to its end. `signs`: this page passes requests to its wallet. */
-async function watch(info: Info, id: number, signs: boolean): Promise<Job | null> {
+async function watch(info: Info, id: number, signs: boolean): Promise<JobView | null> {
   if (watched.has(id)) return null;
   watched.add(id);
   let version = 0;
   for (;;) {
     try {
-      const job = await call<Job>(`jobs/${id}?version=${version}`);
+      const job = await call<JobView>(`jobs/${id}?version=${version}`);
       version = job.version;
       show(job);
       if (!job.running) return job;
       if (signs && job.prompt && !job.prompt.is_taken) void passOn(info, job, false);
     } catch (error) {
-      const failure = toFailure(error);
-      if (failure.code !== "offline") return null;
+      if (!(error instanceof OfflineError)) return null;
       await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY));
     }
   }
 }
 
 /** Passes a job's request to the wallet, unless another page does. `again`: the user insists. */
-export async function passOn(info: Info, job: Job, again: boolean): Promise<void> {
+export async function passOn(info: Info, job: JobView, again: boolean): Promise<void> {
   const prompt = job.prompt;
   if (!prompt || !(await call<boolean>(`jobs/${job.id}/take`, { prompt: prompt.id, again }))) return;
   let answer: unknown;

@@ -1,255 +1,159 @@
-// The answers of the server, which are those of `iono --json`. Only the fields that the page uses.
+// The answers of the server. `tools/portal types` generates this file from their Rust types.
 
-export interface Failure {
-  code: string;
-  message: string;
-  hint?: string;
-}
+export type Access = "owner" | "read" | "write";
 
-export interface Info {
-  chain_id: number;
-  rpc: string;
-  tokens: string[];
-  /** The token that is used unless another one is chosen. */
-  token: string | null;
-  is_devnet: boolean;
-  version: string;
-  terminal_account: string | null;
-  examples: { name: string; text: string }[];
-}
+export type Amount = string;
 
-export interface PriceRange {
-  low: number;
-  median: number;
-  high: number;
-  bids: number;
-}
+export type AnnouncedOffer = { cpu_millicores: number, memory_mib: number, storage_mib: number, gpus: number, dollars_per_hour: AnnouncedPrices };
 
-export interface Provider {
-  provider: number;
-  state: string;
-  region: string;
-  trust_tier: number;
-  rating: number | null;
-  free_units: number;
-  total_units: number;
-  offer: {
-    gpus: { model: string; free: number; total: number }[];
-    dollars_per_hour: { core: number; memory_gib: number } | null;
-  } | null;
-}
+export type AnnouncedPrices = { core: string, memory_gib: string, storage_gib: string, gpu: string };
 
-export interface PricePeriod {
-  /** In unix seconds. */
-  since: number;
-  until: number;
-  dollars_per_hour: PriceRange | null;
-}
+export type AutoClaim = "off" | "pay" | "restake";
 
-export interface Market {
-  providers: Provider[];
-  price_history: PricePeriod[];
-  gpus: { model: string; region: string; free: number }[];
-  unit: string;
-}
+export type Balances = { address: string, ether: string, wei: string, tokens: Array<TokenBalance> };
 
-export interface Finding {
-  line: number;
-  column: number;
-  message: string;
-}
+export type CommissionChange = { from_era: number, bp: number };
 
-export interface ManifestCheck {
-  ok: boolean;
-  name?: string | null;
-  errors: Finding[];
-  unavailable: Finding[];
-  warnings: Finding[];
-  missing_secrets?: Finding[] | null;
-}
+export type CrashWarning = { crashes: number, limit: number, message: string };
 
-export interface Quote {
-  token: string;
-  duration_seconds: number;
-  recent_bids: { dollars_per_hour: PriceRange; dollars_in_all: PriceRange } | null;
-  price_lists: { dollars_per_hour: PriceRange | null } | null;
-  max_rate_per_hour: string;
-  max_cost: string;
-  payer_fee: string;
-  match_fee: string;
-  reserve: string;
-  wallet_needs: string;
-  providers: { registered: number; eligible: number; lacking: Record<string, number> };
-}
+export type Diagnostic = { line: number, column: number, severity: Severity, message: string };
 
-export interface Balances {
-  account: { address: string; ether: string; tokens: { token: string; balance: string }[] };
-  wallets: {
-    wallet: number;
-    balances: { token: string; free: string; reserved: string; locked: string }[];
-  }[];
-}
+export type Earned = { era: number, provider: number | null, spon: Spon };
 
-export interface Lease {
-  order: number;
-  lease: number | null;
-  wallet: number;
-  state: string;
-  close_reason: string | { name?: string } | null;
-  provider: number | null;
-  token: string;
-  rate_per_hour: string;
-  ends_at: number | null;
-  seconds_left: number | null;
-  warning: { message: string } | null;
-  name: string | null;
-  ready: number | null;
-  desired: number | null;
-  urls: string[];
-  provider_error: string | null;
-}
+export type Eligibility = { registered: number, eligible: number, by_tier: Array<TierEligibility>, lacking: { [key in string]: number } };
 
-export interface LeaseStatus {
-  lease: number | null;
-  state: string;
-  services?: {
-    name: string;
-    ready: number;
-    desired: number;
-    restarts: number;
-    problem?: { message: string } | null;
-  }[];
-  urls?: string[];
-  ports?: { service: string; container_port: number; protocol: string; host: string; port: number }[];
-  locked?: string;
-  spent?: string;
-  spent_at_end?: string;
-  token?: string;
-  provider_error?: Failure | null;
-}
+export type ErrorKind = "failed" | "usage" | "setup" | "rpc" | "refused" | "funds" | "not_found" | "provider" | "timeout" | "manifest" | "no_match" | "workload" | "declined";
 
-export interface Stakes {
-  stakes: { provider: number; tokens: string }[];
-  unbonding: { request: number; provider: number; tokens: string; until: number }[];
-}
+export type EscrowBalance = { token: string, id: number, free: Amount, reserved: Amount, locked: Amount, free_units: string };
 
-export interface Proposal {
-  proposal: number;
-  change: string;
-  state: string;
-  /** In the smallest unit, as `no` and `quorum`. */
-  yes: string;
-  no: string;
-  quorum: string;
-}
+export type EscrowWallet = { wallet: number, owner: string, balances: Array<EscrowBalance> };
 
-export interface Offer {
-  cpu_millicores: number;
-  memory_mib: number;
-  storage_mib: number;
-  gpus: number;
-  dollars_per_hour: { core: string; memory_gib: string; storage_gib: string; gpu: string };
-}
+export type Example = { name: string, text: string };
 
-/** The list of light nodes has only the first fields. */
-export interface LightNode {
-  fizz: number;
-  provider: number;
-  state: string;
-  why_not: string | null;
-  share_bp: number;
-  delegation: { needed: string; held: string };
-  to_withdraw?: Record<string, string>;
-  offer: Offer | null;
-}
+export type Failure = { code: ErrorKind, message: string, hint?: string };
 
-export interface License {
-  license: number;
-  tier: number;
-  operator: number | null;
-  offered_to: number | null;
-  banned: boolean;
-}
+export type FreeCapacity = { cpu_millicores: number, memory_mib: number, storage_mib: number, addresses: number };
 
-export interface LicenseTier {
-  tier: number;
-  for_sale: number;
-  token: string | null;
-  price: string | null;
-}
+export type FreeGpus = { model: string, region: string, free: number };
 
-export interface LeaseEvent {
-  sequence: number;
-  at_ms: number;
-  service: string | null;
-  message: string;
-}
+export type Funds = { account: Balances, wallets: Array<EscrowWallet> };
 
-export interface LogLine {
-  at_ms: number;
-  service: string;
-  replica: number;
-  text: string;
-}
+export type HourlyRate = string;
 
-export interface Prompt {
-  id: number;
-  purpose: string;
-  request: { method: string; params: unknown[] };
-  is_taken: boolean;
-}
+export type Info = { chain_id: number, rpc: string, tokens: Array<string>, token: string | null, is_devnet: boolean, version: string, terminal_account: string | null, examples: Array<Example> };
 
-export interface Job {
-  id: number;
-  action: string;
-  version: number;
-  running: boolean;
-  waiting: string | null;
-  messages: { kind: "done" | "note" | "warning"; text: string }[];
-  prompt: Prompt | null;
-  result: Record<string, unknown> | null;
-  error: Failure | null;
-}
+export type JobView = { id: number, action: string, account: string, version: number, running: boolean, waiting: string | null, messages: Array<Message>, prompt: Prompt | null, result: Record<string, unknown> | null, error: Failure | null };
 
-export interface RewardPool {
-  provider: number;
-  tier: number;
-  staked: string;
-  claimable: string;
-  next_era: string | null;
-  commission_bp: number;
-  commission_changes: { from_era: number; bp: number }[];
-  auto: "off" | "pay" | "restake";
-}
+export type LastExit = { code: number, reason: string, at_ms: number };
 
-export interface Rewards {
-  era: number;
-  pools: RewardPool[];
-  licenses: { liquid: string; to_delegate: string; provider: number | null };
-  earned: { era: number; provider: number | null; spon: string }[];
-}
+export type LatestEra = { era: number, rewarded_hours: number, liveness: Spon, bonus: Spon, penalty: Spon, uptime_bp: number, completion_bp: number, response_ms: number | null };
 
-export interface TierMove {
-  tier: number;
-  eras: number;
-  eras_needed: number;
-  missing: string[];
-}
+export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, provider_error: Failure | null };
 
-export interface TierStanding {
-  promotion: TierMove | null;
-  demotion: TierMove | null;
-}
+export type LeaseEvent = { sequence: number, at_ms: number, service: string | null, replica: number | null, kind: string, message: string };
 
-export interface NetworkProposal {
-  proposal: number;
-  title: string;
-  proposer: string;
-  changes: string[];
-  state: string;
-  status: string;
-  yes: string;
-  no: string;
-  abstain: string;
-  quorum: string | null;
-}
+export type LeaseSummary = { order: number, lease: number | null, wallet: number, access: Access, state: string, close_reason: string | null, provider: number | null, token: string, rate_per_hour: HourlyRate, ends_at: number | null, seconds_left: number | null, warning: MoneyWarning | null, name: string | null, ready: number | null, desired: number | null, urls: Array<string>, services: Array<ServiceSummary> | null, provider_error: string | null };
+
+export type Level = "waiting" | "done" | "note" | "warning";
+
+export type License = { license: number, owner: string, tier: number, operator: number | null, offered_to: number | null, locked_until: number, banned: boolean };
+
+export type LicenseEarnings = { liquid: Spon, to_delegate: Spon, provider: number | null };
+
+export type LicenseTier = { tier: number, for_sale: number, token: string | null, price: Amount | null, places: number, taken: number };
+
+export type LightNode = { fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
+
+export type LightNodeDelegation = { needed: Spon, held: Spon };
+
+export type LightNodeStatus = { share_bp: number, delegation: LightNodeDelegation, to_withdraw?: { [key in string]: string }, offer: AnnouncedOffer | null, fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
+
+export type ListPrices = { core: number, memory_gib: number, storage_gib: number | null, gpus: { [key in string]: number } };
+
+export type ListedRange = { low: number, median: number, high: number };
+
+export type Listing = { offer: OfferSummary | null, offer_error: string | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
+
+export type LogLine = { at_ms: number, service: string, replica: number, output: OutputKind, text: string };
+
+export type ManifestCheck = { file: string, ok: boolean, dialect: string | null, errors: Array<Diagnostic>, unavailable: Array<Diagnostic>, warnings: Array<Diagnostic> };
+
+export type ManifestCost = { denomination: string, max_rate_per_hour: HourlyRate, duration_seconds: number, max_cost: Amount, conversion: string };
+
+export type ManifestSummary = { name: string | null, mode: string, services: Array<ServiceImage>, resources: unknown, duration_seconds: number | null, cost: ManifestCost, market: Quote | null, market_unknown: string | null, missing_secrets: Array<Diagnostic> | null };
+
+export type Market = { providers: Array<Listing>, regions: Array<RegionCapacity>, gpus: Array<FreeGpus>, prices: { [key in string]: PriceRange }, price_history: Array<PricePeriod>, unit: string };
+
+export type Message = { kind: Level, text: string };
+
+export type MoneyWarning = { hours: number, message: string };
+
+export type NetworkProposal = { proposal: number, id: string, title: string, proposer: string, changes: Array<string>, state: ProposalState, until: number | null, status: string, yes: Spon, no: Spon, abstain: Spon, quorum: Spon | null };
+
+export type NextEra = { reward: Spon, proven_units: string, rewarded_units: string, trust_multiplier: string, attribute_multiplier: string, attributes: unknown };
+
+export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null };
+
+export type OfferedGpus = { model: string, free: number, total: number };
+
+export type OrderDetails = { order: number, lease: null, wallet: number, state: string, bids: number, close_block: number, max_rate_per_hour: HourlyRate };
+
+export type OutputKind = "stdout" | "stderr";
+
+export type PortStatus = { container_port: number, protocol: string, host: string, port: number };
+
+export type PriceLists = { asked: number, silent: number, with_room: number, dollars_per_hour: ListedRange | null };
+
+export type PricePeriod = { since: number, until: number, dollars_per_hour: PriceRange | null };
+
+export type PriceRange = { low: number, median: number, high: number, bids: number };
+
+export type Problem = { code: string, message: string };
+
+export type Prompt = { id: number, purpose: string, request: { method: string; params: unknown[] }, is_taken: boolean };
+
+export type ProposalState = "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed";
+
+export type PublicPort = { service: string, container_port: number, protocol: string, host: string, port: number };
+
+export type Quote = { resources: unknown, token: string, duration_seconds: number, recent_bids: RecentBids | null, price_lists: PriceLists | null, max_rate_per_hour: HourlyRate, max_dollars_per_hour: number, max_cost: Amount, payer_fee: Amount, match_fee: Amount, reserve: Amount, min_deposit: Amount, bracket: Amount, wallet_needs: Amount, providers: Eligibility, unavailable: Array<Diagnostic> };
+
+export type RecentBids = { dollars_per_hour: PriceRange, dollars_in_all: PriceRange };
+
+export type RegionCapacity = { region: string, providers: number, free_units: number, free_gpus: number };
+
+export type ReplicaState = "created" | "starting" | "ready" | "restarting" | "exited";
+
+export type ReplicaStatus = { index: number, state: ReplicaState, restarts: number, started_at_ms: number | null, image_digest: string, last_exit: LastExit | null };
+
+export type RewardPool = { provider: number, tier: number, staked: Spon, claimable: Spon, next_era: Spon | null, commission_bp: number, commission_changes: Array<CommissionChange>, auto: AutoClaim };
+
+export type RewardStatement = { account: string, era: number, pools: Array<RewardPool>, licenses: LicenseEarnings, earned: Array<Earned> };
+
+export type ServiceImage = { name: string, image: string, count: number };
+
+export type ServiceStatus = { name: string, desired: number, ready: number, restarts: number, last_exit: LastExit | null, urls: Array<string>, ports: Array<PortStatus>, ips: Array<string>, replicas: Array<ReplicaStatus>, problem?: Problem | null, crash_warning?: CrashWarning | null };
+
+export type ServiceSummary = { name: string, ready: number, desired: number, restarts: number, last_exit: LastExit | null, problem: Problem | null, crash_warning: CrashWarning | null };
+
+export type Severity = "error" | "unavailable" | "warning";
+
+export type Spon = string;
+
+export type Stake = { provider: number, tokens: Spon, shares: string };
+
+export type Stakes = { account: string, stakes: Array<Stake>, unbonding: Array<UnbondingRequest> };
+
+export type Status = OrderDetails | LeaseDetails;
+
+export type SubnetProposal = { proposal: number, provider: number, change: string, state: string, yes: string, no: string, quorum: string, total: string };
+
+export type TierEligibility = { tier: number, eligible: number, registered: number };
+
+export type TierMove = { tier: number, eras: number, eras_needed: number, missing: Array<string> };
+
+export type TierStanding = { provider: number, tier: number, latest: LatestEra | null, next_era: NextEra | null, promotion: TierMove | null, demotion: TierMove | null };
+
+export type TokenBalance = { token: string, id: number, asset: string, balance: Amount, units: string };
+
+export type UnbondingRequest = { request: number, provider: number, target: number, tokens: Spon, until: number };

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { hide, passOn } from "./jobs";
-import type { Failure, Info, Job } from "./types";
+import type { Failure, Info, JobView } from "./types";
 
 export function Problem({ failure }: { failure: Failure | null }) {
   if (!failure) return null;
@@ -87,7 +87,7 @@ export function ActionButton(properties: {
 }
 
 /** What a command has done, waits for and needs to be signed. */
-export function JobCard({ job, info }: { job: Job; info: Info }) {
+export function JobCard({ job, info }: { job: JobView; info: Info }) {
   const name = job.action.replaceAll("_", " ");
   const url = (job.result?.urls as string[] | undefined)?.[0];
   return (

@@ -3,9 +3,12 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { account, call } from "../api";
 import { amount, dollars, span } from "../format";
 import { start, toFailure } from "../jobs";
-import type { Failure, Finding, Info, ManifestCheck, Quote } from "../types";
+import type { Diagnostic, Failure, Info, ManifestCheck, ManifestSummary, Quote } from "../types";
 import { ActionButton, Problem } from "../ui";
 import { Editor } from "./editor-field";
+
+/** Only a valid manifest has a summary. */
+type Check = ManifestCheck & Partial<ManifestSummary>;
 
 const DRAFT = "ionosphere-draft";
 /** What the manifest of a lease is stored as; a change that is not sent yet, too. */
@@ -128,7 +131,7 @@ export function Deploy({ info, lease }: { info: Info; lease?: number }) {
 /** Checks the manifest and asks for its price after each pause in typing. Until the answer, the last one is shown. */
 function useQuote(manifest: { text: string; attachments: Attachments }, price: object) {
   const [state, setState] = useState<{
-    check?: ManifestCheck;
+    check?: Check;
     quote?: Quote;
     failure: Failure | null;
     /** What it is the answer to. */
@@ -141,7 +144,7 @@ function useQuote(manifest: { text: string; attachments: Attachments }, price: o
     const number = last.current;
     const show = (next: typeof state) => number === last.current && setState({ ...next, input });
     const ask = async () => {
-      const check = await call<ManifestCheck>("manifest/check", JSON.parse(input).manifest);
+      const check = await call<Check>("manifest/check", JSON.parse(input).manifest);
       show({ check, failure: null });
       if (check.errors.length > 0) return;
       try {
@@ -156,7 +159,7 @@ function useQuote(manifest: { text: string; attachments: Attachments }, price: o
   return { ...state, isCurrent: state.input === input };
 }
 
-function Findings({ title, found }: { title: string; found: Finding[] }) {
+function Findings({ title, found }: { title: string; found: Diagnostic[] }) {
   if (found.length === 0) return null;
   return (
     <>

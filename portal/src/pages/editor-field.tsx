@@ -1,11 +1,11 @@
 // The manifest's text: a plain field at first, with line numbers and marked errors once the editor is loaded.
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { createEditor } from "../editor";
-import type { Finding } from "../types";
+import type { Diagnostic } from "../types";
 
 const EDITOR = "/editor.js";
 
-type Properties = { text: string; findings: Finding[]; onChange: (text: string) => void };
+type Properties = { text: string; findings: Diagnostic[]; onChange: (text: string) => void };
 
 export function Editor({ text, findings, onChange }: Properties) {
   const parent = useRef<HTMLDivElement>(null);

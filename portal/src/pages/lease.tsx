@@ -4,7 +4,7 @@ import { account, send } from "../api";
 import { amount, span } from "../format";
 import { start, toFailure } from "../jobs";
 import { useLoaded } from "../load";
-import type { Failure, Info, Lease, LeaseEvent, LeaseStatus, LogLine } from "../types";
+import type { Failure, Info, LeaseEvent, LeaseSummary, LogLine, Status } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
 import { Shell } from "./shell";
 
@@ -12,8 +12,8 @@ const MAX_LINES = 2_000;
 const MAX_EVENTS = 50;
 
 export function LeasePage({ lease, info }: { lease: number; info: Info }) {
-  const { data: all, failure, reload } = useLoaded<Lease[]>(account.value ? "leases" : null, 10_000);
-  const { data: status, reload: reloadStatus } = useLoaded<LeaseStatus>(
+  const { data: all, failure, reload } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
+  const { data: answer, reload: reloadStatus } = useLoaded<Status>(
     account.value ? `leases/${lease}` : null,
     10_000,
   );
@@ -25,6 +25,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
       reload();
       reloadStatus();
     });
+  const status = answer && "services" in answer ? answer : null;
   const isLive = found.lease !== null && found.state !== "closed";
   return (
     <>

@@ -4,17 +4,17 @@ import { account } from "../api";
 import { amount, span } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Info, Lease } from "../types";
+import type { Info, LeaseSummary } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
 
 const ENDED = ["closed", "void", "cancelled"];
 
 export function Leases({ info }: { info: Info }) {
-  const { data, failure } = useLoaded<Lease[]>(account.value ? "leases" : null, 10_000);
+  const { data, failure } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
   const [search, setSearch] = useState("");
   const [showsEnded, setShowsEnded] = useState(false);
   if (!account.value) return <p>Connect a wallet to see its leases.</p>;
-  const fits = (lease: Lease) =>
+  const fits = (lease: LeaseSummary) =>
     `${lease.order} ${lease.name} ${lease.urls.join(" ")}`.toLowerCase().includes(search);
   const shown = (data ?? [])
     .filter((lease) => fits(lease) && (showsEnded || !ENDED.includes(lease.state)))

@@ -4,7 +4,7 @@ import { account } from "../api";
 import { amount } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Info, LightNode, Offer } from "../types";
+import type { AnnouncedOffer, Info, LightNode, LightNodeStatus } from "../types";
 import { ActionButton, Field, Problem } from "../ui";
 
 /** An offer as its owner writes it. */
@@ -48,7 +48,7 @@ export function LightNodes({ info }: { info: Info }) {
 }
 
 function Node({ fizz, info }: { fizz: number; info: Info }) {
-  const { data, failure, reload } = useLoaded<LightNode>(`light-nodes/${fizz}`, 15_000);
+  const { data, failure, reload } = useLoaded<LightNodeStatus>(`light-nodes/${fizz}`, 15_000);
   if (!data) return <Problem failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, fizz, ...more }, reload);
   const earned = Object.entries(data.to_withdraw ?? {});
@@ -140,7 +140,7 @@ function size(mebibytes: number): string {
 }
 
 /** What the form does not show stays as it is. */
-function written(offer: Offer): WrittenOffer {
+function written(offer: AnnouncedOffer): WrittenOffer {
   return {
     cpu: `${offer.cpu_millicores / 1_000}`,
     memory: size(offer.memory_mib),

@@ -2,7 +2,7 @@
 import { PriceChart } from "../chart";
 import { dollars } from "../format";
 import { useLoaded } from "../load";
-import type { Market, Provider } from "../types";
+import type { Listing, Market } from "../types";
 import { Problem, Table } from "../ui";
 
 export function MarketPage() {
@@ -46,7 +46,7 @@ export function MarketPage() {
   );
 }
 
-function ProviderRow({ provider }: { provider: Provider }) {
+function ProviderRow({ provider }: { provider: Listing }) {
   const prices = provider.offer?.dollars_per_hour;
   const gpus = provider.offer?.gpus.map((gpu) => `${gpu.free}/${gpu.total} ${gpu.model}`).join(", ");
   return (

@@ -4,13 +4,13 @@ import { account } from "../api";
 import { amount, short } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Balances, Info } from "../types";
+import type { Funds, Info } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 
 const MONTH = 2_592_000;
 
 export function Money({ info }: { info: Info }) {
-  const { data, failure, reload } = useLoaded<Balances>(account.value ? "account" : null, 10_000);
+  const { data, failure, reload } = useLoaded<Funds>(account.value ? "account" : null, 10_000);
   const [deposit, setDeposit] = useState("");
   if (!account.value) return <p>Connect a wallet to see its money.</p>;
   if (!data) return <Problem failure={failure} />;

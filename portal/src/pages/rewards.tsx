@@ -4,7 +4,7 @@ import { account } from "../api";
 import { spon } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Failure, Info, RewardPool, Rewards, TierMove, TierStanding } from "../types";
+import type { Failure, Info, RewardPool, RewardStatement, TierMove, TierStanding } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 
 type Run = (action: string, more?: object) => Promise<Failure | null>;
@@ -18,7 +18,7 @@ const MODES = [
 ];
 
 export function RewardsPage({ info }: { info: Info }) {
-  const { data, failure, reload } = useLoaded<Rewards>(account.value ? "rewards" : null, RELOAD);
+  const { data, failure, reload } = useLoaded<RewardStatement>(account.value ? "rewards" : null, RELOAD);
   if (!account.value) return <p>Connect a wallet to see its rewards.</p>;
   if (!data) return <Problem failure={failure} />;
   const run: Run = (action, more = {}) => start(info, { action, ...more }, reload);
@@ -94,7 +94,7 @@ function Move({ name, move }: { name: string; move: TierMove }) {
   );
 }
 
-function Licenses({ licenses, run }: { licenses: Rewards["licenses"]; run: Run }) {
+function Licenses({ licenses, run }: { licenses: RewardStatement["licenses"]; run: Run }) {
   const [provider, setProvider] = useState("");
   return (
     <section aria-label="Licenses">

@@ -4,7 +4,7 @@ import { account } from "../api";
 import { amount, remaining, shares } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Info, Proposal, Stakes } from "../types";
+import type { Info, Stakes, SubnetProposal } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 
 export function StakePage({ info }: { info: Info }) {
@@ -74,7 +74,7 @@ export function StakePage({ info }: { info: Info }) {
 }
 
 function Votes({ provider, info }: { provider: number; info: Info }) {
-  const { data, reload } = useLoaded<Proposal[]>(`subnets/${provider}/proposals`, 30_000);
+  const { data, reload } = useLoaded<SubnetProposal[]>(`subnets/${provider}/proposals`, 30_000);
   if (!data || data.length === 0) return null;
   const run = (action: string, more: object) => start(info, { action, ...more }, reload);
   return (
