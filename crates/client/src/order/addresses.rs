@@ -1,12 +1,17 @@
 //! Leased addresses: an order cannot ask for them, so only providers that report enough free addresses may bid.
 
+use std::time::Duration;
+
 use iono_manifest::{Deployment, Mode};
 
 use crate::chain::Chain;
 use crate::draft::{MAX_LISTED_PROVIDERS, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
-use crate::offers;
+use crate::offers::{self, Offers};
 use crate::providers::Provider;
+
+/// For providers that did not answer in the usual time.
+const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Limits the order to providers with as many free addresses as the manifest asks for.
 pub(super) async fn filter_providers(
@@ -31,9 +36,14 @@ pub(super) async fn filter_providers(
         ProviderFilter::Denied(ids) => !ids.contains(&provider.id),
     };
     let bidders: Vec<&Provider> = all.iter().filter(may_bid).collect();
-    let offers = offers::fetch(chain, bidders, offers::ANSWER_TIMEOUT).await;
-    let free = offers.into_iter().filter_map(|(id, offer)| Some((id, offer.ok()?.addresses())));
-    let mut candidates: Vec<(u32, usize)> = free.filter(|(_, free)| *free >= wanted).collect();
+    let mut offers = offers::fetch(chain, bidders.clone(), offers::ANSWER_TIMEOUT).await;
+    if with_addresses(&offers, wanted).is_empty() {
+        // A slow answer does not mean that there are none.
+        let is_silent = |provider: &&Provider| offers.get(&provider.id).is_some_and(Result::is_err);
+        let silent: Vec<&Provider> = bidders.into_iter().filter(is_silent).collect();
+        offers.extend(offers::fetch(chain, silent, SLOW_ANSWER_TIMEOUT).await);
+    }
+    let mut candidates = with_addresses(&offers, wanted);
     if candidates.is_empty() {
         let text = format!("no provider that may bid has {wanted} free addresses to lease");
         return Err(Error::new(ErrorKind::NoMatch, text)
@@ -42,4 +52,10 @@ pub(super) async fn filter_providers(
     // Prefer providers with the most free addresses: they most likely still have enough when the lease starts.
     candidates.sort_by_key(|(_, free)| std::cmp::Reverse(*free));
     Ok(ProviderFilter::Allowed(candidates.into_iter().take(MAX_LISTED_PROVIDERS).map(|(id, _)| id).collect()))
+}
+
+/// Providers with enough free addresses, and how many each has.
+fn with_addresses(offers: &Offers, wanted: usize) -> Vec<(u32, usize)> {
+    let free = offers.iter().filter_map(|(id, offer)| Some((*id, offer.as_ref().ok()?.addresses())));
+    free.filter(|(_, free)| *free >= wanted).collect()
 }
