@@ -22,6 +22,7 @@ mod person;
 mod portal;
 mod public_rpc;
 mod rewards;
+mod shared_client;
 mod slark;
 mod test_provider;
 mod tokens;

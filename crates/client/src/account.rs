@@ -34,6 +34,10 @@ pub trait Account: Send + Sync {
 
     /// Sends the transaction of a step.
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction>;
+
+    /// Called when a transaction was not mined in time. It may be lost, so an account that counts nonces has to take
+    /// the next one from the chain.
+    fn reset_nonce(&self) {}
 }
 
 /// An ECDSA signature as contracts take it; `None` for the longer ones of contract wallets.

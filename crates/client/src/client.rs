@@ -7,6 +7,7 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::AddressBook;
+use tokio::sync::{Mutex, MutexGuard};
 use url::Url;
 
 use crate::account::{Account, AccountSource};
@@ -26,6 +27,7 @@ const RECEIPT_TIMEOUT: Duration = Duration::from_secs(90);
 pub struct Client {
     chain: Arc<Chain>,
     settings: Arc<Settings>,
+    funds: Arc<Mutex<()>>,
 }
 
 /// Configures a [`Client`].
@@ -102,7 +104,7 @@ impl ClientBuilder {
     /// Connects to the chain.
     pub async fn connect(self) -> Result<Client> {
         let chain = Chain::connect(&self.rpc, self.book).await?;
-        Ok(Client { chain: Arc::new(chain), settings: Arc::new(self.settings) })
+        Ok(Client { chain: Arc::new(chain), settings: Arc::new(self.settings), funds: Arc::default() })
     }
 }
 
@@ -172,6 +174,12 @@ impl Client {
     /// The requested escrow wallet, else the configured one.
     pub(crate) fn wallet(&self, asked: Option<u64>) -> Option<u64> {
         asked.or(self.settings.wallet)
+    }
+
+    /// Held from reading a balance until the payment is mined. Otherwise tasks would count on the same balance,
+    /// allowance and permit nonce, and each would open a wallet.
+    pub(crate) async fn lock_funds(&self) -> MutexGuard<'_, ()> {
+        self.funds.lock().await
     }
 
     pub(crate) fn default_token(&self) -> Option<&str> {

@@ -158,6 +158,7 @@ impl Licenses {
         }
         let sender = self.client.sender().await?;
         let total = price * U256::from(count);
+        let _funds = self.client.lock_funds().await;
         token.require_balance(chain, sender.address(), total).await?;
         let mut sent = Vec::new();
         allowance::approve(chain, &sender, token, *contract.address(), total, &mut sent).await?;

@@ -86,6 +86,10 @@ impl Account for LocalAccount {
         )
         .hint("nothing was sent; try again when they are done"))
     }
+
+    fn reset_nonce(&self) {
+        self.next_nonce.store(0, Ordering::Relaxed);
+    }
 }
 
 impl LocalAccount {

@@ -124,6 +124,7 @@ impl Staking {
     /// Adds to the stake of a pool that the account owns.
     pub async fn add(&self, holder: u32, amount: &str) -> Result<Staked> {
         let (chain, spon, sender) = (self.client.chain(), &self.spon().await?, &self.client.sender().await?);
+        let _funds = self.client.lock_funds().await;
         let tokens = parse_payment(chain, sender, spon, amount).await?;
         let (id, staking, pool) = (U256::from(holder), self.pools.address(), (self.pools.pool)(holder));
         let doing = format!("stake {} for {pool}", spon.show(tokens));
@@ -143,6 +144,7 @@ impl Staking {
     /// Delegates to a provider.
     pub async fn delegate(&self, provider: u32, amount: &str) -> Result<Delegated> {
         let (chain, spon, sender) = (self.client.chain(), &self.spon().await?, &self.client.sender().await?);
+        let _funds = self.client.lock_funds().await;
         let tokens = parse_payment(chain, sender, spon, amount).await?;
         let staking = self.pools.address();
         let mut sent = Vec::new();

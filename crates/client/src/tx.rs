@@ -165,6 +165,7 @@ impl Sender {
                 return Ok(StepReceipt { step: step.name, hash, block, gas, logs });
             }
             if tokio::time::Instant::now() >= deadline {
+                self.account.reset_nonce();
                 let waited = humantime::format_duration(self.timeout);
                 return Err(Error::new(
                     ErrorKind::Timeout,

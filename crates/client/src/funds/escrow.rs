@@ -88,6 +88,7 @@ impl Client {
             return Err(Error::new(ErrorKind::Usage, "the amount is zero"));
         }
         let sender = self.sender().await?;
+        let _funds = self.lock_funds().await;
         token.require_balance(chain, sender.address(), amount).await?;
         let mut sent = Vec::new();
         let wallet = match self.existing_target(target).await? {
@@ -118,6 +119,7 @@ impl Client {
         let tokens = self.tokens().await?;
         let token = self.pick_token(&tokens, token)?;
         let sender = self.sender().await?;
+        let _funds = self.lock_funds().await;
         let wallet = self.choose_wallet(wallet).await?;
         let free = free_balance(chain, wallet, token).await?;
         let amount = if amount == "all" { free } else { token.parse(amount)? };

@@ -72,6 +72,7 @@ impl Lease {
         let sender = self.client.sender().await?;
         let (payable, added) = (words.payable_seconds(), u64::from(seconds));
         let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
+        let _funds = self.client.lock_funds().await;
         let free = free_balance(chain, words.wallet, token).await?;
         let mut sent = Vec::new();
         if free < price {

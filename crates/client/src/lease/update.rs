@@ -98,8 +98,8 @@ impl Lease {
             DeploymentRecord::new(chain, sender.address(), &manifest, deployment.name.as_deref())?;
         record.order = Some(self.id);
         let mut sent = Vec::new();
-        let (step, rate) = if same {
-            (manifest_step(chain, self.id, &manifest), remote.words.rate())
+        let (step, rate, funds) = if same {
+            (manifest_step(chain, self.id, &manifest), remote.words.rate(), None)
         } else {
             let price = Price {
                 token: Some(token.id.to_string()),
@@ -110,12 +110,13 @@ impl Lease {
             let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
             let rate = quote.rate();
             self.client.emit(price_change(&remote.words, rate, token));
+            let funds = self.client.lock_funds().await;
             let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
             if !missing.is_zero() {
                 let wallet = remote.words.wallet;
                 self.client.top_up(&sender, token, wallet, missing, &mut sent).await?;
             }
-            (quote.accept_step(chain, spec), rate)
+            (quote.accept_step(chain, spec), rate, Some(funds))
         };
         // Saved before the transaction is sent, so that the manifest can always be sent again after it.
         if !self.client.is_dry_run() {
@@ -131,6 +132,7 @@ impl Lease {
                 return Err(failure);
             }
         }
+        drop(funds);
         let problem = rollout::run(&self.client, &remote, &terms, &manifest, record).await?;
         let change = Change {
             resources_changed: !same,

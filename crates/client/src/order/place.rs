@@ -89,6 +89,7 @@ impl Client {
 
         self.report_unfinished().await?;
         require_provider(chain, &draft).await?;
+        let _funds = self.lock_funds().await;
         let mut order = PendingOrder::new(self, record, options.timeout);
         order.place(&draft, options.wallet).await?;
         Ok(order)

@@ -1,0 +1,69 @@
+//! One client of the library that lives long and serves many tasks.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::providers::Provider as _;
+use futures::future::try_join_all;
+use iono_client::funds::DepositTarget;
+use iono_client::{Client, ClientBuilder, ErrorKind, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
+use iono_testkit::Devnet;
+use serde_json::{Value, json};
+
+use crate::person::{HELLO, quick_market};
+use crate::test_provider::{Behaviour, TestProvider};
+
+fn builder(devnet: &Devnet) -> ClientBuilder {
+    Client::builder([devnet.anvil.url().parse().unwrap()], devnet.book.clone()).token("DUSD")
+}
+
+async fn funded(devnet: &Devnet) -> Client {
+    let client = builder(devnet).signer(PrivateKeySigner::random()).connect().await.unwrap();
+    client.faucet("1000", None).await.unwrap();
+    client
+}
+
+async fn control(devnet: &Devnet, method: &'static str, params: Value) {
+    devnet.anvil.provider().raw_request::<_, Value>(method.into(), params).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_deposits_reach_one_wallet() {
+    let devnet = quick_market().await;
+    let client = funded(&devnet).await;
+    try_join_all((0..3).map(|_| client.deposit("1", None, DepositTarget::Default))).await.unwrap();
+    let wallets = client.wallets().await.unwrap();
+    assert_eq!(wallets.len(), 1);
+    assert_eq!(wallets[0].balances[0].free.to_string(), "3 DUSD");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_orders_take_one_transaction_each() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let client = funded(&devnet).await;
+    let account = client.address().await.unwrap();
+    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
+    let (manifest, options, before) = (Manifest::from_text(HELLO), OrderOptions::default(), sent().await);
+    try_join_all((0..6).map(|_| client.place_order(&manifest, &options))).await.unwrap();
+    assert_eq!(sent().await - before, 6);
+    assert_eq!(client.wallets().await.unwrap().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_transaction_does_not_block_later_ones() {
+    let devnet = quick_market().await;
+    let account = Arc::new(LocalAccount::new(PrivateKeySigner::random()));
+    let connect = |timeout| builder(&devnet).account(account.clone()).receipt_timeout(timeout).connect();
+    let client = connect(Duration::from_secs(20)).await.unwrap();
+    client.faucet("10", None).await.unwrap();
+
+    control(&devnet, "evm_setIntervalMining", json!([0])).await;
+    let lost = connect(Duration::ZERO).await.unwrap().deposit("1", None, DepositTarget::New).await;
+    assert_eq!(lost.unwrap_err().kind, ErrorKind::Timeout);
+    control(&devnet, "anvil_dropAllTransactions", json!([])).await;
+    control(&devnet, "evm_setAutomine", json!([true])).await;
+
+    let deposited = client.deposit("2", None, DepositTarget::Default).await.unwrap();
+    assert_eq!(deposited.free.to_string(), "2 DUSD");
+}
