@@ -8,7 +8,7 @@ use tokio::process::Command;
 /// mean that it could not tell, for example because another program was changing the rules.
 const NOT_FOUND_OR_EXISTS: i32 = 1;
 
-/// Whether the filter table has a rule.
+/// Whether a chain has a rule; in the filter table, unless the rule names another.
 pub(crate) async fn has_rule(chain: &str, rule: &[&str]) -> Result<bool, RuntimeError> {
     let output = command(&["-C", chain], rule).output().await;
     match &output {

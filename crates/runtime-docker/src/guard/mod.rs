@@ -6,7 +6,8 @@
 //! the host. Packets of established connections pass, so that the router reaches containers. So do queries to the
 //! containers' name servers: the configured ones, or this machine's own, which older engines query from within the
 //! container. Each lease has a chain with its bridge's name for packets between its own containers
-//! (`lease_rules`). IPv6 is off on leases' networks.
+//! (`lease_rules`). `private_networks` covers the moments in which the engine rewrites its own rules. IPv6 is off
+//! on leases' networks.
 //!
 //! A reboot removes all rules, and the engine would restart containers before they are set again. So each
 //! container mounts an empty file in memory that is created once the rules are set: without it the engine cannot
@@ -14,6 +15,7 @@
 
 mod iptables;
 mod lease_rules;
+mod private_networks;
 mod resolvers;
 mod shared_rules;
 

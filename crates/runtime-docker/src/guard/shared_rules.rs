@@ -2,12 +2,13 @@
 
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::time::Duration;
 
 use iono_runtime::isolation::PRIVATE_NETWORKS;
 use iono_runtime::{RuntimeError, disk_error};
 
 use super::iptables::{delete_rule, has_rule, insert_rule, make_chain, remove_chain, restore};
-use super::resolvers;
+use super::{private_networks, resolvers};
 
 /// The chain for forwarded packets.
 pub(super) const EGRESS_CHAIN: &str = "IONO-EGRESS";
@@ -18,6 +19,8 @@ const USER_CHAIN: &str = "DOCKER-USER";
 /// Whether packets between two ports of one bridge pass iptables. The engine enables this when it creates a
 /// lease's network.
 const BRIDGE_SYSCTL: &str = "/proc/sys/net/bridge/bridge-nf-call-iptables";
+/// Time in which the engine inserts a jump again that it has deleted.
+const REWRITE_TIME: Duration = Duration::from_secs(1);
 
 /// Whether packets between two ports of a bridge bypass the rules.
 fn bridges_bypass_iptables() -> bool {
@@ -42,6 +45,11 @@ fn dns_rules(dns: &[Ipv4Addr]) -> Vec<(&'static str, Vec<String>)> {
     rules.flat_map(|rule| [HOST_CHAIN, EGRESS_CHAIN].map(|chain| (chain, rule.clone()))).collect()
 }
 
+fn forwarded_dns_rules(dns: &[Ipv4Addr]) -> Vec<String> {
+    let forwarded = dns_rules(dns).into_iter().filter(|(chain, _)| *chain == EGRESS_CHAIN);
+    forwarded.map(|(_, rule)| rule.join(" ")).collect()
+}
+
 /// The first rule that is missing.
 pub(super) async fn first_missing(dns: &[Ipv4Addr]) -> Result<Option<String>, RuntimeError> {
     if bridges_bypass_iptables() {
@@ -55,9 +63,17 @@ pub(super) async fn first_missing(dns: &[Ipv4Addr]) -> Result<Option<String>, Ru
         (EGRESS_CHAIN, vec!["-d", "10.0.0.0/8", "-j", "DROP"]),
         (EGRESS_CHAIN, vec!["-d", "169.254.0.0/16", "-j", "DROP"]),
     ] {
-        if !has_rule(chain, &rule).await? {
+        let mut exists = has_rule(chain, &rule).await?;
+        if !exists && chain == "FORWARD" {
+            tokio::time::sleep(REWRITE_TIME).await;
+            exists = has_rule(chain, &rule).await?;
+        }
+        if !exists {
             return Ok(Some(format!("{chain} {}", rule.join(" "))));
         }
+    }
+    if let Some(rule) = private_networks::missing(&forwarded_dns_rules(dns)).await?.lines().last() {
+        return Ok(Some(format!("-t mangle {rule}")));
     }
     for (chain, rule) in dns_rules(dns) {
         if !has_rule(chain, &as_strs(&rule)).await? {
@@ -101,6 +117,7 @@ pub(super) async fn install(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
             insert_rule(chain, &as_strs(&rule)).await?;
         }
     }
+    private_networks::install(&forwarded_dns_rules(dns)).await?;
     for (from, rule) in [
         (USER_CHAIN, &["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN][..]),
         ("INPUT", &["-i", BRIDGE_PATTERN, "-j", HOST_CHAIN]),
@@ -132,6 +149,7 @@ pub(super) async fn uninstall(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
         }
         remove_chain(chain).await?;
     }
+    private_networks::uninstall().await?;
     // One may have started meanwhile.
     if has_leases() { install(dns).await } else { Ok(()) }
 }

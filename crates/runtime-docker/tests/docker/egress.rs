@@ -21,8 +21,9 @@ const FORBIDDEN: [&str; 6] =
     ["10.99.7.7", "172.30.7.7", "192.168.177.7", "100.64.7.7", "169.254.169.254", "198.18.7.7"];
 
 const NAMESPACE: &str = "iono-test-egress";
-const VETH: &str = "iono-egress-a";
-const PEER: &str = "iono-egress-b";
+/// Not named like the bridge of a lease.
+const VETH: &str = "egress-test-a";
+const PEER: &str = "egress-test-b";
 
 /// A network namespace with a web server at all these addresses, routed to through the host.
 struct Outside {
@@ -114,6 +115,16 @@ async fn the_internet_is_reached_and_private_networks_are_not() {
         }
         // The host's own address on that network is the host.
         assert_ne!(code("203.0.113.1").await, 0);
+
+        // As while the engine creates a network, packets are accepted before they reach the filter table's rules.
+        let bypass = |action| {
+            let rule = ["-w", action, "DOCKER-USER", "-o", VETH, "-j", "ACCEPT"];
+            assert!(Command::new("iptables").args(rule).status().unwrap().success());
+        };
+        bypass("-I");
+        let bypassed = code(FORBIDDEN[0]).await;
+        bypass("-D");
+        assert_ne!(bypassed, 0, "reached while the engine rewrites its rules");
     })
     .await;
     drop(outside);
