@@ -28,6 +28,8 @@ async fn service_with_idle_timeout(idle: Duration) -> (SocketAddr, Arc<AtomicU64
             connections.fetch_add(1, SeqCst);
             tokio::spawn(async move {
                 let mut request = [0; 4096];
+                // A connection is idle only after its first request, however late that comes.
+                drop(stream.peek(&mut request).await);
                 while let Ok(Ok(1..)) = tokio::time::timeout(idle, stream.read(&mut request)).await {
                     let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
                     stream.write_all(answer).await.unwrap();

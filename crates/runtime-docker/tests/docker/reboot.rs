@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use iono_primitives::LeaseId;
 use iono_runtime::api::NoEndpointUpdater;
+use iono_runtime::conformance::support::eventually;
 use iono_runtime::{Port, Protocol, Runtime, Service, Workload};
 use iono_runtime_docker::{DockerConfig, DockerRuntime};
 
@@ -173,8 +174,9 @@ async fn child() {
         runtime.apply(&another, &NoEndpointUpdater).await.unwrap();
         return;
     }
-    // The runtime checks the rules by itself when it starts.
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    // The runtime checks the rules by itself when it starts; those of the lease come last.
+    let restored = || output("iptables", &["-w", "-t", "nat", "-S", "PREROUTING"]).contains("iono");
+    eventually("the lease's rules", async || restored().then_some(())).await;
     assert!(runtime.observe().await.unwrap().iter().all(iono_runtime::ObservedLease::is_ready));
 }
 
@@ -191,10 +193,8 @@ async fn after_a_reboot_a_lease_starts_only_behind_its_guard() {
     machine.docker(&plain.split(' ').collect::<Vec<_>>());
     machine.provider("apply");
     let own = machine.docker(&["ps", "-q", "--no-trunc", "--filter", "label=network.ionosphere.lease=1"]);
-    assert_eq!(
-        (own.lines().count(), machine.web_asks_db().as_str(), machine.is_guarded()),
-        (2, "kept", true)
-    );
+    assert_eq!((own.lines().count(), machine.is_guarded()), (2, true));
+    machine.wait("the database answers", || machine.web_asks_db() == "kept").await;
 
     // A crash of the engine leaves the rules, so it may restart everything by itself.
     machine.shell("kill -9 $(cat /run/docker.pid)");
@@ -205,7 +205,8 @@ async fn after_a_reboot_a_lease_starts_only_behind_its_guard() {
     machine.shell("iptables -F; iptables -t nat -F PREROUTING");
     assert_eq!((machine.web_asks_db().as_str(), machine.is_guarded()), ("", false));
     machine.provider("look");
-    assert_eq!((machine.web_asks_db().as_str(), machine.is_guarded()), ("kept", true));
+    assert!(machine.is_guarded());
+    machine.wait("the database answers", || machine.web_asks_db() == "kept").await;
 
     // After a reboot no container of the lease runs until the provider has set the rules again.
     machine.power_cycle().await;
@@ -214,7 +215,8 @@ async fn after_a_reboot_a_lease_starts_only_behind_its_guard() {
     let ours = machine.docker(&["ps", "-q", "--filter", "label=network.ionosphere.lease=1"]);
     assert_eq!((ours.as_str(), machine.is_guarded()), ("", false));
     machine.provider("apply");
-    assert_eq!((machine.web_asks_db().as_str(), machine.is_guarded()), ("kept", true));
+    assert!(machine.is_guarded());
+    machine.wait("the database answers", || machine.web_asks_db() == "kept").await;
     let again = machine.docker(&["ps", "-q", "--no-trunc", "--filter", "label=network.ionosphere.lease=1"]);
     let sorted = |ids: &str| ids.lines().map(str::to_owned).collect::<std::collections::BTreeSet<_>>();
     assert_eq!(sorted(&again), sorted(&own), "the same containers");

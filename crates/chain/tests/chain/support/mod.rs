@@ -25,7 +25,7 @@ pub(crate) struct Rig {
     pub(crate) store: SharedStore,
     pub(crate) health: Health,
     pub(crate) shutdown: Shutdown,
-    pub(crate) dir: TempDir,
+    _dir: TempDir,
 }
 
 impl Rig {
@@ -55,7 +55,7 @@ impl Rig {
             store,
             health: Health::default(),
             shutdown: Shutdown::new(),
-            dir,
+            _dir: dir,
         }
     }
 

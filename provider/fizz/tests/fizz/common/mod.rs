@@ -81,7 +81,7 @@ impl Subnet {
             r#"[chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 100
+poll_ms = 200
 [chain.sender]
 lock_dir = "{dir}/locks"
 [prices]
@@ -178,7 +178,7 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
         nodes.get(0).cloned()
     }
 
-    pub fn config(&self, name: &str) -> PathBuf {
+    pub(crate) fn config(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.toml"))
     }
 
