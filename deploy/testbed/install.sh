@@ -15,6 +15,7 @@ install_kubernetes() {
     "$installer/bin/pip" install --quiet py-rattler==0.30.0
     "$installer/bin/python" - "$prefix" "$installer/packages" kubernetes-{server,node,client}"==$VERSION" <<'PYTHON'
 import asyncio
+import os
 import sys
 
 import rattler
@@ -26,6 +27,8 @@ async def install(prefix: str, cache: str, *specs: str) -> None:
 
 
 asyncio.run(install(*sys.argv[1:]))
+# A thread of rattler may still use the interpreter, and crashes if that is finalised.
+os._exit(0)
 PYTHON
     rm -rf "$installer"
     touch "$prefix/complete"
