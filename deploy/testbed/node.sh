@@ -39,6 +39,8 @@ state = "$RUN/containerd/state"
   restrict_oom_score_adj = true
   # Data in these volumes would not count against the pod's disk limit.
   ignore_image_defined_volumes = true
+  # The first "ip netns add" of a machine mounts /run/netns anew. Pods with a namespace there could never be deleted.
+  netns_mounts_under_state_dir = true
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"
     conf_dir = "$RUN/cni"
@@ -129,19 +131,10 @@ stop_node() {
     done
     stop containerd
   fi
-  # Unmount pods' volumes and root file systems.
+  # Unmount pods' volumes, root file systems and network namespaces. That also deletes their links.
   awk -v run="$RUN/" 'index($2, run) == 1 {print $2}' /proc/mounts | sort -r | xargs -r umount -l 2>/dev/null || true
-  remove_pods_networks
   remove_rules 'KUBE-|CNI-[0-9a-f]{24}'
   ip addr del "$NODE_IP/32" dev lo 2>/dev/null || true
   local option
   for option in -s -d; do iptables -D FORWARD $option "$PODS" -j ACCEPT 2>/dev/null || true; done
-}
-
-# Deleting the namespaces also deletes their links.
-remove_pods_networks() {
-  local name
-  for name in $(ip netns list | awk '/^cni-/ {print $1}'); do
-    if ip -n "$name" -4 addr show | grep -qF "inet ${PODS%.*}."; then ip netns del "$name"; fi
-  done
 }
