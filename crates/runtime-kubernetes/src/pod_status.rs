@@ -29,6 +29,11 @@ pub(crate) fn has_failed(pod: &Pod) -> bool {
     phase(pod) == "Failed"
 }
 
+/// Whether the kubelet ended a pod for its use of resources.
+pub(crate) fn is_evicted(pod: &Pod) -> bool {
+    pod.status.as_ref().is_some_and(|status| status.reason.as_deref() == Some("Evicted"))
+}
+
 /// Status, reason and message of a pod's condition.
 pub(crate) fn condition<'a>(pod: &'a Pod, kind: &str) -> Option<(&'a str, &'a str, &'a str)> {
     let all = pod.status.as_ref()?.conditions.as_ref()?;

@@ -4,12 +4,11 @@ use iono_runtime::{Crashes, Exit, ExitReason, Replica, ReplicaState, now};
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStateTerminated, ContainerStatus, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use crate::pod_status::{condition, container, phase};
+use crate::pod_status::{condition, container, is_evicted, phase};
 
 /// Reasons of the kubelet for processes that could not be started.
 const START_ERRORS: [&str; 3] = ["StartError", "ContainerCannotRun", "RunContainerError"];
-/// Reason of the kubelet for ending a pod, and the part of its message that says that it used too much disk.
-const EVICTED: &str = "Evicted";
+/// The part of an eviction's message that says that the pod used too much disk.
 const DISK_MESSAGE: &str = "ephemeral";
 
 /// Reasons for which containers wait in normal operation.
@@ -131,7 +130,7 @@ fn started_at(container: &ContainerStatus) -> Option<u64> {
 
 fn last_exit(pod: &Pod, container: Option<&ContainerStatus>) -> Option<Exit> {
     let status = pod.status.as_ref()?;
-    if status.reason.as_deref() == Some(EVICTED) {
+    if is_evicted(pod) {
         let for_its_disk = status.message.as_ref().is_some_and(|message| message.contains(DISK_MESSAGE));
         let reason = if for_its_disk { ExitReason::DiskQuota } else { ExitReason::Failed };
         let at = container.and_then(terminated).and_then(|end| millis(end.finished_at.as_ref()?));

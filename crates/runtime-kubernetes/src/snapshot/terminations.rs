@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::Pod;
 use parking_lot::Mutex;
 
 use crate::names::{label, lease_of};
-use crate::pod_status::has_failed;
+use crate::pod_status::{has_failed, is_evicted, is_terminating};
 use crate::replica::{self, SteadyRun};
 
 /// Most entries for one service; a lease is given up after fewer crashes.
@@ -62,7 +62,7 @@ impl Terminations {
         self.steady.lock().remove(pod.metadata.uid.as_deref().unwrap_or_default());
     }
 
-    /// Records the pod's last steady run, and its end if it has failed.
+    /// Records the pod's last steady run, and its end if it has failed by itself.
     pub(crate) fn record(&self, pod: &Pod) {
         if let (Some(run), Some(id)) = (replica::steady_run(pod), &pod.metadata.uid) {
             self.steady.lock().insert(id.clone(), run);
@@ -70,7 +70,8 @@ impl Terminations {
         let (Some(lease), Some(service)) = (lease_of(&pod.metadata), label(&pod.metadata, "service")) else {
             return;
         };
-        if !has_failed(pod) {
+        // Since Kubernetes 1.27, a pod that is deleted by a drain or a scale-down fails too, unless it exits with 0.
+        if !has_failed(pod) || (is_terminating(pod) && !is_evicted(pod)) {
             return;
         }
         let mut all = self.by_service.lock();
@@ -127,6 +128,26 @@ mod tests {
             "status": {"phase": phase, "reason": "Evicted", "message": message},
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn a_pod_that_fails_because_it_is_deleted_has_not_crashed() {
+        let terminations = Terminations::default();
+        let deleted = |mut pod: Pod| {
+            pod.metadata.deletion_timestamp = serde_json::from_value(json!("2036-01-01T00:00:00Z")).unwrap();
+            pod
+        };
+        let without_reason = |uid| {
+            let mut pod = pod(1, uid, "Failed");
+            pod.status.as_mut().unwrap().reason = None;
+            pod
+        };
+        terminations.record(&deleted(without_reason("drained")));
+        terminations.record(&deleted(pod(1, "evicted", "Failed")));
+        terminations.record(&without_reason("failed before"));
+        terminations.record(&deleted(without_reason("failed before")));
+        let history = service_history(&terminations.history(None), LeaseId(1), "db", Some("new"), &[]);
+        assert_eq!(history.iter().map(|one| &one.uid).collect::<Vec<_>>(), ["evicted", "failed before"]);
     }
 
     #[test]

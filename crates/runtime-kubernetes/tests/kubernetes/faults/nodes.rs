@@ -73,7 +73,7 @@ fn follow_changes(runtime: Arc<dyn Runtime>, lease: LeaseId, router: Arc<Recordi
 
 /// Evicts a pod, as `kubectl drain` does.
 async fn evict(pods: &Api<Pod>, name: &str) {
-    let value = json!({"apiVersion": "policy/v1beta1", "kind": "Eviction", "metadata": {"name": name}});
+    let value = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}});
     create_subresource(pods, name, "eviction", &value).await;
 }
 
@@ -116,7 +116,13 @@ async fn an_evicted_replica_is_replaced() {
         assert_ne!(router.last_route(), addresses(&now));
         runtime.apply(&desired, &*router).await.unwrap();
         assert_eq!(router.last_route(), addresses(&now));
+        // The evicted pods end with an error, which is no crash of the service.
+        eventually("the evicted pods are gone", async || {
+            (api.list(&Default::default()).await.unwrap().items.len() == 2).then_some(())
+        })
+        .await;
         assert_eq!(web(&*runtime, lease).await, now);
+        assert!(now.replicas.iter().all(|replica| replica.crashes.is_none()), "{now:?}");
         assert_eq!(router.routed.get().await.unwrap(), (200, "body-a\n".to_owned()));
     })
     .await;
