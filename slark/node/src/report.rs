@@ -52,16 +52,18 @@ async fn submit(node: &Node, slot: &ActiveSlot, signed: &SignedReport, quorum: Q
     let call = IChallengeManager::reportCall { slot: U256::from(number), seed, results, votes, quorum };
     fail_point("slark.before_report");
     let key = format!("report:{number}:{seed}");
-    let manager = node.deployment.domain.manager;
-    let sent = node.sender.submit_again(&key, manager, call.abi_encode().into()).await;
-    fail_point("slark.after_report");
-    match sent {
-        Ok(mined) => {
+    let (sender, manager) = (node.sender.clone(), node.deployment.domain.manager);
+    // The slot's work is cancelled when the follower sees the report, which can be before the sender has the receipt.
+    let sending = tokio::spawn(async move {
+        let sent = sender.submit_again(&key, manager, call.abi_encode().into()).await;
+        fail_point("slark.after_report");
+        sent.map(|mined| {
             metrics::counter!("iono_slark_reports_total").increment(1);
             tracing::info!(slot = number, block = mined.block, gas = mined.gas_used, "reported");
-            Ok(())
-        }
+        })
+    });
+    match sending.await? {
         Err(error) if error.revert_code() == Some("ChallengeManager_Reported") => Ok(()),
-        Err(error) => Err(error).context("the report was not taken"),
+        sent => sent.context("the report was not taken"),
     }
 }
