@@ -6,12 +6,14 @@
 mod eligibility;
 mod orders;
 
-use std::fs::File;
 use std::path::Path;
 use std::process::Command;
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
+
+/// Foundry's index of compiled files.
+const INDEX: &str = "solidity-files-cache.json";
 
 /// A random number of up to `bits` bits, in which zero, small numbers and the largest one are frequent.
 fn skewed(random: &mut StdRng, bits: u32) -> u128 {
@@ -44,11 +46,14 @@ fn replay(name: &str, files: u64, each: u64, mut record: impl FnMut(u64, &mut St
         path
     });
     let written: Vec<String> = written.collect();
-    // Two Foundry processes must not write the same cache at once.
-    let lock = File::create(root.join("target/differential/lock")).unwrap();
-    lock.lock().unwrap();
+    // With a filter, Foundry compiles all sources again unless its index has no mark of dynamic linking. It rewrites
+    // the index, so each run gets a copy.
+    assert!(Command::new(root.join("tools/contracts")).status().unwrap().success());
+    std::fs::copy(root.join("cache/script").join(INDEX), root.join(&folder).join(INDEX)).unwrap();
     let output = Command::new(forge)
         .current_dir(&root)
+        .env("FOUNDRY_CACHE_PATH", &folder)
+        .env("FOUNDRY_DYNAMIC_TEST_LINKING", "false")
         .env("REPLAY_FILES", written.join(","))
         .env("REPLAY_RECORDS", (files * each).to_string())
         .args(["test", "--match-path", &format!("contracts/test/differential/{name}"), "--json"])
