@@ -22,7 +22,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(10);
 
 /// Starts the daemons, measures, makes 200 leases and measures again.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    let mut network = Network::start().await?;
+    let mut network = Network::with_default_terms().await?;
     let mut matchmaker = network.matchmaker("matchmaker").await?.daemon;
     let mut plan = ProviderPlan::new("provider");
     plan.stake = 1_000_000;

@@ -5,7 +5,7 @@ use std::time::Instant;
 use anyhow::Result;
 use iono_e2e::cli::number;
 use iono_e2e::portal::PortalUser;
-use iono_e2e::{Market, hello};
+use iono_e2e::{Market, Network, ProviderPlan, hello};
 
 use crate::figure::Figure;
 use crate::stats::{median, seconds};
@@ -13,7 +13,7 @@ use crate::stats::{median, seconds};
 const RUNS: usize = 5;
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    let mut market = Market::open().await?;
+    let mut market = Market::open_on(Network::with_default_terms().await?, ProviderPlan::new("fair")).await?;
     let user = PortalUser::new(&mut market.network).await?;
     let manifest = hello::manifest(market.network.dir(), "from-the-terminal", 1)?;
     let (mut by_command, mut by_click, mut to_page) = (Vec::new(), Vec::new(), Vec::new());

@@ -72,7 +72,7 @@ fn own_cpu_time() -> Result<Duration> {
 /// Memory and processor time of a node that follows a chain with a block a second and checks nobody.
 #[allow(clippy::cast_precision_loss)] // far below 2^52
 async fn idle_node() -> Result<Vec<Figure>> {
-    let network = Network::start().await?;
+    let network = Network::with_default_terms().await?;
     network.sell_licenses(1).await?;
     let mut node = network.slark_node("slark").await?;
     node.run(&network).await?;

@@ -43,8 +43,7 @@ impl Market {
     pub async fn open_on(mut network: Network, plan: ProviderPlan) -> Result<Self> {
         hello::build(network.engine).await?;
         let matchmaker = network.matchmaker("matchmaker").await?;
-        let mut provider = network.provider(plan).await?;
-        provider.run().await?;
+        let provider = network.running_provider(plan).await?;
         let tenant = network.tenant("tenant").await?;
         Ok(Self { network, matchmaker, provider, tenant })
     }

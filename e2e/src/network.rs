@@ -17,7 +17,7 @@ use crate::engine::Engine;
 /// Id of the payment token in all tests: the devnet's test dollar.
 pub const DOLLAR: u16 = 1;
 /// Block time of the chain.
-const BLOCK_SECONDS: u64 = 1;
+pub(crate) const BLOCK_SECONDS: u64 = 1;
 /// The daemons' default.
 const FINALITY_DEPTH: u64 = 64;
 /// Shorter than the daemons' default, so that tests wait less.
@@ -61,7 +61,17 @@ impl Network {
     /// # Errors
     /// When Anvil does not start.
     pub async fn start() -> Result<Self> {
-        Self::from_devnet(Devnet::with_block_time(BLOCK_SECONDS).await?)
+        Self::from_devnet(Devnet::mining().await?)
+    }
+
+    /// As [`Network::start`], with the short time for bids of a default deployment. For what is shown or measured.
+    ///
+    /// # Errors
+    /// When Anvil does not start.
+    pub async fn with_default_terms() -> Result<Self> {
+        let devnet = Devnet::start().await?;
+        devnet.anvil.mine_every(BLOCK_SECONDS).await?;
+        Self::from_devnet(devnet)
     }
 
     /// Makes a network of a chain with deployed contracts.

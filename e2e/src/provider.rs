@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::IERC20;
@@ -11,7 +12,7 @@ use tokio::process::Command;
 
 use crate::Network;
 use crate::engine::Engine;
-use crate::network::{READY_TIMEOUT, keystore, path};
+use crate::network::{BLOCK_SECONDS, READY_TIMEOUT, keystore, path};
 
 /// Settings in a provider's configuration.
 #[derive(Debug, Clone)]
@@ -138,6 +139,19 @@ impl Network {
         provider
             .json(&["stake", &stake, "--owner-key", &owner, "--owner-passphrase-file", &passphrase])
             .await?;
+        Ok(provider)
+    }
+
+    /// Registers a provider and starts its daemon. Its transactions are mined at once, so no order may be open: its
+    /// time for bids would pass early. The chain then has the block time of [`Network::start`].
+    ///
+    /// # Errors
+    /// When a command fails, or the daemon does not become ready.
+    pub async fn running_provider(&mut self, plan: ProviderPlan) -> Result<TestProvider> {
+        self.anvil.provider().anvil_set_auto_mine(true).await?;
+        let mut provider = self.provider(plan).await?;
+        self.anvil.mine_every(BLOCK_SECONDS).await?;
+        provider.run().await?;
         Ok(provider)
     }
 }

@@ -142,7 +142,7 @@ pub(crate) fn run(output: Output) -> Run {
 
 /// A market that mines a block every second.
 pub(crate) async fn market() -> Devnet {
-    Devnet::with_block_time(1).await.unwrap()
+    Devnet::mining().await.unwrap()
 }
 
 /// A market that mines a block for every transaction.

@@ -21,6 +21,8 @@ use crate::{Anvil, deployment};
 
 /// Id of the test dollar.
 const DOLLAR: TokenId = TokenId(1);
+/// Beside other tests, a provider now and then needs more than the two blocks of a default deployment.
+const BID_BLOCKS: u8 = 5;
 
 /// A local chain with the deployed market.
 pub struct Devnet {
@@ -82,14 +84,23 @@ impl Devnet {
         Self::with_book(anvil, book).await
     }
 
-    /// Starts a chain that mines a block every `seconds`.
+    /// Starts a chain for tests of daemons: see [`Devnet::start_mining`].
     ///
     /// # Errors
     /// As [`Devnet::start`].
-    pub async fn with_block_time(seconds: u64) -> Result<Self> {
+    pub async fn mining() -> Result<Self> {
         let devnet = Self::start().await?;
-        devnet.anvil.mine_every(seconds).await?;
+        devnet.start_mining().await?;
         Ok(devnet)
+    }
+
+    /// From now on, mines a block every second, and gives providers enough blocks to bid on a busy machine.
+    ///
+    /// # Errors
+    /// When the transaction fails.
+    pub async fn start_mining(&self) -> Result<()> {
+        self.set_bid_blocks(BID_BLOCKS).await?;
+        self.anvil.mine_every(1).await
     }
 
     /// As [`Devnet::start`], with this number of empty blocks after the deployment. 100,000 blocks take a minute.

@@ -13,11 +13,10 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 async fn main() -> Result<()> {
     let engine = Engine::from_environment()?;
     hello::build(engine).await?;
-    let mut network = Network::start().await?;
+    let mut network = Network::with_default_terms().await?;
     network.engine = engine;
     let mut matchmaker = network.matchmaker("matchmaker").await?;
-    let mut provider = network.provider(ProviderPlan::new("provider")).await?;
-    provider.run().await?;
+    let mut provider = network.running_provider(ProviderPlan::new("provider")).await?;
     let tenant = network.tenant("tenant").await?;
     network.print_usage(&tenant, std::slice::from_ref(&provider))?;
     tokio::signal::ctrl_c().await?;

@@ -16,7 +16,7 @@ use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use iono_bindings::AddressBook;
 use iono_primitives::ProviderId;
 use iono_runtime::Owner;
-use iono_testkit::{Anvil, Daemon, binary, docker};
+use iono_testkit::{Anvil, Daemon, Devnet, binary, docker};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
@@ -95,7 +95,9 @@ impl SavedMarket {
         let anvil = Anvil::restored(metadata.chain_id, metadata.genesis, state.finish()?).await?;
         // A killed test may have left objects: all copies of one saved market have the same labels in the engine.
         clear(&book, &metadata, dir.path());
-        anvil.mine_every(1).await?;
+        let devnet = Devnet::with_book(anvil, book.clone()).await?;
+        devnet.start_mining().await?;
+        let anvil = devnet.anvil;
         placeholders::fill(dir.path(), anvil.port())?;
         for (name, labels) in &metadata.volumes {
             let labels: Vec<String> =

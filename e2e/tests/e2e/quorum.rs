@@ -8,9 +8,8 @@ use iono_e2e::{Market, ProviderPlan, cast, hello};
 #[tokio::test(flavor = "multi_thread")]
 async fn seven_operators_match_with_one_dead_and_one_lying() {
     let mut market = Market::open().await.unwrap();
-    let mut second =
-        market.network.provider(ProviderPlan { price: 0.02, ..ProviderPlan::new("dear") }).await.unwrap();
-    second.run().await.unwrap();
+    let dear = ProviderPlan { price: 0.02, ..ProviderPlan::new("dear") };
+    let _second = market.network.running_provider(dear).await.unwrap();
     let mut operators = market.network.operators(OPERATORS).await.unwrap();
     let mut tenants = Vec::new();
     for index in 1..=TENANTS {

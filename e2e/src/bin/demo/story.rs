@@ -53,7 +53,7 @@ impl Story {
         hello::build(engine).await?;
         timeline.step(engine.name(), "build the image of examples/hello.yaml", None, examples::HELLO_IMAGE);
 
-        let mut network = Network::start().await?;
+        let mut network = Network::with_default_terms().await?;
         network.engine = engine;
         let block = format!("block {}", network.anvil.provider().get_block_number().await?);
         timeline.step("chain", "start with the deployed contracts and 1-second blocks", None, &block);
@@ -81,8 +81,7 @@ impl Story {
 
     async fn start_provider(&mut self, name: &str, cpu: &str, price: f64, extra: String) -> Result<()> {
         let plan = ProviderPlan { cpu: cpu.to_owned(), price, extra, ..ProviderPlan::new(name) };
-        let mut provider = self.network.provider(plan).await?;
-        provider.run().await?;
+        let provider = self.network.running_provider(plan).await?;
         let note = format!("provider {}: {cpu} cores at ${price} per core and hour", provider.id);
         self.timeline.step(name, "register, stake, start", None, &note);
         self.providers.push(provider);

@@ -139,7 +139,7 @@ async fn challenged_market() -> (Market, Operator) {
     let operator = Operator::register(&devnet).await;
     let capacity = Resources { cpu: 500, memory: 256, storage: 64, ..Resources::default() };
     let mut market = Market::with_capacity(devnet, None, Some(capacity)).await;
-    market.devnet.anvil.mine_every(1).await.unwrap();
+    market.devnet.start_mining().await.unwrap();
     market.wrapper =
         Some(format!("{}='{}' exec \"$@\"", SlotClock::VARIABLE, operator.clock.file().display()));
     market.set.push("bidding.max_clock_skew=7d".to_owned());

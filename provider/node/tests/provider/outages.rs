@@ -55,7 +55,7 @@ async fn a_lost_machine_is_not_billed_until_the_manifest_comes_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn workloads_survive_an_rpc_outage_and_health_reports_it() {
-    let devnet = Devnet::with_block_time(1).await.unwrap();
+    let devnet = Devnet::mining().await.unwrap();
     let proxy = Proxy::to(devnet.anvil.port()).await.unwrap();
     let market = Market::on(devnet, Some(proxy.url())).await;
     let _daemon = market.start().await;

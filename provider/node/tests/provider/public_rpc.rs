@@ -26,7 +26,7 @@ use crate::common::{Market, TEST_TIMEOUT};
 
 /// A market whose provider uses such an endpoint, with a timeout of one second.
 async fn market() -> (Market, PublicRpc) {
-    let devnet = Devnet::with_block_time(1).await.unwrap();
+    let devnet = Devnet::mining().await.unwrap();
     let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
     let mut market = Market::on(devnet, Some(endpoint.url())).await;
     market.set.push("chain.timeout_ms=1000".to_owned());
@@ -71,8 +71,8 @@ async fn bid_for(market: &Market, nonce: &str, daemon: &Daemon) -> PlacedOrder {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_fault_of_an_endpoint_costs_a_lease() {
     let (market, endpoint) = market().await;
-    // The usual two blocks are over before a refused request is repeated.
-    market.devnet.set_bid_blocks(4).await.unwrap();
+    // Refused requests are repeated, which takes some blocks.
+    market.devnet.set_bid_blocks(6).await.unwrap();
     let daemon = market.start().await;
     for fault in [
         Fault::OldState,

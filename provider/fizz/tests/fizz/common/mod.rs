@@ -42,7 +42,7 @@ impl std::ops::Deref for Subnet {
 
 impl Subnet {
     pub(crate) async fn open() -> Self {
-        let devnet = Devnet::with_block_time(1).await.unwrap();
+        let devnet = Devnet::mining().await.unwrap();
         docker::hello_image().await.unwrap();
         let (owner, hot, key, lender) =
             (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(3), devnet.anvil.key(4));

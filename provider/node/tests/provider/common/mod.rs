@@ -41,7 +41,7 @@ impl std::ops::Deref for Market {
 
 impl Market {
     pub(crate) async fn open() -> Self {
-        Self::on(Devnet::with_block_time(1).await.unwrap(), None).await
+        Self::on(Devnet::mining().await.unwrap(), None).await
     }
 
     /// `rpc` is the endpoint of the provider, such as a proxy that a test interrupts.
