@@ -331,3 +331,19 @@ async fn a_manifest_lost_on_both_sides_is_replaced() {
         .await
         .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
+    ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
+    ann.json(&["delegate", "add", &bob.address().to_string(), "--write"]);
+    let before = ann.json(&["wallets"])[0]["balances"][0]["free"].clone();
+    let two = bob.write("two.yaml", &HELLO.replace("count: 1", "count: 2"));
+    for command in [["extend", "1", "100d"], ["update", "1", two.to_str().unwrap()]] {
+        let message = bob.fails(5, &command);
+        assert_eq!(ann.json(&["wallets"])[0]["balances"][0]["free"], before, "{command:?}");
+        assert!(message.contains("does not own wallet 1"), "{message}");
+    }
+}

@@ -192,7 +192,7 @@ impl Client {
         }
     }
 
-    /// Deposits what a wallet lacks, from the sender's own tokens, and reports it.
+    /// Deposits what a wallet of the sender lacks, and reports it.
     pub(crate) async fn top_up(
         &self,
         sender: &Sender,
@@ -201,6 +201,12 @@ impl Client {
         missing: U256,
         sent: &mut Vec<StepReceipt>,
     ) -> Result<()> {
+        // Anyone may deposit, but only the owner can spend or withdraw the deposit.
+        if owner_of(self.chain(), wallet).await? != sender.address() {
+            let message = format!("{} does not own wallet {wallet}", sender.address());
+            return Err(Error::new(ErrorKind::Refused, message)
+                .hint("nothing was sent; only the wallet's owner can pay for its leases"));
+        }
         let held = token.balance(self.chain(), sender.address()).await?;
         if held < missing {
             return Err(Error::new(
@@ -217,6 +223,10 @@ impl Client {
         self.emit(Event::ToppingUp { wallet, amount: token.amount(missing) });
         deposit_into(self.chain(), sender, token, wallet, missing, sent).await
     }
+}
+
+async fn owner_of(chain: &Chain, wallet: u64) -> Result<Address> {
+    chain.escrow().ownerOf(U256::from(wallet)).call().await.or_call("cannot read the wallet's owner")
 }
 
 fn wallet_not_found(wallet: u64) -> Error {
