@@ -4,10 +4,11 @@ use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy::eips::BlockId;
+use alloy::primitives::{Bytes, U256};
 use alloy::providers::Provider;
 use iono_bindings::{IERC20, IEscrow};
-use iono_testkit::eventually;
+use iono_testkit::{Devnet, eventually};
 
 use crate::person::{HELLO, Person, market, quick_market};
 use crate::test_provider::compile_and_deploy;
@@ -413,4 +414,23 @@ async fn governance_changes_terms_and_stakes() {
         let message = ann.fails(5, refused);
         assert!(message.contains("AccessManagedUnauthorized"), "{message}");
     }
+}
+
+/// Replaces the newest block by an empty one, and returns its signed transaction.
+pub(crate) async fn undo_last_transaction(devnet: &Devnet) -> Bytes {
+    let rpc = devnet.anvil.provider();
+    let block = rpc.get_block(BlockId::latest()).await.unwrap().unwrap();
+    let hash = block.transactions.hashes().next().unwrap();
+    let signed = rpc.get_raw_transaction_by_hash(hash).await.unwrap().unwrap();
+    devnet.anvil.reorg(1).await.unwrap();
+    signed
+}
+
+/// Sends a signed transaction and waits for its block.
+pub(crate) async fn mine_again(devnet: &Devnet, signed: &[u8]) {
+    let rpc = devnet.anvil.provider();
+    let before = rpc.get_block_number().await.unwrap();
+    let _ = rpc.send_raw_transaction(signed).await.unwrap();
+    let mined = async || (rpc.get_block_number().await.unwrap() > before).then_some(());
+    eventually("the next block", Duration::from_secs(60), mined).await.unwrap();
 }

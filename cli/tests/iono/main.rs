@@ -18,6 +18,7 @@ mod market;
 mod money;
 mod network;
 mod operators;
+mod payments;
 mod person;
 mod portal;
 mod public_rpc;

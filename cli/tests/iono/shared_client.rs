@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::person::{HELLO, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
-fn builder(devnet: &Devnet) -> ClientBuilder {
+pub(crate) fn builder(devnet: &Devnet) -> ClientBuilder {
     Client::builder([devnet.anvil.url().parse().unwrap()], devnet.book.clone()).token("DUSD")
 }
 

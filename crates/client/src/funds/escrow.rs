@@ -91,11 +91,11 @@ impl Client {
         let _funds = self.lock_funds().await;
         token.require_balance(chain, sender.address(), amount).await?;
         let mut sent = Vec::new();
-        let wallet = match self.existing_target(target).await? {
-            Some(wallet) => wallet,
-            None => create_wallet(chain, &sender, &mut sent).await?,
+        let (wallet, owner) = match self.existing_target(target).await? {
+            Some(found) => found,
+            None => (create_wallet(chain, &sender, &mut sent).await?, sender.address()),
         };
-        deposit_into(chain, &sender, token, wallet, amount, &mut sent).await?;
+        deposit_into(chain, &sender, token, (wallet, owner), amount, &mut sent).await?;
         sender.finish()?;
         let free = free_balance(chain, wallet, token).await?;
         Ok(Deposited {
@@ -163,8 +163,8 @@ impl Client {
         Ok(Transferred { wallet, from: sender.address(), to, transactions: vec![sent] })
     }
 
-    /// The target's number; `None` if a wallet has to be opened.
-    async fn existing_target(&self, target: DepositTarget) -> Result<Option<u64>> {
+    /// The target's number and owner; `None` if a wallet has to be opened.
+    async fn existing_target(&self, target: DepositTarget) -> Result<Option<(u64, Address)>> {
         let (chain, owner) = (self.chain(), self.address().await?);
         let asked = match target {
             DepositTarget::New => return Ok(None),
@@ -180,15 +180,15 @@ impl Client {
                 .or_call("cannot count the wallets")?
                 .saturating_to();
             return if (1..=known).contains(&wallet) {
-                Ok(Some(wallet))
+                Ok(Some((wallet, owner_of(chain, wallet).await?)))
             } else {
                 Err(wallet_not_found(wallet))
             };
         }
         match wallets_of(chain, owner).await?.as_slice() {
             [] => Ok(None),
-            [only] => Ok(Some(*only)),
-            _ => self.choose_wallet(None).await.map(Some),
+            [only] => Ok(Some((*only, owner))),
+            _ => Ok(Some((self.choose_wallet(None).await?, owner))),
         }
     }
 
@@ -221,7 +221,7 @@ impl Client {
             .hint("send tokens to this address; on a devnet `iono faucet` mints some"));
         }
         self.emit(Event::ToppingUp { wallet, amount: token.amount(missing) });
-        deposit_into(self.chain(), sender, token, wallet, missing, sent).await
+        deposit_into(self.chain(), sender, token, (wallet, sender.address()), missing, sent).await
     }
 }
 
@@ -260,12 +260,13 @@ async fn create_wallet(chain: &Chain, sender: &Sender, sent: &mut Vec<StepReceip
     }
 }
 
-/// Deposits tokens of the sender into a wallet, by permit if the token has one, else after an approval.
+/// Deposits tokens of the sender into a wallet, by permit if the token has one, else after an approval. The
+/// contract refuses it if the wallet has another owner, as after a re-org.
 async fn deposit_into(
     chain: &Chain,
     sender: &Sender,
     token: &Token,
-    wallet: u64,
+    (wallet, owner): (u64, Address),
     amount: U256,
     sent: &mut Vec<StepReceipt>,
 ) -> Result<()> {
@@ -273,9 +274,6 @@ async fn deposit_into(
     let doing = format!("deposit {}", token.show(amount));
     let permit = allowance::permit_or_approve(chain, sender, token, escrow, amount, sent).await?;
     let step = if chain.book.has_market_lens() {
-        // In a dry run a new wallet does not exist yet.
-        let found = chain.escrow().ownerOf(wallet).call().await.or_call("cannot read the wallet's owner")?;
-        let owner = if found.is_zero() { sender.address() } else { found };
         match permit {
             Some(SignedPermit { deadline, v, r, s }) => {
                 let call =

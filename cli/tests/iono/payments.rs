@@ -1,0 +1,89 @@
+//! Payments during which the chain or its RPC changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::{Address, Bytes, U256};
+use alloy::rpc::types::TransactionRequest;
+use alloy_dyn_abi::TypedData;
+use async_trait::async_trait;
+use iono_bindings::IEscrow;
+use iono_client::account::{Account, SentTransaction};
+use iono_client::chain::Chain;
+use iono_client::funds::DepositTarget;
+use iono_client::tx::Step;
+use iono_client::{ErrorKind, LocalAccount, PrivateKeySigner, Result};
+use iono_testkit::{Devnet, eventually};
+use tokio::sync::Barrier;
+
+use crate::chain::{mine_again, undo_last_transaction};
+use crate::person::quick_market;
+use crate::shared_client::builder;
+
+/// An account that stops after some steps, so that a test can act there.
+struct StoppingAccount {
+    inner: Arc<LocalAccount>,
+    /// Names of steps; `sign` stands for any signature of data.
+    stops: &'static [&'static str],
+    barrier: Barrier,
+}
+
+impl StoppingAccount {
+    async fn funded(devnet: &Devnet, stops: &'static [&'static str]) -> Arc<Self> {
+        let inner = Arc::new(LocalAccount::new(PrivateKeySigner::random()));
+        builder(devnet).account(inner.clone()).connect().await.unwrap().faucet("100", None).await.unwrap();
+        Arc::new(Self { inner, stops, barrier: Barrier::new(2) })
+    }
+
+    async fn stop_after(&self, step: &str) {
+        if self.stops.contains(&step) {
+            self.at_stop(async {}).await;
+        }
+    }
+
+    /// Runs `action` while the account waits at its next stop.
+    async fn at_stop(&self, action: impl Future<Output = ()>) {
+        self.barrier.wait().await;
+        action.await;
+        self.barrier.wait().await;
+    }
+}
+
+#[async_trait]
+impl Account for StoppingAccount {
+    fn address(&self) -> Address {
+        self.inner.address()
+    }
+
+    async fn sign(&self, purpose: &str, data: &TypedData) -> Result<Bytes> {
+        let signature = self.inner.sign(purpose, data).await;
+        self.stop_after("sign").await;
+        signature
+    }
+
+    async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
+        let sent = self.inner.send(chain, step, request).await;
+        self.stop_after(step.name).await;
+        sent
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deposit_does_not_follow_a_wallet_number_to_a_stranger() {
+    let devnet = quick_market().await;
+    let account = StoppingAccount::funded(&devnet, &["sign"]).await;
+    let client = builder(&devnet).account(account.clone()).connect().await.unwrap();
+    let (stranger, escrow) = (devnet.anvil.key(1), client.chain().escrow());
+    // While the permit is signed, a re-org puts the stranger's wallet before the account's.
+    let reorg = account.at_stop(async {
+        let own = undo_last_transaction(&devnet).await;
+        let call = IEscrow::createWalletCall { owner: stranger.address() };
+        devnet.send(&stranger, devnet.book.escrow, call).await.unwrap();
+        mine_again(&devnet, &own).await;
+        let seen = async || (escrow.walletCount().call().await.unwrap() == U256::from(2)).then_some(());
+        eventually("both wallets", Duration::from_secs(60), seen).await.unwrap();
+    });
+    let (deposited, ()) = tokio::join!(client.deposit("5", None, DepositTarget::Default), reorg);
+    assert_eq!(escrow.balanceOf(U256::from(1), U256::from(1)).call().await.unwrap(), U256::ZERO);
+    assert_eq!(deposited.unwrap_err().kind, ErrorKind::Refused);
+}
