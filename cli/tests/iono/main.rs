@@ -22,6 +22,7 @@ mod payments;
 mod person;
 mod portal;
 mod public_rpc;
+mod recovery;
 mod rewards;
 mod shared_client;
 mod slark;

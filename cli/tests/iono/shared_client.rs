@@ -17,7 +17,7 @@ pub(crate) fn builder(devnet: &Devnet) -> ClientBuilder {
     Client::builder([devnet.anvil.url().parse().unwrap()], devnet.book.clone()).token("DUSD")
 }
 
-async fn funded(devnet: &Devnet) -> Client {
+pub(crate) async fn funded(devnet: &Devnet) -> Client {
     let client = builder(devnet).signer(PrivateKeySigner::random()).connect().await.unwrap();
     client.faucet("1000", None).await.unwrap();
     client

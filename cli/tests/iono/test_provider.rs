@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::process::Stdio;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -83,6 +84,8 @@ struct ProviderState {
     behaviour: Behaviour,
     rpc: DynProvider,
     manifests: Mutex<HashMap<LeaseId, SaltedManifest>>,
+    /// Number of status answers that will call a running lease closed.
+    false_closes: AtomicU32,
     /// Port of the HTTP server that replaces all containers.
     http_port: u16,
     files: PathBuf,
@@ -122,6 +125,7 @@ impl TestProvider {
             behaviour,
             rpc: devnet.anvil.provider().clone(),
             manifests: Mutex::default(),
+            false_closes: AtomicU32::new(0),
             http_port: start_http_server().await,
             files: files.path().join("data"),
             changes: watch::channel(0).0,
@@ -145,6 +149,11 @@ impl TestProvider {
     /// Deletes all manifests, as if the disk had failed.
     pub(crate) fn lose_manifests(&self) {
         self.state.manifests.lock().unwrap().clear();
+    }
+
+    /// The next status answers say that the lease is closed, whatever the chain says.
+    pub(crate) fn claim_closed(&self, answers: u32) {
+        self.state.false_closes.store(answers, Ordering::Relaxed);
     }
 
     pub(crate) fn has_manifest(&self, lease: u64) -> bool {
@@ -330,7 +339,11 @@ impl LeaseService for ProviderState {
 
     async fn status(&self, lease: LeaseId) -> Result<LeaseStatus, ApiError> {
         let words = self.lease_words(lease.0).await;
-        let manifest = self.manifest(lease);
+        let lies = self
+            .false_closes
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
+            .is_ok();
+        let manifest = self.manifest(lease).filter(|_| !lies);
         let services =
             manifest.iter().flat_map(|manifest| &manifest.manifest().services).map(|service| ServiceStatus {
                 name: service.name.clone(),
@@ -352,7 +365,7 @@ impl LeaseService for ProviderState {
             });
         Ok(LeaseStatus {
             lease,
-            state: words.lease_state().unwrap(),
+            state: if lies { LeaseState::Closed } else { words.lease_state().unwrap() },
             close_reason: None,
             paused_reason: manifest.is_none().then_some(PausedReason::AwaitingManifest),
             started_at: None,

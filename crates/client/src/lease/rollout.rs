@@ -16,6 +16,7 @@ use super::terms::LeaseTerms;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
+use crate::leases::lease_words;
 use crate::remote::RemoteLease;
 use crate::store::DeploymentRecord;
 
@@ -69,7 +70,11 @@ async fn wait_for_rollout(client: &Client, remote: &RemoteLease, rollout: &Rollo
             {
                 return Ok(Some(failure));
             }
-            if status.state == LeaseState::Closed {
+            // The provider is paid until the chain says so too.
+            if status.state == LeaseState::Closed
+                && lease_words(client.chain(), remote.lease.0).await?.lease_state()
+                    == Some(LeaseState::Closed)
+            {
                 return Err(Error::new(
                     ErrorKind::NoMatch,
                     format!("lease {} was closed meanwhile", remote.lease),

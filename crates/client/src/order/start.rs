@@ -66,33 +66,31 @@ impl PendingOrder {
         }
     }
 
-    /// The lease's status at the provider; `None` while the provider does not answer. Fails when the lease is
-    /// closed.
+    /// The lease's status at the provider; `None` while the provider does not answer. Fails when the chain says
+    /// that the lease is closed. The provider's word is not enough, since it is paid while the lease goes on.
     async fn poll_status(
         &self,
         remote: &RemoteLease,
         manifest: &SaltedManifest,
     ) -> Result<Option<LeaseStatus>> {
         match remote.api.status(remote.lease).await {
-            Ok(status) => {
-                if status.state == LeaseState::Closed {
-                    let words = lease_words(self.client.chain(), remote.lease.0).await?;
-                    return Err(self.closed_failure(remote.lease.0, &words).await);
-                }
+            Ok(status) if status.state != LeaseState::Closed => {
                 if status.paused_reason == Some(PausedReason::AwaitingManifest) {
                     put_manifest(remote, manifest).await?;
                 }
                 self.client.emit(Event::Starting { services: status.services.clone() });
                 Ok(Some(status))
             }
-            Err(error) if is_behind(&error) => {
+            Err(error) if !is_behind(&error) => {
+                Err(remote::failure("the provider does not say how the lease is", error))
+            }
+            _ => {
                 let words = lease_words(self.client.chain(), remote.lease.0).await?;
                 if words.lease_state() == Some(LeaseState::Closed) {
                     return Err(self.closed_failure(remote.lease.0, &words).await);
                 }
                 Ok(None)
             }
-            Err(error) => Err(remote::failure("the provider does not say how the lease is", error)),
         }
     }
 
