@@ -174,13 +174,19 @@ async fn an_order_removed_by_a_reorg_costs_nothing() {
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     let ordered = lines.by_ref().map_while(Result::ok).any(|line| line.contains("order 1 in block"));
     assert!(ordered, "the command ended without an order");
-    devnet.anvil.reorg(1).await.unwrap();
+    let order = undo_last_transaction(&devnet).await;
     let message: Vec<String> = lines.map_while(Result::ok).collect();
     let (code, message) = (child.wait().unwrap().code(), message.join("\n"));
     assert_eq!(code, Some(11), "{message}");
     assert!(message.contains("re-organisation") && message.contains("nothing was paid"), "{message}");
     assert_eq!(ann.json(&["wallets"])[0]["balances"][0]["free"], "20");
     assert_eq!(ann.json(&["deploy", "--resume"]).as_array().unwrap().len(), 0);
+
+    // The signed order stays valid, so its manifest is kept.
+    mine_again(&devnet, &order).await;
+    devnet.anvil.mine(10).await.unwrap();
+    let message = ann.fails(11, &["deploy", "--resume"]);
+    assert!(message.contains("continuing order 1"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,12 @@
 //! A deployment is given up only when the chain says that it has ended, and is resumed only with its own order.
 
-use iono_client::{Manifest, OrderOptions};
+use std::time::Duration;
 
+use alloy::primitives::U256;
+use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
+use iono_testkit::eventually;
+
+use crate::chain::{mine_again, undo_last_transaction};
 use crate::person::{HELLO, quick_market};
 use crate::shared_client::funded;
 use crate::test_provider::{Behaviour, TestProvider};
@@ -23,4 +28,28 @@ async fn a_provider_cannot_pass_off_a_billed_lease_as_closed() {
     client.place_order(&hello(), &OrderOptions::default()).await.unwrap().wait().await.unwrap();
     provider.claim_closed(2);
     assert!(client.lease(1).update(&changed(), None).await.unwrap().change.unwrap().ready);
+}
+
+async fn until_orders(client: &Client, count: u64) {
+    let book = client.chain().order_book();
+    let seen = async || (book.orderCount().call().await.unwrap() == U256::from(count)).then_some(());
+    eventually("the orders", Duration::from_secs(60), seen).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_outlives_the_one_that_took_its_number() {
+    let devnet = quick_market().await;
+    let (ann, bob) = (funded(&devnet).await, funded(&devnet).await);
+    let options = OrderOptions { timeout: Duration::ZERO, ..OrderOptions::default() };
+    let pending = ann.place_order(&hello(), &options).await.unwrap();
+    let own = undo_last_transaction(&devnet).await;
+    let other = bob.place_order(&hello(), &options).await.unwrap().id();
+    assert_eq!(other, pending.id());
+    bob.order(other).cancel().await.unwrap();
+    mine_again(&devnet, &own).await;
+    until_orders(&ann, 2).await;
+
+    let failure = pending.wait().await.unwrap_err();
+    assert_eq!(failure.kind, ErrorKind::Timeout, "{failure}");
+    assert_eq!(ann.unfinished().await.unwrap()[0].order, Some(2));
 }

@@ -130,8 +130,10 @@ impl PendingOrder {
     /// go on and be billed: [`Client::resume`] continues, [`Lease::close`](crate::Lease::close) ends it.
     pub async fn wait(mut self) -> Result<Deployed> {
         let done = self.run_steps().await;
-        // An ended order or lease cannot be resumed.
-        if done.as_ref().is_err_and(|failure| failure.kind == ErrorKind::NoMatch) {
+        // An ended order or lease cannot be resumed. An order that a re-org removed may still be mined.
+        if done.as_ref().is_err_and(|failure| failure.kind == ErrorKind::NoMatch)
+            && self.client.state_of(&self.record).await == Ok(None)
+        {
             self.client.store().remove_deployment(self.record.hash).await?;
         }
         // The provider has the manifest: an update can fix the workload, resuming cannot.
@@ -187,6 +189,13 @@ impl PendingOrder {
             match self.follow_order(order).await {
                 Ok(words) if order_of(self.client.chain(), &self.record).await? == Some(order) => {
                     return Ok(words);
+                }
+                // What has ended may be another order with this number.
+                Err(failure) if failure.kind == ErrorKind::NoMatch => {
+                    let own = order_of(self.client.chain(), &self.record).await;
+                    if own.is_err() || own == Ok(Some(order)) {
+                        return Err(failure);
+                    }
                 }
                 Err(failure) if failure.kind != ErrorKind::NotFound => return Err(failure),
                 _ => {}
