@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use alloy::primitives::U256;
-use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
-use iono_testkit::eventually;
+use iono_client::{Client, ErrorKind, Manifest, OrderOptions, PrivateKeySigner};
+use iono_testkit::{Fault, PublicRpc, eventually};
 
 use crate::chain::{mine_again, undo_last_transaction};
 use crate::person::{HELLO, quick_market};
@@ -52,4 +52,29 @@ async fn an_order_outlives_the_one_that_took_its_number() {
     let failure = pending.wait().await.unwrap_err();
     assert_eq!(failure.kind, ErrorKind::Timeout, "{failure}");
     assert_eq!(ann.unfinished().await.unwrap()[0].order, Some(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn missing_logs_do_not_end_a_deployment() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+    let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
+    let client = client.signer(PrivateKeySigner::random()).connect().await.unwrap();
+    client.faucet("100", None).await.unwrap();
+    let options = OrderOptions::default();
+    let pending = client.place_order(&hello(), &options).await.unwrap();
+
+    endpoint.misbehave(&[Fault::NoLogs]);
+    let failure = pending.wait().await.unwrap_err();
+    assert_eq!(failure.kind, ErrorKind::Rpc, "{failure}");
+    // Neither `resume` nor a new order takes an old record for that of an order that was never mined.
+    let mut record = client.unfinished().await.unwrap().remove(0);
+    record.created = 0;
+    client.store().save_deployment(&record).await.unwrap();
+    assert_eq!(client.resume(options.timeout).await.unwrap_err().kind, ErrorKind::Rpc);
+    let _second = client.place_order(&hello(), &options).await.unwrap();
+
+    endpoint.misbehave(&[]);
+    assert_eq!(client.resume(options.timeout).await.unwrap().len(), 2);
 }

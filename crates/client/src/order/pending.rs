@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_bindings::{IOrderBook, LeaseWords};
-use iono_primitives::Region;
+use iono_primitives::{OrderState, Region};
 use serde::Serialize;
 
 use crate::amount::HourlyRate;
@@ -14,12 +14,15 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::wallets_of;
 use crate::lease::{PublicPort, terms};
+use crate::leases::order_words;
 use crate::remote::Permission;
 use crate::store::DeploymentRecord;
 use crate::tx::StepReceipt;
 
 /// How long to wait until an order that a re-org removed is in a block again.
 const REORG_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to wait for a node whose logs are behind its state.
+const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time of each step in seconds since the order was placed or resumed.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
@@ -187,7 +190,7 @@ impl PendingOrder {
         loop {
             let order = self.id;
             match self.follow_order(order).await {
-                Ok(words) if order_of(self.client.chain(), &self.record).await? == Some(order) => {
+                Ok(words) if self.find_order().await? == Some(order) => {
                     return Ok(words);
                 }
                 // What has ended may be another order with this number.
@@ -207,11 +210,24 @@ impl PendingOrder {
         }
     }
 
+    /// The order's present number; `None` if it is in no block.
+    async fn find_order(&self) -> Result<Option<u64>> {
+        let until = Instant::now() + LOG_TIMEOUT;
+        loop {
+            match order_of(self.client.chain(), &self.record).await {
+                Err(failure) if failure.kind == ErrorKind::Rpc && Instant::now() < until => {
+                    tokio::time::sleep(LOG_TIMEOUT / 10).await;
+                }
+                found => return found,
+            }
+        }
+    }
+
     /// Waits until an order that a re-org removed is in another block, which normally happens.
     async fn find_after_reorg(&self) -> Result<u64> {
         let until = Instant::now() + REORG_TIMEOUT;
         while Instant::now() < until {
-            if let Some(order) = order_of(self.client.chain(), &self.record).await? {
+            if let Some(order) = self.find_order().await? {
                 return Ok(order);
             }
             tokio::time::sleep(REORG_TIMEOUT / 20).await;
@@ -244,6 +260,10 @@ pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
         match terms::load(chain, order).await {
             Ok(terms) if terms.manifest_hash == record.hash => return Ok(Some(order)),
             Err(failure) if failure.kind != ErrorKind::NotFound => return Err(failure),
+            Err(_) if order_words(chain, order).await?.order_state() != Some(OrderState::None) => {
+                let message = format!("order {order} exists, but the RPC gives no logs of it");
+                return Err(Error::new(ErrorKind::Rpc, message).hint("try again, or name another --rpc"));
+            }
             _ => {}
         }
     }

@@ -28,7 +28,14 @@ impl Client {
                 self.emit(Event::SkippedInProgress);
                 continue;
             }
-            let Some(order) = order_of(self.chain(), &record).await? else {
+            let found = match order_of(self.chain(), &record).await {
+                Ok(found) => found,
+                Err(error) => {
+                    failed = Some(error);
+                    continue;
+                }
+            };
+            let Some(order) = found else {
                 if may_be_mined(&record) {
                     self.emit(Event::SkippedUnmined);
                 } else {
@@ -86,10 +93,11 @@ impl Client {
             if record.is_in_progress() {
                 continue;
             }
-            match self.state_of(&record).await? {
-                Some(Unfinished::Unmined) => {}
-                Some(deployment) => self.emit(Event::FoundUnfinished { deployment }),
-                None => self.store().remove_deployment(record.hash).await?,
+            match self.state_of(&record).await {
+                // An RPC without the logs of an old order can still take a new one.
+                Ok(Some(Unfinished::Unmined)) | Err(_) => {}
+                Ok(Some(deployment)) => self.emit(Event::FoundUnfinished { deployment }),
+                Ok(None) => self.store().remove_deployment(record.hash).await?,
             }
         }
         Ok(())
