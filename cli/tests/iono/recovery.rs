@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use alloy::primitives::U256;
+use iono_client::leases::lease_words;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions, PrivateKeySigner};
+use iono_primitives::LeaseState;
 use iono_testkit::{Fault, PublicRpc, eventually};
 
 use crate::chain::{mine_again, undo_last_transaction};
@@ -77,4 +79,22 @@ async fn missing_logs_do_not_end_a_deployment() {
 
     endpoint.misbehave(&[]);
     assert_eq!(client.resume(options.timeout).await.unwrap().len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manifest_that_an_update_replaced_is_not_resumed() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let (client, options) = (funded(&devnet).await, OrderOptions::default());
+    let lease = client.lease(client.place_order(&hello(), &options).await.unwrap().id());
+    let active = async || {
+        let words = lease_words(client.chain(), lease.id()).await.unwrap();
+        (words.lease_state() == Some(LeaseState::Active)).then_some(())
+    };
+    eventually("the confirmation", Duration::from_secs(60), active).await.unwrap();
+    let updated = lease.update(&changed(), None).await.unwrap();
+
+    assert!(client.resume(options.timeout).await.unwrap().is_empty());
+    assert!(client.unfinished().await.unwrap().is_empty());
+    assert_eq!(lease.provider_manifest().await.unwrap().hash(), updated.manifest_hash);
 }

@@ -9,6 +9,7 @@ use super::pending::{Deployed, PendingOrder, order_of};
 use crate::client::Client;
 use crate::error::Result;
 use crate::event::{Event, Unfinished};
+use crate::lease::terms;
 use crate::leases::{lease_words, order_words};
 use crate::store::DeploymentRecord;
 
@@ -45,7 +46,13 @@ impl Client {
                 continue;
             };
             (record.order, record.process) = (Some(order), Some(std::process::id()));
+            // After an update the provider refuses this manifest.
+            let agreed = terms::load(self.chain(), order).await;
+            record.done = agreed.is_ok_and(|terms| terms.manifest_hash != record.hash);
             self.store().save_deployment(&record).await?;
+            if record.done {
+                continue;
+            }
             self.emit(Event::Resuming { order });
             match PendingOrder::new(self, record, timeout).wait().await {
                 Ok(done) => deployed.push(done),

@@ -25,7 +25,7 @@ pub struct DeploymentRecord {
     pub manifest: String,
     /// Set once the order is in a block.
     pub order: Option<u64>,
-    /// Whether the provider has the manifest.
+    /// Whether the provider has the manifest, or an update has replaced it.
     pub done: bool,
     /// Time of creation in unix seconds.
     pub created: u64,
