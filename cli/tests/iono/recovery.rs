@@ -2,8 +2,17 @@
 
 use std::time::Duration;
 
+use alloy::consensus::Transaction as _;
+use alloy::eips::BlockId;
 use alloy::primitives::U256;
+use alloy::primitives::aliases::U48;
+use alloy::providers::Provider as _;
+use alloy::sol_types::SolCall as _;
+use iono_bindings::IOrderBook;
+use iono_client::funds::DepositTarget;
 use iono_client::leases::lease_words;
+use iono_client::order::Unfinished;
+use iono_client::tx::Step;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions, PrivateKeySigner};
 use iono_primitives::LeaseState;
 use iono_testkit::{Fault, PublicRpc, eventually};
@@ -97,4 +106,30 @@ async fn a_manifest_that_an_update_replaced_is_not_resumed() {
     assert!(client.resume(options.timeout).await.unwrap().is_empty());
     assert!(client.unfinished().await.unwrap().is_empty());
     assert_eq!(lease.provider_manifest().await.unwrap().hash(), updated.manifest_hash);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_an_order_in_a_given_wallet_is_not_resumed() {
+    let devnet = quick_market().await;
+    let (ann, bob) = (funded(&devnet).await, funded(&devnet).await);
+    let given = bob.deposit("20", None, DepositTarget::New).await.unwrap().wallet;
+    let own = ann.place_order(&hello(), &OrderOptions::default()).await.unwrap().id();
+
+    // Bob orders with Ann's manifest hash, and gives her the wallet.
+    let block = devnet.anvil.provider().get_block(BlockId::latest()).full().await.unwrap().unwrap();
+    let input = block.transactions.txns().next().unwrap().input();
+    let IOrderBook::permitAndCreateCall { mut terms, spec, .. } =
+        IOrderBook::permitAndCreateCall::abi_decode(input).unwrap();
+    terms.wallet = U48::from(given);
+    let copy = IOrderBook::createOrderCall { terms, spec };
+    bob.send(Step::new("create_order", "order", devnet.book.order_book, &copy)).await.unwrap();
+    bob.transfer_wallet(given, ann.address().await.unwrap()).await.unwrap();
+    let seen = async || (ann.wallets().await.unwrap().len() == 2).then_some(());
+    eventually("the given wallet", Duration::from_secs(60), seen).await.unwrap();
+
+    // The record as it is after a crash before the receipt.
+    let mut record = ann.unfinished().await.unwrap().remove(0);
+    record.order = None;
+    let state = ann.state_of(&record).await.unwrap();
+    assert!(matches!(state, Some(Unfinished::Open { order, .. }) if order == own), "{state:?}");
 }

@@ -51,7 +51,8 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
     Ok(terms)
 }
 
-fn log_position(log: &Log) -> (u64, u64) {
+/// A log's block and its index there.
+pub(crate) fn log_position(log: &Log) -> (u64, u64) {
     (log.block_number.unwrap_or_default(), log.log_index.unwrap_or_default())
 }
 

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
-use iono_bindings::{IOrderBook, LeaseWords};
+use alloy::primitives::{Address, B256};
+use alloy::rpc::types::Log;
+use iono_bindings::{IEscrow, IOrderBook, LeaseWords};
 use iono_primitives::{OrderState, Region};
 use serde::Serialize;
 
@@ -270,10 +271,22 @@ pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
     for wallet in wallets_of(chain, record.account).await? {
         let topics = [None, topic(wallet), None];
         let orders = chain.all_events::<IOrderBook::OrderCreated>(chain.book.order_book, topics).await?;
-        let found = orders.into_iter().find(|(event, _)| event.spec.manifestHash == record.hash);
-        if let Some((event, _)) = found {
-            return Ok(Some(event.order.saturating_to()));
+        for (event, log) in orders {
+            // Anyone can copy the hash into an order for another provider, and give the wallet to this account.
+            if event.spec.manifestHash == record.hash
+                && is_owner_at(chain, wallet, record.account, &log).await?
+            {
+                return Ok(Some(event.order.saturating_to()));
+            }
         }
     }
     Ok(None)
+}
+
+/// Whether the present owner of a wallet also owned it at the time of a log.
+async fn is_owner_at(chain: &Chain, wallet: u64, owner: Address, log: &Log) -> Result<bool> {
+    let (topics, at) = ([topic(wallet), None, None], terms::log_position(log));
+    let transfers = chain.events::<IEscrow::WalletTransferred>(chain.book.escrow, topics, at.0).await?;
+    let next = transfers.iter().find(|(_, log)| terms::log_position(log) > at);
+    Ok(next.is_none_or(|(transfer, _)| transfer.from == owner))
 }
