@@ -29,6 +29,8 @@ pub enum Fault {
     LateLogs,
     /// `eth_getLogs` never returns logs.
     NoLogs,
+    /// `eth_call` and `eth_getBlockByNumber` get an internal error.
+    FailingReads,
     /// `eth_getLogs` accepts at most this number of blocks.
     ShortRanges(u64),
     /// Requests beyond this number per second get HTTP 429.
@@ -203,6 +205,9 @@ impl Endpoint {
             }
             Fault::NoLogs if method == "eth_getLogs" => {
                 Some(Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": [] })))
+            }
+            Fault::FailingReads if matches!(method, "eth_call" | "eth_getBlockByNumber") => {
+                Some(Outcome::Refused(StatusCode::OK, -32603, "internal error"))
             }
             Fault::OldState if method == "eth_call" => {
                 let block = request["params"].get(1).and_then(Value::as_str);

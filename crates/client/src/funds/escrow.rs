@@ -95,9 +95,11 @@ impl Client {
             Some(found) => found,
             None => (create_wallet(chain, &sender, &mut sent).await?, sender.address()),
         };
+        let before = free_balance(chain, wallet, token).await?;
         deposit_into(chain, &sender, token, (wallet, owner), amount, &mut sent).await?;
         sender.finish()?;
-        let free = free_balance(chain, wallet, token).await?;
+        // It is paid: an error would make the caller pay again.
+        let free = free_balance(chain, wallet, token).await.unwrap_or(before + amount);
         Ok(Deposited {
             wallet,
             token: token.symbol.clone(),
@@ -142,7 +144,8 @@ impl Client {
         let step =
             Step::new("withdraw", format!("withdraw {}", token.show(amount)), chain.book.escrow, &call);
         let sent = sender.send_last(step).await?;
-        let free = free_balance(chain, wallet, token).await?;
+        // It is paid: an error would make the caller pay again.
+        let free = free_balance(chain, wallet, token).await.unwrap_or(free - amount);
         Ok(Withdrawn {
             wallet,
             token: token.symbol.clone(),

@@ -87,7 +87,8 @@ impl Lease {
             .event::<ILeaseBook::LeaseExtended>()
             .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no extension"))?;
         sent.push(extended);
-        let (_, now) = chain.head().await?;
+        // It is paid: an error would make the caller pay again.
+        let now = chain.head().await.map_or_else(|_| iono_identity::unix_now(), |(_, now)| now);
         let ends_at: u64 = event.end.saturating_to();
         let left = ends_at.saturating_sub(now);
         Ok(Extended {
