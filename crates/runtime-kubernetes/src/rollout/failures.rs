@@ -22,6 +22,12 @@ const PULL_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(30);
 const IMAGE_ERRORS: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
 /// Those after which it retries.
 const TRANSIENT_IMAGE_ERRORS: [&str; 2] = ["ErrImagePull", "ImagePullBackOff"];
+/// Parts of the kubelet's messages when it cannot create a container because the node or the API server is slow. It
+/// tries again.
+const SLOW_NODE_MESSAGES: [&str; 3] =
+    ["timed out waiting", "context deadline exceeded", "failed to reserve container name"];
+/// How long such errors are ignored.
+const SLOW_NODE_GRACE_PERIOD: Duration = Duration::from_secs(120);
 
 /// Fails when a step of the rollout takes too long. `new` are the pods of the new template; `last_terminating` is
 /// when a pod was last seen being deleted.
@@ -92,7 +98,9 @@ pub(super) fn check_failure(service: &Service, pod: &Pod, waited: Duration) -> R
         if IMAGE_ERRORS.contains(&reason) && !(may_succeed && TRANSIENT_IMAGE_ERRORS.contains(&reason)) {
             return Err(RuntimeError::ImageUnavailable { image: service.image.clone(), reason: message });
         }
-        if reason == "CreateContainerConfigError" || reason == "CreateContainerError" {
+        let is_slow =
+            waited < SLOW_NODE_GRACE_PERIOD && SLOW_NODE_MESSAGES.iter().any(|part| message.contains(part));
+        if matches!(reason, "CreateContainerConfigError" | "CreateContainerError") && !is_slow {
             return Err(not_ready(service, format!("it cannot be started: {message}")));
         }
     }
@@ -110,4 +118,26 @@ pub(super) fn check_failure(service: &Service, pod: &Pod, waited: Duration) -> R
 
 pub(super) fn not_ready(service: &Service, reason: String) -> RuntimeError {
     RuntimeError::NotReady { service: service.name.clone(), reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_container_that_a_slow_node_cannot_create_yet_has_not_failed() {
+        let check = |message: &str, waited| {
+            let state = json!({"waiting": {"reason": "CreateContainerConfigError", "message": message}});
+            let container = json!({"name": "web", "ready": false, "restartCount": 0, "image": "i",
+                "imageID": "", "state": state});
+            let pod = serde_json::from_value(json!({"status": {"containerStatuses": [container]}})).unwrap();
+            check_failure(&Service::new("web", "i"), &pod, waited)
+        };
+        let slow = "failed to sync secret cache: timed out waiting for the condition";
+        assert_eq!(check(slow, Duration::from_secs(5)), Ok(()));
+        assert!(check(slow, SLOW_NODE_GRACE_PERIOD).is_err());
+        assert!(check("container has runAsNonRoot and image will run as root", Duration::ZERO).is_err());
+    }
 }
