@@ -157,8 +157,9 @@ impl Job {
                 ErrorKind::Declined,
                 format!("your wallet cannot sign to {purpose}: {message}"),
             )),
+            // The wallet may still send it, so the client has to keep what it stored for it.
             Ok(Err(_)) | Err(_) => Err(Error::new(
-                ErrorKind::Declined,
+                ErrorKind::Timeout,
                 format!("your wallet did not answer whether to {purpose}"),
             )
             .hint("look into your wallet before you try again")),
@@ -264,6 +265,17 @@ mod tests {
             (failure.kind, failure.message.as_str()),
             (ErrorKind::Declined, "you did not sign to deposit 5 DUSD")
         );
+    }
+
+    #[tokio::test]
+    async fn a_request_without_an_answer_is_not_declined() {
+        let job = Job::new(1, "deploy", Address::ZERO);
+        let abandon = async {
+            job.newer_than(1, SIGN_TIMEOUT).await;
+            job.answer.lock().take();
+        };
+        let (asked, ()) = tokio::join!(job.ask("order", json!({})), abandon);
+        assert_eq!(asked.unwrap_err().kind, ErrorKind::Timeout);
     }
 
     #[test]
