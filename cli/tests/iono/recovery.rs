@@ -127,9 +127,11 @@ async fn a_copy_of_an_order_in_a_given_wallet_is_not_resumed() {
     let seen = async || (ann.wallets().await.unwrap().len() == 2).then_some(());
     eventually("the given wallet", Duration::from_secs(60), seen).await.unwrap();
 
-    // The record as it is after a crash before the receipt.
+    // The record after a crash before the receipt, and after a re-org that gave its number to the copy.
     let mut record = ann.unfinished().await.unwrap().remove(0);
-    record.order = None;
-    let state = ann.state_of(&record).await.unwrap();
-    assert!(matches!(state, Some(Unfinished::Open { order, .. }) if order == own), "{state:?}");
+    for number in [None, Some(own + 1)] {
+        record.order = number;
+        let state = ann.state_of(&record).await.unwrap();
+        assert!(matches!(state, Some(Unfinished::Open { order, .. }) if order == own), "{state:?}");
+    }
 }

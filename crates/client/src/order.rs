@@ -4,6 +4,7 @@
 mod addresses;
 mod availability;
 mod bids;
+mod find;
 mod follow;
 mod pending;
 mod place;

@@ -16,8 +16,10 @@ pub(crate) struct LeaseTerms {
     pub(crate) spec: Spec,
     /// Hash of the current manifest.
     pub(crate) manifest_hash: B256,
-    /// Block of the order.
-    pub(crate) order_block: u64,
+    /// The escrow wallet that pays.
+    pub(crate) wallet: u64,
+    /// Block of the order, and the index of its log there.
+    pub(crate) ordered_at: (u64, u64),
 }
 
 /// Reads an order's spec and applies all later changes of its lease.
@@ -31,10 +33,11 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
     let (created, log) = orders.into_iter().next_back().ok_or_else(|| not_found("order", lease))?;
     let mut terms = LeaseTerms {
         manifest_hash: created.spec.manifestHash,
+        wallet: created.wallet.saturating_to(),
         spec: created.spec,
-        order_block: log.block_number.unwrap_or_default(),
+        ordered_at: log_position(&log),
     };
-    let mut newest = log_position(&log);
+    let mut newest = terms.ordered_at;
     for (update, log) in updates {
         terms.spec = update.spec;
         if log_position(&log) > newest {

@@ -2,20 +2,17 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{Address, B256};
-use alloy::rpc::types::Log;
-use iono_bindings::{IEscrow, IOrderBook, LeaseWords};
-use iono_primitives::{OrderState, Region};
+use alloy::primitives::B256;
+use iono_bindings::LeaseWords;
+use iono_primitives::Region;
 use serde::Serialize;
 
+use super::find::order_of;
 use crate::amount::HourlyRate;
-use crate::chain::{Chain, topic};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
-use crate::funds::wallets_of;
 use crate::lease::{PublicPort, terms};
-use crate::leases::order_words;
 use crate::remote::Permission;
 use crate::store::DeploymentRecord;
 use crate::tx::StepReceipt;
@@ -156,7 +153,7 @@ impl PendingOrder {
         let words = self.wait_for_lease().await?;
         let order = self.id;
         let (lease_block, confirm_block) = terms::lease_blocks(self.client.chain(), order).await?;
-        let order_block = terms::load(self.client.chain(), order).await?.order_block;
+        let (order_block, _) = terms::load(self.client.chain(), order).await?.ordered_at;
         let remote = self.client.lease(order).connect(Permission::Write).await?;
         let endpoints = self.start(&remote, &self.record.salted()?).await?;
         self.record.done = true;
@@ -252,41 +249,4 @@ impl PendingOrder {
         Err(Error::new(ErrorKind::Timeout, format!("gave up waiting for {waiting_for}"))
             .hint("`iono deploy --resume` continues; --timeout waits longer"))
     }
-}
-
-/// Finds the order or lease of a stored manifest. The stored number is checked against the chain, because a re-org
-/// may have changed it, and an update may never have been mined.
-pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result<Option<u64>> {
-    if let Some(order) = record.order {
-        match terms::load(chain, order).await {
-            Ok(terms) if terms.manifest_hash == record.hash => return Ok(Some(order)),
-            Err(failure) if failure.kind != ErrorKind::NotFound => return Err(failure),
-            Err(_) if order_words(chain, order).await?.order_state() != Some(OrderState::None) => {
-                let message = format!("order {order} exists, but the RPC gives no logs of it");
-                return Err(Error::new(ErrorKind::Rpc, message).hint("try again, or name another --rpc"));
-            }
-            _ => {}
-        }
-    }
-    for wallet in wallets_of(chain, record.account).await? {
-        let topics = [None, topic(wallet), None];
-        let orders = chain.all_events::<IOrderBook::OrderCreated>(chain.book.order_book, topics).await?;
-        for (event, log) in orders {
-            // Anyone can copy the hash into an order for another provider, and give the wallet to this account.
-            if event.spec.manifestHash == record.hash
-                && is_owner_at(chain, wallet, record.account, &log).await?
-            {
-                return Ok(Some(event.order.saturating_to()));
-            }
-        }
-    }
-    Ok(None)
-}
-
-/// Whether the present owner of a wallet also owned it at the time of a log.
-async fn is_owner_at(chain: &Chain, wallet: u64, owner: Address, log: &Log) -> Result<bool> {
-    let (topics, at) = ([topic(wallet), None, None], terms::log_position(log));
-    let transfers = chain.events::<IEscrow::WalletTransferred>(chain.book.escrow, topics, at.0).await?;
-    let next = transfers.iter().find(|(_, log)| terms::log_position(log) > at);
-    Ok(next.is_none_or(|(transfer, _)| transfer.from == owner))
 }

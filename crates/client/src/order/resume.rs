@@ -5,7 +5,8 @@ use std::time::Duration;
 use iono_identity::unix_now;
 use iono_primitives::{LeaseState, OrderState};
 
-use super::pending::{Deployed, PendingOrder, order_of};
+use super::find::order_of;
+use super::pending::{Deployed, PendingOrder};
 use crate::client::Client;
 use crate::error::Result;
 use crate::event::{Event, Unfinished};
