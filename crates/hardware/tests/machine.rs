@@ -8,12 +8,7 @@ use iono_hardware::{AmdSysfs, Gpu, GpuSource, Hardware, Nvml, SystemRoot};
 use iono_primitives::StorageClass;
 
 fn output(program: &str, args: &[&str]) -> String {
-    let output = Command::new(program)
-        .args(args)
-        .env_remove("OMP_NUM_THREADS")
-        .env_remove("OMP_THREAD_LIMIT")
-        .output()
-        .unwrap();
+    let output = Command::new(program).args(args).output().unwrap();
     assert!(output.status.success(), "{program} {args:?}");
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
@@ -21,7 +16,7 @@ fn output(program: &str, args: &[&str]) -> String {
 #[test]
 fn this_machine_is_what_its_tools_say() {
     let found = Hardware::discover(Path::new("/")).unwrap();
-    assert_eq!(found.cpu.threads.to_string(), output("nproc", &[]));
+    assert_eq!(u64::from(found.cpu.threads), iono_testkit::machine::threads().unwrap());
     assert!(found.cpu.millicores <= found.cpu.threads * 1_000 && found.cpu.millicores > 0);
     let kibibytes = output("awk", &["/^MemTotal:/ {print $2}", "/proc/meminfo"]);
     assert_eq!((found.memory.total / 1_024).to_string(), kibibytes);

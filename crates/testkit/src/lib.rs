@@ -18,6 +18,7 @@ pub mod http;
 pub mod installed_unit;
 pub mod lab;
 mod leases;
+pub mod machine;
 pub mod match_results;
 mod operators;
 pub mod paths;

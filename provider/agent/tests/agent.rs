@@ -47,8 +47,7 @@ impl Agent {
 async fn a_report_matches_the_machine() {
     let agent = Agent::start("127.0.0.1:1");
     let report = agent.report().await;
-    let threads = std::thread::available_parallelism().unwrap().get();
-    assert_eq!(report["cpu"]["threads"], threads);
+    assert_eq!(report["cpu"]["threads"], iono_testkit::machine::threads().unwrap());
     assert!(report["measured"]["compute"].as_u64().unwrap() > 0, "{report}");
     assert!(report["measured"]["write"].as_u64().unwrap() > 0, "{report}");
     assert!(report["condition"]["memory_free"].as_u64().unwrap() > 1 << 20);

@@ -13,8 +13,7 @@ const PROVIDER: &str = env!("CARGO_BIN_EXE_provider");
 const MIB: u64 = 1 << 20;
 
 fn output(command: &mut Command) -> String {
-    // These variables change the result of `nproc`.
-    let output = command.env_remove("OMP_NUM_THREADS").env_remove("OMP_THREAD_LIMIT").output().unwrap();
+    let output = command.output().unwrap();
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
@@ -66,7 +65,7 @@ fn number(value: &Value) -> u64 {
 }
 
 fn threads() -> u64 {
-    tool(&["nproc"]).parse().unwrap()
+    iono_testkit::machine::threads().unwrap()
 }
 
 fn total_memory() -> u64 {
@@ -120,11 +119,11 @@ fn assert_offered(found: &Value) {
 }
 
 /// Asserts that these limits were found, and the same hardware otherwise.
-fn assert_limited(found: &Value, millicores: u64, bytes: u64) {
+fn assert_limited(found: &Value, threads: u64, millicores: u64, bytes: u64) {
     let (cpu, memory) = (&found["machine"]["cpu"], &found["machine"]["memory"]);
-    assert_eq!(number(&cpu["threads"]), threads());
+    assert_eq!(number(&cpu["threads"]), threads);
     assert_eq!(number(&cpu["limit"]), millicores, "{cpu}");
-    assert_eq!(number(&cpu["millicores"]), millicores.min(threads() * 1_000));
+    assert_eq!(number(&cpu["millicores"]), millicores.min(threads * 1_000));
     assert_eq!(number(&memory["total"]), total_memory());
     assert_eq!(number(&memory["limit"]), bytes, "{memory}");
     assert_eq!(number(&memory["usable"]), bytes);
@@ -187,5 +186,9 @@ async fn limits_of_a_container_count() {
     ]
     .concat();
     let found: Value = serde_json::from_str(&docker::run(&line).await.unwrap()).unwrap();
-    assert_limited(&found, 750, 256 * MIB);
+    // The engine may be confined to fewer threads than the machine has.
+    let run = ["run", "--rm", "--network", "none", "--entrypoint", "/usr/bin/nproc"];
+    let nproc = [run.as_slice(), &libraries, &[docker::HELLO]].concat();
+    let threads = docker::run(&nproc).await.unwrap().trim().parse().unwrap();
+    assert_limited(&found, threads, 750, 256 * MIB);
 }
