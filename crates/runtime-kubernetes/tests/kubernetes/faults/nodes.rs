@@ -109,7 +109,8 @@ async fn an_evicted_replica_is_replaced() {
         // The router is updated by the pod's changes.
         let now = leave().await;
         eventually("the router knows", async || (router.last_route() == addresses(&now)).then_some(())).await;
-        assert!(client.finish().await > 50);
+        eventually("fifty answers", async || (client.successes() > 50).then_some(())).await;
+        client.finish().await;
         following.abort();
         // The router is updated by the next `apply`, which changes nothing else.
         let now = leave().await;

@@ -112,6 +112,11 @@ impl RequestLoop {
         Self { stop, successes, task }
     }
 
+    /// Number of requests that have succeeded so far.
+    pub(crate) fn successes(&self) -> usize {
+        self.successes.load(SeqCst)
+    }
+
     /// Stops and returns the number of requests. Panics if one has failed.
     pub(crate) async fn finish(self) -> usize {
         self.stop.store(true, SeqCst);
