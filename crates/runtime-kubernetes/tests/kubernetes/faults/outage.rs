@@ -1,6 +1,7 @@
 //! Outages of the API server: it is down, silent or slow. Meanwhile all calls fail and workloads keep running;
 //! afterwards the state is the same as before.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,8 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::proxy::{Link, Proxy};
 use super::support::{
-    RequestLoop, UNREACHABLE_TIMEOUT, assert_matches, expect_unreachable, namespace, new_runtime, pods,
-    small_service, workload_of,
+    RequestLoop, assert_matches, expect_unreachable, namespace, new_runtime, pods, small_service, workload_of,
 };
 use crate::common::{Cluster, kubectl};
 
@@ -43,14 +43,14 @@ impl ProxiedCluster {
     /// Starts an update and changes the link once the first new pod exists.
     async fn interrupt_update(&self, next: &Workload, link: Link) -> String {
         let lease = next.lease;
-        let update = expect_unreachable("an update that is cut off", async {
-            self.runtime.apply(next, &*self.routed).await
-        });
-        let lose = async {
-            eventually("a pod of the next generation", async || (pods(lease).len() == 2).then_some(())).await;
-            self.proxy.set(link);
-        };
-        tokio::join!(update, lose).0
+        let mut update = pin!(self.runtime.apply(next, &*self.routed));
+        let new_pod =
+            eventually("a pod of the next generation", async || (pods(lease).len() == 2).then_some(()));
+        tokio::select! {
+            ended = &mut update => panic!("the update ended before the interruption: {ended:?}"),
+            () = new_pod => self.proxy.set(link),
+        }
+        expect_unreachable("an update that is cut off", update).await
     }
 
     /// All calls return `RuntimeError::Unreachable` in time.
@@ -137,9 +137,7 @@ async fn api_server_is_silent() {
         proxied.apply(&workload_of(lease, "a", small_service(&cluster, "a"))).await;
         let (before, client) = (pods(lease), RequestLoop::new(&proxied.routed));
         let next = workload_of(lease, "b", small_service(&cluster, "b"));
-        let begin = Instant::now();
         proxied.interrupt_update(&next, Link::Silent).await;
-        assert!(begin.elapsed() < UNREACHABLE_TIMEOUT + RECOVERY_TIMEOUT, "it took {:?}", begin.elapsed());
         proxied.assert_unreachable(&next).await;
         assert!(pods(lease).is_superset(&before), "what ran runs on");
         // Ends the outage while a call is waiting.

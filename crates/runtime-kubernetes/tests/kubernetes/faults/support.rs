@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 use crate::common::{Cluster, kubectl, owner, settings};
 
 /// Upper bound for a call to report that the cluster is unreachable: 20 seconds by design, more on a busy machine.
-pub(crate) const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(60);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) fn new_runtime(config: &Config, dir: &Path) -> KubernetesRuntime {
     KubernetesRuntime::new(config.clone(), settings(dir))
