@@ -221,7 +221,9 @@ impl Follower {
             return Ok(missed.map(|to| Update::Rollback { to }).or_else(|| self.first_caught_up(head)));
         }
         let last_final = head.block.number.saturating_sub(self.finality_depth);
-        if from <= last_final {
+        // A few final blocks are read together with the later ones. Otherwise, with a slow endpoint, as many would
+        // become final during each read, and the head would never be reached.
+        if from + self.finality_depth <= last_final {
             self.recheck.reset();
             self.final_ranges.start(from, last_final);
             return self.next_final_range().await.map(Some);
@@ -317,7 +319,7 @@ impl Follower {
     }
 }
 
-/// Reads blocks from `from` on, none of which is final: up to the head, or only a range of them when there are
+/// Reads blocks from `from` on, which need not be final: up to the head, or only a range of them when there are
 /// many.
 async fn fetch_recent(fetcher: &Fetcher, from: u64, head: BlockHeader) -> Result<FetchedRange, FetchError> {
     let last = head.block.number.saturating_sub(NEAR_HEAD_BLOCKS);

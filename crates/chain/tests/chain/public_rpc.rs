@@ -109,6 +109,24 @@ async fn one_block_at_a_time_is_enough() {
 }
 
 #[tokio::test]
+async fn the_head_is_reached_although_blocks_arrive_during_each_read() {
+    let (rig, _endpoint) = rig().await;
+    rig.emit("a").await;
+    rig.anvil.mine(100).await.unwrap();
+    let mut follower = rig.follower().await;
+    for reads in 1.. {
+        let update = follower.next().await.unwrap();
+        follower.commit(&update, &[]).await.unwrap();
+        if update.is_caught_up() {
+            break;
+        }
+        assert!(reads < 10, "still behind: {update:?}");
+        rig.anvil.mine(1).await.unwrap();
+    }
+    assert_eq!(rig.stored().await, ["a"]);
+}
+
+#[tokio::test]
 async fn a_rate_limit_does_not_shorten_ranges() {
     let (mut rig, endpoint) = rig().await;
     rig.config.max_range = 50;
