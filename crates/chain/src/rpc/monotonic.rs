@@ -16,6 +16,9 @@ use super::Pool;
 
 /// Age at which the newest block's number is requested again.
 const MAX_AGE: Duration = Duration::from_millis(500);
+/// A block's number is dropped when no node has reported it or a higher one for this long: it was false, or the chain
+/// was reset.
+const MAX_UNCONFIRMED: Duration = Duration::from_secs(30);
 /// Methods whose second parameter is a block, by default `latest`.
 const STATE_METHODS: &[&str] = &["eth_call", "eth_estimateGas", "eth_getBalance", "eth_getCode"];
 
@@ -31,6 +34,23 @@ struct NewestBlock {
     number: u64,
     /// When `eth_blockNumber` was called last.
     requested: Option<Instant>,
+    /// When a node reported `number` last.
+    confirmed: Option<Instant>,
+}
+
+impl NewestBlock {
+    /// Records a block's number and returns the newest one; `requested` if it is the answer to `eth_blockNumber`.
+    /// Only that can lower the number, since a receipt may be old.
+    fn record(&mut self, number: u64, requested: bool, now: Instant) -> u64 {
+        let is_outdated = self.confirmed.is_some_and(|confirmed| now - confirmed > MAX_UNCONFIRMED);
+        if number >= self.number || (requested && is_outdated) {
+            (self.number, self.confirmed) = (number, Some(now));
+        }
+        if requested {
+            self.requested = Some(now);
+        }
+        self.number
+    }
 }
 
 #[derive(Deserialize)]
@@ -54,19 +74,9 @@ impl MonotonicReads {
             && let Some(Ok(Some(Receipt { block_number: Some(number) }))) =
                 answer.first_payload().and_then(|payload| payload.try_success_as::<Option<Receipt>>())
         {
-            self.record(number.to(), false);
+            self.newest.lock().record(number.to(), false, Instant::now());
         }
         Ok(answer)
-    }
-
-    /// Records a block's number and returns the newest one; `requested` if it is the answer to `eth_blockNumber`.
-    fn record(&self, number: u64, requested: bool) -> u64 {
-        let mut newest = self.newest.lock();
-        newest.number = newest.number.max(number);
-        if requested {
-            newest.requested = Some(Instant::now());
-        }
-        newest.number
     }
 
     /// Replaces `latest` by the number of the newest block.
@@ -94,8 +104,29 @@ impl MonotonicReads {
         let request = RequestPacket::Single(request.map_err(TransportErrorKind::custom)?);
         let answer = self.pool.clone().send(request).await?;
         match answer.first_payload().and_then(|payload| payload.try_success_as::<U64>()) {
-            Some(Ok(number)) => Ok(self.record(number.to(), true)),
+            Some(Ok(number)) => Ok(self.newest.lock().record(number.to(), true, Instant::now())),
             _ => Err(TransportErrorKind::custom_str("the RPC does not tell its newest block")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_number_that_no_node_confirms_is_dropped() {
+        let (mut newest, start) = (NewestBlock::default(), Instant::now());
+        let mut record = |number, requested, seconds| {
+            newest.record(number, requested, start + Duration::from_secs(seconds))
+        };
+        assert_eq!(record(100, true, 0), 100);
+        assert_eq!(record(98, true, 1), 100, "a node that lags");
+        assert_eq!(record(100, true, 29), 100);
+        assert_eq!(record(98, true, 40), 100, "it was confirmed lately");
+        assert_eq!(record(1 << 40, true, 41), 1 << 40);
+        assert_eq!(record(101, true, 71), 1 << 40);
+        assert_eq!(record(7, false, 72), 1 << 40, "an old receipt");
+        assert_eq!(record(102, true, 72), 102);
     }
 }
