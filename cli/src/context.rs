@@ -34,6 +34,7 @@ struct ChosenKey {
     name: Option<String>,
     configured: Option<PathBuf>,
     passphrase_file: Option<PathBuf>,
+    max_fee_gwei: u64,
     unlocked: OnceCell<PrivateKeySigner>,
     account: OnceCell<Arc<dyn Account>>,
 }
@@ -56,6 +57,7 @@ impl Context {
             name: global.key.clone(),
             configured: config.keystore.clone(),
             passphrase_file: global.passphrase_file.clone(),
+            max_fee_gwei: global.max_fee_gwei,
             unlocked: OnceCell::new(),
             account: OnceCell::new_with(account),
         });
@@ -156,7 +158,10 @@ impl AccountSource for ChosenKey {
     }
 
     async fn account(&self) -> Result<Arc<dyn Account>> {
-        let unlock = || async { Ok(Arc::new(LocalAccount::new(self.signer().await?)) as Arc<dyn Account>) };
+        let unlock = || async {
+            let account = LocalAccount::new(self.signer().await?).max_fee_gwei(self.max_fee_gwei);
+            Ok(Arc::new(account) as Arc<dyn Account>)
+        };
         self.account.get_or_try_init(unlock).await.cloned()
     }
 }

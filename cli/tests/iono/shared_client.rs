@@ -7,7 +7,7 @@ use alloy::providers::Provider as _;
 use futures::future::try_join_all;
 use iono_client::funds::DepositTarget;
 use iono_client::{Client, ClientBuilder, ErrorKind, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
-use iono_testkit::Devnet;
+use iono_testkit::{Devnet, Fault, PublicRpc};
 use serde_json::{Value, json};
 
 use crate::person::{HELLO, quick_market};
@@ -66,4 +66,46 @@ async fn a_lost_transaction_does_not_block_later_ones() {
 
     let deposited = client.deposit("2", None, DepositTarget::Default).await.unwrap();
     assert_eq!(deposited.free.to_string(), "2 DUSD");
+}
+
+/// A client with funds, behind an endpoint that can misbehave.
+async fn behind_public_rpc(devnet: &Devnet) -> (Client, PublicRpc) {
+    let (key, endpoint) = (PrivateKeySigner::random(), PublicRpc::to(&devnet.anvil.url()).await.unwrap());
+    builder(devnet).signer(key.clone()).connect().await.unwrap().faucet("1000", None).await.unwrap();
+    let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
+    (client.signer(key).connect().await.unwrap(), endpoint)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_revert_does_not_repeat_an_order() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let (client, endpoint) = behind_public_rpc(&devnet).await;
+    let account = client.address().await.unwrap();
+    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
+    let before = sent().await;
+
+    endpoint.misbehave(&[Fault::FalseReverts]);
+    let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
+    assert_eq!(order.id(), 1);
+    assert!(endpoint.fault_count() > 0);
+    assert_eq!(sent().await - before, 1);
+    assert_eq!(client.unfinished().await.unwrap()[0].order, Some(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_pays_no_more_for_gas_than_its_limit() {
+    let devnet = quick_market().await;
+    let (client, endpoint) = behind_public_rpc(&devnet).await;
+    let account = client.address().await.unwrap();
+    let ether = async || devnet.anvil.provider().get_balance(account).await.unwrap();
+    let before = ether().await;
+
+    endpoint.misbehave(&[Fault::HighTips(501)]);
+    let refused = client.deposit("1", None, DepositTarget::New).await.unwrap_err();
+    assert!(refused.message.ends_with("gwei for gas, and the limit is 500 gwei"), "{refused}");
+    assert_eq!(ether().await, before);
+
+    endpoint.misbehave(&[Fault::HighTips(400)]);
+    client.deposit("1", None, DepositTarget::New).await.unwrap();
 }

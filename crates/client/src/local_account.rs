@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use alloy::consensus::Transaction as _;
+use alloy::eips::eip1559::Eip1559Estimation;
 use alloy::eips::eip2718::Encodable2718 as _;
 use alloy::network::{EthereumWallet, NetworkTransactionBuilder as _, TransactionBuilder as _};
 use alloy::primitives::{Address, B256, Bytes};
@@ -22,6 +23,7 @@ use crate::chain::Chain;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::tx::{Step, explain};
 
+const GWEI: u128 = 1_000_000_000;
 /// Attempts when another transaction of the same key takes the nonce.
 const MAX_ATTEMPTS: u32 = 4;
 /// Number of attempts to find out which transaction used a nonce, and the time between them.
@@ -30,6 +32,7 @@ const NONCE_USER_ATTEMPTS: (u32, Duration) = (20, Duration::from_millis(200));
 /// Signs with one key.
 pub struct LocalAccount {
     signer: PrivateKeySigner,
+    max_fee_gwei: u64,
     /// The nonce after the highest one that is known to be used.
     next_nonce: AtomicU64,
     /// Held while a nonce is chosen and used, so that tasks do not compete for it.
@@ -57,7 +60,7 @@ impl Account for LocalAccount {
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let _sending = self.sending.lock().await;
         for _ in 0..MAX_ATTEMPTS {
-            let (sent, raw) = self.sign_transaction(chain, step.name, request.clone()).await?;
+            let (sent, raw) = self.sign_transaction(chain, step, request.clone()).await?;
             match chain.rpc.send_raw_transaction(&raw).await {
                 Err(error) if is_nonce_race(&error) => {
                     // Either another command of this key used the nonce: take the next one. Or this transaction
@@ -93,21 +96,51 @@ impl Account for LocalAccount {
 }
 
 impl LocalAccount {
+    /// The highest price of gas in gwei, unless [`LocalAccount::max_fee_gwei`] sets it.
+    pub const DEFAULT_MAX_FEE_GWEI: u64 = 500;
+
     /// The account of a key.
     pub fn new(signer: PrivateKeySigner) -> Self {
-        Self { signer, next_nonce: AtomicU64::new(0), sending: tokio::sync::Mutex::default() }
+        Self {
+            signer,
+            max_fee_gwei: Self::DEFAULT_MAX_FEE_GWEI,
+            next_nonce: AtomicU64::new(0),
+            sending: tokio::sync::Mutex::default(),
+        }
+    }
+
+    /// Signs no transaction that can pay more than this for a unit of gas, whatever the RPC asks for.
+    #[must_use]
+    pub fn max_fee_gwei(self, max_fee_gwei: u64) -> Self {
+        Self { max_fee_gwei, ..self }
+    }
+
+    /// The RPC's estimate, lowered to the limit. Fails if the next block would not take that.
+    async fn fees(&self, chain: &Chain, step: &Step) -> Result<Eip1559Estimation> {
+        let fees = chain.rpc.estimate_eip1559_fees().await;
+        let fees = fees.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?;
+        let (limit, tip) = (u128::from(self.max_fee_gwei) * GWEI, fees.max_priority_fee_per_gas);
+        // The estimate is the tip and twice the base fee.
+        let price = tip + fees.max_fee_per_gas.saturating_sub(tip) / 2;
+        if price > limit {
+            let (doing, asked, most) = (&step.doing, price.div_ceil(GWEI), self.max_fee_gwei);
+            let message =
+                format!("cannot {doing}: the RPC asks {asked} gwei for gas, and the limit is {most} gwei");
+            return Err(Error::new(ErrorKind::Rpc, message)
+                .hint("nothing was sent: try later, name another --rpc, or raise --max-fee-gwei"));
+        }
+        Ok(Eip1559Estimation { max_fee_per_gas: fees.max_fee_per_gas.min(limit), ..fees })
     }
 
     /// Signs with the key's next nonce.
     async fn sign_transaction(
         &self,
         chain: &Chain,
-        step: &'static str,
+        step: &Step,
         request: TransactionRequest,
     ) -> Result<(SentTransaction, Vec<u8>)> {
         let rpc = &chain.rpc;
-        let fees =
-            rpc.estimate_eip1559_fees().await.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?;
+        let fees = self.fees(chain, step).await?;
         let nonce = rpc
             .get_transaction_count(self.address())
             .pending()
@@ -123,7 +156,7 @@ impl LocalAccount {
             .await
             .or_fail(ErrorKind::Failed, "cannot sign the transaction")?;
         let hash: B256 = *signed.tx_hash();
-        tracing::debug!(step, %hash, nonce, gas = signed.gas_limit(), "sending");
+        tracing::debug!(step = step.name, %hash, nonce, gas = signed.gas_limit(), "sending");
         Ok((SentTransaction { hash, nonce, raw: None }, signed.encoded_2718()))
     }
 

@@ -45,6 +45,10 @@ pub enum Fault {
     OtherBlockNumbers,
     /// Once, a transaction is forwarded, but the client gets no answer.
     LostAnswer,
+    /// Every receipt says that its transaction reverted.
+    FalseReverts,
+    /// `eth_feeHistory` names a tip of this many gwei.
+    HighTips(u64),
 }
 
 /// A running endpoint; it is stopped when this is dropped.
@@ -237,6 +241,18 @@ impl Endpoint {
             Fault::LostAnswer if method == "eth_sendRawTransaction" && once("lost answer".to_owned()) => {
                 self.forward(request).await?;
                 Some(Outcome::NoAnswer)
+            }
+            Fault::FalseReverts if method == "eth_getTransactionReceipt" => {
+                let mut answer = self.forward(request).await?;
+                if let Some(status) = answer.pointer_mut("/result/status") {
+                    *status = json!("0x0");
+                }
+                Some(Outcome::Answer(answer))
+            }
+            Fault::HighTips(gwei) if method == "eth_feeHistory" => {
+                let mut answer = self.forward(request).await?;
+                answer["result"]["reward"] = json!([[format!("{:#x}", u128::from(gwei) * 1_000_000_000)]]);
+                Some(Outcome::Answer(answer))
             }
             _ => None,
         })

@@ -10,6 +10,7 @@ use iono_primitives::Region;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
+use super::find::order_of;
 use super::pending::PendingOrder;
 use crate::allowance;
 use crate::chain::{CallContext, Chain};
@@ -18,6 +19,7 @@ use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::{free_balance, wallets_of};
+use crate::lease::terms;
 use crate::manifest::Manifest;
 use crate::permit::SignedPermit;
 use crate::store::DeploymentRecord;
@@ -111,34 +113,58 @@ impl PendingOrder {
     /// Places the order and waits until it is in a block.
     async fn place(&mut self, draft: &OrderDraft, wallet: Option<u64>) -> Result<()> {
         let cost = draft.cost(self.client.chain()).await?;
-        let mut funds = self.funds(wallet, &draft.token).await?;
-        let mut attempts = 1;
-        let sent = loop {
-            match self.send_order(draft, &cost, funds).await {
-                Ok(sent) => break sent,
-                // Two deployments at the same time may count on the same funds: read the balances again.
-                Err(failure) if matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds) => {
-                    let has_waited = self.wait_for_pending().await?;
-                    let now = self.funds(wallet, &draft.token).await?;
-                    if attempts >= MAX_ATTEMPTS || (now == funds && !has_waited) {
-                        return Err(failure);
-                    }
-                    (funds, attempts) = (now, attempts + 1);
-                }
-                Err(failure) => return Err(failure),
-            }
-        };
-        let created = sent
-            .event::<IOrderBook::OrderCreated>()
-            .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no order"))?;
-        let order: u64 = created.order.saturating_to();
+        let placed = self.send_until_placed(draft, &cost, wallet).await;
+        // A refused order cannot be resumed. After a timeout it may still be mined.
+        if placed.as_ref().is_err_and(|failure| {
+            matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
+        }) {
+            self.client.store().remove_deployment(self.record.hash).await?;
+        }
+        let (order, block) = placed?;
         (self.id, self.record.order) = (order, Some(order));
         self.client.store().save_deployment(&self.record).await?;
         self.seconds.order = self.elapsed_seconds();
-        let reserve = draft.token.amount(cost.reserve);
-        self.client.emit(Event::Ordered { order, block: sent.block, reserve });
-        self.receipts.push(sent);
+        self.client.emit(Event::Ordered { order, block, reserve: draft.token.amount(cost.reserve) });
         Ok(())
+    }
+
+    /// Returns the order's number and block. Two deployments at the same time may count on the same funds, so a
+    /// refused order is sent again if the balances have changed.
+    async fn send_until_placed(
+        &mut self,
+        draft: &OrderDraft,
+        cost: &Cost,
+        wallet: Option<u64>,
+    ) -> Result<(u64, u64)> {
+        let mut funds = self.funds(wallet, &draft.token).await?;
+        let mut attempts = 1;
+        loop {
+            let failure = match self.send_order(draft, cost, funds).await {
+                Ok(sent) => {
+                    let created = sent
+                        .event::<IOrderBook::OrderCreated>()
+                        .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no order"))?;
+                    let placed = (created.order.saturating_to(), sent.block);
+                    self.receipts.push(sent);
+                    return Ok(placed);
+                }
+                Err(failure) if matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds) => failure,
+                Err(failure) => return Err(failure),
+            };
+            let has_waited = self.wait_for_pending().await?;
+            let now = self.funds(wallet, &draft.token).await?;
+            if now == funds && !has_waited {
+                return Err(failure);
+            }
+            // This order itself has changed them if its receipt was false, or from a block that a re-org replaced.
+            if let Some(order) = order_of(self.client.chain(), &self.record).await? {
+                return Ok((order, terms::load(self.client.chain(), order).await?.ordered_at.0));
+            }
+            if attempts >= MAX_ATTEMPTS {
+                return Err(failure);
+            }
+            (funds, attempts) = (now, attempts + 1);
+        }
     }
 
     /// Waits for pending transactions of this key; returns whether there were any.
@@ -215,14 +241,7 @@ impl PendingOrder {
         if !self.client.is_dry_run() {
             self.client.store().save_deployment(&self.record).await?;
         }
-        let sent = sender.send_last(step).await;
-        // A refused order cannot be resumed. After a timeout it may still be mined.
-        if sent.as_ref().is_err_and(|failure| {
-            matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
-        }) {
-            self.client.store().remove_deployment(self.record.hash).await?;
-        }
-        sent
+        sender.send_last(step).await
     }
 }
 
