@@ -15,14 +15,14 @@ use crate::figure::Figure;
 use crate::tenant::{Tenant, send};
 
 const LEASES: u64 = 200;
-/// Orders at a time: the provider can bid for all of them within the two blocks in which bidding is open.
+/// Orders at a time: the provider can bid for all of them within the blocks in which bidding is open.
 const BATCH_ORDERS: u64 = 10;
 /// Time for the daemons to become idle before their memory is read.
 const SETTLE_TIME: Duration = Duration::from_secs(10);
 
 /// Starts the daemons, measures, makes 200 leases and measures again.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    let mut network = Network::with_default_terms().await?;
+    let mut network = Network::start().await?;
     let mut matchmaker = network.matchmaker("matchmaker").await?.daemon;
     let mut plan = ProviderPlan::new("provider");
     plan.stake = 1_000_000;
