@@ -13,6 +13,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use iono_store::{BlockRef, StoredLog};
 use serde::Deserialize;
 
+use crate::Rpc;
 use crate::error::FetchError;
 use crate::logs::LogReader;
 
@@ -55,6 +56,11 @@ pub(crate) struct Fetcher {
 impl Fetcher {
     pub(crate) fn new(provider: DynProvider, reader: LogReader, contracts: Vec<Address>) -> Self {
         Self { provider, contracts: contracts.into(), reader }
+    }
+
+    /// Reads the same contracts over another RPC.
+    pub(crate) fn over(&self, rpc: &Rpc) -> Self {
+        Self::new(rpc.provider().clone(), rpc.logs().clone(), self.contracts.to_vec())
     }
 
     /// A block's header; `None` when the chain is not that long, or when the endpoint is behind.

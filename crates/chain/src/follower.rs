@@ -109,10 +109,12 @@ impl Follower {
         })
     }
 
-    /// Keeps it out of the metrics, for a second follower of one daemon.
+    /// Makes it the second follower of a daemon. It has no metrics, and while it reads old blocks it leaves most of a
+    /// rate limit to the first.
     #[must_use]
-    pub fn without_metrics(self) -> Self {
-        Self { is_shown: false, ..self }
+    pub fn secondary(self, rpc: &Rpc) -> Self {
+        let final_ranges = FinalRanges::new(self.fetcher.over(&rpc.in_background()));
+        Self { is_shown: false, final_ranges, ..self }
     }
 
     /// The last committed block.

@@ -111,6 +111,12 @@ impl Endpoint {
         answer
     }
 
+    /// Delays a request in the background, so that it leaves most of the rate limit to others.
+    pub(super) async fn wait_in_background(&self) {
+        let at = self.state.lock().rate_limit.next_background_slot(Instant::now());
+        tokio::time::sleep_until(at.into()).await;
+    }
+
     async fn wait_for_rate_limit(&self) {
         let at = self.state.lock().rate_limit.next_slot(Instant::now());
         tokio::time::sleep_until(at.into()).await;

@@ -32,9 +32,9 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// All endpoints of a chain as one; cheap to clone.
 #[derive(Clone)]
 pub struct Rpc {
+    pool: Pool,
     provider: DynProvider,
     logs: LogReader,
-    chain_id: u64,
     config: Arc<ChainConfig>,
 }
 
@@ -46,10 +46,7 @@ impl Rpc {
     /// [`ChainError`] when no HTTP endpoint is configured.
     pub fn connect(config: &ChainConfig, chain_id: u64, check: Check) -> Result<Self, ChainError> {
         let pool = Pool::new(config, chain_id, check, DAEMON_TIMEOUT)?;
-        let transport = tower::service_fn(move |request| -> TransportFut<'static> {
-            Box::pin(pool.clone().send(request))
-        });
-        Ok(Self::over(RpcClient::new(transport, false), config, chain_id))
+        Ok(Self::over(pool.clone(), config, move |request| Box::pin(pool.clone().send(request))))
     }
 
     /// [`Rpc::connect`] for a command, which does not retry by itself and reads what it has just changed: calls
@@ -58,17 +55,28 @@ impl Rpc {
     /// # Errors
     /// As [`Rpc::connect`].
     pub fn for_command(config: &ChainConfig, chain_id: u64, check: Check) -> Result<Self, ChainError> {
-        let reads = MonotonicReads::new(Pool::new(config, chain_id, check, COMMAND_TIMEOUT)?);
-        let transport = tower::service_fn(move |request| -> TransportFut<'static> {
-            Box::pin(reads.clone().send(request))
-        });
-        Ok(Self::over(RpcClient::new(transport, false), config, chain_id))
+        let pool = Pool::new(config, chain_id, check, COMMAND_TIMEOUT)?;
+        let reads = MonotonicReads::new(pool.clone());
+        Ok(Self::over(pool, config, move |request| Box::pin(reads.clone().send(request))))
     }
 
-    fn over(client: RpcClient, config: &ChainConfig, chain_id: u64) -> Self {
+    /// The same endpoints for reads that can wait: they use only a small part of a rate limit.
+    pub(crate) fn in_background(&self) -> Self {
+        let pool = self.pool.clone();
+        Self::over(pool.clone(), &self.config, move |request| {
+            Box::pin(pool.clone().send_in_background(request))
+        })
+    }
+
+    fn over(
+        pool: Pool,
+        config: &ChainConfig,
+        send: impl Fn(RequestPacket) -> TransportFut<'static> + Clone + Send + Sync + 'static,
+    ) -> Self {
+        let client = RpcClient::new(tower::service_fn(send), false);
         let provider = ProviderBuilder::new().disable_recommended_fillers().connect_client(client).erased();
         let logs = LogReader::new(provider.clone(), config.max_range);
-        Self { provider, logs, chain_id, config: Arc::new(config.clone()) }
+        Self { pool, provider, logs, config: Arc::new(config.clone()) }
     }
 
     /// An alloy provider over all endpoints, also for contract instances.
@@ -86,7 +94,7 @@ impl Rpc {
     /// The chain id of the address book.
     #[must_use]
     pub fn chain_id(&self) -> u64 {
-        self.chain_id
+        self.pool.chain_id
     }
 
     pub(crate) fn config(&self) -> &ChainConfig {
@@ -127,6 +135,14 @@ impl Pool {
     /// Whether no endpoint has answered since this process began: then the caller gets an error at once.
     fn never_answered(&self) -> bool {
         self.endpoints.iter().all(|endpoint| !endpoint.has_answered())
+    }
+
+    async fn send_in_background(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
+        // The first endpoint that works, else the one whose backoff ends first.
+        if let Some(endpoint) = self.endpoints.iter().min_by_key(|endpoint| endpoint.backoff_until()) {
+            endpoint.wait_in_background().await;
+        }
+        self.send(request).await
     }
 
     async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {

@@ -14,6 +14,8 @@ const BOUNDS: (f64, f64) = (1.0, 200.0);
 const SECOND: Duration = Duration::from_secs(1);
 /// After more requests than this since the last refusal, another one does not lower the rate.
 const TOLERATED_INTERVAL: u32 = 20;
+/// The part of a limit that requests in the background may use.
+const BACKGROUND_SHARE: f64 = 0.1;
 
 /// The rate limit of one endpoint.
 #[derive(Debug, Default)]
@@ -22,6 +24,8 @@ pub(super) struct RateLimit {
     recent: VecDeque<Instant>,
     since_refusal: u32,
     limit: Option<Limit>,
+    /// When the next request in the background may ask for a slot.
+    next_background: Option<Instant>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -47,6 +51,14 @@ impl RateLimit {
         self.recent.push_back(at);
         self.since_refusal = self.since_refusal.saturating_add(1);
         self.drop_old(now);
+        at
+    }
+
+    /// When a request in the background that arrives `now` may ask for its slot.
+    pub(super) fn next_background_slot(&mut self, now: Instant) -> Instant {
+        let Some(limit) = self.limit else { return now };
+        let at = self.next_background.map_or(now, |next| next.max(now));
+        self.next_background = Some(at + SECOND.div_f64(limit.per_second * BACKGROUND_SHARE));
         at
     }
 
@@ -110,6 +122,18 @@ mod tests {
     fn without_a_refusal_nothing_waits() {
         let (mut rate_limit, now) = (RateLimit::default(), Instant::now());
         assert!((0..1_000).all(|_| rate_limit.next_slot(now) == now));
+        assert!((0..1_000).all(|_| rate_limit.next_background_slot(now) == now));
+    }
+
+    #[test]
+    fn requests_in_the_background_leave_most_of_a_limit() {
+        let now = Instant::now();
+        let limit = Some(Limit { per_second: 10.0, updated: now, next: now });
+        let mut rate_limit = RateLimit { limit, ..RateLimit::default() };
+        for waiting in 0..12 {
+            assert_eq!(rate_limit.next_background_slot(now), now + waiting * SECOND);
+        }
+        assert_eq!(rate_limit.next_slot(now), now);
     }
 
     #[test]

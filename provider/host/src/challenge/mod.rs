@@ -129,8 +129,7 @@ impl Challenges {
         let contracts =
             vec![deployment.domain.manager, deployment.registry, deployment.book.provider_registry];
         let (chain, start) = (self.node.config().chain.clone(), deployment.book.start_block);
-        let follower =
-            Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.without_metrics();
+        let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.secondary(rpc);
         let deployment = Arc::clone(self.deployment.get_or_init(|| deployment));
         Ok(ChainFollower::new(Arc::clone(self), deployment, rpc.provider().clone(), follower))
     }
