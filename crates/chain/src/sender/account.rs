@@ -56,10 +56,10 @@ impl Account {
     }
 
     pub(super) async fn nonces(&self) -> Result<Nonces, TransportError> {
-        let head = self.provider.get_block_number().await?;
-        let latest = self.provider.get_transaction_count(self.address()).await?;
-        let pending = self.provider.get_transaction_count(self.address()).pending().await?.max(latest);
-        Ok(Nonces { head, latest, pending })
+        let count = || self.provider.get_transaction_count(self.address());
+        let (head, latest, pending) =
+            tokio::try_join!(self.provider.get_block_number(), count(), count().pending())?;
+        Ok(Nonces { head, latest, pending: pending.max(latest) })
     }
 
     /// As [`transaction_with_nonce`].

@@ -284,7 +284,8 @@ impl Worker {
         {
             return self.write(intent, IntentState::Sent, Some(nonce), &job).await;
         }
-        let gas = match self.account.simulate(&job).await {
+        let (simulated, estimate) = tokio::join!(self.account.simulate(&job), self.account.fees());
+        let gas = match simulated {
             Ok(gas) => gas + gas * self.config.gas_margin_percent / 100,
             Err(error) => match revert_from_rpc(&error) {
                 Some(explained) => return self.record_failure(intent, job, &explained).await,
@@ -294,7 +295,7 @@ impl Worker {
                 None => return Err(error.into()),
             },
         };
-        let fees = Fees::first(&self.account.fees().await?, &self.config);
+        let fees = Fees::first(&estimate?, &self.config);
         let nonce = self.next_nonce(nonces);
         job.attempts.clear();
         let raw = self.account.add_attempt(&mut job, nonce, gas, fees)?;
