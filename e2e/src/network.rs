@@ -22,6 +22,8 @@ pub(crate) const BLOCK_SECONDS: u64 = 1;
 const FINALITY_DEPTH: u64 = 64;
 /// Shorter than the daemons' default, so that tests wait less.
 const POLL_MS: u64 = 200;
+/// With more time for bids. Polls are most of the CPU time of a daemon that waits.
+const SLOW_POLL_MS: u64 = 400;
 /// Longest time until a started daemon is ready.
 pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -61,7 +63,7 @@ impl Network {
     /// # Errors
     /// When Anvil does not start.
     pub async fn start() -> Result<Self> {
-        Self::from_devnet(Devnet::mining().await?)
+        Ok(Self { poll_ms: SLOW_POLL_MS, ..Self::from_devnet(Devnet::mining().await?)? })
     }
 
     /// As [`Network::start`], with the short time for bids of a default deployment. For what is shown or measured.

@@ -81,7 +81,7 @@ impl Subnet {
             r#"[chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 200
+poll_ms = 400
 [chain.sender]
 lock_dir = "{dir}/locks"
 [prices]

@@ -87,7 +87,7 @@ fn settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) ->
 [chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 200
+poll_ms = 400
 [chain.sender]
 lock_dir = "{dir}/locks"
 [keys]
