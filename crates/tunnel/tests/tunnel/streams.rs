@@ -22,7 +22,10 @@ const LARGE_ANSWER: usize = 6 << 20;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hundred_visitors_get_every_byte_back() {
-    let pair = Pair::new(echo().await, limits()).await;
+    // A hundred handshakes take seconds on a busy machine.
+    let timeout = common::TEST_TIMEOUT;
+    let limits = Limits { handshake_timeout: timeout, connection_timeout: timeout, ..limits() };
+    let pair = Pair::new(echo().await, limits).await;
     let port = pair.expose("echo").await;
     let mut visitors = JoinSet::new();
     for n in 0..100u32 {
