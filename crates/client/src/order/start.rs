@@ -17,10 +17,12 @@ use crate::leases::lease_words;
 use crate::probe::Probe;
 use crate::remote::{self, RemoteLease};
 
-/// Interval of status requests. It is short because users wait for the first answer.
+/// First interval of status requests. It is short because users wait for the first answer.
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
-/// Interval at which a URL is tried.
+/// First interval at which a URL is tried.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+/// Both grow to this with the wait, since pulling an image can take minutes.
+const MAX_INTERVAL: Duration = Duration::from_secs(1);
 
 impl PendingOrder {
     /// Sends the manifest and waits until the workload is ready.
@@ -46,7 +48,7 @@ impl PendingOrder {
                 let endpoints = WorkloadEndpoints::from_services(&status.services);
                 if !answered && let Some(url) = endpoints.urls.first().and_then(|url| url.parse::<Url>().ok())
                 {
-                    answered = self.probe_first_url(&url).await?;
+                    answered = self.probe_first_url(&url, started).await?;
                     if answered {
                         self.seconds.manifest_to_http = Some(started.elapsed().as_secs_f64());
                     }
@@ -62,7 +64,7 @@ impl PendingOrder {
             }
             let waiting_for = problems.describe().map(|why| format!("the workload: {why}"));
             self.check_deadline(waiting_for.as_deref().unwrap_or("the workload"))?;
-            tokio::time::sleep(STATUS_INTERVAL).await;
+            tokio::time::sleep(interval(STATUS_INTERVAL, started.elapsed())).await;
         }
     }
 
@@ -95,14 +97,14 @@ impl PendingOrder {
     }
 
     /// Tries the first URL repeatedly for a second.
-    async fn probe_first_url(&self, url: &Url) -> Result<bool> {
+    async fn probe_first_url(&self, url: &Url, started: Instant) -> Result<bool> {
         let probe = Probe::new(std::slice::from_ref(url))?;
         let until = Instant::now() + Duration::from_secs(1);
         while Instant::now() < until {
             if probe.status(url).await.is_some() {
                 return Ok(true);
             }
-            tokio::time::sleep(PROBE_INTERVAL).await;
+            tokio::time::sleep(interval(PROBE_INTERVAL, started.elapsed())).await;
         }
         Ok(false)
     }
@@ -122,6 +124,11 @@ impl PendingOrder {
         }
         Ok(true)
     }
+}
+
+/// The pause between two requests: it adds at most a twentieth to the wait.
+fn interval(first: Duration, waited: Duration) -> Duration {
+    (waited / 20).clamp(first, MAX_INTERVAL)
 }
 
 /// Whether a host is in the same domain as the first URL, which the provider assigned.
@@ -148,6 +155,13 @@ mod tests {
         assert!(!is_ready(&lease(Vec::new())));
         assert!(!is_ready(&lease(vec![service(1, 1), service(2, 1)])));
         assert!(is_ready(&lease(vec![service(1, 1), service(2, 2)])));
+    }
+
+    #[test]
+    fn a_wait_of_ten_minutes_takes_few_requests() {
+        let waits =
+            std::iter::successors(Some(Duration::ZERO), |at| Some(*at + interval(PROBE_INTERVAL, *at)));
+        assert!(waits.take_while(|at| at.as_secs() < 600).count() < 750);
     }
 
     #[test]
