@@ -22,7 +22,7 @@ pub(crate) const BLOCK_SECONDS: u64 = 1;
 const FINALITY_DEPTH: u64 = 64;
 /// Shorter than the daemons' default, so that tests wait less.
 const POLL_MS: u64 = 200;
-/// With more time for bids. Polls are most of the CPU time of a daemon that waits.
+/// For networks that give more time for bids: fewer polls leave CPU time to other tests.
 const SLOW_POLL_MS: u64 = 400;
 /// Longest time until a started daemon is ready.
 pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);

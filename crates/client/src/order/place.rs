@@ -156,7 +156,7 @@ impl PendingOrder {
             if now == funds && !has_waited {
                 return Err(failure);
             }
-            // This order itself has changed them if its receipt was false, or from a block that a re-org replaced.
+            // The order may exist: its receipt can be false, or from a block that a re-org replaced.
             if let Some(order) = order_of(self.client.chain(), &self.record).await? {
                 return Ok((order, terms::load(self.client.chain(), order).await?.ordered_at.0));
             }
