@@ -10,7 +10,7 @@ use iono_primitives::Region;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
-use super::find::order_of;
+use super::find::Checkpoint;
 use super::pending::PendingOrder;
 use crate::allowance;
 use crate::chain::{CallContext, Chain};
@@ -19,7 +19,6 @@ use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::{free_balance, wallets_of};
-use crate::lease::terms;
 use crate::manifest::Manifest;
 use crate::permit::SignedPermit;
 use crate::store::DeploymentRecord;
@@ -136,7 +135,8 @@ impl PendingOrder {
         cost: &Cost,
         wallet: Option<u64>,
     ) -> Result<(u64, u64)> {
-        let mut funds = self.funds(wallet, &draft.token).await?;
+        let (mut funds, start) =
+            tokio::try_join!(self.funds(wallet, &draft.token), Checkpoint::read(self.client.chain()))?;
         let mut attempts = 1;
         loop {
             let failure = match self.send_order(draft, cost, funds).await {
@@ -153,14 +153,11 @@ impl PendingOrder {
             };
             let has_waited = self.wait_for_pending().await?;
             let now = self.funds(wallet, &draft.token).await?;
-            if now == funds && !has_waited {
-                return Err(failure);
-            }
             // The order may exist: its receipt can be false, or from a block that a re-org replaced.
-            if let Some(order) = order_of(self.client.chain(), &self.record).await? {
-                return Ok((order, terms::load(self.client.chain(), order).await?.ordered_at.0));
+            if let Some(placed) = start.order_since(self.client.chain(), &self.record).await? {
+                return Ok(placed);
             }
-            if attempts >= MAX_ATTEMPTS {
+            if (now == funds && !has_waited) || attempts >= MAX_ATTEMPTS {
                 return Err(failure);
             }
             (funds, attempts) = (now, attempts + 1);
