@@ -94,9 +94,9 @@ pub(crate) struct Global {
     /// How long to wait for each transaction's receipt
     #[arg(long, global = true, value_name = "TIME", default_value = "90s", value_parser = humantime::parse_duration)]
     pub(crate) receipt_timeout: Duration,
-    /// Highest price of gas that a key signs for
-    #[arg(long, global = true, value_name = "GWEI", default_value_t = iono_client::LocalAccount::DEFAULT_MAX_FEE_GWEI)]
-    pub(crate) max_fee_gwei: u64,
+    /// Highest tip for a unit of gas that a key signs for
+    #[arg(long, global = true, env = "IONO_MAX_TIP_GWEI", hide_env_values = true, value_name = "GWEI", default_value_t = iono_client::LocalAccount::DEFAULT_MAX_TIP_GWEI)]
+    pub(crate) max_tip_gwei: u64,
 }
 
 /// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may

@@ -34,7 +34,7 @@ struct ChosenKey {
     name: Option<String>,
     configured: Option<PathBuf>,
     passphrase_file: Option<PathBuf>,
-    max_fee_gwei: u64,
+    max_tip_gwei: u64,
     unlocked: OnceCell<PrivateKeySigner>,
     account: OnceCell<Arc<dyn Account>>,
 }
@@ -57,7 +57,7 @@ impl Context {
             name: global.key.clone(),
             configured: config.keystore.clone(),
             passphrase_file: global.passphrase_file.clone(),
-            max_fee_gwei: global.max_fee_gwei,
+            max_tip_gwei: global.max_tip_gwei,
             unlocked: OnceCell::new(),
             account: OnceCell::new_with(account),
         });
@@ -159,7 +159,7 @@ impl AccountSource for ChosenKey {
 
     async fn account(&self) -> Result<Arc<dyn Account>> {
         let unlock = || async {
-            let account = LocalAccount::new(self.signer().await?).max_fee_gwei(self.max_fee_gwei);
+            let account = LocalAccount::new(self.signer().await?).max_tip_gwei(self.max_tip_gwei);
             Ok(Arc::new(account) as Arc<dyn Account>)
         };
         self.account.get_or_try_init(unlock).await.cloned()

@@ -6,6 +6,7 @@ use std::time::Duration;
 use alloy::providers::Provider as _;
 use futures::future::try_join_all;
 use iono_client::funds::DepositTarget;
+use iono_client::order::Unfinished;
 use iono_client::{Client, ClientBuilder, ErrorKind, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
 use iono_testkit::{Devnet, Fault, PublicRpc};
 use serde_json::{Value, json};
@@ -94,7 +95,28 @@ async fn a_false_revert_does_not_repeat_an_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_pays_no_more_for_gas_than_its_limit() {
+async fn a_false_revert_without_logs_leaves_one_order_to_resume() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let (client, endpoint) = behind_public_rpc(&devnet).await;
+    let account = client.address().await.unwrap();
+    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
+    let before = sent().await;
+
+    endpoint.misbehave(&[Fault::FalseReverts, Fault::NoLogs]);
+    let failed =
+        client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.err().unwrap();
+    assert!(failed.message.starts_with("cannot tell whether the order was placed"), "{failed}");
+    assert_eq!(sent().await - before, 1);
+
+    endpoint.misbehave(&[]);
+    let records = client.unfinished().await.unwrap();
+    assert_eq!(records.len(), 1);
+    assert!(!matches!(client.state_of(&records[0]).await.unwrap(), Some(Unfinished::Unmined)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_pays_no_higher_tip_than_its_limit() {
     let devnet = quick_market().await;
     let (client, endpoint) = behind_public_rpc(&devnet).await;
     let account = client.address().await.unwrap();
@@ -103,9 +125,12 @@ async fn a_key_pays_no_more_for_gas_than_its_limit() {
 
     endpoint.misbehave(&[Fault::HighTips(501)]);
     let refused = client.deposit("1", None, DepositTarget::New).await.unwrap_err();
-    assert!(refused.message.ends_with("gwei for gas, and the limit is 500 gwei"), "{refused}");
+    assert!(refused.message.ends_with("a tip of 501 gwei, and the limit is 500 gwei"), "{refused}");
     assert_eq!(ether().await, before);
 
-    endpoint.misbehave(&[Fault::HighTips(400)]);
+    // A chain with dear gas needs no other limit.
+    control(&devnet, "anvil_setNextBlockBaseFeePerGas", json!([1_000_000_000_000_u64])).await;
+    control(&devnet, "evm_mine", json!([])).await;
+    endpoint.misbehave(&[Fault::HighTips(500)]);
     client.deposit("1", None, DepositTarget::New).await.unwrap();
 }

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use alloy::consensus::Transaction as _;
+use alloy::consensus::constants::GWEI_TO_WEI;
 use alloy::eips::eip1559::Eip1559Estimation;
 use alloy::eips::eip2718::Encodable2718 as _;
 use alloy::network::{EthereumWallet, NetworkTransactionBuilder as _, TransactionBuilder as _};
@@ -23,7 +24,6 @@ use crate::chain::Chain;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::tx::{Step, explain};
 
-const GWEI: u128 = 1_000_000_000;
 /// Attempts when another transaction of the same key takes the nonce.
 const MAX_ATTEMPTS: u32 = 4;
 /// Number of attempts to find out which transaction used a nonce, and the time between them.
@@ -32,7 +32,7 @@ const NONCE_USER_ATTEMPTS: (u32, Duration) = (20, Duration::from_millis(200));
 /// Signs with one key.
 pub struct LocalAccount {
     signer: PrivateKeySigner,
-    max_fee_gwei: u64,
+    max_tip_gwei: u64,
     /// The nonce after the highest one that is known to be used.
     next_nonce: AtomicU64,
     /// Held while a nonce is chosen and used, so that tasks do not compete for it.
@@ -96,40 +96,39 @@ impl Account for LocalAccount {
 }
 
 impl LocalAccount {
-    /// The highest price of gas in gwei, unless [`LocalAccount::max_fee_gwei`] sets it.
-    pub const DEFAULT_MAX_FEE_GWEI: u64 = 500;
+    /// The highest priority fee in gwei, unless [`LocalAccount::max_tip_gwei`] sets it.
+    pub const DEFAULT_MAX_TIP_GWEI: u64 = 500;
 
     /// The account of a key.
     pub fn new(signer: PrivateKeySigner) -> Self {
         Self {
             signer,
-            max_fee_gwei: Self::DEFAULT_MAX_FEE_GWEI,
+            max_tip_gwei: Self::DEFAULT_MAX_TIP_GWEI,
             next_nonce: AtomicU64::new(0),
             sending: tokio::sync::Mutex::default(),
         }
     }
 
-    /// Signs no transaction that can pay more than this for a unit of gas, whatever the RPC asks for.
+    /// Signs no transaction with a higher priority fee for a unit of gas, whatever the RPC asks for.
     #[must_use]
-    pub fn max_fee_gwei(self, max_fee_gwei: u64) -> Self {
-        Self { max_fee_gwei, ..self }
+    pub fn max_tip_gwei(self, max_tip_gwei: u64) -> Self {
+        Self { max_tip_gwei, ..self }
     }
 
-    /// The RPC's estimate, lowered to the limit. Fails if the next block would not take that.
+    /// The RPC's estimate. Only its tip has a limit: the chain charges the true base fee, whatever the RPC says.
     async fn fees(&self, chain: &Chain, step: &Step) -> Result<Eip1559Estimation> {
         let fees = chain.rpc.estimate_eip1559_fees().await;
         let fees = fees.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?;
-        let (limit, tip) = (u128::from(self.max_fee_gwei) * GWEI, fees.max_priority_fee_per_gas);
-        // The estimate is the tip and twice the base fee.
-        let price = tip + fees.max_fee_per_gas.saturating_sub(tip) / 2;
-        if price > limit {
-            let (doing, asked, most) = (&step.doing, price.div_ceil(GWEI), self.max_fee_gwei);
-            let message =
-                format!("cannot {doing}: the RPC asks {asked} gwei for gas, and the limit is {most} gwei");
+        let asked = fees.max_priority_fee_per_gas.div_ceil(GWEI_TO_WEI.into());
+        if asked > self.max_tip_gwei.into() {
+            let (doing, most) = (&step.doing, self.max_tip_gwei);
+            let message = format!(
+                "cannot {doing}: the RPC asks for a tip of {asked} gwei, and the limit is {most} gwei"
+            );
             return Err(Error::new(ErrorKind::Rpc, message)
-                .hint("nothing was sent: try later, name another --rpc, or raise --max-fee-gwei"));
+                .hint("nothing was sent: try later, name another --rpc, or raise --max-tip-gwei"));
         }
-        Ok(Eip1559Estimation { max_fee_per_gas: fees.max_fee_per_gas.min(limit), ..fees })
+        Ok(fees)
     }
 
     /// Signs with the key's next nonce.
