@@ -109,12 +109,20 @@ impl Follower {
         })
     }
 
-    /// Makes it the second follower of a daemon. It has no metrics, and while it reads old blocks it leaves most of a
-    /// rate limit to the first.
+    /// Makes it the second follower of a daemon, which has no metrics.
     #[must_use]
-    pub fn secondary(self, rpc: &Rpc) -> Self {
-        let final_ranges = FinalRanges::new(self.fetcher.over(&rpc.in_background()));
-        Self { is_shown: false, final_ranges, ..self }
+    pub fn secondary(self) -> Self {
+        Self { is_shown: false, ..self }
+    }
+
+    /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
+    pub fn backfill_in_background(&mut self, rpc: &Rpc) {
+        self.final_ranges = FinalRanges::new(self.fetcher.over(&rpc.in_background()));
+    }
+
+    /// Ends [`Follower::backfill_in_background`].
+    pub fn backfill_in_foreground(&mut self) {
+        self.final_ranges = FinalRanges::new(self.fetcher.clone());
     }
 
     /// The last committed block.

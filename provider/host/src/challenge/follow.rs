@@ -15,6 +15,7 @@ use iono_store::{Change, LogQuery, StoreError, StoredLog};
 
 use super::Challenges;
 use super::assignment::Assignment;
+use super::backfill::BackfillPriority;
 use super::record::{drop_results, put_result};
 use super::slot::ActiveSlot;
 
@@ -37,6 +38,7 @@ pub(super) struct ChainFollower {
     deployment: Arc<Deployment>,
     provider: DynProvider,
     follower: Follower,
+    priority: BackfillPriority,
     /// State before the first block of the last slot that was planned.
     before: NetworkBefore,
     /// The last slot whose first block was found, and that block.
@@ -51,14 +53,25 @@ impl ChainFollower {
         deployment: Arc<Deployment>,
         provider: DynProvider,
         follower: Follower,
+        priority: BackfillPriority,
     ) -> Self {
         let before = NetworkBefore { network: Network::default(), next: deployment.book.start_block };
-        Self { challenges, deployment, provider, follower, before, first_block: None, planned: None }
+        Self {
+            challenges,
+            deployment,
+            provider,
+            follower,
+            priority,
+            before,
+            first_block: None,
+            planned: None,
+        }
     }
 
     /// Runs for ever.
     pub(super) async fn run(mut self) {
         loop {
+            self.priority.update(&mut self.follower).await;
             let applied = match self.follower.next().await {
                 Ok(update) => self.apply(&update).await,
                 Err(error) => Err(error.into()),
@@ -91,6 +104,7 @@ impl ChainFollower {
             Update::Blocks { to, logs, .. } => {
                 self.follower.commit(update, &self.results(logs)?).await?;
                 if update.is_caught_up() {
+                    self.priority.finish(&mut self.follower);
                     self.begin_slot(to.number).await?;
                 }
             }

@@ -13,6 +13,7 @@
 //! [`trial`] runs a challenge without operators, and [`gateway_check`] one for the gateway of a light node.
 
 pub mod assignment;
+mod backfill;
 pub mod container;
 mod follow;
 pub mod gateway_check;
@@ -38,6 +39,7 @@ use parking_lot::RwLock;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::HostNode;
+use backfill::BackfillPriority;
 use follow::ChainFollower;
 use record::{ChallengeReport, latest};
 use slot::ActiveSlot;
@@ -129,9 +131,10 @@ impl Challenges {
         let contracts =
             vec![deployment.domain.manager, deployment.registry, deployment.book.provider_registry];
         let (chain, start) = (self.node.config().chain.clone(), deployment.book.start_block);
-        let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.secondary(rpc);
+        let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.secondary();
+        let priority = BackfillPriority::new(rpc, deployment.registry);
         let deployment = Arc::clone(self.deployment.get_or_init(|| deployment));
-        Ok(ChainFollower::new(Arc::clone(self), deployment, rpc.provider().clone(), follower))
+        Ok(ChainFollower::new(Arc::clone(self), deployment, rpc.provider().clone(), follower, priority))
     }
 
     /// The latest challenges, newest first.

@@ -1,0 +1,51 @@
+//! Decides whether the history of challenges or bidding comes first on an endpoint with a rate limit. No challenge is
+//! answered before the history is read, and that costs stake. So it waits for bids only while the market has no Slark
+//! operator.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::Address;
+use iono_bindings::ISlarkRegistry;
+use iono_chain::{Follower, Rpc};
+
+/// Time between two reads of the number of operators.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) struct BackfillPriority {
+    rpc: Rpc,
+    registry: Address,
+    is_background: bool,
+    /// `None` once the history is read in the foreground for good.
+    next_check: Option<Instant>,
+}
+
+impl BackfillPriority {
+    pub(super) fn new(rpc: &Rpc, registry: Address) -> Self {
+        Self { rpc: rpc.clone(), registry, is_background: false, next_check: Some(Instant::now()) }
+    }
+
+    /// Sets the follower's priority, if a check is due. A failed read counts as "there are operators" until the next.
+    pub(super) async fn update(&mut self, follower: &mut Follower) {
+        if self.next_check.is_none_or(|due| Instant::now() < due) {
+            return;
+        }
+        let count = ISlarkRegistry::new(self.registry, self.rpc.provider()).operatorCount().call().await;
+        let has_operators = count.ok().map(|count| !count.is_zero());
+        self.next_check = (has_operators != Some(true)).then(|| Instant::now() + CHECK_INTERVAL);
+        self.set_background(follower, has_operators == Some(false));
+    }
+
+    /// The history is read. The blocks of a later outage are read in the foreground.
+    pub(super) fn finish(&mut self, follower: &mut Follower) {
+        self.next_check = None;
+        self.set_background(follower, false);
+    }
+
+    fn set_background(&mut self, follower: &mut Follower, is_background: bool) {
+        match (std::mem::replace(&mut self.is_background, is_background), is_background) {
+            (false, true) => follower.backfill_in_background(&self.rpc),
+            (true, false) => follower.backfill_in_foreground(),
+            _ => {}
+        }
+    }
+}
