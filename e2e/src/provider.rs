@@ -182,6 +182,7 @@ domain = "{name}.localhost"
 http_port = {http}
 https_port = {https_port}
 region = "local"
+compute = "basic"
 tokens = [0, 1]
 {runtime}[telemetry]
 listen = "{metrics}"

@@ -17,7 +17,7 @@ const ENGINE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Result of [`inspect`].
 pub struct MachineInspection {
-    /// The local machine; `None` when a cluster runs the leases.
+    /// The local machine; `None` when a cluster runs the leases, or nothing was measured.
     pub local: Option<MachineInfo>,
     /// Capacity that is offered.
     pub offer: MachineOffer,
@@ -48,11 +48,25 @@ pub async fn inspect(config: &Config) -> Result<MachineInspection> {
     let storage = config.runtime.storage_path.clone();
     let measure = move || MachineInfo::read(&storage, Benchmark::run(&storage));
     let local = tokio::task::spawn_blocking(measure).await??;
-    let mut all = MachineOffer { compute: Some(local.compute()), ..offer(&local.hardware) };
+    let mut found = inspect_hardware(config, &local.hardware).await?;
+    found.offer.compute = Some(local.compute());
+    Ok(MachineInspection { local: Some(local), ..found })
+}
+
+/// As [`inspect`], but measures nothing: the offer has no compute tier.
+///
+/// # Errors
+/// When the hardware cannot be read.
+pub async fn inspect_capacity(config: &Config) -> Result<MachineInspection> {
+    inspect_hardware(config, &Hardware::discover(&config.runtime.storage_path)?).await
+}
+
+async fn inspect_hardware(config: &Config, hardware: &Hardware) -> Result<MachineInspection> {
+    let mut all = offer(hardware);
     let docker = engine::docker_for_inspection(config)?;
     // Without an answer from the engine, all free space counts.
     let usable = with_timeout(docker.disks()).await.ok().and_then(|disks| usable_storage(&disks));
-    all.storage = all.storage.min(usable.unwrap_or(local.hardware.space.free >> 20));
+    all.storage = all.storage.min(usable.unwrap_or(hardware.space.free >> 20));
     let support = if all.gpus.is_empty() { None } else { Some(with_timeout(docker.gpu_support()).await) };
     let (support, gpu_support_error) = match support {
         Some(Err(error)) => (None, Some(error.to_string())),
@@ -61,7 +75,7 @@ pub async fn inspect(config: &Config) -> Result<MachineInspection> {
     };
     let offer =
         MachineOffer::limited(with_assignable_gpus(all, support.as_ref()), &config.reserve, &config.offer);
-    Ok(MachineInspection { local: Some(local), offer, gpu_support_error })
+    Ok(MachineInspection { local: None, offer, gpu_support_error })
 }
 
 /// MiB that leases can use: the smallest amount of all disks, since a lease writes to each of them.

@@ -29,3 +29,14 @@ pub async fn inspect(config: &Config) -> Result<MachineInspection> {
         gpu_support_error: None,
     })
 }
+
+/// As [`inspect`], but does not measure this machine: its offer has no compute tier.
+///
+/// # Errors
+/// As [`inspect`].
+pub async fn inspect_capacity(config: &Config) -> Result<MachineInspection> {
+    match config.runtime.engine {
+        Engine::Docker => machine::inspect_capacity(config).await,
+        Engine::Kubernetes => inspect(config).await,
+    }
+}

@@ -135,7 +135,11 @@ pub async fn record(config: &Config) -> Result<ProviderRecord> {
     ensure!(examples.is_empty(), "{examples}: still the template's example; write this machine's own name");
     std::fs::create_dir_all(&config.data_dir)
         .with_context(|| format!("cannot make {}", config.data_dir.display()))?;
-    let MachineInspection { offer, gpu_support_error: unknown, .. } = machine::inspect(config).await?;
+    // A stated compute tier replaces the measured one.
+    let MachineInspection { offer, gpu_support_error: unknown, .. } = match config.public.compute {
+        Some(_) => machine::inspect_capacity(config).await?,
+        None => machine::inspect(config).await?,
+    };
     if let Some(why) = unknown.filter(|_| config.offer.gpus != Some(0)) {
         bail!(
             "the container engine has to say whether it can assign this machine's GPUs, and does not: {why}; start it, or offer none with offer.gpus = 0"

@@ -34,7 +34,7 @@ pub async fn run(common: &Common, config: &Config, percent: u8) -> Result<()> {
 async fn run_without_daemon(config: &Config, percent: u8) -> Result<TrialReport> {
     let stopped = StoppedProvider::open(config).await?;
     let stopped = stopped.ok_or_else(|| anyhow::anyhow!("the daemon is starting; try again"))?;
-    let offer = machine::inspect(config).await?.offer;
+    let offer = machine::inspect_capacity(config).await?.offer;
     let free = free_beside_leases(&offer, &stopped.book, HostId::provider(stopped.me));
     trial::run(config, &*stopped.challenges, trial::part_of(&free, percent)).await
 }
