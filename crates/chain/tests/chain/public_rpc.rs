@@ -127,6 +127,46 @@ async fn the_head_is_reached_although_blocks_arrive_during_each_read() {
 }
 
 #[tokio::test]
+async fn a_backfill_that_changes_its_priority_gives_every_log_once() {
+    let (mut rig, endpoint) = rig().await;
+    rig.config.max_range = 5;
+    let texts: Vec<String> = (0..12).map(|number| number.to_string()).collect();
+    for text in &texts {
+        rig.emit(text).await;
+        rig.anvil.mine(4).await.unwrap();
+    }
+    rig.anvil.mine(2 * rig.config.finality_depth).await.unwrap();
+    // Each priority finds this limit by itself, so their ranges end at different blocks.
+    endpoint.misbehave(&[Fault::ShortRanges(3)]);
+    let (rpc, mut follower) = (rig.rpc(), rig.follower().await);
+    let (mut seen, mut next) = (Vec::new(), 0);
+    for step in 0.. {
+        let update = tokio::time::timeout(Duration::from_secs(20), follower.next()).await.unwrap().unwrap();
+        // Later ranges are being read at each change.
+        match step % 5 {
+            0 | 3 => follower.backfill_in_background(&rpc),
+            2 | 4 => follower.backfill_in_foreground(),
+            _ => {}
+        }
+        // An update that is not committed comes again.
+        if step % 7 == 2 {
+            continue;
+        }
+        let Update::Blocks { from, to, logs, .. } = &update else { panic!("{update:?}") };
+        assert_eq!(*from, next);
+        next = to.number + 1;
+        seen.extend(logs.iter().map(|log| String::from_utf8(log.log.data.data.to_vec()).unwrap()));
+        follower.commit(&update, &[]).await.unwrap();
+        if update.is_caught_up() {
+            assert!(step > 10, "the backfill took only {step} updates");
+            break;
+        }
+    }
+    assert_eq!(seen, texts);
+    assert_eq!(rig.stored().await, texts);
+}
+
+#[tokio::test]
 async fn a_rate_limit_does_not_shorten_ranges() {
     let (mut rig, endpoint) = rig().await;
     rig.config.max_range = 50;
