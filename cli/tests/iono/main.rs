@@ -23,6 +23,7 @@ mod person;
 mod portal;
 mod public_rpc;
 mod recovery;
+mod reverted_orders;
 mod rewards;
 mod shared_client;
 mod slark;

@@ -3,20 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{Address, Bytes};
 use alloy::providers::Provider as _;
-use alloy::rpc::types::TransactionRequest;
-use alloy_dyn_abi::TypedData;
-use async_trait::async_trait;
-use futures::future::{BoxFuture, try_join_all};
-use iono_client::account::{Account, SentTransaction};
-use iono_client::chain::Chain;
+use futures::future::try_join_all;
 use iono_client::funds::DepositTarget;
-use iono_client::order::Unfinished;
-use iono_client::tx::Step;
 use iono_client::{Client, ClientBuilder, ErrorKind, LocalAccount, Manifest, OrderOptions, PrivateKeySigner};
 use iono_testkit::{Devnet, Fault, PublicRpc};
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use crate::person::{HELLO, quick_market};
@@ -78,112 +69,11 @@ async fn a_lost_transaction_does_not_block_later_ones() {
 }
 
 /// A client with funds, behind an endpoint that can misbehave.
-async fn behind_public_rpc(devnet: &Devnet) -> (Client, PublicRpc) {
+pub(crate) async fn behind_public_rpc(devnet: &Devnet) -> (Client, PublicRpc) {
     let (key, endpoint) = (PrivateKeySigner::random(), PublicRpc::to(&devnet.anvil.url()).await.unwrap());
     builder(devnet).signer(key.clone()).connect().await.unwrap().faucet("1000", None).await.unwrap();
     let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
     (client.signer(key).connect().await.unwrap(), endpoint)
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_false_revert_does_not_repeat_an_order() {
-    let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
-    let (client, endpoint) = behind_public_rpc(&devnet).await;
-    let account = client.address().await.unwrap();
-    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
-    let before = sent().await;
-
-    endpoint.misbehave(&[Fault::FalseReverts]);
-    let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
-    assert_eq!(order.id(), 1);
-    assert!(endpoint.fault_count() > 0);
-    assert_eq!(sent().await - before, 1);
-    assert_eq!(client.unfinished().await.unwrap()[0].order, Some(1));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_false_revert_without_logs_leaves_one_order_to_resume() {
-    let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
-    let (client, endpoint) = behind_public_rpc(&devnet).await;
-    let account = client.address().await.unwrap();
-    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
-    let before = sent().await;
-
-    endpoint.misbehave(&[Fault::FalseReverts, Fault::NoLogs]);
-    let failed =
-        client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.err().unwrap();
-    assert!(failed.message.starts_with("cannot tell whether the order was placed"), "{failed}");
-    assert_eq!(sent().await - before, 1);
-
-    endpoint.misbehave(&[]);
-    let records = client.unfinished().await.unwrap();
-    assert_eq!(records.len(), 1);
-    assert!(!matches!(client.state_of(&records[0]).await.unwrap(), Some(Unfinished::Unmined)));
-}
-
-/// A key whose first transaction waits for something else, after its gas is estimated.
-struct Overtaken {
-    key: LocalAccount,
-    first: Mutex<Option<BoxFuture<'static, ()>>>,
-}
-
-#[async_trait]
-impl Account for Overtaken {
-    fn address(&self) -> Address {
-        self.key.address()
-    }
-
-    async fn sign(&self, purpose: &str, data: &TypedData) -> iono_client::Result<Bytes> {
-        self.key.sign(purpose, data).await
-    }
-
-    async fn send(
-        &self,
-        chain: &Chain,
-        step: &Step,
-        request: TransactionRequest,
-    ) -> iono_client::Result<SentTransaction> {
-        let first = self.first.lock().take();
-        if let Some(first) = first {
-            first.await;
-        }
-        self.key.send(chain, step, request).await
-    }
-}
-
-/// A client at `url` whose first transaction is sent after `first` has run.
-async fn overtaken(
-    devnet: &Devnet,
-    url: &str,
-    key: PrivateKeySigner,
-    first: BoxFuture<'static, ()>,
-) -> Client {
-    let account = Arc::new(Overtaken { key: LocalAccount::new(key), first: Mutex::new(Some(first)) });
-    let client = Client::builder([url.parse().unwrap()], devnet.book.clone()).token("DUSD");
-    client.account(account).connect().await.unwrap()
-}
-
-async fn order_hello(client: &Client) -> iono_client::Result<u64> {
-    Ok(client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await?.id())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_order_that_another_process_made_revert_is_sent_again() {
-    let (devnet, key) = (quick_market().await, PrivateKeySigner::random());
-    let other = builder(&devnet).signer(key.clone()).connect().await.unwrap();
-    other.faucet("1000", None).await.unwrap();
-    let account = key.address();
-    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
-    let before = sent().await;
-
-    let first = Box::pin(async move { assert_eq!(order_hello(&other).await.unwrap(), 1) });
-    let client = overtaken(&devnet, &devnet.anvil.url(), key, first).await;
-    assert_eq!(order_hello(&client).await.unwrap(), 2);
-    assert_eq!(sent().await - before, 3, "two orders and the one that reverted");
-    assert_eq!(client.unfinished().await.unwrap()[0].order, Some(2));
-    assert_eq!(client.wallets().await.unwrap().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -65,7 +65,8 @@ impl Account for LocalAccount {
                 Err(error) if is_nonce_race(&error) => {
                     // Either another command of this key used the nonce: take the next one. Or this transaction
                     // was accepted and the answer was lost.
-                    if !self.is_accepted(chain, step, &sent).await? {
+                    let is_pending = refusal::message_contains(&error, UNDERPRICED);
+                    if !self.is_accepted(chain, step, &sent, is_pending).await? {
                         self.mark_nonce_used(sent.nonce);
                         continue;
                     }
@@ -159,8 +160,15 @@ impl LocalAccount {
         Ok((SentTransaction { hash, nonce, raw: None }, signed.encoded_2718()))
     }
 
-    /// Whether the used nonce was used by this transaction itself.
-    async fn is_accepted(&self, chain: &Chain, step: &Step, sent: &SentTransaction) -> Result<bool> {
+    /// Whether the used nonce was used by this transaction itself. `is_pending` if the node said that another
+    /// transaction with this nonce waits in its pool.
+    async fn is_accepted(
+        &self,
+        chain: &Chain,
+        step: &Step,
+        sent: &SentTransaction,
+        is_pending: bool,
+    ) -> Result<bool> {
         let rpc = &chain.rpc;
         for _ in 0..NONCE_USER_ATTEMPTS.0 {
             if let Ok(Some(_)) = rpc.get_transaction_by_hash(sent.hash).await {
@@ -170,13 +178,10 @@ impl LocalAccount {
             if let Ok(Some(user)) = transaction_with_nonce(rpc, self.address(), sent.nonce, head).await {
                 return Ok(user == sent.hash);
             }
-            // Either another transaction with this nonce is pending, or the node is behind.
-            let pending = rpc.get_transaction_count(self.address()).pending().await.unwrap_or_default();
-            if pending > sent.nonce
-                && rpc.get_transaction_count(self.address()).await.is_ok_and(|n| n <= sent.nonce)
-            {
+            if is_pending {
                 return Ok(false);
             }
+            // The nonce is used in a block that this node does not have yet.
             tokio::time::sleep(NONCE_USER_ATTEMPTS.1).await;
         }
         let message = format!(

@@ -4,8 +4,10 @@
 mod addresses;
 mod availability;
 mod bids;
+mod checkpoint;
 mod find;
 mod follow;
+mod funding;
 mod pending;
 mod place;
 mod resume;

@@ -121,23 +121,27 @@ impl Sender {
     /// Simulates, signs and sends a transaction and waits for the receipt. `None` in a dry run: the step is
     /// only recorded.
     pub async fn send(&self, step: Step) -> Result<Option<StepReceipt>> {
-        let request = self.request(&step);
         if self.dry_run {
-            return self.plan_step(step, request).await;
+            return self.plan_step(step).await;
         }
-        let rpc = &self.chain.rpc;
+        let sent = self.submit(&step).await?;
+        self.wait_for_receipt(&step, sent).await.map(Some)
+    }
+
+    /// Simulates, signs and sends a transaction.
+    pub(crate) async fn submit(&self, step: &Step) -> Result<SentTransaction> {
+        let (rpc, request) = (&self.chain.rpc, self.request(step));
         let gas = match rpc.estimate_gas(request.clone()).await {
             Ok(gas) => gas.saturating_mul(GAS_MARGIN) / 100 + GAS_EXTRA + rand::random_range(0..GAS_JITTER),
             Err(error) if error.as_error_resp().is_none() => {
                 return Err(self
-                    .explain(&step, &error)
+                    .explain(step, &error)
                     .await
                     .hint("nothing was sent: try again, or name another --rpc"));
             }
-            Err(error) => return Err(self.explain(&step, &error).await),
+            Err(error) => return Err(self.explain(step, &error).await),
         };
-        let sent = self.account.send(&self.chain, &step, request.with_gas_limit(gas)).await?;
-        self.wait_for_receipt(&step, sent).await.map(Some)
+        self.account.send(&self.chain, step, request.with_gas_limit(gas)).await
     }
 
     /// Sends an operation's last step. A dry run ends here.
@@ -150,7 +154,7 @@ impl Sender {
         if self.dry_run { Err(self.end_dry_run()) } else { Ok(()) }
     }
 
-    async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
+    pub(crate) async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
         let (mut hash, deadline) = (sent.hash, tokio::time::Instant::now() + self.timeout);
         let mut polls = 0;
         loop {
@@ -217,9 +221,9 @@ impl Sender {
         explain(&self.chain, self.address(), step, error).await
     }
 
-    async fn plan_step(&self, step: Step, request: TransactionRequest) -> Result<Option<StepReceipt>> {
+    async fn plan_step(&self, step: Step) -> Result<Option<StepReceipt>> {
         let first = self.planned.lock().is_empty();
-        let gas = match self.chain.rpc.estimate_gas(request).await {
+        let gas = match self.chain.rpc.estimate_gas(self.request(&step)).await {
             Ok(gas) => Some(gas),
             Err(error) if first => return Err(self.explain(&step, &error).await),
             Err(_) => None,

@@ -3,22 +3,21 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{Address, B256, U256};
+use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
 use iono_bindings::IOrderBook;
 use iono_primitives::Region;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
-use super::find::Checkpoint;
+use super::checkpoint::Checkpoint;
+use super::funding::{explain_needed, insufficient_funds, paying_wallet};
 use super::pending::PendingOrder;
 use crate::allowance;
-use crate::chain::{CallContext, Chain};
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
-use crate::funds::{free_balance, wallets_of};
 use crate::manifest::Manifest;
 use crate::permit::SignedPermit;
 use crate::store::DeploymentRecord;
@@ -108,15 +107,27 @@ struct Funds {
     held: U256,
 }
 
+/// How far the attempts to send an order have come.
+#[derive(Debug, Default)]
+struct Progress {
+    /// Whether the order was given to the account. An RPC can refuse a transaction and still forward it.
+    is_offered: bool,
+    /// The nonce of the last transaction that the RPC accepted.
+    nonce: Option<u64>,
+}
+
 impl PendingOrder {
     /// Places the order and waits until it is in a block.
     async fn place(&mut self, draft: &OrderDraft, wallet: Option<u64>) -> Result<()> {
         let cost = draft.cost(self.client.chain()).await?;
-        let placed = self.send_until_placed(draft, &cost, wallet).await;
-        // A refused order cannot be resumed. After a timeout it may still be mined.
-        if placed.as_ref().is_err_and(|failure| {
-            matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
-        }) {
+        let mut progress = Progress::default();
+        let placed = self.send_until_placed(draft, &cost, wallet, &mut progress).await;
+        // A refused order cannot be resumed. One that was sent may be mined later, also after a revert and a re-org.
+        if progress.nonce.is_none()
+            && placed.as_ref().is_err_and(|failure| {
+                matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds | ErrorKind::Declined)
+            })
+        {
             self.client.store().remove_deployment(self.record.hash).await?;
         }
         let (order, block) = placed?;
@@ -134,12 +145,13 @@ impl PendingOrder {
         draft: &OrderDraft,
         cost: &Cost,
         wallet: Option<u64>,
+        progress: &mut Progress,
     ) -> Result<(u64, u64)> {
         let (mut funds, start) =
             tokio::try_join!(self.funds(wallet, &draft.token), Checkpoint::read(self.client.chain()))?;
         let mut attempts = 1;
         loop {
-            let failure = match self.send_order(draft, cost, funds).await {
+            let failure = match self.send_order(draft, cost, funds, progress).await {
                 Ok(sent) => {
                     let created = sent
                         .event::<IOrderBook::OrderCreated>()
@@ -152,11 +164,13 @@ impl PendingOrder {
                 Err(failure) => return Err(failure),
             };
             let has_waited = self.wait_for_pending().await?;
-            let now = self.funds(wallet, &draft.token).await?;
-            // The order may exist: its receipt can be false, or from a block that a re-org replaced.
-            if let Some(placed) = start.order_since(self.client.chain(), &self.record).await? {
+            if progress.is_offered
+                && let Some(placed) =
+                    start.order_since(self.client.chain(), &self.record, progress.nonce).await?
+            {
                 return Ok(placed);
             }
+            let now = self.funds(wallet, &draft.token).await?;
             if (now == funds && !has_waited) || attempts >= MAX_ATTEMPTS {
                 return Err(failure);
             }
@@ -191,7 +205,13 @@ impl PendingOrder {
     }
 
     /// Reports the cost and sends the order once.
-    async fn send_order(&mut self, draft: &OrderDraft, cost: &Cost, funds: Funds) -> Result<StepReceipt> {
+    async fn send_order(
+        &mut self,
+        draft: &OrderDraft,
+        cost: &Cost,
+        funds: Funds,
+        progress: &mut Progress,
+    ) -> Result<StepReceipt> {
         let (chain, token, owner) = (self.client.chain(), &draft.token, self.record.account);
         let missing = cost.needed().saturating_sub(funds.free);
         if funds.held < missing {
@@ -234,74 +254,14 @@ impl PendingOrder {
             };
             Step::new("permit_and_create", "order", chain.book.order_book, &call)
         };
+        if self.client.is_dry_run() {
+            return sender.send_last(step).await;
+        }
         // Saved before the order is sent, so that it can be resumed if this process dies.
-        if !self.client.is_dry_run() {
-            self.client.store().save_deployment(&self.record).await?;
-        }
-        sender.send_last(step).await
+        self.client.store().save_deployment(&self.record).await?;
+        progress.is_offered = true;
+        let sent = sender.submit(&step).await?;
+        progress.nonce = Some(sent.nonce);
+        sender.wait_for_receipt(&step, sent).await
     }
-}
-
-/// Names the rule that decides how much the wallet must have.
-fn explain_needed(cost: &Cost) -> String {
-    let needed = cost.needed();
-    if needed == cost.reserve {
-        "its price for the whole time, and fees".to_owned()
-    } else if needed == cost.bracket {
-        format!("resources of this size ask for ${} in the wallet", cost.bracket_cents / 100)
-    } else {
-        "the least that any order needs".to_owned()
-    }
-}
-
-/// The paying wallet and its free balance: the requested wallet, else the owner's wallet with the highest balance,
-/// else 0 for a new one.
-async fn paying_wallet(
-    asked: Option<u64>,
-    chain: &Chain,
-    owner: Address,
-    token: &Token,
-) -> Result<(u64, U256)> {
-    if let Some(wallet) = asked {
-        let holder = chain
-            .escrow()
-            .ownerOf(U256::from(wallet))
-            .call()
-            .await
-            .or_call("cannot read the wallet's owner")?;
-        if holder != owner {
-            return Err(Error::new(ErrorKind::Refused, format!("{owner} does not own wallet {wallet}"))
-                .hint("`iono wallets` lists yours; --wallet names another one"));
-        }
-        return Ok((wallet, free_balance(chain, wallet, token).await?));
-    }
-    let mut best = (0, U256::ZERO);
-    for wallet in wallets_of(chain, owner).await? {
-        let free = free_balance(chain, wallet, token).await?;
-        if best.0 == 0 || free > best.1 {
-            best = (wallet, free);
-        }
-    }
-    Ok(best)
-}
-
-fn insufficient_funds(
-    token: &Token,
-    cost: &Cost,
-    wallet: u64,
-    free: U256,
-    owner: Address,
-    held: U256,
-) -> Error {
-    let (needed, why) = (cost.needed(), explain_needed(cost));
-    let place = if wallet == 0 {
-        "there is no wallet yet".to_owned()
-    } else {
-        format!("wallet {wallet} has {}", token.show(free))
-    };
-    Error::new(
-        ErrorKind::Funds,
-        format!("the order needs {} ({why}); {place}, and {owner} holds {}", token.show(needed), token.show(held)),
-    )
-    .hint("send tokens to this address (`iono faucet` on a devnet), or order less with --duration or --max-rate")
 }

@@ -1,0 +1,73 @@
+//! Chooses the wallet that pays for an order, and explains what it must hold.
+
+use alloy::primitives::{Address, U256};
+
+use crate::chain::{CallContext as _, Chain};
+use crate::draft::Cost;
+use crate::error::{Error, ErrorKind, Result};
+use crate::funds::{free_balance, wallets_of};
+use crate::token::Token;
+
+/// Names the rule that decides how much the wallet must have.
+pub(super) fn explain_needed(cost: &Cost) -> String {
+    let needed = cost.needed();
+    if needed == cost.reserve {
+        "its price for the whole time, and fees".to_owned()
+    } else if needed == cost.bracket {
+        format!("resources of this size ask for ${} in the wallet", cost.bracket_cents / 100)
+    } else {
+        "the least that any order needs".to_owned()
+    }
+}
+
+/// The paying wallet and its free balance: the requested wallet, else the owner's wallet with the highest balance,
+/// else 0 for a new one.
+pub(super) async fn paying_wallet(
+    asked: Option<u64>,
+    chain: &Chain,
+    owner: Address,
+    token: &Token,
+) -> Result<(u64, U256)> {
+    if let Some(wallet) = asked {
+        let holder = chain
+            .escrow()
+            .ownerOf(U256::from(wallet))
+            .call()
+            .await
+            .or_call("cannot read the wallet's owner")?;
+        if holder != owner {
+            return Err(Error::new(ErrorKind::Refused, format!("{owner} does not own wallet {wallet}"))
+                .hint("`iono wallets` lists yours; --wallet names another one"));
+        }
+        return Ok((wallet, free_balance(chain, wallet, token).await?));
+    }
+    let mut best = (0, U256::ZERO);
+    for wallet in wallets_of(chain, owner).await? {
+        let free = free_balance(chain, wallet, token).await?;
+        if best.0 == 0 || free > best.1 {
+            best = (wallet, free);
+        }
+    }
+    Ok(best)
+}
+
+pub(super) fn insufficient_funds(
+    token: &Token,
+    cost: &Cost,
+    wallet: u64,
+    free: U256,
+    owner: Address,
+    held: U256,
+) -> Error {
+    let (needed, why) = (cost.needed(), explain_needed(cost));
+    let place = if wallet == 0 {
+        "there is no wallet yet".to_owned()
+    } else {
+        format!("wallet {wallet} has {}", token.show(free))
+    };
+    Error::new(
+        ErrorKind::Funds,
+        format!("the order needs {} ({why}); {place}, and {owner} holds {}", token.show(needed), token.show(held)),
+    )
+    .hint("send tokens to this address (`iono faucet` on a devnet), or order less with --duration or --max-rate")
+}
