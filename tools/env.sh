@@ -6,6 +6,8 @@ export ROOT IONO_CACHE
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$IONO_CACHE/target}
 for tool in forge anvil cast; do PATH=$ROOT/node_modules/@foundry-rs/$tool-linux-amd64/bin:$PATH; done
 export PATH=$IONO_CACHE/venv/bin:$IONO_CACHE/proofs/bin:$IONO_CACHE/bin:$HOME/.cargo/bin:$PATH
+# Docker and Kubernetes are Go programs: they collect garbage less often, for some more memory.
+export GOGC=${GOGC:-300}
 
 # Installs those of these Debian packages that are missing.
 apt_install() {
