@@ -13,14 +13,15 @@ use crate::error::{FetchError, FollowError};
 use crate::fetch::{BlockHeader, FetchedRange, Fetcher};
 use crate::final_ranges::FinalRanges;
 use crate::poll_timer::PollTimer;
-use crate::recheck::Recheck;
+use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
 use crate::store_binding::bind_store;
 use crate::{ChainError, Rpc};
 
 /// The shortest and the longest wait between retries during an outage.
 const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
-/// Blocks at the head that are read one by one; older ones are read by ranges first, with fewer requests.
-const NEAR_HEAD_BLOCKS: u64 = 8;
+/// Blocks at the head that are read one by one; older ones are read by ranges first, with fewer requests. Logs of
+/// this depth count as indexed.
+const NEAR_HEAD_BLOCKS: u64 = FIRST_RECHECK_DEPTH;
 
 /// Blocks by which a recheck may be late while new blocks arrive.
 const RECHECK_SLACK: u64 = 16;

@@ -8,7 +8,7 @@ use crate::error::{FetchError, FollowError};
 use crate::fetch::Fetcher;
 
 /// Depth at which logs are first read again: small, so that a lease can still be confirmed.
-const FIRST_RECHECK_DEPTH: u64 = 4;
+pub(crate) const FIRST_RECHECK_DEPTH: u64 = 4;
 
 /// Progress of both rechecks.
 pub(crate) struct Recheck {

@@ -92,13 +92,12 @@ impl Endpoint {
         self.state.lock().backoff.map(|backoff| backoff.until).filter(|until| *until > Instant::now())
     }
 
-    /// Sends a request and updates the endpoint's state.
+    /// Sends a request and updates the endpoint's state. [`Endpoint::wait_for_rate_limit`] comes first.
     pub(super) async fn call(
         &self,
         request: &RequestPacket,
         chain_id: u64,
     ) -> Result<ResponsePacket, Failure> {
-        self.wait_for_rate_limit().await;
         let answer = match self.verify(chain_id).await {
             Ok(()) => self.post(request).await,
             Err(failure) => Err(failure),
@@ -117,9 +116,15 @@ impl Endpoint {
         tokio::time::sleep_until(at.into()).await;
     }
 
-    async fn wait_for_rate_limit(&self) {
-        let at = self.state.lock().rate_limit.next_slot(Instant::now());
-        tokio::time::sleep_until(at.into()).await;
+    /// Waits until the next request may be sent; returns how long that took.
+    pub(super) async fn wait_for_rate_limit(&self) -> Duration {
+        let now = Instant::now();
+        let at = self.state.lock().rate_limit.next_slot(now);
+        // A timer that is due still takes up to a millisecond.
+        if at > now {
+            tokio::time::sleep_until(at.into()).await;
+        }
+        at - now
     }
 
     fn succeeded(&self) {

@@ -146,12 +146,14 @@ impl Pool {
     }
 
     async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
-        let deadline = Instant::now() + self.timeout;
+        let mut deadline = Instant::now() + self.timeout;
         let mut rounds = 0;
         let mut last = "waiting before the next attempt".to_owned();
         loop {
             let (mut failed, mut behind) = (false, false);
             for endpoint in self.endpoints.iter().filter(|endpoint| endpoint.backoff_until().is_none()) {
+                // The time in its queue does not count, or a single refusal would fail the last of many requests.
+                deadline += endpoint.wait_for_rate_limit().await;
                 match endpoint.call(&request, self.chain_id).await {
                     Ok(answer) => {
                         self.check.ok();
