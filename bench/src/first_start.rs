@@ -20,6 +20,10 @@ const FREE_PLAN: [Fault; 2] = [Fault::ShortRanges(10), Fault::RateLimit(5)];
 const BLOCK_SECONDS: u64 = 2;
 /// Time between two orders.
 const ORDER_INTERVAL: Duration = Duration::from_secs(5);
+/// Time between two reads of the bids, and so the precision of the result.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The newest orders, of which one may have got a bid since the last read.
+const OPEN_ORDERS: usize = 3;
 /// The daemons' default.
 const POLL_MS: u64 = 500;
 const RUNS: usize = 3;
@@ -39,17 +43,13 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
 
         let start = Instant::now();
         provider.start()?;
-        let orders = IOrderBook::new(network.book.order_book, network.anvil.provider());
-        'bid: loop {
-            tenant.order().await?;
-            tokio::time::sleep(ORDER_INTERVAL).await;
-            for order in 1..=tenant.leases {
-                let bids = orders.bidsOf(U256::from(order)).call().await?;
-                let of_ours = |bid: &U256| iono_bindings::BidWord::read([*bid]).provider == provider.id;
-                if bids.iter().any(of_ours) {
-                    break 'bid;
-                }
+        let mut next_order = start;
+        while !has_bid(&network, tenant.leases, provider.id).await? {
+            if Instant::now() >= next_order {
+                tenant.order().await?;
+                next_order = Instant::now() + ORDER_INTERVAL;
             }
+            tokio::time::sleep(CHECK_INTERVAL).await;
             anyhow::ensure!(start.elapsed() < Duration::from_secs(600), "no bid within ten minutes");
         }
         runs.push(seconds(start));
@@ -57,4 +57,16 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     }
     let what = format!("first bid of a new provider: {BLOCKS} blocks, 10 blocks and 5 requests a second");
     Ok(vec![Figure::new("first_bid_seconds", what, median(&runs), "s").at_most(60.0).runs(&runs)])
+}
+
+/// Whether one of the newest orders has a bid of a provider.
+async fn has_bid(network: &Network, newest: u64, provider: u32) -> Result<bool> {
+    let orders = IOrderBook::new(network.book.order_book, network.anvil.provider());
+    for order in (1..=newest).rev().take(OPEN_ORDERS) {
+        let bids = orders.bidsOf(U256::from(order)).call().await?;
+        if bids.iter().any(|bid| iono_bindings::BidWord::read([*bid]).provider == provider) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
