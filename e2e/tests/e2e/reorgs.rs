@@ -83,8 +83,8 @@ async fn a_reverted_match_is_made_again_while_the_workload_runs_on() {
     market.check_accounts().await.unwrap();
 }
 
-/// Finality depth of the next test's daemons: longer than a deployment takes.
-const FINALITY_DEPTH: u64 = 30;
+/// Finality depth of the next test's daemons: longer than a deployment takes on a busy machine.
+const FINALITY_DEPTH: u64 = 120;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_order_ends_the_workload_once_no_reorg_can_restore_it() {
@@ -107,7 +107,18 @@ async fn a_lost_order_ends_the_workload_once_no_reorg_can_restore_it() {
 
     // The workload stays as long as another re-org may restore the lease, and ends soon after.
     let last = created.block + FINALITY_DEPTH;
-    let mut times_served = 0;
+    let anvil = &market.network.anvil;
+    anvil.mine_every(0).await.unwrap();
+    let mut head = chain.get_block_number().await.unwrap();
+    assert!(head + 10 < last, "the re-org came too late to see anything: in block {head}");
+    while head + 2 < last {
+        assert_eq!(market.containers(lease).await.unwrap(), before);
+        assert!(answers(&url, "nonce taken").await, "the workload is down in block {head}");
+        anvil.mine((last - 2 - head).div_ceil(4)).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        head = chain.get_block_number().await.unwrap();
+    }
+    anvil.mine_every(1).await.unwrap();
     loop {
         let now = market.containers(lease).await.unwrap();
         let head = chain.get_block_number().await.unwrap();
@@ -116,14 +127,9 @@ async fn a_lost_order_ends_the_workload_once_no_reorg_can_restore_it() {
             break;
         }
         assert_eq!(now, before);
-        if head + 2 < last {
-            assert!(answers(&url, "nonce taken").await, "the workload is down in block {head}");
-            times_served += 1;
-        }
         assert!(head < last + 30, "the workload is still there in block {head}");
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
-    assert!(times_served >= 5, "the re-org came too late to see anything: {times_served}");
     market.until_removed(lease).await.unwrap();
     assert!(!answers(&url, "").await, "the URL still answers");
 
