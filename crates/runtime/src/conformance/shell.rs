@@ -57,17 +57,22 @@ pub async fn shell_has_a_terminal(harness: &dyn Harness) {
             }
         };
         let send = |text: &str| ExecInput::Stdin(text.to_owned().into());
-        session.input.send(send("stty size\n")).await.expect("input");
+        // A size takes another way than input, and may arrive after it. The pattern differs from its own echo.
+        session
+            .input
+            .send(send("until stty size | grep '3[3] 77'; do sleep 0.1; done\n"))
+            .await
+            .expect("input");
         until(&mut session, "33 77").await;
         session.input.send(ExecInput::Resize(TtySize { rows: 44, columns: 99 })).await.expect("a size");
         session
             .input
-            .send(send(
-                "sleep 0.2; stty size; printf '\\001\\000\\000\\000\\377\\377\\377\\377'; echo still-here\n",
-            ))
+            .send(send("until stty size | grep '4[4] 99'; do sleep 0.1; done\n"))
             .await
             .expect("input");
         until(&mut session, "44 99").await;
+        let binary = "printf '\\001\\000\\000\\000\\377\\377\\377\\377'; echo still-''here\n";
+        session.input.send(send(binary)).await.expect("input");
         until(&mut session, "still-here\r\n").await;
         session.input.send(send("exit 7\n")).await.expect("input");
         let mut last = None;

@@ -1,5 +1,6 @@
 //! Malicious or broken peers and visitors: their resources are limited, and others are still served.
 
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -213,7 +214,13 @@ async fn ten_thousand_connections_of_a_visitor_leave_room_for_others() {
             Ok(end) => assert!(!end.is_ok_and(|count| count > 0)),
             Err(_) => held.push(stream),
         }
-        assert!(held.len() <= 40, "more than its share");
+        // A busy gateway closes a connection late, but long before an accepted one is idle.
+        let since = Instant::now();
+        while held.len() > 40 {
+            assert!(since.elapsed() < Duration::from_secs(10), "more than its share");
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            held.retain(|stream| stream.try_read(&mut [0]).is_err_and(|e| e.kind() == ErrorKind::WouldBlock));
+        }
     }
     let served = async {
         loop {
