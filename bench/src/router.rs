@@ -12,6 +12,8 @@ use futures::StreamExt as _;
 use iono_primitives::LeaseId;
 use iono_router::{HttpOptions, Route, Router, RouterConfig};
 use iono_testkit::free_port;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 
@@ -219,7 +221,7 @@ async fn start_sink() -> Result<u16> {
 }
 
 /// Starts a service that serves files.
-fn start_file_server(dir: &Path, port: u16) -> Result<Child> {
+fn start_file_server(dir: &Path, port: u16) -> Result<Nginx> {
     let www = dir.join("www");
     fs::create_dir(&www)?;
     fs::write(www.join("small"), vec![b'x'; SMALL])?;
@@ -230,7 +232,7 @@ fn start_file_server(dir: &Path, port: u16) -> Result<Child> {
 
 /// Configured as nginx's manual advises, with connections to the services kept open. It writes no access log, as
 /// the router writes none.
-fn start_nginx_proxy(dir: &Path, port: u16, backends: Backends) -> Result<Child> {
+fn start_nginx_proxy(dir: &Path, port: u16, backends: Backends) -> Result<Nginx> {
     let server = |(host, backend): (&str, u16)| {
         format!(
             "upstream {host} {{ server 127.0.0.1:{backend}; keepalive 128; keepalive_requests 100000000; }}\n\
@@ -242,7 +244,7 @@ fn start_nginx_proxy(dir: &Path, port: u16, backends: Backends) -> Result<Child>
     start_nginx(dir, "proxy", 0, &[(FILES, backends.files), (SINK, backends.sink)].map(server).concat())
 }
 
-fn start_nginx(dir: &Path, name: &str, workers: u32, server: &str) -> Result<Child> {
+fn start_nginx(dir: &Path, name: &str, workers: u32, server: &str) -> Result<Nginx> {
     let (dir, config) = (dir.join(name), dir.join(format!("{name}.conf")));
     fs::create_dir(&dir)?;
     let workers = if workers == 0 { "auto".to_owned() } else { workers.to_string() };
@@ -258,7 +260,18 @@ fn start_nginx(dir: &Path, name: &str, workers: u32, server: &str) -> Result<Chi
             dir = dir.display()
         ),
     )?;
-    Command::new("nginx").arg("-c").arg(&config).kill_on_drop(true).spawn().context("no nginx")
+    Ok(Nginx(Command::new("nginx").arg("-c").arg(&config).spawn().context("no nginx")?))
+}
+
+/// A running nginx. It gets SIGTERM when dropped, since SIGKILL would leave its workers running.
+struct Nginx(Child);
+
+impl Drop for Nginx {
+    fn drop(&mut self) {
+        if let Some(id) = self.0.id() {
+            let _ = kill(Pid::from_raw(id.cast_signed()), Signal::SIGTERM);
+        }
+    }
 }
 
 fn start_haproxy(dir: &Path, port: u16, backends: Backends) -> Result<Child> {
