@@ -39,8 +39,27 @@ struct Cost {
     memory_kib: f64,
 }
 
-/// Measures few leases and many, and compares them.
+/// Measures on the cluster of `KUBECONFIG`, or on the test cluster. That runs only meanwhile, since even an idle one
+/// takes CPU time from the other parts.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
+    if std::env::var_os("KUBECONFIG").is_some() {
+        return compare().await;
+    }
+    test_cluster("up").await?;
+    let figures = compare().await;
+    test_cluster("down").await?;
+    figures
+}
+
+async fn test_cluster(action: &str) -> Result<()> {
+    let script = iono_testkit::repo_root()?.join("deploy/testbed/cluster");
+    let status = Command::new(script).arg(action).status().await?;
+    ensure!(status.success(), "`deploy/testbed/cluster {action}` ended with {status}");
+    Ok(())
+}
+
+/// Measures few leases and many, and compares them.
+async fn compare() -> Result<Vec<Figure>> {
     let (few, many) = (measure_in_child(FEW_LEASES).await?, measure_in_child(MANY_LEASES).await?);
     let rows = [
         ("api_calls", "requests to the API server", "requests", few.requests, many.requests),
