@@ -7,7 +7,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::IERC20;
-use iono_testkit::{Daemon, binary, free_port};
+use iono_testkit::{Daemon, binary, free_port, free_port_range};
 use tokio::process::Command;
 
 use crate::Network;
@@ -98,7 +98,7 @@ impl Network {
         keystore(&dir, "owner", &owner_key).await?;
         let port = free_port()?;
         let (http_port, https_port, metrics_port) = (free_port()?, free_port()?, free_port()?);
-        let first = 40_000 + (metrics_port % 200) * 100;
+        let first = free_port_range()?;
         let provider = TestProvider {
             id: 0,
             config: dir.join("provider.toml"),

@@ -38,7 +38,7 @@ pub use devnet::{Devnet, ProviderSetup};
 pub use disk::SmallDisk;
 pub use lab::{Lab, Link};
 pub use match_results::MatchResults;
-pub use paths::{binary, cache_dir, free_port, repo_root};
+pub use paths::{binary, cache_dir, free_port, free_port_range, repo_root};
 pub use pgbouncer::PgBouncer;
 pub use postgres::Postgres;
 pub use proxy::Proxy;

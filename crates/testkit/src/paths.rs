@@ -51,7 +51,9 @@ pub fn binary(name: &str) -> Result<PathBuf> {
 
 /// Ports outside the ephemeral range, in which the system could use a port at any time, and outside the NodePorts
 /// of a cluster.
-const PORTS: std::ops::Range<u16> = 10_000..30_000;
+const PORTS: std::ops::Range<u16> = 10_000..20_000;
+/// The same for ranges of ports, above those of the Helm chart.
+const PORT_RANGES: std::ops::Range<u16> = 21_000..30_000;
 
 /// A free TCP port of this machine. No other test gets the same one before this process ends, as servers need time
 /// to start listening.
@@ -59,15 +61,28 @@ const PORTS: std::ops::Range<u16> = 10_000..30_000;
 /// # Errors
 /// When none is found.
 pub fn free_port() -> Result<u16> {
+    reserve_any(&PORTS, 1)
+}
+
+/// The first of a hundred ports for a provider's leases. No other test gets them before this process ends.
+///
+/// # Errors
+/// When all are taken.
+pub fn free_port_range() -> Result<u16> {
+    reserve_any(&PORT_RANGES, 100)
+}
+
+/// Reserves a random port of these that is a multiple of `step` from the first.
+fn reserve_any(ports: &std::ops::Range<u16>, step: u16) -> Result<u16> {
     use std::hash::{BuildHasher as _, RandomState};
     for _ in 0..100 {
-        let random = RandomState::new().hash_one(0) % u64::from(PORTS.end - PORTS.start);
-        let port = PORTS.start + u16::try_from(random)?;
+        let random = RandomState::new().hash_one(0) % u64::from((ports.end - ports.start) / step);
+        let port = ports.start + step * u16::try_from(random)?;
         if reserve(port)? && TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return Ok(port);
         }
     }
-    anyhow::bail!("no port from {} to {} is free", PORTS.start, PORTS.end)
+    anyhow::bail!("no port from {} to {} is free", ports.start, ports.end)
 }
 
 /// Reserves a port until this process ends; false if another test has it.

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use iono_testkit::free_port;
+use iono_testkit::{free_port, free_port_range};
 
 /// Placeholder for the market's folder.
 const FOLDER_PLACEHOLDER: &str = "{folder}";
@@ -50,7 +50,6 @@ pub(super) fn insert(folder: &Path, chain: u16) -> Result<()> {
 /// Replaces the placeholders by this machine's folder and free ports in all configuration files.
 pub(super) fn fill(folder: &Path, chain: u16) -> Result<()> {
     let mut ports: BTreeMap<String, String> = BTreeMap::new();
-    let mut first = 40_000 + free_port()? % 200 * 100;
     for file in config_files(folder)? {
         let text = fs::read_to_string(&file)?.replace(FOLDER_PLACEHOLDER, &folder.display().to_string());
         let mut text = text.replace("{chain}", &chain.to_string());
@@ -65,8 +64,8 @@ pub(super) fn fill(folder: &Path, chain: u16) -> Result<()> {
         }
         let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
         for line in lines.iter_mut().filter(|line| line.starts_with("ports = ")) {
-            *line = format!("ports = \"{first}-{}\"", first + 49);
-            first += 50;
+            let first = free_port_range()?;
+            *line = format!("ports = \"{first}-{}\"", first + 99);
         }
         fs::write(file, lines.join("\n") + "\n")?;
     }

@@ -10,7 +10,7 @@ use iono_lease_api::Client;
 use iono_manifest::{Expose, LeaseManifest, Protocol, Secret};
 use iono_primitives::{LeaseId, LightNodeId, ProviderId};
 use iono_provider_testkit::{PlacedOrder, Running, Tenant, docker_ids, write_hot_key};
-use iono_testkit::{Daemon, Devnet, ProviderSetup, docker, eventually, free_port};
+use iono_testkit::{Daemon, Devnet, ProviderSetup, docker, eventually, free_port, free_port_range};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -75,7 +75,7 @@ impl Subnet {
     fn write_settings(&self, api: u16, tunnel: u16) {
         let Self { dir, endpoint, .. } = self;
         let http = self.http;
-        let (dir, first) = (dir.display(), 41_000 + (http % 200) * 100);
+        let (dir, first) = (dir.display(), free_port_range().unwrap());
         let [provider_health, fizz_health] = self.health;
         let common = format!(
             r#"[chain]

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use alloy::signers::local::PrivateKeySigner;
 use iono_primitives::{ProviderId, Resources};
 use iono_provider_testkit::{Tenant, write_hot_key};
-use iono_testkit::{Devnet, ProviderSetup, docker, free_port};
+use iono_testkit::{Devnet, ProviderSetup, docker, free_port, free_port_range};
 
 pub(crate) use iono_provider_testkit::TEST_TIMEOUT;
 
@@ -81,7 +81,7 @@ impl Market {
 /// The provider's configuration, with `listen` as lease API, HTTP port and health port.
 fn settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) -> String {
     let (endpoint, http, health) = listen;
-    let first = 41_000 + (http % 200) * 100;
+    let first = free_port_range().unwrap();
     format!(
         r#"data_dir = "{dir}/data"
 [chain]
