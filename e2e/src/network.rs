@@ -14,6 +14,8 @@ use tempfile::TempDir;
 use crate::Iono;
 use crate::engine::Engine;
 
+/// Blocks for bids of a provider on the test cluster, whose daemons keep the machine busy.
+const CLUSTER_BID_BLOCKS: u8 = 15;
 /// Id of the payment token in all tests: the devnet's test dollar.
 pub const DOLLAR: u16 = 1;
 /// Block time of the chain.
@@ -63,7 +65,19 @@ impl Network {
     /// # Errors
     /// When Anvil does not start.
     pub async fn start() -> Result<Self> {
-        Ok(Self { poll_ms: SLOW_POLL_MS, ..Self::from_devnet(Devnet::mining().await?)? })
+        Self::on(Engine::default()).await
+    }
+
+    /// As [`Network::start`], for providers on this engine.
+    ///
+    /// # Errors
+    /// When Anvil does not start.
+    pub async fn on(engine: Engine) -> Result<Self> {
+        let devnet = Devnet::mining().await?;
+        if engine == Engine::Kubernetes {
+            devnet.set_bid_blocks(CLUSTER_BID_BLOCKS).await?;
+        }
+        Ok(Self { engine, poll_ms: SLOW_POLL_MS, ..Self::from_devnet(devnet)? })
     }
 
     /// As [`Network::start`], with the short time for bids of a default deployment. For what is shown or measured.

@@ -1,5 +1,6 @@
 //! A local chain: Anvil from npm with funded keys. Tests can change its clock and cause re-orgs.
 
+use std::convert::Infallible;
 use std::fs::File;
 use std::time::Duration;
 
@@ -18,6 +19,8 @@ use crate::{eventually, http, paths};
 const CHAIN_LOCK_TIMEOUT: Duration = Duration::from_secs(300);
 /// Number of keys, which have 10,000 ether each.
 const KEY_COUNT: usize = 20;
+/// Seconds between empty blocks in [`Anvil::with_fewer_blocks`].
+const IDLE_BLOCK_SECONDS: u32 = 5;
 
 /// A random chain id. Daemons of parallel tests distinguish their containers by it.
 fn chain_id() -> u64 {
@@ -160,6 +163,38 @@ impl Anvil {
     /// When Anvil does not answer.
     pub async fn mine_every(&self, seconds: u64) -> Result<()> {
         Ok(self.provider.anvil_set_interval_mining(seconds).await?)
+    }
+
+    /// Waits for `work` with fewer blocks: one a second only if a transaction waits, otherwise one in five seconds. So a
+    /// daemon on a busy machine meets a deadline in blocks. Changes nothing unless a block is mined every second.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn with_fewer_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
+        let interval: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
+        if interval != Some(1) {
+            return Ok(work.await);
+        }
+        self.mine_every(0).await?;
+        let result = tokio::select! {
+            done = work => Ok(done),
+            Err(error) = self.mine_when_needed() => Err(error),
+        };
+        self.mine_every(1).await?;
+        result
+    }
+
+    async fn mine_when_needed(&self) -> Result<Infallible> {
+        loop {
+            for _ in 0..IDLE_BLOCK_SECONDS {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                let pool: serde_json::Value = self.provider.raw_request("txpool_status".into(), ()).await?;
+                if pool["pending"] != "0x0" {
+                    break;
+                }
+            }
+            self.mine(1).await?;
+        }
     }
 
     /// Mines `blocks` blocks immediately.

@@ -90,8 +90,7 @@ fn files_and_mounts(folder: &Path) -> Vec<String> {
 /// A market whose provider has room for three leases, with the secrets' files beside the manifests.
 async fn open_market(engine: Engine) -> Market {
     stub_image::build(engine).await.unwrap();
-    let mut network = Network::start().await.unwrap();
-    network.engine = engine;
+    let network = Network::on(engine).await.unwrap();
     let market = Market::open_on(network, ProviderPlan::new("fair")).await.unwrap();
     let secrets = market.network.dir().join("secrets");
     std::fs::create_dir(&secrets).unwrap();

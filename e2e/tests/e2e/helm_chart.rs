@@ -170,8 +170,7 @@ async fn a_load_balancer_replaces_the_nodes_ports() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_chart_runs_a_provider_on_kubernetes() -> Result<()> {
     load_image().await?;
-    let mut network = Network::start().await?;
-    network.engine = Engine::Kubernetes;
+    let mut network = Network::on(Engine::Kubernetes).await?;
     let chain = Proxy::at(IpAddr::from(CLUSTER_NODE), network.anvil.port()).await?;
     network.rpc = format!("http://{}:{}", IpAddr::from(CLUSTER_NODE), chain.port());
     hello::build(network.engine).await?;

@@ -68,7 +68,8 @@ impl Tenant {
 
     /// Waits until there is a bid.
     pub async fn until_bid(&self, ordered: &PlacedOrder) {
-        assert!(self.has_bid_within(ordered, TEST_TIMEOUT).await, "no bid for {}", ordered.lease);
+        let has_bid = self.devnet.anvil.with_fewer_blocks(self.has_bid_within(ordered, TEST_TIMEOUT));
+        assert!(has_bid.await.unwrap(), "no bid for {}", ordered.lease);
     }
 
     /// Whether there is a bid within this time.
