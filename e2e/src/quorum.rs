@@ -68,16 +68,18 @@ pub async fn run_scenario(
 
     let share = network.false_share(&operators[liar], OrderId(first)).await?;
     let number = operators[liar].number;
-    for operator in &operators[1..liar] {
-        let status = operator.post_share(&share).await?;
-        ensure!(status == 409, "operator {} answered {status} to a lie", operator.number);
-    }
-    report(&format!("operator {number}"), "signs a losing bid", None, "and shows the share to all others");
     let (chain, tasks) = (network.anvil.provider(), network.book.match_task_manager);
     let punished = || async {
         let wanted = |event: &IMatchTaskManager::OperatorPunished| event.operator == U256::from(number);
         events::last(chain, tasks, wanted).await.ok()
     };
+    for operator in &operators[1..liar] {
+        let status = operator.post_share(&share).await?;
+        // An operator that got the share earlier may have had the liar ejected already.
+        let is_refused = status == 409 || (status == 403 && punished().await.is_some());
+        ensure!(is_refused, "operator {} answered {status} to a lie", operator.number);
+    }
+    report(&format!("operator {number}"), "signs a losing bid", None, "and shows the share to all others");
     let punished = eventually("the liar is slashed", TEST_TIMEOUT, punished).await?;
     let half = U256::from(STAKE / 2) * U256::from(10_u64.pow(18));
     ensure!(punished.event.slashed == half, "it lost {} instead of half", punished.event.slashed);
