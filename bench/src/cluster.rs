@@ -39,10 +39,10 @@ struct Cost {
     memory_kib: f64,
 }
 
-/// Measures on the cluster of `KUBECONFIG`, or on the test cluster. That runs only meanwhile, since even an idle one
-/// takes CPU time from the other parts.
+/// Measures on the cluster of `KUBECONFIG`, or on the test cluster. If that is started here it is also stopped, since
+/// even an idle one takes CPU time from the other parts.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    if std::env::var_os("KUBECONFIG").is_some() {
+    if std::env::var_os("KUBECONFIG").is_some() || cluster_command("is-up")?.status().await?.success() {
         return compare().await;
     }
     test_cluster("up").await?;
@@ -51,9 +51,14 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     figures
 }
 
+fn cluster_command(action: &str) -> Result<Command> {
+    let mut command = Command::new(iono_testkit::repo_root()?.join("deploy/testbed/cluster"));
+    command.arg(action);
+    Ok(command)
+}
+
 async fn test_cluster(action: &str) -> Result<()> {
-    let script = iono_testkit::repo_root()?.join("deploy/testbed/cluster");
-    let status = Command::new(script).arg(action).status().await?;
+    let status = cluster_command(action)?.status().await?;
     ensure!(status.success(), "`deploy/testbed/cluster {action}` ended with {status}");
     Ok(())
 }
