@@ -39,7 +39,7 @@ abstract contract LeaseDowntime is LeaseWiring {
     }
 
     /// @inheritdoc ILeaseBook
-    function wasDown(uint256 provider, uint256 hour) external view returns (bool) {
+    function wasDown(uint256 provider, uint256 hour) public view returns (bool) {
         return (_down[_keyOf(provider, hour)] >> (hour & 0xff)) & 1 != 0;
     }
 
@@ -54,18 +54,19 @@ abstract contract LeaseDowntime is LeaseWiring {
         view
         returns (uint256 secs)
     {
-        uint256 last = (to - 1) / HOUR;
-        // Starts with the first hour, then continues with the first hour of each following word.
-        for (uint256 hour = from / HOUR; hour <= last; hour = (hour | 0xff) + 1) {
-            uint256 bits = _down[_keyOf(provider, hour)] >> (hour & 0xff);
-            while (bits != 0) {
-                uint256 index = LibBit.ffs(bits);
-                if (hour + index > last) break;
-                bits &= bits - 1;
-                secs += _unpausedSeconds(
-                    lease, Math.max(from, (hour + index) * HOUR), Math.min(to, (hour + index + 1) * HOUR)
-                );
-            }
+        secs = _markedSeconds(provider, from, to);
+        if (secs == 0) return 0;
+        uint256[] storage pauses = _pauses[lease];
+        uint256 count = pauses.length;
+        // Pauses can overlap, but none ends before an earlier one. From the latest on, each counts only up to the start
+        // of the later ones.
+        for (uint256 i = 1; i <= count && i <= MAX_PAUSES; ++i) {
+            uint256 pause = pauses[count - i];
+            uint256 start = Math.max(from, pause & 0xffffffffff);
+            uint256 end = Math.min(to, pause >> 40);
+            if (start >= end) continue;
+            secs -= _markedSeconds(provider, start, end);
+            to = start;
         }
     }
 
@@ -74,17 +75,17 @@ abstract contract LeaseDowntime is LeaseWiring {
         _pauses[lease].push(from | (to << 40));
     }
 
-    /// @dev Seconds of [from, to) outside the latest pauses.
-    function _unpausedSeconds(uint256 lease, uint256 from, uint256 to) private view returns (uint256 secs) {
-        secs = to - from;
-        uint256[] storage pauses = _pauses[lease];
-        uint256 count = pauses.length;
-        for (uint256 i = 1; i <= count && i <= MAX_PAUSES; ++i) {
-            uint256 pause = pauses[count - i];
-            uint256 start = Math.max(from, pause & 0xffffffffff);
-            uint256 end = Math.min(to, pause >> 40);
-            if (start < end) secs -= end - start;
+    /// @dev Seconds of [from, to) in hours of downtime. Its gas grows with the words, not with the hours.
+    function _markedSeconds(uint256 provider, uint256 from, uint256 to) private view returns (uint256 secs) {
+        (uint256 first, uint256 last) = (from / HOUR, (to - 1) / HOUR);
+        // Starts with the first hour, then continues with the first hour of each following word.
+        for (uint256 hour = first; hour <= last; hour = (hour | 0xff) + 1) {
+            uint256 bits = _down[_keyOf(provider, hour)] >> (hour & 0xff);
+            if (bits != 0) secs += LibBit.popCount(bits & ~(type(uint256).max << (last - hour + 1))) * HOUR;
         }
+        if (secs == 0) return 0;
+        if (wasDown(provider, first)) secs -= from - first * HOUR;
+        if (wasDown(provider, last)) secs -= (last + 1) * HOUR - to;
     }
 
     function _keyOf(uint256 provider, uint256 hour) private pure returns (uint256) {

@@ -47,6 +47,53 @@ contract LeaseDowntimeTest is MarketBase {
         assertEq(10_000e6 - _free() - 0.05e6, _lock(RATE, served), "the tenant pays the served time and the match fee");
     }
 
+    /// A provider may date a pause back into an earlier one.
+    function test_overlappingPausesDoNotBlockTheSettlement() public {
+        uint256 lease = _active();
+        _skipToNextHour();
+        uint256 start = vm.getBlockTimestamp();
+        _pauseFor(lease, 40 minutes);
+        vm.startPrank(_hotKey(1));
+        leases.pause(lease, start + 5 minutes);
+        leases.resume(lease);
+        vm.stopPrank();
+        skip(2 hours);
+        _recordDowntime(start / HOUR);
+        _close(lease);
+        skip(HOLDBACK);
+        vm.expectEmit(true, false, false, false, address(leases));
+        emit ILeaseBook.LeaseRefunded(lease, 0, 0);
+        leases.settle(lease);
+        assertEq(leases.lockedOf(lease), 0);
+        // The pauses refunded 40 and 35 minutes, the settlement the other 20 of the hour.
+        assertEq(leases.paidSeconds(lease), start - _startOf(lease) + 160 minutes - 95 minutes);
+    }
+
+    /// Nobody settled the longest lease, which was down throughout and has more pauses than a settlement reads.
+    function test_theLongestRefundNeedsLittleGas() public {
+        _provider(1);
+        Terms memory t = _terms();
+        (t.duration, t.maxRate) = (180 days, 0.0001e18);
+        uint256 lease = _create(t, _spec());
+        _bid(1, lease, t.maxRate);
+        _resolve(lease);
+        _confirm(lease);
+        uint256 first = vm.getBlockTimestamp() / HOUR;
+        for (uint256 i; i < 17; ++i) {
+            skip(1 days);
+            _pauseFor(lease, 9 days);
+        }
+        skip(11 days);
+        for (uint256 hour = first; hour <= first + 180 * 24; ++hour) {
+            _recordDowntime(hour);
+        }
+        vm.cool(address(leases));
+        leases.settle(lease);
+        assertLt(vm.lastCallGas().gasTotalUsed, 300_000);
+        assertEq(leases.lockedOf(lease), 0);
+        assertEq(_net(1) + _fee(1), 0);
+    }
+
     function test_onlyTheArbiterAndOnlyHoursThatAreOver() public {
         _provider(1);
         uint256[] memory one = new uint256[](1);
