@@ -27,9 +27,9 @@ contract Arbiter is IArbiter, AccessManaged {
 
     /// @inheritdoc IArbiter
     function appoint(address judge) external restricted {
-        uint256 from = block.timestamp + delay;
-        judgeFrom[judge] = from;
-        emit JudgeAppointed(judge, from);
+        // A second appointment does not interrupt the judge: tokens that it has seized would not be released.
+        if (judgeFrom[judge] == 0) judgeFrom[judge] = block.timestamp + delay;
+        emit JudgeAppointed(judge, judgeFrom[judge]);
     }
 
     /// @inheritdoc IArbiter

@@ -114,6 +114,21 @@ contract PenaltiesTest is EraBase {
         assertEq(spon.balanceOf(address(licenseRewards)), 2 * 864e18 + 10e18);
     }
 
+    function test_aSecondAppointmentDoesNotInterruptTheJudge() public {
+        uint256 lease = _active();
+        for (uint256 i; i < 3; ++i) {
+            _report(1, Outcome.Failed);
+        }
+        _nextEra();
+        vm.prank(governor);
+        IArbiter(arbiter).appoint(address(penalties));
+        ProviderEra memory r = _perfect();
+        (r.seized, r.harms) = (100e18, _harm(lease, 1 hours));
+        _runEra(r);
+        assertEq(staking.seizedOf(1), 0);
+        assertEq(spon.balanceOf(tenant), uint256(RATE) * 1 hours);
+    }
+
     function test_rewardsContinueWithoutAJudge() public {
         vm.prank(governor);
         IArbiter(arbiter).dismiss(address(penalties));
