@@ -5,7 +5,8 @@ pragma solidity ^0.8.37;
 /// @notice Amounts in SPON wei, times in seconds. For StakingManager this contract is an ordinary delegator: its
 ///         delegations count from the next era on, earn rewards and can be slashed. In addition it binds the
 ///         foundation: a delegation stays until the provider has leased the threshold of its capacity, or until the
-///         term has ended. Reclaimed stake has to unbond and remains slashable until then.
+///         term has ended. A loss of 5% of the delegation ends the term. Reclaimed stake has to unbond and remains
+///         slashable until then.
 interface IFoundationDelegation {
     event FoundationDelegated(uint256 indexed provider, uint256 tokens, uint256 shares, uint256 committedUntil);
     event FoundationReclaimed(uint256 indexed provider, uint256 indexed request, uint256 shares, uint256 utilisation);
@@ -30,7 +31,7 @@ interface IFoundationDelegation {
 
     /// @notice Leased part of the capacity in bp, of units or of GPUs, whichever is higher; 0 for an unknown provider.
     function utilisationOf(uint256 provider) external view returns (uint256);
-    /// @return unix seconds; 0 when the foundation never delegated to the provider
+    /// @return unix seconds; at most now after a loss of 5%; 0 when the foundation never delegated to the provider
     function committedUntil(uint256 provider) external view returns (uint256);
     function foundation() external view returns (address);
     /// @notice Utilisation in bp at which the foundation may reclaim.

@@ -2,6 +2,7 @@
 pragma solidity ^0.8.37;
 
 import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
 import {IFoundationDelegation} from "../interfaces/IFoundationDelegation.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
@@ -21,6 +22,16 @@ contract FoundationDelegation is IFoundationDelegation {
     using ResourcesWord for Resources;
     using SafeERC20 for SPON;
 
+    struct Commitment {
+        uint256 until; // unix seconds
+        uint256 sharePrice; // wei for PRICED_SHARES, at the delegation
+    }
+
+    /// Loss of the delegation that ends the term. It is more than a missed confirmation costs most providers, and less
+    /// than failed challenges do.
+    uint256 private constant MAX_LOSS_BP = 500;
+    uint256 private constant PRICED_SHARES = 1e18;
+
     SPON private immutable TOKEN;
     IStakingManager private immutable STAKING;
     IProviderRegistry private immutable REGISTRY;
@@ -31,8 +42,7 @@ contract FoundationDelegation is IFoundationDelegation {
     /// @inheritdoc IFoundationDelegation
     uint256 public immutable term;
 
-    /// @inheritdoc IFoundationDelegation
-    mapping(uint256 provider => uint256) public committedUntil;
+    mapping(uint256 provider => Commitment) private _commitments;
 
     modifier onlyFoundation() {
         if (msg.sender != foundation) revert FoundationDelegation_NotFoundation(msg.sender);
@@ -62,17 +72,17 @@ contract FoundationDelegation is IFoundationDelegation {
         returns (uint256 shares)
     {
         uint256 until = block.timestamp + term;
-        committedUntil[provider] = until;
         TOKEN.safeTransferFrom(msg.sender, address(this), tokens);
         TOKEN.forceApprove(address(STAKING), tokens);
         shares = STAKING.delegate(provider, tokens, minShares);
+        _commitments[provider] = Commitment(until, STAKING.tokensFor(provider, PRICED_SHARES));
         emit FoundationDelegated(provider, tokens, shares, until);
     }
 
     /// @inheritdoc IFoundationDelegation
     function reclaim(uint256 provider, uint256 shares) external onlyFoundation returns (uint256 request) {
         uint256 utilisation = utilisationOf(provider);
-        uint256 until = committedUntil[provider];
+        uint256 until = committedUntil(provider);
         if (utilisation < threshold && block.timestamp < until) {
             revert FoundationDelegation_Committed(provider, utilisation, threshold, until);
         }
@@ -91,6 +101,13 @@ contract FoundationDelegation is IFoundationDelegation {
     function forwardRewards() external returns (uint256 tokens) {
         tokens = TOKEN.balanceOf(address(this));
         TOKEN.safeTransfer(foundation, tokens);
+    }
+
+    /// @inheritdoc IFoundationDelegation
+    function committedUntil(uint256 provider) public view returns (uint256) {
+        Commitment memory c = _commitments[provider];
+        bool hasLost = STAKING.tokensFor(provider, PRICED_SHARES) * BP <= c.sharePrice * (BP - MAX_LOSS_BP);
+        return hasLost ? Math.min(c.until, block.timestamp) : c.until;
     }
 
     /// @inheritdoc IFoundationDelegation

@@ -114,6 +114,21 @@ contract FoundationDelegationTest is StakeBase {
         _reclaim();
     }
 
+    function test_reclaim_afterALossOfFivePercent() public {
+        _slash(provider, 49e18);
+        _expectCommitted(0);
+        _slash(provider, 1e18);
+        assertEq(support.committedUntil(provider), vm.getBlockTimestamp());
+        _reclaim();
+    }
+
+    function test_reclaim_ignoresALossBeforeTheLatestDelegation() public {
+        _slash(provider, AMOUNT / 2);
+        vm.prank(foundation);
+        support.delegate(provider, AMOUNT, 0);
+        _expectCommitted(0);
+    }
+
     function test_delegate_renewsTheTerm() public {
         uint256 first = support.committedUntil(provider);
         skip(30 days);
