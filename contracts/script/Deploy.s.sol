@@ -42,13 +42,11 @@ import {DeploySlark} from "./DeploySlark.sol";
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
 contract Deploy is DeploySlark, DeployEras, AddressBook {
-    /// Role for suspending providers and setting their measured attributes.
-    uint64 private constant VERIFIER = 1;
-
     function run() external {
         vm.startBroadcast();
         _setUpDeployer();
         bool wasDeployed = _addr("Escrow").code.length != 0;
+        if (!wasDeployed) checkDelays();
         uint256 startBlock = block.number;
         _deployAll();
         _setUpDevnet();
@@ -57,8 +55,9 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
             _deployRewards();
             _deployGovernance();
         }
-        _transferAdmin();
+        _transferRoles();
         vm.stopBroadcast();
+        _printRoles();
         _writeAddressBook(startBlock, wasDeployed);
     }
 
@@ -164,7 +163,7 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
     ///      interrupted deployment sets up the role when it is repeated.
     function _deployArbiter(address authority) private {
         if (_addr("Arbiter").code.length != 0) return;
-        _createRole(VERIFIER, "verifier", _addr("Arbiter"));
+        _createRole(VERIFIER, _addr("Arbiter"));
         _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setSuspended.selector);
         _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setVerified.selector);
         _deployOnce(
@@ -296,16 +295,5 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         if (tokens.tokenCount() == 1) tokens.enableToken(_addr("DevDollar"), 1e8);
         SPON spon = SPON(_addr("Spon"));
         if (spon.totalSupply() == 0) spon.mint(_deployer, sponSupply());
-    }
-
-    /// @dev Transfers administration to ADMIN if that is another account.
-    function _transferAdmin() private {
-        AccessManager manager = AccessManager(_addr("AccessManager"));
-        address admin = admin(_deployer);
-        uint64 role = manager.ADMIN_ROLE();
-        (bool held,) = manager.hasRole(role, _deployer);
-        if (admin == _deployer || !held) return;
-        manager.grantRole(role, admin, 0);
-        manager.renounceRole(role, _deployer);
     }
 }

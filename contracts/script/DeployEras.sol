@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 
 import {Guardian} from "../src/governance/Guardian.sol";
@@ -18,16 +17,10 @@ import {Penalties} from "../src/rewards/Penalties.sol";
 import {RewardRules} from "../src/rewards/RewardRules.sol";
 import {StakeRewards} from "../src/rewards/StakeRewards.sol";
 import {SPON} from "../src/token/SPON.sol";
-import {Deployer} from "./Deployer.sol";
-import {Parameters} from "./Parameters.sol";
+import {DeployRoles} from "./DeployRoles.sol";
 
 /// @title  DeployEras: the contracts of rewards, penalties and votes, and their roles
-abstract contract DeployEras is Deployer, Parameters {
-    /// Roles of the AccessManager; `cli/src/commands/admin_governance.rs` hands them over.
-    uint64 private constant MINTER = 2;
-    uint64 private constant TIER_SETTER = 3;
-    uint64 private constant PAUSER = 4;
-
+abstract contract DeployEras is DeployRoles {
     /// @dev Does nothing in a market without challenges. EraManager is deployed last, so that an interrupted deployment
     ///      sets up its roles when it is repeated.
     function _deployRewards() internal {
@@ -45,9 +38,9 @@ abstract contract DeployEras is Deployer, Parameters {
         );
         _deployOnce("Penalties", type(Penalties).name, abi.encode(authority, _penaltyWiring()));
         IArbiter(_addr("Arbiter")).appoint(_addr("Penalties"));
-        _createRole(MINTER, "minter", eras);
+        _createRole(MINTER, eras);
         _allow(MINTER, "Spon", SPON.mint.selector);
-        _createRole(TIER_SETTER, "tier setter", eras);
+        _createRole(TIER_SETTER, eras);
         _allow(TIER_SETTER, "ProviderRegistry", IProviderRegistry.setTrustTier.selector);
         _allow(TIER_SETTER, "SlarkRegistry", ISlarkRegistry.setTier.selector);
         _deployOnce("EraManager", type(EraManager).name, abi.encode(_eraWiring()));
@@ -66,7 +59,7 @@ abstract contract DeployEras is Deployer, Parameters {
             type(NetworkGovernor).name,
             abi.encode(_addr("Spon"), _addr("StakingManager"), _addr("EraClock"), _addr("Timelock"), voting())
         );
-        _createRole(PAUSER, "pauser", _addr("Guardian"));
+        _createRole(PAUSER, _addr("Guardian"));
         _allow(PAUSER, "PaymentTokens", IPaymentTokens.disableToken.selector);
         _allow(PAUSER, "PaymentTokens", IPaymentTokens.enableToken.selector);
         _allow(PAUSER, "ProviderRegistry", IProviderRegistry.setAutoApproval.selector);
@@ -75,20 +68,6 @@ abstract contract DeployEras is Deployer, Parameters {
             type(Guardian).name,
             abi.encode(_addr("AccessManager"), _addr("PaymentTokens"), _addr("ProviderRegistry"), guardian(_deployer))
         );
-    }
-
-    /// @dev Governance keeps the same rights.
-    function _createRole(uint64 role, string memory label, address holder) internal {
-        AccessManager manager = AccessManager(_addr("AccessManager"));
-        manager.labelRole(role, label);
-        manager.grantRole(role, holder, 0);
-        manager.grantRole(role, admin(_deployer), 0);
-    }
-
-    function _allow(uint64 role, string memory target, bytes4 selector) internal {
-        bytes4[] memory selectors = new bytes4[](1);
-        selectors[0] = selector;
-        AccessManager(_addr("AccessManager")).setTargetFunctionRole(_addr(target), selectors, role);
     }
 
     function _penaltyWiring() private view returns (IPenalties.Wiring memory) {

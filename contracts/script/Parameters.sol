@@ -20,6 +20,22 @@ abstract contract Parameters is CommonBase {
         return vm.envOr("DEVNET", block.chainid == ANVIL);
     }
 
+    /// @notice Refuses delays that contradict each other. A devnet's judges and payments need not wait.
+    function checkDelays() internal view {
+        NetworkGovernor.Settings memory v = voting();
+        require(
+            timelockDelay() + v.votingDelay + v.votingPeriod + v.objectionPeriod < unbonding(),
+            "UNBONDING must exceed VOTING_DELAY + VOTING_PERIOD + OBJECTION_PERIOD + TIMELOCK_DELAY, "
+            "or a provider can withdraw its stake before a vote slashes it"
+        );
+        if (isDevnet()) return;
+        require(judgeDelay() > unbonding(), "JUDGE_DELAY must exceed UNBONDING, so that stakers can leave before");
+        require(
+            holdback() > 2 * slotLength(),
+            "HOLDBACK must exceed a twelfth of ERA_LENGTH, or leases are paid before downtime is reported"
+        );
+    }
+
     function addressBook() internal view returns (string memory) {
         string memory byChain = string.concat("target/deployments/", vm.toString(block.chainid), ".json");
         return vm.envOr("ADDRESS_BOOK", byChain);
@@ -41,7 +57,7 @@ abstract contract Parameters is CommonBase {
 
     /// @notice Must be longer than a slot of challenges plus the next slot, in which their result is reported.
     function holdback() internal view returns (uint40) {
-        return uint40(vm.envOr("HOLDBACK", uint256(isDevnet() ? 1 hours : 3 hours)));
+        return uint40(vm.envOr("HOLDBACK", isDevnet() ? 1 hours : Math.max(3 hours, 3 * slotLength())));
     }
 
     function confirmWindow() internal view returns (uint40) {
@@ -55,7 +71,7 @@ abstract contract Parameters is CommonBase {
 
     /// @notice Seconds between the appointment of a judge and its first possible call; longer than the unbonding time.
     function judgeDelay() internal view returns (uint256) {
-        return vm.envOr("JUDGE_DELAY", uint256(isDevnet() ? 0 : 14 days));
+        return vm.envOr("JUDGE_DELAY", isDevnet() ? 0 : Math.max(14 days, 2 * unbonding()));
     }
 
     function maxPause() internal view returns (uint40) {
@@ -185,19 +201,22 @@ abstract contract Parameters is CommonBase {
         return vm.envOr("EMISSION", 60_480e18 * eraLength() / 1 weeks);
     }
 
-    /// @notice Votes of the network: a day to read, five to vote; 10,000 SPON to propose, 2% of all SPON as quorum.
+    /// @notice Votes of the network: a day to read, three to vote, one to object; 10,000 SPON to propose, 2% of all SPON
+    ///         as quorum.
     function voting() internal view returns (NetworkGovernor.Settings memory) {
         return NetworkGovernor.Settings({
-            votingDelay: uint32(vm.envOr("VOTING_DELAY", uint256(1 days))),
-            votingPeriod: uint32(vm.envOr("VOTING_PERIOD", Math.min(5 days, unbonding()))),
+            votingDelay: uint32(vm.envOr("VOTING_DELAY", _votingDay())),
+            votingPeriod: uint32(vm.envOr("VOTING_PERIOD", 3 * _votingDay())),
             quorumBp: uint16(vm.envOr("VOTING_QUORUM", uint256(200))),
-            proposalThreshold: uint96(vm.envOr("PROPOSAL_THRESHOLD", uint256(10_000e18)))
+            proposalThreshold: uint96(vm.envOr("PROPOSAL_THRESHOLD", uint256(10_000e18))),
+            objectionPeriod: uint32(vm.envOr("OBJECTION_PERIOD", _votingDay())),
+            grace: uint32(vm.envOr("VOTING_GRACE", uint256(14 days)))
         });
     }
 
     /// @notice Seconds from the queueing of a proposal to its execution.
     function timelockDelay() internal view returns (uint256) {
-        return vm.envOr("TIMELOCK_DELAY", uint256(2 days));
+        return vm.envOr("TIMELOCK_DELAY", _votingDay());
     }
 
     /// @notice Account that may pause entry into the market.
@@ -238,5 +257,10 @@ abstract contract Parameters is CommonBase {
         uint256 standard = 3500 | (1500 << 16) | (1000 << 32) | (500 << 48) | (1000 << 64) | (1000 << 80) | (1000 << 96)
             | (500 << 112) | (100_000 << 128);
         return vm.envOr("WEIGHTS", standard);
+    }
+
+    /// @dev A day, or less with a short unbonding time: the default delays of a vote take six.
+    function _votingDay() private view returns (uint256) {
+        return Math.min(1 days, unbonding() / 7);
     }
 }

@@ -112,7 +112,7 @@ export type Problem = { code: string, message: string };
 
 export type Prompt = { id: number, purpose: string, request: { method: string; params: unknown[] }, is_taken: boolean };
 
-export type ProposalState = "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed";
+export type ProposalState = "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed" | "expired";
 
 export type PublicPort = { service: string, container_port: number, protocol: string, host: string, port: number };
 

@@ -31,8 +31,8 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
 
   for (const [days, button, action] of [
     [1, "Yes", "cast vote"],
-    [5, "Queue", "queue change"],
-    [2, "Execute", "execute change"],
+    [3, "Queue", "queue change"],
+    [1, "Execute", "execute change"],
   ]) {
     await portal.open("Stake");
     await skipDays(days);

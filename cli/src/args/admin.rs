@@ -64,6 +64,9 @@ pub(crate) enum Admin {
         /// Also give up your own roles; only a vote can return them. The guardian stays the same
         #[arg(long)]
         renounce: bool,
+        /// Hand over although proposals have not ended; they can then be executed with these rights
+        #[arg(long)]
+        keep_proposals: bool,
     },
     /// Collect the market's fees and send them to the foundation (anyone)
     ///
@@ -204,8 +207,8 @@ fn change(text: &str) -> Result<Change, String> {
 /// EIGENLAYER with EIGENLAYER_STRATEGIES and EIGENLAYER_TOKENS (none), DRAND (false) with DRAND_KEY, DRAND_GENESIS
 /// and DRAND_PERIOD (quicknet's) and DRAND_DELAY (15 s), SUBNET_VOTING (3 days), SUBNET_GRACE (7 days),
 /// SUBNET_THRESHOLD (100 bp), SUBNET_QUORUM (3000 bp), EMISSION (8,640 SPON a day), VOTING_DELAY (1 day),
-/// VOTING_PERIOD (5 days), VOTING_QUORUM (200 bp), PROPOSAL_THRESHOLD (10^22 wei), TIMELOCK_DELAY (2 days),
-/// GUARDIAN (ADMIN), ADMIN and FOUNDATION (the deployer).
+/// VOTING_PERIOD (3 days), OBJECTION_PERIOD (1 day), TIMELOCK_DELAY (1 day), VOTING_GRACE (14 days), VOTING_QUORUM
+/// (200 bp), PROPOSAL_THRESHOLD (10^22 wei), GUARDIAN (ADMIN), ADMIN and FOUNDATION (the deployer).
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -42,6 +42,12 @@ pub(crate) enum Gov {
         /// The proposal
         proposal: usize,
     },
+    /// End a proposal (its proposer before the vote, or an administrator)
+    #[command(after_help = "Examples:\n  iono gov cancel 2")]
+    Cancel {
+        /// The proposal
+        proposal: usize,
+    },
     /// All proposals, the newest first, with their changes in words and their votes
     #[command(after_help = "Examples:\n  iono gov list\n  iono gov list --json")]
     List,

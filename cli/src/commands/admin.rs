@@ -41,7 +41,9 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Rules(args) => admin_rewards::rules(context, args).await,
         Admin::Emission(args) => admin_rewards::emission(context, args).await,
         Admin::Guardian(args) => admin_governance::guardian(context, args).await,
-        Admin::HandOver { renounce } => admin_governance::hand_over(context, renounce).await,
+        Admin::HandOver { renounce, keep_proposals } => {
+            admin_governance::hand_over(context, renounce, keep_proposals).await
+        }
         Admin::Foundation(args) => admin_foundation::run(context, args).await,
         Admin::Judge(args) => admin_judge::run(context, args).await,
         Admin::Slark(args) => admin_slark::run(context, args).await,

@@ -103,6 +103,10 @@ pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
             .or_fail(ErrorKind::Setup, format_args!("cannot write {}", out.display()))?;
         context.output.note(&format!("wrote {}", out.display()));
     }
+    let logs = String::from_utf8_lossy(&output.stdout);
+    for role in logs.lines().map(str::trim).filter(|line| line.starts_with("role ")) {
+        context.output.note(role);
+    }
     let mut pairs = vec![("chain", book.chain_id.to_string()), ("deployer", key.address.to_string())];
     pairs.extend(book.contracts().iter().map(|(name, address)| (*name, address.to_string())));
     let tokens: Vec<String> = book.tokens.keys().cloned().collect();

@@ -2,11 +2,11 @@
 
 use alloy::primitives::Address;
 use iono_bindings::{IAccessManager, IGuardian};
-use iono_client::Result;
 use iono_client::chain::CallContext;
 use iono_client::eras::deployed;
 use iono_client::governance::ROLES;
 use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Error, ErrorKind, Result};
 use serde::Serialize;
 
 use super::sent::send_only;
@@ -68,7 +68,7 @@ struct HandedOver {
 }
 
 /// Can be repeated after an interruption: the administrator's role is the last that the account gives up.
-pub(super) async fn hand_over(context: &Context, renounce: bool) -> Result<Report> {
+pub(super) async fn hand_over(context: &Context, renounce: bool, keep_proposals: bool) -> Result<Report> {
     let chain = context.chain().await?;
     let (timelock, at) = (deployed(chain.book.timelock)?, chain.book.access_manager);
     let (manager, sender) = (IAccessManager::new(at, &chain.rpc), context.sender().await?);
@@ -85,10 +85,24 @@ pub(super) async fn hand_over(context: &Context, renounce: bool) -> Result<Repor
             renounced.push(Step::new("revoke_role", format!("give up the role of the {name}"), at, &call));
         }
     }
+    if !steps.is_empty() && !keep_proposals {
+        refuse_open_proposals(context).await?;
+    }
     steps.extend(renounced.into_iter().rev());
     let sent = sender.send_each(steps).await?;
     sender.finish()?;
     let own = if renounce { "you have given up your roles" } else { "your own rights stay until --renounce" };
     let result = HandedOver { timelock, renounced: renounce, transactions: sent };
     Ok(Report::new(&result, format!("votes govern the network; {own}; the guardian stays")))
+}
+
+/// A proposal may have passed without notice while votes decided nothing.
+async fn refuse_open_proposals(context: &Context) -> Result<()> {
+    let proposals = context.client().await?.governance().await?.proposals().await?;
+    let Some(open) = proposals.iter().find(|proposal| !proposal.state.has_ended()) else { return Ok(()) };
+    let number = open.proposal;
+    let what = format!("proposal {number} has not ended, and could be executed after the hand-over");
+    Err(Error::new(ErrorKind::Refused, what).hint(format!(
+        "read it with `iono gov list`; then run `iono gov cancel {number}`, or add --keep-proposals"
+    )))
 }

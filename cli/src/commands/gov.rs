@@ -20,6 +20,7 @@ pub(crate) async fn run(context: &Context, args: Gov) -> Result<Report> {
         Gov::Vote { proposal, choice } => governance.vote(proposal, choice.into()).await?,
         Gov::Queue { proposal } => governance.queue(proposal).await?,
         Gov::Execute { proposal } => governance.execute(proposal).await?,
+        Gov::Cancel { proposal } => governance.cancel(proposal).await?,
     };
     Ok(Report::new(&changed, describe(&changed.proposal)))
 }

@@ -24,6 +24,8 @@ async fn a_market_is_deployed_once() {
         command.env("FOUNDRY_BROADCAST", admin.path("broadcast")).env("FOUNDRY_OFFLINE", "true");
         let run = run(command.output().unwrap());
         assert_eq!(run.code, 0, "{}", run.stderr);
+        let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
+        assert!(run.stderr.contains(&minters), "{}", run.stderr);
         AddressBook::load(&out).unwrap()
     };
 

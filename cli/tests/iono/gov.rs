@@ -27,13 +27,27 @@ fn propose<'a>(title: &'a str, commands: &[&'a str]) -> Vec<&'a str> {
     [&["gov", "propose", "--title", title], commands].concat()
 }
 
+/// Proposes to mint, which `iono` would refuse.
+async fn propose_to_mint(devnet: &Devnet, description: &str) {
+    let ann = devnet.anvil.key(7);
+    let mint = IDevDollar::mintCall { to: ann.address(), amount: U256::from(7) };
+    let call = INetworkGovernor::proposeWithParamsCall {
+        targets: vec![devnet.book.spon],
+        values: vec![U256::ZERO],
+        calldatas: vec![mint.abi_encode().into()],
+        description: description.to_owned(),
+        params: vec![U256::ONE].abi_encode().into(),
+    };
+    devnet.send(&ann, devnet.book.network_governor.unwrap(), call).await.unwrap();
+}
+
 async fn pass(devnet: &Devnet, voter: &Person, proposal: &str) {
     devnet.anvil.advance(DAY + 1).await.unwrap();
     assert_eq!(voter.json(&["gov", "vote", proposal, "yes"])["votes"], "3000000");
-    devnet.anvil.advance(5 * DAY).await.unwrap();
+    devnet.anvil.advance(3 * DAY).await.unwrap();
     assert_eq!(voter.json(&["gov", "queue", proposal])["state"], "queued");
     assert!(voter.fails(5, &["gov", "execute", proposal]).contains("delay"));
-    devnet.anvil.advance(2 * DAY).await.unwrap();
+    devnet.anvil.advance(DAY).await.unwrap();
     assert_eq!(voter.json(&["gov", "execute", proposal])["state"], "executed");
 }
 
@@ -127,18 +141,35 @@ async fn voters_read_what_would_be_executed() {
     }
     ann.fails(7, &["gov", "vote", "0", "yes"]);
 
-    let mint = IDevDollar::mintCall { to: ann.address(), amount: U256::from(7) };
-    let disguised = INetworkGovernor::proposeWithParamsCall {
-        targets: vec![devnet.book.spon],
-        values: vec![U256::ZERO],
-        calldatas: vec![mint.abi_encode().into()],
-        description: "Ann's fees\nchange  lower fees\x1b[8m".to_owned(),
-        params: vec![U256::ONE].abi_encode().into(),
-    };
-    devnet.send(&devnet.anvil.key(7), devnet.book.network_governor.unwrap(), disguised).await.unwrap();
+    propose_to_mint(&devnet, "Ann's fees\nchange  lower fees\x1b[8m").await;
     let text = ann.run(&["gov", "list"]).stdout;
     assert!(
         text.contains(r"Ann's fees\nchange  lower fees\u{1b}[8m") && text.contains("UNKNOWN call"),
         "{text}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn proposals_from_before_the_hand_over_do_not_take_over() {
+    let devnet = quick_market().await;
+    let (admin, (ann, bob)) = (Person::admin(&devnet), voters(&devnet).await);
+    for title in ["First", "Second"] {
+        propose_to_mint(&devnet, title).await;
+    }
+    // An hour before the end of the vote.
+    devnet.anvil.advance(4 * DAY - 3_600).await.unwrap();
+    ann.json(&["gov", "vote", "1", "yes"]);
+    devnet.anvil.advance(7_200).await.unwrap();
+    let list = ann.json(&["gov", "list"]);
+    assert_eq!((&list[0]["state"], &list[1]["state"]), (&json!("defeated"), &json!("open")));
+    assert!(list[1]["status"].as_str().unwrap().ends_with("only for votes against"), "{list}");
+    assert!(bob.fails(5, &["gov", "vote", "1", "yes"]).contains("only votes against"));
+    assert!(admin.fails(5, &["admin", "hand-over"]).contains("proposal 1 has not ended"));
+    devnet.anvil.advance(16 * DAY).await.unwrap();
+    assert_eq!(ann.json(&["gov", "list"])[1]["state"], "expired");
+
+    propose_to_mint(&devnet, "Third").await;
+    assert!(bob.fails(5, &["gov", "cancel", "3"]).contains("cannot cancel"));
+    assert_eq!(admin.json(&["gov", "cancel", "3"])["state"], "cancelled");
+    admin.json(&["admin", "hand-over"]);
 }

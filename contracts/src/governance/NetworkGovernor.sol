@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
 import {Governor} from "@openzeppelin/contracts/governance/Governor.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
-import {GovernorCountingSimple} from "@openzeppelin/contracts/governance/extensions/GovernorCountingSimple.sol";
 import {GovernorTimelockControl} from "@openzeppelin/contracts/governance/extensions/GovernorTimelockControl.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
@@ -12,24 +12,30 @@ import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {BP} from "../lib/Bill.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {SPON} from "../token/SPON.sol";
+import {ObjectionPeriod} from "./ObjectionPeriod.sol";
 
 /// @title  NetworkGovernor: OpenZeppelin's Governor, in which SPON that is staked with providers votes (SP-52)
 /// @notice Stakes have no total per account, so a voter names its pools: `params` is abi.encode(uint256[]) of ascending
 ///         provider ids. Shares count that it held when the snapshot's era began and still holds, at their present
-///         value. A vote is not longer than the unbonding time, so no token votes twice. Other settings require a new
-///         governor, which a vote makes the timelock's proposer.
-contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
+///         value. A vote is not longer than the unbonding time, so no token votes twice. Proposals expire, and an
+///         administrator can cancel them: one that passed while votes decided nothing cannot take over later. Other
+///         settings require a new governor, which a vote makes the timelock's proposer.
+contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
     struct Settings {
         uint32 votingDelay; // seconds
         uint32 votingPeriod; // seconds
         uint16 quorumBp; // of SPON's supply; votes for a proposal and abstentions count
         uint96 proposalThreshold; // wei
+        uint32 objectionPeriod; // seconds
+        uint32 grace; // seconds in which a proposal that passed can be queued, and one that is ready can be executed
     }
 
     error NetworkGovernor_BadSettings();
     error NetworkGovernor_UnsortedPools();
     /// Refused, so that an account that named no pools can vote again.
     error NetworkGovernor_NoVotes(address voter);
+
+    uint64 private constant ADMIN_ROLE = 0;
 
     SPON private immutable TOKEN;
     IStakingManager private immutable STAKING;
@@ -42,7 +48,8 @@ contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
         Governor("Ionosphere")
         GovernorTimelockControl(timelock_)
     {
-        if (s.votingPeriod == 0 || s.votingPeriod > staking.unbondingTime() || s.quorumBp == 0 || s.quorumBp > BP) {
+        bool isTooLong = uint256(s.votingPeriod) + s.objectionPeriod > staking.unbondingTime();
+        if (s.votingPeriod == 0 || isTooLong || s.grace == 0 || s.quorumBp == 0 || s.quorumBp > BP) {
             revert NetworkGovernor_BadSettings();
         }
         (TOKEN, STAKING, GENESIS, ERA_LENGTH) = (token, staking, eras.GENESIS(), eras.LENGTH());
@@ -84,12 +91,28 @@ contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
         return _settings.votingPeriod;
     }
 
+    function objectionPeriod() public view override returns (uint256) {
+        return _settings.objectionPeriod;
+    }
+
     function proposalThreshold() public view override returns (uint256) {
         return _settings.proposalThreshold;
     }
 
     function quorum(uint256 timepoint) public view override returns (uint256) {
         return TOKEN.getPastTotalSupply(timepoint) * _settings.quorumBp / BP;
+    }
+
+    function state(uint256 id) public view override(Governor, GovernorTimelockControl) returns (ProposalState current) {
+        current = super.state(id);
+        if (current != ProposalState.Succeeded && current != ProposalState.Queued) return current;
+        uint256 since = current == ProposalState.Queued ? proposalEta(id) : proposalDeadline(id);
+        if (clock() > since + _settings.grace) return ProposalState.Expired;
+    }
+
+    function _validateCancel(uint256 id, address caller) internal view override returns (bool) {
+        (bool isAdmin,) = IAccessManager(TOKEN.authority()).hasRole(ADMIN_ROLE, caller);
+        return isAdmin || super._validateCancel(id, caller);
     }
 
     function _getVotes(address account, uint256 timepoint, bytes memory params)
@@ -111,7 +134,7 @@ contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
 
     function _countVote(uint256 id, address account, uint8 support, uint256 weight, bytes memory params)
         internal
-        override(Governor, GovernorCountingSimple)
+        override(Governor, ObjectionPeriod)
         returns (uint256)
     {
         if (weight == 0) revert NetworkGovernor_NoVotes(account);
@@ -120,8 +143,8 @@ contract NetworkGovernor is GovernorCountingSimple, GovernorTimelockControl {
 
     // ---------------------------------------------------------------- overrides that Solidity requires
 
-    function state(uint256 id) public view override(Governor, GovernorTimelockControl) returns (ProposalState) {
-        return super.state(id);
+    function proposalDeadline(uint256 id) public view override(Governor, ObjectionPeriod) returns (uint256) {
+        return super.proposalDeadline(id);
     }
 
     function proposalNeedsQueuing(uint256 id) public view override(Governor, GovernorTimelockControl) returns (bool) {

@@ -5,6 +5,7 @@ import {IGovernor} from "@openzeppelin/contracts/governance/IGovernor.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 
 import {NetworkGovernor} from "../../src/governance/NetworkGovernor.sol";
+import {ObjectionPeriod} from "../../src/governance/ObjectionPeriod.sol";
 import {IEscrow} from "../../src/interfaces/IEscrow.sol";
 import {IGuardian} from "../../src/interfaces/IGuardian.sol";
 import {TokenWord} from "../../src/lib/TokenWord.sol";
@@ -13,6 +14,9 @@ import {EraBase} from "../rewards/EraBase.sol";
 
 /// Alice has 3% of all SPON staked, Bob 1%; the quorum is 2%. Each proposal switches auto-approval off.
 contract GovernanceTest is EraBase {
+    uint256 private constant OBJECTIONS = 1 days;
+    uint256 private constant GRACE = 14 days;
+
     NetworkGovernor private votes;
     IGuardian private guardian;
     address[] private targets;
@@ -37,10 +41,8 @@ contract GovernanceTest is EraBase {
     }
 
     function makeGovernor(address timelock, uint256 period, uint256 quorum) public returns (address) {
-        return
-            Built.make(
-                "NetworkGovernor", abi.encode(spon, staking, clock, timelock, 1 hours, period, quorum, 10_000e18)
-            );
+        bytes memory settings = abi.encode(1 hours, period, quorum, 10_000e18, OBJECTIONS, GRACE);
+        return Built.make("NetworkGovernor", bytes.concat(abi.encode(spon, staking, clock, timelock), settings));
     }
 
     function _propose() private returns (uint256 id) {
@@ -54,16 +56,33 @@ contract GovernanceTest is EraBase {
         return votes.castVoteWithReasonAndParams(id, support, "", pools);
     }
 
+    function _assertState(uint256 id, IGovernor.ProposalState expected) private view {
+        assertEq(uint256(votes.state(id)), uint256(expected));
+    }
+
+    function _queue() private {
+        votes.queue(targets, new uint256[](1), calls, keccak256(""));
+    }
+
+    function _execute() private {
+        votes.execute(targets, new uint256[](1), calls, keccak256(""));
+    }
+
+    function _cancel(address caller) private {
+        vm.prank(caller);
+        votes.cancel(targets, new uint256[](1), calls, keccak256(""));
+    }
+
     function test_SP52_aMajorityDecidesAfterTheTimelock() public {
         uint256 id = _propose();
         assertEq(_cast(id, alice, 1), 300_000e18);
         _cast(id, bob, 0);
         skip(5 days);
-        votes.queue(targets, new uint256[](1), calls, keccak256(""));
+        _queue();
         vm.expectPartialRevert(TimelockController.TimelockUnexpectedOperationState.selector);
-        votes.execute(targets, new uint256[](1), calls, keccak256(""));
+        _execute();
         skip(2 days);
-        votes.execute(targets, new uint256[](1), calls, keccak256(""));
+        _execute();
         assertFalse(registry.autoApproval());
     }
 
@@ -71,7 +90,102 @@ contract GovernanceTest is EraBase {
         uint256 id = _propose();
         _cast(id, bob, 1);
         skip(5 days);
-        assertEq(uint256(votes.state(id)), uint256(IGovernor.ProposalState.Defeated));
+        _assertState(id, IGovernor.ProposalState.Defeated);
+    }
+
+    function test_aMajorityOfTheLastSecondCanBeAnswered() public {
+        _delegate(stranger, 400_000e18);
+        _nextEra();
+        uint256 id = _propose();
+        uint256 end = votes.proposalDeadline(id);
+        vm.warp(end);
+        vm.expectEmit(address(votes));
+        emit ObjectionPeriod.ProposalExtended(id, uint64(end + OBJECTIONS));
+        _cast(id, alice, 1);
+        vm.warp(end + OBJECTIONS);
+        for (uint8 support = 1; support <= 2; ++support) {
+            vm.expectPartialRevert(ObjectionPeriod.NetworkGovernor_OnlyVotesAgainst.selector);
+            _cast(id, bob, support);
+        }
+        _cast(id, stranger, 0);
+        skip(1);
+        _assertState(id, IGovernor.ProposalState.Defeated);
+    }
+
+    /// Votes of any weights and kinds, at any times.
+    /// forge-config: default.fuzz.runs = 64
+    function testFuzz_whatSucceedsWasPassingForTheObjectionPeriod(uint256 seed) public {
+        for (uint160 voter = 1000; voter < 1008; ++voter) {
+            _delegate(address(voter), (1 + uint256(keccak256(abi.encode(seed, voter))) % 200_000) * 1e18);
+        }
+        _nextEra();
+        uint256 id = _propose();
+        (uint256 end, uint256 lastNotPassing) = (votes.proposalDeadline(id), 0);
+        skip(3 days);
+        for (uint160 voter = 1000; voter < 1008; ++voter) {
+            seed = uint256(keccak256(abi.encode(seed)));
+            skip(seed % 16 hours);
+            if (votes.state(id) != IGovernor.ProposalState.Active) break;
+            (uint256 no, uint256 yes, uint256 abstain) = votes.proposalVotes(id);
+            bool isPassing = yes > no && yes + abstain >= votes.quorum(votes.proposalSnapshot(id));
+            if (!isPassing) lastNotPassing = vm.getBlockTimestamp();
+            _cast(id, address(voter), vm.getBlockTimestamp() > end ? 0 : uint8((seed >> 128) % 3));
+        }
+        uint256 deadline = votes.proposalDeadline(id);
+        assertLe(deadline, end + OBJECTIONS);
+        vm.warp(deadline + 1);
+        if (votes.state(id) == IGovernor.ProposalState.Succeeded) assertGe(deadline, lastNotPassing + OBJECTIONS);
+    }
+
+    function test_aLateVoteForWhatPassesAlreadyExtendsNothing() public {
+        uint256 id = _propose();
+        uint256 end = votes.proposalDeadline(id);
+        _cast(id, alice, 1);
+        vm.warp(end);
+        _cast(id, bob, 1);
+        assertEq(votes.proposalDeadline(id), end);
+    }
+
+    function test_proposalsExpire() public {
+        uint256 id = _propose();
+        _cast(id, alice, 1);
+        vm.warp(votes.proposalDeadline(id) + GRACE);
+        uint256 state = vm.snapshotState();
+        skip(1);
+        _assertState(id, IGovernor.ProposalState.Expired);
+        vm.expectPartialRevert(IGovernor.GovernorUnexpectedProposalState.selector);
+        _queue();
+
+        vm.revertToState(state);
+        _queue();
+        vm.warp(votes.proposalEta(id) + GRACE);
+        _assertState(id, IGovernor.ProposalState.Queued);
+        skip(1);
+        vm.expectPartialRevert(IGovernor.GovernorUnexpectedProposalState.selector);
+        _execute();
+    }
+
+    function test_anAdministratorCancelsUntilTheExecution() public {
+        uint256 id = _propose();
+        _cast(id, alice, 1);
+        skip(5 days);
+        _queue();
+        skip(2 days);
+        address[2] memory others = [bob, keeper]; // the proposer and the guardian
+        for (uint256 i; i < others.length; ++i) {
+            vm.expectPartialRevert(IGovernor.GovernorUnableToCancel.selector);
+            _cancel(others[i]);
+        }
+        _cancel(governor);
+        vm.expectPartialRevert(IGovernor.GovernorUnexpectedProposalState.selector);
+        _execute();
+    }
+
+    function test_theProposerCancelsBeforeTheVote() public {
+        vm.prank(bob);
+        uint256 id = votes.proposeWithParams(targets, new uint256[](1), calls, "", pools);
+        _cancel(bob);
+        _assertState(id, IGovernor.ProposalState.Canceled);
     }
 
     function test_proposersNeedStake() public {
@@ -103,7 +217,7 @@ contract GovernanceTest is EraBase {
     }
 
     function test_settingsHaveBounds() public {
-        uint24[2][4] memory table = [[uint24(0), 1], [7 days + 1, 1], [1 days, 0], [1 days, 10_001]];
+        uint24[2][4] memory table = [[uint24(0), 1], [6 days + 1, 1], [1 days, 0], [1 days, 10_001]];
         for (uint256 i; i < table.length; ++i) {
             vm.expectRevert(NetworkGovernor.NetworkGovernor_BadSettings.selector);
             this.makeGovernor(bob, table[i][0], table[i][1]);

@@ -16,8 +16,10 @@ alloy::sol! {
 
         error GovernorAlreadyCastVote(address voter);
         error GovernorInsufficientProposerVotes(address proposer, uint256 votes, uint256 threshold);
+        error GovernorUnableToCancel(uint256 id, address account);
         error GovernorUnexpectedProposalState(uint256 id, uint8 current, bytes32 expected);
         error NetworkGovernor_NoVotes(address voter);
+        error NetworkGovernor_OnlyVotesAgainst(uint256 id);
         error TimelockUnexpectedOperationState(bytes32 operation, bytes32 expected);
 
         function proposeWithParams(
@@ -29,7 +31,10 @@ alloy::sol! {
             external returns (uint256);
         function execute(address[] targets, uint256[] values, bytes[] calldatas, bytes32 descriptionHash)
             external payable returns (uint256);
+        function cancel(address[] targets, uint256[] values, bytes[] calldatas, bytes32 descriptionHash)
+            external returns (uint256);
         function state(uint256 id) external view returns (uint8);
+        function proposalDeadline(uint256 id) external view returns (uint256);
         function proposalVotes(uint256 id) external view returns (uint256 no, uint256 yes, uint256 abstain);
         function proposalEta(uint256 id) external view returns (uint256);
         function quorum(uint256 timepoint) external view returns (uint256);

@@ -168,6 +168,11 @@ impl Governance {
         self.advance::<INetworkGovernor::executeCall>("execute", number).await
     }
 
+    /// Ends a proposal. Its proposer can before the vote, an administrator until it is executed.
+    pub async fn cancel(&self, number: usize) -> Result<ProposalChanged> {
+        self.advance::<INetworkGovernor::cancelCall>("cancel", number).await
+    }
+
     async fn advance<C>(&self, name: &'static str, number: usize) -> Result<ProposalChanged>
     where
         C: SolCall + From<(Vec<Address>, Vec<U256>, Vec<Bytes>, B256)>,
@@ -218,6 +223,9 @@ impl Governance {
         let left = format_span(until.unwrap_or(now).saturating_sub(now));
         let (status, block) = match state {
             State::Pending => (format!("the vote begins in {left}"), PRESENT),
+            State::Open if created.voteEnd < U256::from(now) => {
+                (format!("open for {left}, only for votes against"), PRESENT)
+            }
             State::Open => (format!("open for {left}"), PRESENT),
             State::Passed => ("passed; anyone can queue it".to_owned(), PRESENT),
             State::Queued => (format!("passed; it can be executed in {left}"), PRESENT),
@@ -225,6 +233,7 @@ impl Governance {
             State::Cancelled => ("cancelled".to_owned(), proposal.block),
             State::Defeated => ("defeated".to_owned(), proposal.block),
             State::Executed => ("executed".to_owned(), proposal.block),
+            State::Expired => ("passed, but expired before it was executed".to_owned(), proposal.block),
         };
         Ok(NetworkProposal {
             proposal: proposal.number,

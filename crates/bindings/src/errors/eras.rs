@@ -56,6 +56,10 @@ pub(super) fn governor(error: &INetworkGovernor::INetworkGovernorErrors) -> Opti
             let [has, needs] = [e.votes, e.threshold].map(|wei| format_decimal(wei, 18));
             (format!("a proposer needs the votes of {needs} SPON, and {} has {has}", e.proposer), STAKE_HINT)
         }
+        E::GovernorUnableToCancel(e) => (
+            format!("{} cannot cancel this proposal", e.account),
+            "its proposer can before the vote, and an administrator can unless the governor is of release 6f3f8b0",
+        ),
         E::GovernorUnexpectedProposalState(e) if e.expected.is_zero() => {
             ("the same proposal was made before".to_owned(), "give it another title")
         }
@@ -63,6 +67,9 @@ pub(super) fn governor(error: &INetworkGovernor::INetworkGovernorErrors) -> Opti
             ("the proposal's state does not allow this".to_owned(), "`iono gov list` shows what comes next")
         }
         E::NetworkGovernor_NoVotes(e) => (format!("{} has no votes on this proposal", e.voter), STAKE_HINT),
+        E::NetworkGovernor_OnlyVotesAgainst(_) => {
+            ("the vote was extended for objections, and takes only votes against".to_owned(), "")
+        }
         E::TimelockUnexpectedOperationState(_) => (
             "the proposal has not waited for the timelock's delay".to_owned(),
             "`iono gov list` shows what comes next",

@@ -49,6 +49,16 @@ pub enum State {
     Ready,
     /// Its calls were made.
     Executed,
+    /// It passed, but was not queued or executed in time.
+    Expired,
+}
+
+impl State {
+    /// Whether the proposal's calls can no longer be made.
+    #[must_use]
+    pub fn has_ended(self) -> bool {
+        matches!(self, Self::Cancelled | Self::Defeated | Self::Executed | Self::Expired)
+    }
 }
 
 pub(super) struct Proposal {
@@ -86,11 +96,14 @@ impl Proposal {
 
     /// Its state, and the unix time at which that ends by itself.
     pub(super) async fn state(&self, governor: &Governor, now: u64) -> Result<(State, Option<u64>)> {
-        let ProposalCreated { id, voteStart: start, voteEnd: end, .. } = self.created;
+        let ProposalCreated { id, voteStart: start, .. } = self.created;
         // The numbers of OpenZeppelin's `ProposalState`.
         Ok(match governor.state(id).call().await.or_call("cannot read a proposal")? {
             0 => (State::Pending, Some(start.saturating_to())),
-            1 => (State::Open, Some(end.saturating_to())),
+            1 => {
+                let end = governor.proposalDeadline(id).call().await.or_call("cannot read a proposal")?;
+                (State::Open, Some(end.saturating_to()))
+            }
             3 => (State::Defeated, None),
             4 => (State::Passed, None),
             5 => {
@@ -100,6 +113,7 @@ impl Proposal {
                     _ => (State::Ready, None),
                 }
             }
+            6 => (State::Expired, None),
             7 => (State::Executed, None),
             _ => (State::Cancelled, None),
         })

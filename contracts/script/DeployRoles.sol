@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
+import {console} from "forge-std/console.sol";
+
+import {IGuardian} from "../src/interfaces/IGuardian.sol";
+import {Deployer} from "./Deployer.sol";
+import {Parameters} from "./Parameters.sol";
+
+/// @title  DeployRoles: creates the roles of the AccessManager, and moves the deployer's to ADMIN
+abstract contract DeployRoles is Deployer, Parameters {
+    /// `ROLES` in crates/client has the same numbers and names.
+    uint64 private constant ADMINISTRATOR = 0;
+    /// Suspends providers and sets their measured attributes.
+    uint64 internal constant VERIFIER = 1;
+    uint64 internal constant MINTER = 2;
+    uint64 internal constant TIER_SETTER = 3;
+    uint64 internal constant PAUSER = 4;
+
+    /// @dev Governance keeps the same rights.
+    function _createRole(uint64 role, address holder) internal {
+        AccessManager manager = _manager();
+        manager.labelRole(role, _nameOf(role));
+        manager.grantRole(role, holder, 0);
+        manager.grantRole(role, admin(_deployer), 0);
+    }
+
+    function _allow(uint64 role, string memory target, bytes4 selector) internal {
+        bytes4[] memory selectors = new bytes4[](1);
+        selectors[0] = selector;
+        _manager().setTargetFunctionRole(_addr(target), selectors, role);
+    }
+
+    /// @dev Does nothing unless ADMIN is another account. The administrator's role moves last, so that an interrupted
+    ///      deployment can be repeated. A deployer that gave up only that role earlier gives up the others now.
+    function _transferRoles() internal {
+        address successor = admin(_deployer);
+        if (successor == _deployer) return;
+        bool governs = _has(ADMINISTRATOR, _deployer);
+        if (governs && _guardian() == _deployer && guardian(_deployer) != _deployer) {
+            IGuardian(_addr("Guardian")).setGuardian(guardian(_deployer));
+        }
+        AccessManager manager = _manager();
+        for (uint64 i; i <= PAUSER; ++i) {
+            uint64 role = PAUSER - i;
+            if (!_has(role, _deployer)) continue;
+            if (governs) manager.grantRole(role, successor, 0);
+            manager.renounceRole(role, _deployer);
+        }
+    }
+
+    /// @dev `iono admin deploy` shows the lines that begin with "role". The AccessManager cannot list its members, so
+    ///      accounts that governance added are missing.
+    function _printRoles() internal view {
+        string[4] memory contracts = ["Timelock", "Arbiter", "EraManager", "Guardian"];
+        for (uint64 role; role <= PAUSER; ++role) {
+            string memory line = string.concat("role ", _nameOf(role), ":");
+            if (_has(role, _deployer)) line = string.concat(line, " ", _describe(_deployer));
+            address successor = admin(_deployer);
+            if (successor != _deployer && _has(role, successor)) line = string.concat(line, " ", _describe(successor));
+            for (uint256 i; i < contracts.length; ++i) {
+                if (_has(role, _addr(contracts[i]))) line = string.concat(line, " ", contracts[i]);
+            }
+            console.log(line);
+        }
+        if (_guardian() != address(0)) console.log("role guardian:", _describe(_guardian()));
+    }
+
+    function _describe(address account) private view returns (string memory) {
+        return string.concat(vm.toString(account), account == _deployer ? " (the deployer)" : "");
+    }
+
+    /// @return zero in a market without a guardian
+    function _guardian() private view returns (address) {
+        address deployed = _addr("Guardian");
+        return deployed.code.length == 0 ? address(0) : IGuardian(deployed).guardian();
+    }
+
+    function _has(uint64 role, address account) private view returns (bool held) {
+        (held,) = _manager().hasRole(role, account);
+    }
+
+    function _manager() private view returns (AccessManager) {
+        return AccessManager(_addr("AccessManager"));
+    }
+
+    function _nameOf(uint64 role) private pure returns (string memory) {
+        return ["administrator", "verifier", "minter", "tier setter", "pauser"][role];
+    }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
+import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
+import {Test} from "forge-std/Test.sol";
+
+import {IGuardian} from "../../src/interfaces/IGuardian.sol";
+import {SPON} from "../../src/token/SPON.sol";
+
+/// @title  Deploy: the script refuses contradicting delays, and leaves the deployer without rights
+/// @notice All tests share the process's environment, so this is a single one.
+contract DeployTest is Test {
+    string private constant BOOK = "target/deploy-test/addresses.json";
+
+    address private script = makeAddr("script");
+    address private admin = makeAddr("admin");
+
+    function test_delaysAndRoles() public {
+        vm.warp(1_800_000_000);
+        vm.etch(script, vm.getDeployedCode("out/Deploy.s.sol/Deploy.json"));
+        vm.setEnv("ADDRESS_BOOK", BOOK);
+        vm.setEnv("DEVNET", "false");
+        _assertRefused("VOTING_PERIOD", 4 days, 3 days);
+        _assertRefused("JUDGE_DELAY", 7 days, 7 days + 1);
+        _assertRefused("HOLDBACK", 2 hours, 2 hours + 1);
+
+        address deployer = tx.origin;
+        _deploy(deployer);
+        _assertRoles(deployer, true);
+        uint256 state = vm.snapshotState();
+        _deploy(admin);
+        _assertRoles(deployer, false);
+        _assertRoles(admin, true);
+        assertEq(IGuardian(_at(".guardian")).guardian(), admin);
+        SPON spon = SPON(_at(".spon"));
+        vm.expectRevert(abi.encodeWithSelector(IAccessManaged.AccessManagedUnauthorized.selector, deployer));
+        vm.prank(deployer);
+        spon.mint(deployer, 1);
+
+        // A deployer that has given up the administrator's role alone.
+        vm.revertToState(state);
+        IAccessManager manager = IAccessManager(_at(".accessManager"));
+        vm.prank(deployer);
+        manager.renounceRole(0, deployer);
+        _deploy(admin);
+        _assertRoles(deployer, false);
+    }
+
+    function _assertRefused(string memory name, uint256 refused, uint256 accepted) private {
+        vm.setEnv(name, vm.toString(refused));
+        (bool ok, bytes memory reason) = script.call(abi.encodeWithSignature("run()"));
+        vm.stopBroadcast();
+        assertTrue(!ok && vm.contains(vm.toString(reason), vm.replace(vm.toString(bytes(name)), "0x", "")), name);
+        vm.setEnv(name, vm.toString(accepted));
+    }
+
+    function _deploy(address governor) private {
+        vm.setEnv("ADMIN", vm.toString(governor));
+        (bool ok,) = script.call(abi.encodeWithSignature("run()"));
+        assertTrue(ok, "deployment");
+    }
+
+    function _assertRoles(address account, bool expected) private view {
+        for (uint64 role; role <= 4; ++role) {
+            (bool held,) = IAccessManager(_at(".accessManager")).hasRole(role, account);
+            assertEq(held, expected);
+        }
+    }
+
+    function _at(string memory key) private view returns (address) {
+        return vm.parseJsonAddress(vm.readFile(BOOK), key);
+    }
+}
