@@ -5,6 +5,7 @@ mod admin_deploy;
 mod admin_foundation;
 mod admin_governance;
 mod admin_judge;
+mod admin_limits;
 mod admin_rewards;
 mod admin_slark;
 mod admin_terms;

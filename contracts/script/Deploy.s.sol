@@ -166,11 +166,10 @@ contract Deploy is DeploySlark, DeployEras, AddressBook {
         _createRole(VERIFIER, _addr("Arbiter"));
         _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setSuspended.selector);
         _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.setVerified.selector);
-        _deployOnce(
-            "Arbiter",
-            type(Arbiter).name,
-            abi.encode(authority, _addr("LeaseBook"), _addr("StakingManager"), _addr("ProviderRegistry"), judgeDelay())
-        );
+        _allow(VERIFIER, "ProviderRegistry", ProviderRegistry.barUntil.selector);
+        bytes memory targets = abi.encode(_addr("LeaseBook"), _addr("StakingManager"), _addr("ProviderRegistry"));
+        bytes memory rules = abi.encode(judgeDelay(), _addr("EraClock"), slashLimit());
+        _deployOnce("Arbiter", type(Arbiter).name, bytes.concat(abi.encode(authority), targets, rules));
     }
 
     function _deployLens() private {

@@ -6,8 +6,8 @@ import {TimelockController} from "@openzeppelin/contracts/governance/TimelockCon
 import {Guardian} from "../src/governance/Guardian.sol";
 import {NetworkGovernor} from "../src/governance/NetworkGovernor.sol";
 import {IArbiter} from "../src/interfaces/IArbiter.sol";
+import {IEntryPause} from "../src/interfaces/IEntryPause.sol";
 import {IEraManager} from "../src/interfaces/IEraManager.sol";
-import {IPaymentTokens} from "../src/interfaces/IPaymentTokens.sol";
 import {IPenalties} from "../src/interfaces/IPenalties.sol";
 import {IProviderRegistry} from "../src/interfaces/IProviderRegistry.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
@@ -60,13 +60,12 @@ abstract contract DeployEras is DeployRoles {
             abi.encode(_addr("Spon"), _addr("StakingManager"), _addr("EraClock"), _addr("Timelock"), voting())
         );
         _createRole(PAUSER, _addr("Guardian"));
-        _allow(PAUSER, "PaymentTokens", IPaymentTokens.disableToken.selector);
-        _allow(PAUSER, "PaymentTokens", IPaymentTokens.enableToken.selector);
-        _allow(PAUSER, "ProviderRegistry", IProviderRegistry.setAutoApproval.selector);
+        _allow(PAUSER, "PaymentTokens", IEntryPause.setEntryPaused.selector);
+        _allow(PAUSER, "ProviderRegistry", IEntryPause.setEntryPaused.selector);
+        _allow(PAUSER, "Arbiter", IArbiter.setFrozen.selector);
+        bytes memory paused = abi.encode(_addr("AccessManager"), _addr("PaymentTokens"), _addr("ProviderRegistry"));
         _deployOnce(
-            "Guardian",
-            type(Guardian).name,
-            abi.encode(_addr("AccessManager"), _addr("PaymentTokens"), _addr("ProviderRegistry"), guardian(_deployer))
+            "Guardian", type(Guardian).name, bytes.concat(paused, abi.encode(guardian(_deployer), _addr("Arbiter")))
         );
     }
 

@@ -12,7 +12,7 @@ import {Parameters} from "./Parameters.sol";
 abstract contract DeployRoles is Deployer, Parameters {
     /// `ROLES` in crates/client has the same numbers and names.
     uint64 private constant ADMINISTRATOR = 0;
-    /// Suspends providers and sets their measured attributes.
+    /// Suspends and bars providers, and sets their measured attributes.
     uint64 internal constant VERIFIER = 1;
     uint64 internal constant MINTER = 2;
     uint64 internal constant TIER_SETTER = 3;

@@ -34,7 +34,9 @@ abstract contract DeploySlark is Deployer, Parameters {
                     licenses: _addr("SlarkLicense"),
                     responseEras: responseEras(),
                     capacity: slarkCapacity()
-                })
+                }),
+                slarkMinOperators(),
+                slarkMinWeight()
             )
         );
         Arbiter(_addr("Arbiter")).appoint(manager);

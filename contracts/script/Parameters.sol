@@ -74,6 +74,11 @@ abstract contract Parameters is CommonBase {
         return vm.envOr("JUDGE_DELAY", isDevnet() ? 0 : Math.max(14 days, 2 * unbonding()));
     }
 
+    /// @notice Part of a provider's stake, in basis points, that judges can take in one unbonding time.
+    function slashLimit() internal view returns (uint256) {
+        return vm.envOr("SLASH_LIMIT", uint256(2000));
+    }
+
     function maxPause() internal view returns (uint40) {
         return uint40(vm.envOr("MAX_PAUSE", uint256(7 days)));
     }
@@ -159,6 +164,16 @@ abstract contract Parameters is CommonBase {
     /// @notice Maximum number of Slark operators in a set.
     function slarkCapacity() internal view returns (uint32) {
         return uint32(vm.envOr("SLARK_CAPACITY", uint256(100)));
+    }
+
+    /// @notice Least number of Slark operators whose quorum counts.
+    function slarkMinOperators() internal view returns (uint256) {
+        return vm.envOr("SLARK_MIN_OPERATORS", isDevnet() ? 1 : Math.min(5, slarkCapacity()));
+    }
+
+    /// @notice Their least weight; a license has 10 to 20.
+    function slarkMinWeight() internal view returns (uint256) {
+        return vm.envOr("SLARK_MIN_WEIGHT", uint256(isDevnet() ? 10 : 500));
     }
 
     /// @notice Seconds after its sale in which a Slark license cannot be transferred.

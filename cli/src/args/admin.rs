@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use iono_primitives::parse_address;
 
 use super::gov::Guardian;
-use super::rewards::{Attest, Emission, Punish, Rules};
+use super::rewards::{Attest, Emission, Punish, Rules, percent};
 use super::slark::AdminSlark;
 
 /// Deploy the contracts and govern them
@@ -58,6 +58,19 @@ pub(crate) enum Admin {
     Emission(Emission),
     #[command(subcommand)]
     Guardian(Guardian),
+    /// SPON that all minters together can create in 30 days; a raise counts after 30 days
+    #[command(after_help = "Examples:\n  iono admin mint-limit\n  iono admin mint-limit 2500000")]
+    MintLimit {
+        /// Whole SPON; shows the limit if left out
+        amount: Option<String>,
+    },
+    /// Oldest version of the providers' software that earns rewards; a change counts after 14 eras
+    #[command(after_help = "Examples:\n  iono admin min-version\n  iono admin min-version 3")]
+    MinVersion {
+        /// 0 for any; shows the minimum if left out
+        #[arg(value_name = "VERSION")]
+        minimum: Option<u32>,
+    },
     /// Give the votes of staked SPON all rights of the administrator
     #[command(after_help = "Examples:\n  iono admin hand-over\n  iono admin hand-over --renounce")]
     HandOver {
@@ -101,6 +114,40 @@ pub(crate) enum Judge {
         /// The contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
+    },
+    /// Stop a judge, and the release of what it has seized (guardian)
+    #[command(after_help = "Examples:\n  iono admin judge freeze 0x5FbDB2315678afecb367f032d93F642f64180aa3")]
+    Freeze {
+        /// The contract or account
+        #[arg(value_parser = parse_address)]
+        judge: Address,
+    },
+    /// Let a frozen judge act again (guardian)
+    #[command(
+        after_help = "Examples:\n  iono admin judge unfreeze 0x5FbDB2315678afecb367f032d93F642f64180aa3"
+    )]
+    Unfreeze {
+        /// The contract or account
+        #[arg(value_parser = parse_address)]
+        judge: Address,
+    },
+    /// Part of a stake that all judges together can take in an unbonding time; a raise counts after that time
+    #[command(after_help = "Examples:\n  iono admin judge limit\n  iono admin judge limit 15")]
+    Limit {
+        /// Shows the limit if left out
+        #[arg(value_name = "PERCENT", value_parser = percent)]
+        bp: Option<u16>,
+    },
+    /// Seized stake that was not released yet
+    #[command(after_help = "Examples:\n  iono admin judge seizures\n  iono admin judge seizures --json")]
+    Seizures,
+    /// Let stakers claim seized stake back with `iono stake refund` (governance)
+    #[command(after_help = "Examples:\n  iono admin judge give-back 12\n  iono admin judge give-back 12 340")]
+    GiveBack {
+        /// The seizure, or the first of several
+        first: u64,
+        /// The last
+        last: Option<u64>,
     },
     /// Whether an account may judge, and from when on
     #[command(after_help = "Examples:\n  iono admin judge show 0x5FbDB2315678afecb367f032d93F642f64180aa3")]
@@ -203,7 +250,8 @@ fn change(text: &str) -> Result<Change, String> {
 /// UNBONDING (7 days), COMMISSION (2000 bp), PAYER_FEE and RECEIVER_FEE (200 bp), BID_BLOCKS (2), BRACKET (1500
 /// cents), MATCH_FEE (5 cents), MIN_DEPOSIT (500 cents), FOUNDATION_THRESHOLD (5000 bp), FOUNDATION_TERM (180
 /// days), RESPONSE_ERAS (2), CHALLENGE_WINDOW (1 day), OPERATOR_CAPACITY (100), MIN_OPERATOR_WEIGHT (10^21 wei),
-/// SLARK_CAPACITY (100), SLARK_LOCK (1 year), SLASH_BP (1000 bp), REPEAT_BP (200 bp),
+/// SLARK_CAPACITY (100), SLARK_LOCK (1 year), SLASH_BP (1000 bp), REPEAT_BP (200 bp), SLASH_LIMIT (2000 bp),
+/// SLARK_MIN_OPERATORS (5), SLARK_MIN_WEIGHT (500),
 /// EIGENLAYER with EIGENLAYER_STRATEGIES and EIGENLAYER_TOKENS (none), DRAND (false) with DRAND_KEY, DRAND_GENESIS
 /// and DRAND_PERIOD (quicknet's) and DRAND_DELAY (15 s), SUBNET_VOTING (3 days), SUBNET_GRACE (7 days),
 /// SUBNET_THRESHOLD (100 bp), SUBNET_QUORUM (3000 bp), EMISSION (8,640 SPON a day), VOTING_DELAY (1 day),

@@ -124,6 +124,9 @@ pub(crate) enum Stake {
         /// The request
         request: Option<u64>,
     },
+    /// Claim what you lost in slashes that a vote has given back
+    #[command(after_help = "Examples:\n  iono stake refund")]
+    Refund,
     /// Your stakes, delegations and unbonding requests
     #[command(after_help = "Examples:\n  iono stake show\n  iono stake show --json")]
     Show,

@@ -174,7 +174,7 @@ pub(crate) struct Punish {
 }
 
 /// Basis points.
-fn percent(text: &str) -> Result<u16, &'static str> {
+pub(super) fn percent(text: &str) -> Result<u16, &'static str> {
     let bp = parse_decimal(text.trim_end_matches('%'), 2).ok().map(|bp| bp.saturating_to());
     bp.filter(|bp| *bp <= 10_000).ok_or("is no number from 0 to 100 with at most two decimals")
 }

@@ -88,6 +88,7 @@ pub(super) async fn hand_over(context: &Context, renounce: bool, keep_proposals:
     if !steps.is_empty() && !keep_proposals {
         refuse_open_proposals(context).await?;
     }
+    steps.splice(..0, super::admin_limits::first_mint_limit(&chain).await?);
     steps.extend(renounced.into_iter().rev());
     let sent = sender.send_each(steps).await?;
     sender.finish()?;

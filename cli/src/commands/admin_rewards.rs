@@ -152,6 +152,8 @@ pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
             ));
         }
     }
+    let stake =
+        chain.staking().slashableOf(U256::from(provider)).call().await.or_call("cannot read the stake")?;
     let call = IPenalties::punishCall {
         provider: U256::from(provider),
         bp: U256::from(args.bp),
@@ -164,6 +166,12 @@ pub(super) async fn punish(context: &Context, args: Punish) -> Result<Report> {
     let sender = context.sender().await?;
     let sent = sender.send_last(step).await?;
     let slashed = sent.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
-    let text = format!("provider {provider} lost {}%: {slashed} SPON", hundredths(args.bp));
+    let is_limited = U256::from(slashed.0) < stake * U256::from(args.bp) / U256::from(10_001);
+    let part = if is_limited {
+        "which is what the slash limit allows".to_owned()
+    } else {
+        format!("{}%", hundredths(args.bp))
+    };
+    let text = format!("provider {provider} lost {slashed} SPON, {part}");
     Ok(Report::new(&Punished { provider, slashed, transactions: vec![sent] }, text))
 }

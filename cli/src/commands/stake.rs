@@ -30,6 +30,10 @@ pub(crate) async fn run(context: &Context, args: Stake) -> Result<Report> {
             );
             Ok(Report::new(&staking.redelegate(from, to, &amount).await?, text))
         }
+        Stake::Refund => {
+            let done = client.claim_refunds().await?;
+            Ok(Report::new(&done, format!("got {} SPON back", done.refunded.exact())))
+        }
         Stake::Withdraw { request } => Ok(withdrawn_report(&staking.withdraw(request).await?)),
     }
 }

@@ -63,7 +63,7 @@ async fn stakers_see_and_claim_what_they_earned() {
     assert_eq!(pool["commission_changes"], json!([{ "from_era": from_era, "bp": 750 }]));
     assert_eq!(
         (&shown["earned"][0]["spon"], &shown["earned"][1]["spon"]),
-        (&json!("864"), &pool["claimable"])
+        (&json!("861.408"), &pool["claimable"])
     );
     assert_eq!(rounded(&owner.json(&["rewards", "claim"])["paid"]), "0.55296");
     assert_eq!(owner.json(&["rewards", "claim"])["transactions"], json!([]));
@@ -72,7 +72,7 @@ async fn stakers_see_and_claim_what_they_earned() {
     ann.json(&["rewards", "auto", "1", "restake"]);
     ann.json(&["rewards", "delegate-to", "1"]);
     let claimed = ann.json(&["rewards", "claim"]);
-    assert_eq!([&claimed["paid"], &claimed["delegated"]].map(rounded), ["345.60000", "1382.71104"]);
+    assert_eq!([&claimed["paid"], &claimed["delegated"]].map(rounded), ["344.56320", "1378.56384"]);
     admin.json(&["admin", "foundation", "delegate", "1", "500"]);
     short_era(&quorum).await;
     // The list counts the same shares as the contract: neither the new ones nor those that left.

@@ -25,6 +25,7 @@ mod public_rpc;
 mod recovery;
 mod reverted_orders;
 mod rewards;
+mod seizures;
 mod shared_client;
 mod slark;
 mod test_provider;

@@ -4,29 +4,26 @@ pragma solidity ^0.8.37;
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
 
+import {IArbiter} from "../interfaces/IArbiter.sol";
+import {IEntryPause} from "../interfaces/IEntryPause.sol";
 import {IGuardian} from "../interfaces/IGuardian.sol";
-import {IPaymentTokens} from "../interfaces/IPaymentTokens.sol";
-import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
-import {TokenWord} from "../lib/TokenWord.sol";
 
-/// @title  Guardian: pauses entry into the market in an emergency, without a vote (SP-52)
-/// @notice See IGuardian. This contract has the role for tokens and auto-approval; the guardian's account has none.
+/// @title  Guardian: pauses entry into the market and freezes judges in an emergency, without a vote (SP-52)
+/// @notice See IGuardian. This contract has the role for both; the guardian's account has none.
 contract Guardian is IGuardian, AccessManaged {
-    IPaymentTokens private immutable TOKENS;
-    IProviderRegistry private immutable REGISTRY;
+    IEntryPause private immutable TOKENS;
+    IEntryPause private immutable REGISTRY;
+    IArbiter private immutable ARBITER;
 
     /// @inheritdoc IGuardian
     address public guardian;
     /// @inheritdoc IGuardian
     bool public paused;
-    bool private _hadAutoApproval;
-    /// Mask of the tokens that the pause disabled.
-    uint256 private _disabled;
 
-    constructor(address authority, IPaymentTokens tokens, IProviderRegistry registry, address account)
+    constructor(address authority, IEntryPause tokens, IEntryPause registry, address account, IArbiter arbiter)
         AccessManaged(authority)
     {
-        (TOKENS, REGISTRY, guardian) = (tokens, registry, account);
+        (TOKENS, REGISTRY, ARBITER, guardian) = (tokens, registry, arbiter, account);
         emit GuardianSet(account);
     }
 
@@ -40,33 +37,30 @@ contract Guardian is IGuardian, AccessManaged {
     function pause() external {
         _switchTo(true);
         emit EntryPaused(msg.sender);
-        _hadAutoApproval = REGISTRY.autoApproval();
-        REGISTRY.setAutoApproval(false);
-        uint256 disabled;
-        for (uint256 token; token < TOKENS.tokenCount(); ++token) {
-            if (!TokenWord.isEnabled(TOKENS.tokenWord(token))) continue;
-            disabled |= 1 << token;
-            TOKENS.disableToken(token);
-        }
-        _disabled = disabled;
     }
 
     /// @inheritdoc IGuardian
     function resume() external {
         _switchTo(false);
         emit EntryResumed(msg.sender);
-        if (_hadAutoApproval) REGISTRY.setAutoApproval(true);
-        for (uint256 token; _disabled >> token != 0; ++token) {
-            uint256 word = TOKENS.tokenWord(token);
-            if ((_disabled >> token) & 1 == 0 || TokenWord.isEnabled(word)) continue;
-            TOKENS.enableToken(TOKENS.assetOf(token), TokenWord.price(word));
-        }
+    }
+
+    /// @inheritdoc IGuardian
+    function setFrozen(address judge, bool frozen) external {
+        _onlyGuardian();
+        ARBITER.setFrozen(judge, frozen);
     }
 
     function _switchTo(bool on) private {
-        (bool governs,) = AccessManager(authority()).canCall(msg.sender, address(this), msg.sig);
-        if (msg.sender != guardian && !governs) revert Guardian_NotAllowed(msg.sender);
+        _onlyGuardian();
         if (paused == on) revert Guardian_WrongState(paused);
         paused = on;
+        TOKENS.setEntryPaused(on);
+        REGISTRY.setEntryPaused(on);
+    }
+
+    function _onlyGuardian() private view {
+        (bool governs,) = AccessManager(authority()).canCall(msg.sender, address(this), msg.sig);
+        if (msg.sender != guardian && !governs) revert Guardian_NotAllowed(msg.sender);
     }
 }

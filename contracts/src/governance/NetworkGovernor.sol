@@ -17,9 +17,10 @@ import {ObjectionPeriod} from "./ObjectionPeriod.sol";
 /// @title  NetworkGovernor: OpenZeppelin's Governor, in which SPON that is staked with providers votes (SP-52)
 /// @notice Stakes have no total per account, so a voter names its pools: `params` is abi.encode(uint256[]) of ascending
 ///         provider ids. Shares count that it held when the snapshot's era began and still holds, at their present
-///         value. A vote is not longer than the unbonding time, so no token votes twice. Proposals expire, and an
-///         administrator can cancel them: one that passed while votes decided nothing cannot take over later. Other
-///         settings require a new governor, which a vote makes the timelock's proposer.
+///         value without the rewards that were added since. A vote is not longer than the unbonding time, so no token
+///         votes twice. Proposals expire, and an administrator can cancel them: one that passed while votes decided
+///         nothing cannot take over later. Other settings require a new governor, which a vote makes the timelock's
+///         proposer.
 contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
     struct Settings {
         uint32 votingDelay; // seconds
@@ -128,7 +129,7 @@ contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
             uint256 pool = pools[i];
             if (i != 0 && pool <= pools[i - 1]) revert NetworkGovernor_UnsortedPools();
             uint256 shares = Math.min(STAKING.sharesAt(pool, account, eraBefore), STAKING.sharesOf(pool, account));
-            votes += STAKING.tokensFor(pool, shares);
+            votes += STAKING.tokensAt(pool, shares, eraBefore);
         }
     }
 

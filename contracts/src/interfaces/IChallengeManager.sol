@@ -29,14 +29,13 @@ enum Outcome {
 ///
 ///         `Down`: the slot is not billed to the provider's tenants, and in the second such slot running the provider
 ///         is suspended. `Failed`: two in a row suspend it, and the third costs a part of its stake; the second counts
-///         only with at least 21 seats, the third with 61. Silence does not end the row, a pass does. `Verified` also
-///         lifts the suspension.
+///         only with at least 21 seats, the third with 61. From the third on the slots are not billed. Silence does not
+///         end the row, a pass does. `Verified` also lifts the suspension, and verifies capacity that has grown.
 ///
 ///         Acts through the Arbiter, where governance must appoint this contract; before it may act there, reports have
 ///         no consequences. A report that comes after that of a later slot only stops the billing.
 ///
-///         A report has room for thousands of providers that passed, but only for about 450 others: more consequences
-///         may need more gas than a transaction can have (EIP-7825).
+///         A transaction applies results until it has used ten million gas. `continueReport` applies the rest.
 interface IChallengeManager {
     /// @notice Cannot be changed after deployment.
     struct Wiring {
@@ -51,6 +50,12 @@ interface IChallengeManager {
         uint16 repeatBp; // chance that a provider is challenged again in the same era, for each slot
     }
 
+    /// By the constructor: the rules by which Slark nodes plan slots and derive records. Without this event it is 1.
+    event RulesVersion(uint256 version);
+    /// Only the first `applied` results are applied.
+    event ReportIncomplete(uint256 indexed slot, uint256 applied);
+    /// Comes before the events of the results that `continueReport` applies.
+    event ReportContinued(uint256 indexed slot);
     event SlotReported(uint256 indexed slot, uint256 setEra, bytes32 seed, uint256 signed, bytes results, bytes votes);
     /// The provider was suspended, or it lost `slashed` wei of its stake. `failures` counts its failures in a row.
     event ProviderPunished(uint256 indexed provider, uint256 indexed slot, uint256 failures, uint256 slashed);
@@ -62,11 +67,16 @@ interface IChallengeManager {
     error ChallengeManager_WrongSet(uint256 era, uint256 setEra);
     /// `what` is the first field that is wrong in `results` or, with that prefix, in `votes`.
     error ChallengeManager_BadResults(string what);
+    /// All results of the slot are applied, or these are not its results.
+    error ChallengeManager_NothingToContinue(uint256 slot);
 
     /// @notice Records a slot's outcomes and acts on them; anyone may call.
     function report(uint256 slot, bytes32 seed, bytes calldata results, bytes calldata votes, Quorum calldata quorum)
         external;
+    /// @notice Applies further results of an incomplete report; anyone may call.
+    function continueReport(uint256 slot, bytes calldata results) external;
 
+    function isIncomplete(uint256 slot) external view returns (bool);
     function reportDigest(uint256 slot, bytes32 seed, bytes calldata results, bytes calldata votes)
         external
         view
@@ -76,7 +86,7 @@ interface IChallengeManager {
     /// @return failures number of failures in a row, at most 3
     /// @return silent number of slots in a row up to the newest report in which it did not answer, at most 24
     /// @return suspended whether this contract suspended it
-    /// @return verified whether it has passed since it registered or was suspended
+    /// @return verified whether it has passed since it registered, grew or was suspended
     function standingOf(uint256 provider)
         external
         view

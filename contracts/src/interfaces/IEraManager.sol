@@ -53,7 +53,8 @@ struct TierProgress {
 /// @notice The records follow from the chain's logs. A quorum of Slark operators signs their summary (EIP-712, domain
 ///         "Ionosphere EraManager" "1"), and `close` mints what they earn, at most the era's budget. Then anyone applies
 ///         each record with its proof. Where a class of rewards exceeds its budget, all get the same part. The budget of
-///         a class in which nobody earned is carried over, up to seven budgets (ST-12).
+///         a class in which nobody earned is carried over, up to seven budgets (ST-12). The sender of the closing and
+///         of each record gets a tip from the licenses' budget.
 interface IEraManager {
     /// @notice Cannot be changed after deployment.
     struct Wiring {
@@ -93,7 +94,11 @@ interface IEraManager {
         uint256 reward,
         uint256 tier
     );
+    event KeeperPaid(address indexed keeper, uint256 indexed era, uint256 tokens);
 
+    error EraManager_NotPenalties(address caller);
+    /// More than seven eras have begun since.
+    error EraManager_TooLate(uint256 era, uint256 current);
     error EraManager_EraNotOver(uint256 era, uint256 current);
     /// This era or a later one is closed.
     error EraManager_Closed(uint256 era, uint256 latest);
@@ -108,7 +113,11 @@ interface IEraManager {
     /// @notice Anyone may call. Records that were applied before are skipped.
     function applyProviders(ProviderEra[] calldata records, bytes32[][] calldata proofs) external;
     function applyLicenses(LicenseEra[] calldata records, bytes32[][] calldata proofs) external;
+    /// @notice Penalties only, after it transferred the tokens.
+    function addReporterShare(uint256 tokens) external;
 
+    /// @return wei for each record of the latest closed era
+    function tip() external view returns (uint256);
     function summaryDigest(EraSummary calldata summary) external view returns (bytes32);
     /// @return summary of the latest closed era
     /// @return funds as in `EraClosed`

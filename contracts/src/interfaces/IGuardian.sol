@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-/// @title  Guardian: pauses entry into the market in an emergency, without a vote (SP-52)
+/// @title  Guardian: pauses entry into the market and freezes judges in an emergency, without a vote (SP-52)
 /// @notice A pause disables all payment tokens and auto-approval: no deposits, no orders, no new providers. Running
 ///         leases, withdrawals, cash-outs, unstaking, claims and votes do not depend on either.
 interface IGuardian {
@@ -16,8 +16,10 @@ interface IGuardian {
     function setGuardian(address account) external;
     /// @notice The guardian or governance.
     function pause() external;
-    /// @notice The guardian or governance: enables what the pause disabled.
+    /// @notice The guardian or governance: enables what the pause disabled, unless governance has disabled it since.
     function resume() external;
+    /// @notice The guardian or governance: see `IArbiter.setFrozen`.
+    function setFrozen(address judge, bool frozen) external;
 
     function guardian() external view returns (address);
     function paused() external view returns (bool);

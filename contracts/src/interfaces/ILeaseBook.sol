@@ -56,6 +56,10 @@ interface ILeaseBook {
     event LeaseUpdated(uint256 indexed lease, uint256 rate, uint256 version, Spec spec);
     /// The manifest changed, the resources did not.
     event ManifestChanged(uint256 indexed lease, bytes32 manifestHash, uint256 version);
+    /// By the constructor, in seconds: a lease was matched so long before its confirmation is due.
+    event ConfirmWindowSet(uint256 secs);
+    /// Before `LeaseClosed` of a lease that held its capacity longer than it was billed: until `time`, in unix seconds.
+    event LeaseClosedLate(uint256 indexed lease, uint256 time);
     event LeaseClosed(
         uint256 indexed lease,
         uint256 indexed wallet,

@@ -3,7 +3,7 @@ pragma solidity ^0.8.37;
 
 /// @title  LicenseRewards: earnings of the owners of Slark licenses (SP-47, SP-48)
 /// @notice A fifth is paid out. The rest is delegated in the owner's name to the provider that it chose, and waits until
-///         it has chosen one. Amounts in wei of SPON.
+///         it has chosen one. Large undelegations vest (`IStakingManager.delegateVesting`). Amounts in wei of SPON.
 interface ILicenseRewards {
     event ProviderChosen(address indexed owner, uint256 provider);
     event LicenseRewardsClaimed(address indexed owner, uint256 paid, uint256 provider, uint256 delegated);

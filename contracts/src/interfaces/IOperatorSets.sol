@@ -45,6 +45,8 @@ interface IOperatorSets {
     error OperatorRegistry_TooLight(uint256 operator, uint256 weight, uint256 needed);
     /// The set is full, and the member to evict has more than the average weight.
     error OperatorRegistry_TooHeavyToEvict(uint256 operator, uint256 weight, uint256 average);
+    /// So many members were evicted, or have lapsed, in this era.
+    error OperatorRegistry_TooManyRemovals(uint256 era, uint256 limit);
     /// The checkpoint is not the one for this era.
     error OperatorRegistry_WrongPoint(uint256 era, uint256 point);
     /// The era is in the future or too old.
@@ -65,7 +67,8 @@ interface IOperatorSets {
     function announce(uint256 operator, string calldata url) external;
     /// @notice Owner only: joins the set of the next era.
     /// @param evicted when the set is full: a member to replace, of at most average weight. The new operator needs 1.1
-    ///        times its weight. Both are measured before the change. Otherwise 0
+    ///        times its weight. Both are measured before the change. An era has one eviction for every 50 places.
+    ///        One that has evicted another in this era can be replaced beyond that, at any weight. Otherwise 0
     function enter(uint256 operator, uint256 evicted) external;
     /// @notice Owner only: leaves the set in the next era.
     function exit(uint256 operator) external;

@@ -7,8 +7,9 @@ uint256 constant SPON_ID = 0;
 /// @title  PaymentTokens and MarketTerms: payment tokens, fees and terms for new orders (SP-18, SP-24, SP-25)
 /// @notice Set by governance. Orders copy the values that they need, so a change never affects money that is already
 ///         reserved.
-///         Token word: flags 8 (1 enabled, 2 SPON: no payer's and receiver's fee) | decimals 8 | price 80 (1e-8 dollars
-///         per whole token) | matchFee 80 | minDeposit 80 (both in the token's smallest unit).
+///         Token word: flags 8 (1 enabled, 2 SPON: no payer's and receiver's fee, 4 disabled by a pause) |
+///         decimals 8 | price 80 (1e-8 dollars per whole token) | matchFee 80 | minDeposit 80 (both in the token's
+///         smallest unit).
 ///         Terms word: commission 16 | payerFee 16 | receiverFee 16 | tier1Rebate 16 (all bp) | policy 16 | bidBlocks 8
 ///         | bracket 32 (cents per step) | matchFee 32 (cents) | minDeposit 32 (cents) | missPenalty 32 (cents).
 interface IPaymentTokens {

@@ -37,6 +37,8 @@ interface IProviderRegistry is IStakeRegistry {
     event ProviderSuspended(uint256 indexed provider, bool suspended);
     event ProviderVerified(uint256 indexed provider, uint256 marks);
     event ProviderBarred(uint256 indexed provider, uint256 indexed lease);
+    event ProviderBarredUntil(uint256 indexed provider, uint256 until);
+    event VersionAnnounced(uint256 indexed provider, uint32 version);
 
     error ProviderRegistry_NotOwner(uint256 provider, address caller);
     error ProviderRegistry_NotHotKey(uint256 provider, address caller);
@@ -64,8 +66,12 @@ interface IProviderRegistry is IStakeRegistry {
     function setSuspended(uint256 provider, bool suspended) external;
     /// @notice Governance or the arbiter: sets the ten attribute bits for measured properties, which owners cannot set.
     function setVerified(uint256 provider, uint256 marks) external;
+    /// @notice Governance or the arbiter: bars the provider, and no top-up lifts that before `until` (unix seconds). A
+    ///         time that has passed lifts the bar.
+    function barUntil(uint256 provider, uint256 until) external;
 
-    /// @notice Owner only. Capacity may not fall below the leased amount; the hot key may change.
+    /// @notice Owner only. Capacity may not fall below the leased amount; the hot key may change. More capacity has to
+    ///         be verified again.
     function setRecord(uint256 provider, ProviderRecord calldata record) external;
     /// @notice Owner or hot key. Old and new pin are valid until the next rotation, so that no connection breaks.
     function rotatePin(uint256 provider, bytes32 next) external;
@@ -73,11 +79,14 @@ interface IProviderRegistry is IStakeRegistry {
     ///         that uses the key keeps its leases but cannot act until its owner sets another key. So nobody can block
     ///         a new provider, or the replacement of a stolen key, by registering the key first.
     function admit(address owner) external;
+    /// @notice Owner or hot key: the version of the provider's software (SP-50).
+    function announceVersion(uint256 provider, uint32 version) external;
     /// @notice Owner or hot key: while draining, the provider gets no new leases and keeps its present ones.
     function setDraining(uint256 provider, bool draining) external;
 
     /// @notice LeaseBook only: moves units between free and leased capacity. Never reverts for lack of capacity: a
     ///         provider that won more than it can host is overbooked and is penalised for what it does not confirm.
+    /// @param units whole ones in the low 128 bits; above them the sixtieths of the last one that are not needed
     function take(uint256 provider, uint256 units, uint256 gpus) external;
     function give(uint256 provider, uint256 units, uint256 gpus) external;
     /// @notice LeaseBook only: bars the provider from bidding until its stake is topped up.
@@ -91,6 +100,11 @@ interface IProviderRegistry is IStakeRegistry {
     function nextPin(uint256 provider) external view returns (bytes32);
     /// @return owner the only one whose providers may use the hot key; zero when anyone's may
     function admitted(address hotKey) external view returns (address owner);
+    /// @return unix seconds at which its capacity last grew; 0 if it never did
+    function grownAt(uint256 provider) external view returns (uint256);
+    function barredUntil(uint256 provider) external view returns (uint256);
+    /// @return 0 when none was announced
+    function versionOf(uint256 provider) external view returns (uint32);
     function hotKeyOf(uint256 provider) external view returns (address);
     /// @notice Deterministic: the same before and after registration.
     function accountOf(uint256 provider) external view returns (address);

@@ -36,6 +36,7 @@ interface IRewardRules {
     event RulesSet(uint256 indexed fromEra, EraRules rules);
     event EmissionSet(EmissionStep[] steps);
     event Attested(uint256 indexed provider, uint256 attributes);
+    event MinVersionSet(uint256 indexed fromEra, uint32 version);
 
     error RewardRules_OutOfBounds(string what);
 
@@ -46,7 +47,14 @@ interface IRewardRules {
     /// @notice Governance only: attribute tiers that an audit has shown and Slark nodes cannot measure (layout in
     ///         Types.sol). Trust tier 1 needs an attested standard of compliance.
     function attest(uint256 provider, uint16 attributes) external;
+    /// @notice Governance only: after 14 eras, providers that have announced a lower version of the software
+    ///         are penalised (SP-50).
+    function setMinVersion(uint32 version) external;
 
+    /// @return present in this era; 0 for none
+    /// @return next the one that was set last
+    /// @return fromEra in which that begins to count
+    function minVersion() external view returns (uint256 present, uint256 next, uint256 fromEra);
     function rulesAt(uint256 era) external view returns (EraRules memory);
     /// @return wei
     function emissionAt(uint256 era) external view returns (uint256);

@@ -29,6 +29,9 @@ interface ISlarkRegistry is IOperatorSets {
     event LicenseReleased(uint256 indexed license, uint256 indexed operator, address indexed by);
     /// Number of licenses that an operator uses from an era on, by tier: six fields of 32 bits, tier 1 lowest.
     event LicensesChanged(uint256 indexed operator, uint256 fromEra, uint256 counts);
+    /// A license that the operator used was banned: quorums of this era and of earlier ones must exclude it.
+    event OperatorExcluded(uint256 indexed operator, uint256 era);
+    event OperatorSeen(uint256 indexed operator, uint256 era);
     event TierConsent(uint256 indexed license, uint256 tier);
     event TierChanged(uint256 indexed license, uint256 tier);
     event PlacesChanged(uint256 indexed tier, uint256 places);
@@ -43,6 +46,11 @@ interface ISlarkRegistry is IOperatorSets {
     error SlarkRegistry_NoConsent(uint256 license, uint256 tier);
     error SlarkRegistry_NoPlace(uint256 tier, uint256 places);
     error SlarkRegistry_ZeroTip();
+    error SlarkRegistry_NotLicenses(address caller);
+    error SlarkRegistry_SetTooSmall(uint256 size, uint256 weight, uint256 minSize, uint256 minWeight);
+    error SlarkRegistry_Unsorted();
+    error SlarkRegistry_StillAlive(uint256 operator, uint256 seenIn);
+    error SlarkRegistry_MajoritySilent(uint256 alive, uint256 total);
 
     /// @notice Owner of the license only: offers its use. An offer to an operator of the same owner is accepted at once.
     ///         An offer does not count while the license has another owner.
@@ -54,6 +62,15 @@ interface ISlarkRegistry is IOperatorSets {
     /// @notice Ends the use of a license: its owner, the operator's owner, or anyone when the license was banned or has
     ///         another owner than when it was offered. SlarkLicense calls it in both cases.
     function release(uint256 license) external;
+    /// @notice SlarkLicense only, for a ban: excludes the last operator for which the license has counted.
+    function excludeUsers(uint256 license) external;
+    /// @notice Proves that the operator's node was there in an era after its last proof; anyone may call.
+    /// @param signature of `keepAliveDigest` by the operator's key
+    function keepAlive(uint256 operator, uint256 era, bytes calldata signature) external;
+    /// @notice Removes a member that has neither entered nor called `keepAlive` in the last 14 eras; anyone may call.
+    ///         An era has as many lapses as evictions at most. The operator can enter again.
+    /// @param alive members that have done so, ascending, with more than half of the weight
+    function lapse(uint256 operator, uint256[] calldata alive) external;
     /// @notice Owner of the operator only: the tip of its next hash chain. It replaces the present one in the next era.
     ///         Until then it can be replaced itself.
     function setAnchor(uint256 operator, bytes32 tip) external;
@@ -87,5 +104,9 @@ interface ISlarkRegistry is IOperatorSets {
     /// @param slot unix time ÷ (era length ÷ 24)
     /// @param step 0 or 1
     function isSecret(uint256 operator, uint256 slot, uint256 step, bytes32 secret) external view returns (bool);
+    /// @notice EIP-712: KeepAlive(uint256 operator,uint256 era).
+    function keepAliveDigest(uint256 operator, uint256 era) external view returns (bytes32);
+    /// @notice A set with fewer members or less weight has no quorum.
+    function smallestSet() external view returns (uint256 size, uint256 weight);
     function wiring() external view returns (Wiring memory);
 }

@@ -9,6 +9,16 @@ struct ShareCheckpoint {
     uint256 unstaked; // shares that it held at the era's start and unstaked in it
 }
 
+/// @notice An unbonding request, also after its withdrawal.
+struct RequestHistory {
+    address staker;
+    uint256 provider;
+    uint256 era; // in which it was made
+    uint256 endedBefore; // 1 + the provider's seizures until the withdrawal; 0 while it is open
+    uint256 shares; // of the thawing pool, at `scale`
+    uint256 scale;
+}
+
 /// @title  StakingManager: one stake pool per provider, slashed in constant time (SP-3, SP-4, SP-51)
 /// @notice Amounts in SPON wei. A pool is {tokens, shares, thawing tokens, thawing shares, nonce}. Own stake and
 ///         delegations are shares of the pool. A slash reduces the value of all shares at once and never reverts.
@@ -55,6 +65,10 @@ interface IStakingManager {
     function delegateFor(uint256 provider, address staker, uint256 tokens, uint256 minShares)
         external
         returns (uint256 shares);
+    /// @notice `delegateFor` with shares that vest (SP-47): their holder can undelegate 10,000 SPON of them for each
+    ///         unbonding time. For more, `withdraw` makes a new request that waits accordingly, at most four unbonding
+    ///         times in all, and cannot be slashed. These shares leave last.
+    function delegateVesting(uint256 provider, address staker, uint256 tokens) external;
     /// @notice For own stake and delegations; the tokens can be withdrawn after the unbonding time.
     function unstake(uint256 provider, uint256 shares) external returns (uint256 request);
     /// @notice Unbonds at `from`. After that `withdraw` delegates the remaining tokens to `to`, or pays them out when
@@ -62,8 +76,8 @@ interface IStakingManager {
     function redelegate(uint256 from, uint256 to, uint256 shares, uint256 minShares) external returns (uint256 request);
     function withdraw(uint256 request) external returns (uint256 tokens);
     /// @notice Slashers only (constructor wiring). Burns min(tokens, slashable tokens), from active stake, thawing
-    ///         stake and unclaimed rewards in proportion. If less than a millionth of a wei per share would remain, the
-    ///         remainder is burnt too.
+    ///         stake and unclaimed rewards in proportion. If less than a millionth of a wei per share would remain, a
+    ///         remainder below a tenth of a SPON is burnt too, and a pool with a larger one takes no more deposits.
     function slash(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
     /// @notice `slash` that pays up to half of the slashed tokens to the caller, to compensate a loss and to reward the
     ///         reporter of the fault.
@@ -75,10 +89,11 @@ interface IStakingManager {
     /// @notice `slash` that does not count as a slash in the profile, for hours of downtime and the like.
     function penalise(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
     /// @notice `slash`, or `penalise` unless `marked`, that holds the tokens until it is known whom the provider harmed.
-    ///         They never return to the stakers.
     function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed);
     /// @notice Slashers only. Of min(tokens, seized tokens), pays `wanted` but at most half, and burns the rest.
     function releaseSeized(uint256 provider, uint256 tokens, address payee, uint256 wanted) external;
+    /// @notice Slashers only: pays min(tokens, seized tokens) to a staker that lost them.
+    function returnSeized(uint256 provider, uint256 tokens, address staker) external;
     /// @notice Deposits the caller's tokens as unclaimed rewards, which are slashed with the provider's stake.
     /// @return shares that the caller can redeem at any time
     /// @return nonce of these shares; a total loss increments it
@@ -113,6 +128,13 @@ interface IStakingManager {
     /// @return wei that were seized and not released yet
     function seizedOf(uint256 provider) external view returns (uint256);
     function tokensFor(uint256 provider, uint256 shares) external view returns (uint256);
+    /// @notice `tokensFor` without the rewards that were added after an era; 0 after a total loss since.
+    function tokensAt(uint256 provider, uint256 shares, uint256 era) external view returns (uint256);
+    /// @return wei that all unbonding requests of the staker are worth
+    function unbondingOf(uint256 provider, address staker) external view returns (uint256);
+    function historyOf(uint256 request) external view returns (RequestHistory memory);
+    /// @return bits by which merges and total losses have shifted the shares of the thawing pool
+    function thawingScaleOf(uint256 provider) external view returns (uint256);
     /// @return tokens active tokens, including this era's delegations
     /// @return shares number of active shares
     /// @return thawing unbonding tokens, which are still slashable

@@ -25,6 +25,7 @@ library LeaseWord {
     uint256 private constant STATE = 224;
     uint256 private constant REASON = 232;
     uint256 private constant PAUSED_BY = 240;
+    uint256 private constant UNUSED = 248;
 
     uint256 private constant TIME_MASK = 0xffffffffff;
     uint256 private constant RATE_MASK = (1 << 80) - 1;
@@ -170,6 +171,20 @@ library LeaseWord {
         return (Lease1.unwrap(w1) >> PAUSED_BY) & 0xff;
     }
 
+    /// @return sixtieths of its last unit that the lease does not hold
+    function unused(Lease1 w1) internal pure returns (uint256) {
+        return Lease1.unwrap(w1) >> UNUSED;
+    }
+
+    function withUnused(Lease1 w1, uint256 sixtieths) internal pure returns (Lease1) {
+        return Lease1.wrap((Lease1.unwrap(w1) & ((1 << UNUSED) - 1)) | (sixtieths << UNUSED));
+    }
+
+    /// @notice The lease's size for `IProviderRegistry.take` and `give`.
+    function size(Lease0 w0, Lease1 w1) internal pure returns (uint256) {
+        return units(w0) | (unused(w1) << 128);
+    }
+
     function withRate(Lease1 w1, uint256 rate_) internal pure returns (Lease1) {
         return Lease1.wrap((Lease1.unwrap(w1) & ~RATE_MASK) | rate_);
     }
@@ -205,7 +220,7 @@ library LeaseWord {
         pure
         returns (Lease1)
     {
-        uint256 kept = Lease1.unwrap(w1) & ~((TIME_MASK << STOPPED) | (uint256(0xffffffff) << STATE));
+        uint256 kept = Lease1.unwrap(w1) & ~((TIME_MASK << STOPPED) | (uint256(0xffffff) << STATE));
         uint256 reasonBits = (uint256(reason_) << REASON) | (by << PAUSED_BY);
         return Lease1.wrap(kept | (stoppedAt_ << STOPPED) | (uint256(state_) << STATE) | reasonBits);
     }

@@ -13,6 +13,8 @@ using OrderWord for Order1 global;
 /// @title  OrderWord: reads and packs an order's two words (layout in Types.sol)
 /// @notice Functions on `w0` use the first word, those on `w1` the second.
 library OrderWord {
+    /// Token ids need only six bits. In OrderBook's storage the highest six of their field have `unused`.
+    uint256 private constant UNUSED = 58;
     uint256 private constant STATE = 136;
     uint256 private constant OCCUPANCY = 192;
 
@@ -42,6 +44,16 @@ library OrderWord {
         returns (Order1)
     {
         return Order1.wrap(maxRate_ | (fee_ << 80) | (payerFee_ << 96) | (matchFee_ << 112));
+    }
+
+    /// @notice The first word as OrderBook stores it and hands it to LeaseBook. Views and events have it without.
+    /// @param sixtieths of the order's last unit that it does not need
+    function withUnused(Order0 w0, uint256 sixtieths) internal pure returns (Order0) {
+        return Order0.wrap((Order0.unwrap(w0) & ~(uint256(0x3f) << UNUSED)) | (sixtieths << UNUSED));
+    }
+
+    function unused(Order0 w0) internal pure returns (uint256) {
+        return (Order0.unwrap(w0) >> UNUSED) & 0x3f;
     }
 
     function wallet(Order0 w0) internal pure returns (uint256) {

@@ -18,6 +18,7 @@ library ProfileWord {
     uint256 private constant FREE_GPUS = 174;
     uint256 private constant TOKENS = 186;
     uint256 private constant FLAGS = 234;
+    uint256 private constant FREE_SIXTIETHS = 250;
 
     function id(Profile p) internal pure returns (uint256) {
         return Profile.unwrap(p) & 0xffffffff;
@@ -57,6 +58,11 @@ library ProfileWord {
 
     function freeUnits(Profile p) internal pure returns (uint256) {
         return (Profile.unwrap(p) >> FREE_UNITS) & 0xffffff;
+    }
+
+    /// @return sixtieths of a unit that are free in addition to `freeUnits`
+    function freeSixtieths(Profile p) internal pure returns (uint256) {
+        return Profile.unwrap(p) >> FREE_SIXTIETHS;
     }
 
     function totalUnits(Profile p) internal pure returns (uint256) {
@@ -111,6 +117,10 @@ library ProfileWord {
 
     function withFreeUnits(Profile p, uint256 value) internal pure returns (Profile) {
         return _set(p, FREE_UNITS, 24, value);
+    }
+
+    function withFreeSixtieths(Profile p, uint256 value) internal pure returns (Profile) {
+        return _set(p, FREE_SIXTIETHS, 6, value);
     }
 
     function withTotalUnits(Profile p, uint256 value) internal pure returns (Profile) {

@@ -5,6 +5,8 @@ import {Resources} from "./Types.sol";
 
 uint256 constant MAX_GPU_TIER = 10;
 uint256 constant MAX_STORAGE_CLASS = 3;
+// Leased capacity is counted in sixtieths of a unit, so that tenths and quarters are exact.
+uint256 constant SIXTIETHS = 60;
 
 /// @notice a ÷ b, rounded up, for numbers much smaller than 2^256. Cheaper than OpenZeppelin's.
 function ceilDiv(uint256 a, uint256 b) pure returns (uint256) {
@@ -59,13 +61,27 @@ library ResourcesWord {
 
     /// @notice Size in capacity units, the coarse measure that contracts use: the largest of the units needed for CPU,
     ///         memory and storage, at least 1.
-    function units(Resources r) internal pure returns (uint256 n) {
-        n = ceilDiv(cpu(r), UNIT_CPU);
-        uint256 other = ceilDiv(memoryMib(r), UNIT_MEMORY);
-        if (other > n) n = other;
-        other = ceilDiv(storageMib(r), UNIT_STORAGE);
-        if (other > n) n = other;
+    function units(Resources r) internal pure returns (uint256) {
+        return ceilDiv(sixtieths(r), SIXTIETHS);
+    }
+
+    /// @notice Size in sixtieths of a unit, rounded up, at least 1.
+    function sixtieths(Resources r) internal pure returns (uint256 n) {
+        // Fields have 32 bits.
+        unchecked {
+            n = ceilDiv(cpu(r) * SIXTIETHS, UNIT_CPU);
+            uint256 other = ceilDiv(memoryMib(r) * SIXTIETHS, UNIT_MEMORY);
+            if (other > n) n = other;
+            other = ceilDiv(storageMib(r) * SIXTIETHS, UNIT_STORAGE);
+            if (other > n) n = other;
+        }
         if (n == 0) n = 1;
+    }
+
+    /// @notice Whether `r` has more CPU, memory, storage or GPUs than `other`.
+    function exceeds(Resources r, Resources other) internal pure returns (bool) {
+        return cpu(r) > cpu(other) || memoryMib(r) > memoryMib(other) || storageMib(r) > storageMib(other)
+            || gpus(r) > gpus(other);
     }
 
     function pack(

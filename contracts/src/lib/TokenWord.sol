@@ -5,6 +5,7 @@ pragma solidity ^0.8.37;
 library TokenWord {
     uint256 internal constant ENABLED = 1;
     uint256 internal constant SPON = 2;
+    uint256 internal constant PAUSED = 4;
     uint256 internal constant AMOUNT_MAX = type(uint80).max;
 
     function pack(uint256 flags_, uint256 decimals_, uint256 price_, uint256 matchFee_, uint256 minDeposit_)

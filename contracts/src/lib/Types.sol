@@ -9,7 +9,7 @@ pragma solidity ^0.8.37;
 ///                    storageClass 8 (0 any, 1 HDD, 2 SSD, 3 NVMe) | endpoints 8 | gpuModel 128 (ASCII, left-aligned)
 ///         Profile    id 32 | trustTier 4 | rating 10 (0 unrated, else 1–501: rating × 100 + 1) | slashes 8 | stake 24 (whole SPON) | availability 8 |
 ///                    region 16 | attributes 24 | freeUnits 24 | totalUnits 24 | freeGpus 12 | tokens 48 (mask by token id) |
-///                    flags 16
+///                    flags 16 | freeSixtieths 6 (of a unit, in addition to freeUnits)
 ///         Bid        the profile's low 126 bits | fizz 32 | rate 80
 ///         Order 0    wallet 48 | token 16 | closeBlock 40 | duration 32 (seconds) | state 8 | policy 16 | setEra 24 |
 ///                    decimals 8 (the token's) | region 16 | requirements 18 | flags 6 | units 16 | gpus 8
@@ -20,7 +20,7 @@ pragma solidity ^0.8.37;
 ///                    manifestVersion 16
 ///         Lease 1    rate 80 | end 40 (confirm-by while pending) | settledTo 40 (0 while pending) | stoppedAt 40 (0
 ///                    unless paused or closed: billed until then) | unbilled 24 (seconds) | state 8 | reason 8 |
-///                    pausedBy 8 (1 the provider, 2 the arbiter)
+///                    pausedBy 8 (1 the provider, 2 the arbiter) | unused 8 (sixtieths of its last unit that it does not hold)
 ///         Region     zone 8 (0 any) | area 8 (0 any)
 ///         Attributes compute 2 (1 basic, 2 general, 3 HPC) | storage 2 | gpu 4 | connectivity 3 (1–4) | compliance 3
 ///                    (bits: SOC2, HIPAA, GDPR) | verified 10 (what was measured); an order's requirements are the first 14
@@ -84,6 +84,7 @@ library ProfileFlags {
     uint16 internal constant FIZZ = 32; // gateway of light nodes
     uint16 internal constant OVERBOOKED = 64; // won more leases than its capacity
     uint16 internal constant SUSPENDED = 128; // by governance or the arbiter, until they lift it
+    uint16 internal constant GROWN = 256; // its capacity has grown since it was verified
 }
 
 enum OrderState {

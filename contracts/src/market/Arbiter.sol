@@ -5,44 +5,110 @@ import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManage
 import {Address} from "@openzeppelin/contracts/utils/Address.sol";
 
 import {IArbiter} from "../interfaces/IArbiter.sol";
+import {IStakingManager} from "../interfaces/IStakingManager.sol";
+import {EraClock} from "../staking/EraClock.sol";
+import {Eras} from "../staking/Eras.sol";
+import {Seizures} from "./Seizures.sol";
+import {SlashLimit} from "./SlashLimit.sol";
 
 /// @title  Arbiter: the address that may pause and refund leases and punish providers for proven faults
 /// @notice See IArbiter. Immutable code: the contracts that accept its calls have a fixed address for it, and nobody
 ///         can change the code there.
-contract Arbiter is IArbiter, AccessManaged {
+contract Arbiter is Seizures {
     address private immutable LEASE_BOOK;
-    address private immutable STAKING;
-    address private immutable REGISTRY;
     /// @inheritdoc IArbiter
     uint256 public immutable delay;
 
-    /// @inheritdoc IArbiter
-    mapping(address judge => uint256) public judgeFrom;
+    mapping(address judge => uint256) private _judgeFrom;
 
-    constructor(address authority, address leaseBook, address staking, address registry, uint256 delay_)
-        AccessManaged(authority)
-    {
-        (LEASE_BOOK, STAKING, REGISTRY, delay) = (leaseBook, staking, registry, delay_);
+    modifier onlyJudge() {
+        uint256 from = judgeFrom(msg.sender);
+        if (from == 0 || block.timestamp < from) revert Arbiter_NotJudge(msg.sender, from);
+        _;
+    }
+
+    constructor(
+        address authority,
+        address leaseBook,
+        IStakingManager staking,
+        address registry,
+        uint256 delay_,
+        EraClock clock,
+        uint256 slashLimitBp
+    ) AccessManaged(authority) SlashLimit(staking, registry, slashLimitBp) Eras(clock) {
+        (LEASE_BOOK, delay) = (leaseBook, delay_);
     }
 
     /// @inheritdoc IArbiter
     function appoint(address judge) external restricted {
-        // A second appointment does not interrupt the judge: tokens that it has seized would not be released.
-        if (judgeFrom[judge] == 0) judgeFrom[judge] = block.timestamp + delay;
-        emit JudgeAppointed(judge, judgeFrom[judge]);
+        // A second appointment does not interrupt the judge.
+        if (_judgeFrom[judge] == 0) _judgeFrom[judge] = block.timestamp + delay;
+        emit JudgeAppointed(judge, _judgeFrom[judge]);
     }
 
     /// @inheritdoc IArbiter
     function dismiss(address judge) external restricted {
-        delete judgeFrom[judge];
+        delete _judgeFrom[judge];
         emit JudgeDismissed(judge);
     }
 
     /// @inheritdoc IArbiter
-    function execute(address target, bytes calldata call) external returns (bytes memory result) {
-        uint256 from = judgeFrom[msg.sender];
-        if (from == 0 || block.timestamp < from) revert Arbiter_NotJudge(msg.sender, from);
-        if (target != LEASE_BOOK && target != STAKING && target != REGISTRY) revert Arbiter_BadTarget(target);
+    function setFrozen(address judge, bool frozen) external restricted {
+        isFrozen[judge] = frozen;
+        emit JudgeFrozen(judge, frozen);
+    }
+
+    /// @inheritdoc IArbiter
+    function execute(address target, bytes calldata call) external onlyJudge returns (bytes memory result) {
+        if (target == address(STAKING)) return _executeOnStake(call);
+        if (target != LEASE_BOOK && target != REGISTRY) revert Arbiter_BadTarget(target);
         return Address.functionCall(target, call);
+    }
+
+    /// @inheritdoc IArbiter
+    function release(uint256 seizure, address payee, uint256 wanted) external onlyJudge returns (uint256 paid) {
+        return _release(seizure, payee, wanted);
+    }
+
+    /// @inheritdoc IArbiter
+    function limitPenalty(uint256 provider, uint256 tokens, uint256 excess) external returns (uint256 allowed) {
+        if (msg.sender != LEASE_BOOK) revert Arbiter_NotLeaseBook(msg.sender);
+        if (excess != 0) _seize(provider, excess, "raised penalty", false);
+        (allowed,) = _useLimit(_byLeases, provider, tokens);
+    }
+
+    /// @inheritdoc IArbiter
+    function judgeFrom(address judge) public view returns (uint256 from) {
+        from = _judgeFrom[judge];
+        if (from != 0 && isFrozen[judge]) return type(uint256).max;
+    }
+
+    /// @dev Every kind of slash becomes a seizure, so that it can be given back.
+    function _executeOnStake(bytes calldata call) private returns (bytes memory) {
+        bytes4 selector = bytes4(call[:4]);
+        if (selector == IStakingManager.sync.selector) return Address.functionCall(address(STAKING), call);
+        if (selector == IStakingManager.slash.selector) return abi.encode(_seize(call, true));
+        if (selector == IStakingManager.penalise.selector) return abi.encode(_seize(call, false));
+        if (selector == IStakingManager.slashForReward.selector) return abi.encode(_seize(call, true), 0);
+        if (selector == IStakingManager.seize.selector) {
+            return abi.encode(_seize(call, abi.decode(call[100:], (bool))));
+        }
+        if (selector != IStakingManager.releaseSeized.selector) revert Arbiter_BadCall(selector);
+        (uint256 provider, uint256 tokens, address payee, uint256 wanted) =
+            abi.decode(call[4:], (uint256, uint256, address, uint256));
+        _releaseDue(provider, tokens, payee, wanted);
+        return "";
+    }
+
+    /// @dev The arguments of all slashes begin alike.
+    function _seize(bytes calldata call, bool marked) private returns (uint256) {
+        (uint256 provider, uint256 wanted, bytes32 reason) = abi.decode(call[4:], (uint256, uint256, bytes32));
+        return _seize(provider, wanted, reason, marked);
+    }
+
+    function _seize(uint256 provider, uint256 wanted, bytes32 reason, bool marked) private returns (uint256) {
+        (uint256 tokens, uint256 stake) = _useLimit(_byJudges, provider, wanted);
+        if (tokens != 0) _recordSeizure(provider, tokens, stake);
+        return STAKING.seize(provider, tokens, reason, marked);
     }
 }

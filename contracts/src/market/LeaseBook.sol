@@ -6,7 +6,6 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {ILeaseBook, Quote} from "../interfaces/ILeaseBook.sol";
 import {BidWord} from "../lib/BidWord.sol";
 import {BP, Bill} from "../lib/Bill.sol";
-import {Bracket} from "../lib/Bracket.sol";
 import {Lease0, Lease1, LeaseWord} from "../lib/LeaseWord.sol";
 import {Order0, Order1} from "../lib/OrderWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
@@ -15,7 +14,6 @@ import {Bid, CloseReason, LeaseState, MAX_DURATION, Profile, ProfileFlags, Spec}
 import {LeaseDowntime} from "./LeaseDowntime.sol";
 import {LeaseQuotes} from "./LeaseQuotes.sol";
 import {LeaseWiring} from "./LeaseWiring.sol";
-import {SpecRules} from "./SpecRules.sol";
 
 /// @title  LeaseBook: running leases and their billing (SP-14, SP-19 to SP-24)
 /// @notice See ILeaseBook for the accounting. Every function reads the lease's words, computes how many seconds remain
@@ -43,6 +41,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
     constructor(Wiring memory wiring, uint40 faultDelay_, uint256 downtimePeriod_)
         LeaseWiring(wiring, faultDelay_)
         LeaseDowntime(downtimePeriod_)
+        LeaseQuotes(wiring)
     {}
 
     // ---------------------------------------------------------------- a lease's start
@@ -52,7 +51,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         if (msg.sender != ORDER_BOOK) revert LeaseBook_NotBook(msg.sender);
         (Lease0 w0, Lease1 w1) = _createLease(lease, orderWord0, orderWord1, bid);
         emit LeaseCreated(lease, w0.wallet(), w0.provider(), w0, w1);
-        REGISTRY.take(w0.provider(), w0.units(), w0.gpus());
+        _takeCapacity(w0, w1);
         return _lockOf(w0, w1, w0.duration());
     }
 
@@ -67,11 +66,11 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
             _close(lease, w0, w1, CloseReason.WrongMatch);
             return false;
         }
-        _releaseCapacity(w0.provider(), w0.units(), w0.gpus());
+        _releaseCapacity(w0, w1);
         delete _leases[lease].payee;
         (w0, w1) = _createLease(lease, orderWord0, orderWord1, bid);
         emit LeaseReopened(lease, w0.provider(), w0, w1);
-        REGISTRY.take(w0.provider(), w0.units(), w0.gpus());
+        _takeCapacity(w0, w1);
         if (needed > held) {
             ESCROW.reserve(w0.wallet(), w0.token(), needed - held, ESCROW.ownerOf(w0.wallet()));
         } else if (held > needed) {
@@ -171,24 +170,23 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
 
     /// @inheritdoc ILeaseBook
     // slither-disable-next-line reentrancy-no-eth
-    function update(Quote calldata quote, Spec calldata spec, bytes calldata signature) external {
+    function update(Quote calldata quote, Spec calldata spec, bytes calldata) external {
         uint256 lease = quote.lease;
         (Lease0 w0, Lease1 w1) = _load(lease);
         if (w1.state() != LeaseState.Active) revert LeaseBook_WrongState(lease, w1.state());
         _requireRunning(lease, w1);
         _onlyTenant(lease, w0);
-        _checkQuote(quote, spec, w0.version(), w1.rate(), REGISTRY.hotKeyOf(w0.provider()), signature);
+        Size memory size = _checkUpdate();
 
         // The time until now is paid under the old terms, without holdback.
         _settleUntil(lease, block.timestamp);
         w1 = _leases[lease].word1;
         uint256 held = _lockOf(w0, w1, _payableSeconds(w0, w1));
 
-        (uint256 units, uint256 gpus) = SpecRules.check(spec);
-        REGISTRY.give(w0.provider(), w0.units(), w0.gpus());
-        REGISTRY.take(w0.provider(), units, gpus);
-        w0 = w0.withUnits(units, gpus).withNextVersion();
-        w1 = w1.withRate(quote.rate);
+        REGISTRY.give(w0.provider(), w0.size(w1), w0.gpus());
+        w0 = w0.withUnits(size.units, size.gpus).withNextVersion();
+        w1 = w1.withRate(quote.rate).withUnused(size.unused);
+        _takeCapacity(w0, w1);
         _leases[lease].countedFrom = uint40(w1.settledTo() + w1.unbilled());
         _leases[lease].word0 = w0;
         _leases[lease].word1 = w1;
@@ -196,7 +194,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
 
         uint256 needed = _lockOf(w0, w1, _payableSeconds(w0, w1));
         uint256 free = ESCROW.balanceOf(w0.wallet(), w0.token());
-        _checkBracket(spec, w0.token(), free + held);
+        UPDATE_RULES.checkBracket(spec.resources, w0.token(), free + held);
         if (needed > held) ESCROW.reserve(w0.wallet(), w0.token(), needed - held, msg.sender);
         else if (held > needed) ESCROW.release(w0.wallet(), w0.token(), held - needed);
     }
@@ -225,7 +223,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         uint256 amount;
         (reason, amount) = _storeClosed(lease, w0, w1, reason);
         ESCROW.releaseTo(w0.wallet(), w0.token(), amount, msg.sender);
-        _releaseCapacity(w0.provider(), w0.units(), w0.gpus());
+        _releaseCapacity(w0, w1);
         if (reason == CloseReason.NotConfirmed) _punishFor(lease, w0, w1, reason);
     }
 
@@ -301,8 +299,8 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         private
         returns (Lease0 w0, Lease1 w1)
     {
-        w0 = _packWord0(lease, orderWord0, orderWord1, bid);
-        w1 = LeaseWord.packPending(bid.rate(), block.timestamp + CONFIRM_WINDOW);
+        w0 = _packWord0(lease, orderWord0.withUnused(0), orderWord1, bid);
+        w1 = LeaseWord.packPending(bid.rate(), block.timestamp + CONFIRM_WINDOW).withUnused(orderWord0.unused());
         Lease storage l = _leases[lease];
         l.word0 = w0;
         l.word1 = w1;
@@ -446,7 +444,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         uint256 amount;
         (finalReason, amount) = _storeClosed(lease, w0, w1, reason);
         if (amount != 0) ESCROW.release(w0.wallet(), w0.token(), amount);
-        _releaseCapacity(w0.provider(), w0.units(), w0.gpus());
+        _releaseCapacity(w0, w1);
     }
 
     /// @dev Stores the lease as closed. `amount` is to be refunded; seconds payable until now stay locked for `settle`.
@@ -467,6 +465,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
             bool lost = w1.pausedBy() == LeaseWord.BY_ARBITER;
             if (until >= w1.end()) reason = lost ? CloseReason.ProviderLost : CloseReason.Expired;
             until = _billedTo(w1, until);
+            if (until != block.timestamp) emit LeaseClosedLate(lease, block.timestamp);
             w1 = w1.withUnbilled(Math.min(w1.unbilled(), until - w1.settledTo()));
         }
         w1 = w1.toClosed(until, reason);
@@ -475,11 +474,5 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         emit LeaseClosed(lease, w0.wallet(), w0.provider(), reason, until, amount);
         if (matchedAt != 0) _reportNeverRan(lease, matchedAt);
         return (reason, amount);
-    }
-
-    function _checkBracket(Spec calldata spec, uint256 token, uint256 amount) private view {
-        (uint256 tokenWord, uint256 termsWord) = PAYMENT_TOKENS.quote(token);
-        (uint256 needed, uint256 held) = Bracket.depositCents(spec.resources, amount, tokenWord, termsWord);
-        if (held < needed) revert LeaseBook_BeyondBracket(needed, held);
     }
 }

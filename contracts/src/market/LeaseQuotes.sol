@@ -1,19 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Address} from "@openzeppelin/contracts/utils/Address.sol";
 import {EIP712} from "@openzeppelin/contracts/utils/cryptography/EIP712.sol";
-import {SignatureChecker} from "@openzeppelin/contracts/utils/cryptography/SignatureChecker.sol";
 
 import {ILeaseBook, Quote} from "../interfaces/ILeaseBook.sol";
-import {Spec} from "../lib/Types.sol";
+import {UpdateRules} from "./UpdateRules.sol";
 
-/// @title  LeaseQuotes: checks a provider's signed offer to change a lease (EIP-712, SP-23)
-/// @notice A quote contains the lease's version and rate, so it is valid once and only for the present state.
+/// @title  LeaseQuotes: a provider's signed offer to change a lease (EIP-712, SP-23), which UpdateRules checks
 abstract contract LeaseQuotes is ILeaseBook, EIP712 {
+    /// What `UpdateRules.update` returns.
+    struct Size {
+        uint256 units;
+        uint256 unused;
+        uint256 gpus;
+    }
+
+    /// `update` reverts with it for an invalid spec.
+    error OrderBook_BadTerms(string what);
+
     bytes32 private constant QUOTE_TYPEHASH =
         keccak256("Quote(uint256 lease,uint16 version,uint80 oldRate,bytes32 specHash,uint80 rate,uint40 expiry)");
 
-    constructor() EIP712("Ionosphere LeaseBook", "1") {}
+    UpdateRules internal immutable UPDATE_RULES;
+
+    constructor(Wiring memory w) EIP712("Ionosphere LeaseBook", "1") {
+        UPDATE_RULES = new UpdateRules(w.registry, w.paymentTokens);
+    }
 
     /// @inheritdoc ILeaseBook
     function quoteHash(Quote calldata quote) public view returns (bytes32) {
@@ -26,22 +39,8 @@ abstract contract LeaseQuotes is ILeaseBook, EIP712 {
         );
     }
 
-    /// @dev `signer` may be a contract (ERC-1271).
-    function _checkQuote(
-        Quote calldata quote,
-        Spec calldata spec,
-        uint256 version,
-        uint256 rate,
-        address signer,
-        bytes calldata signature
-    ) internal view {
-        if (block.timestamp > quote.expiry) revert LeaseBook_QuoteExpired(quote.expiry);
-        if (quote.version != version) revert LeaseBook_QuoteMismatch("version");
-        if (quote.oldRate != rate) revert LeaseBook_QuoteMismatch("rate");
-        if (quote.rate == 0) revert LeaseBook_QuoteMismatch("new rate is zero");
-        if (quote.specHash != keccak256(abi.encode(spec))) revert LeaseBook_QuoteMismatch("spec");
-        if (!SignatureChecker.isValidSignatureNowCalldata(signer, quoteHash(quote), signature)) {
-            revert LeaseBook_QuoteMismatch("signature");
-        }
+    /// @dev Checks the arguments of the call of `update` that is running.
+    function _checkUpdate() internal view returns (Size memory) {
+        return abi.decode(Address.functionStaticCall(address(UPDATE_RULES), msg.data), (Size));
     }
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
+import {IArbiter} from "../interfaces/IArbiter.sol";
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {IFizzShares} from "../interfaces/IFizzShares.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
@@ -10,12 +13,15 @@ import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {BP} from "../lib/Bill.sol";
 import {Guarded} from "../lib/Guarded.sol";
+import {Lease0, Lease1} from "../lib/LeaseWord.sol";
+import {TermsWord} from "../lib/TermsWord.sol";
 import {CloseReason} from "../lib/Types.sol";
 
 /// @title  LeaseWiring: contracts that LeaseBook calls, and the notifications when a lease ends
 /// @notice These notifications are guarded: a lease ends even when registry or staking fail.
 abstract contract LeaseWiring is ILeaseBook {
     uint256 private constant SLASH_GAS = 400_000;
+    uint256 private constant ARBITER_GAS = 800_000;
     uint256 private constant REGISTRY_GAS = 100_000;
     uint256 private constant SHARE_GAS = 50_000;
     uint256 private constant ORDER_GAS = 100_000;
@@ -31,6 +37,8 @@ abstract contract LeaseWiring is ILeaseBook {
     uint40 internal immutable CONFIRM_WINDOW;
     uint40 internal immutable MAX_PAUSE;
     uint40 internal immutable FAULT_DELAY;
+    /// Wei of the penalty for a lost lease by the terms and prices of the deployment.
+    uint256 private immutable FIRST_PENALTY;
 
     constructor(Wiring memory w, uint40 faultDelay_) {
         FAULT_DELAY = faultDelay_;
@@ -44,6 +52,8 @@ abstract contract LeaseWiring is ILeaseBook {
         HOLDBACK = w.holdback;
         CONFIRM_WINDOW = w.confirmWindow;
         MAX_PAUSE = w.maxPause;
+        emit ConfirmWindowSet(w.confirmWindow);
+        FIRST_PENALTY = PAYMENT_TOKENS.unitsFor(SPON_ID, TermsWord.missPenalty(PAYMENT_TOKENS.termsWord()));
     }
 
     /// @inheritdoc ILeaseBook
@@ -86,10 +96,13 @@ abstract contract LeaseWiring is ILeaseBook {
         if (ok && a > type(uint32).max && a <= type(uint160).max && b <= BP) return (address(uint160(a)), b);
     }
 
-    function _releaseCapacity(uint256 provider, uint256 units, uint256 gpus) internal {
-        Guarded.tryCall(
-            address(REGISTRY), REGISTRY_GAS, abi.encodeCall(IProviderRegistry.give, (provider, units, gpus))
-        );
+    function _takeCapacity(Lease0 w0, Lease1 w1) internal {
+        REGISTRY.take(w0.provider(), w0.size(w1), w0.gpus());
+    }
+
+    function _releaseCapacity(Lease0 w0, Lease1 w1) internal {
+        bytes memory call = abi.encodeCall(IProviderRegistry.give, (w0.provider(), w0.size(w1), w0.gpus()));
+        Guarded.tryCall(address(REGISTRY), REGISTRY_GAS, call);
     }
 
     function _bar(uint256 provider, uint256 lease) internal {
@@ -101,12 +114,15 @@ abstract contract LeaseWiring is ILeaseBook {
         Guarded.tryCall(ORDER_BOOK, ORDER_GAS, abi.encodeCall(IOrderBook.neverRan, (lease, matchedAt)));
     }
 
-    /// @dev Slashes the penalty that was valid when the lease began. It is set in cents and taken in SPON.
+    /// @dev Slashes the penalty that was valid when the lease began. It is set in cents and taken in SPON, within
+    ///      the slash limits.
     function _punish(uint256 provider, CloseReason reason, uint256 began) internal {
         uint256 penalty = PAYMENT_TOKENS.unitsFor(SPON_ID, PAYMENT_TOKENS.missPenaltyAt(began));
         if (penalty == 0) return;
-        Guarded.tryCall(
-            STAKING, SLASH_GAS, abi.encodeCall(IStakingManager.slash, (provider, penalty, bytes32(uint256(reason))))
-        );
+        uint256 first = Math.min(penalty, FIRST_PENALTY);
+        bytes memory call = abi.encodeCall(IArbiter.limitPenalty, (provider, first, penalty - first));
+        (bool ok, uint256 allowed) = Guarded.tryCallFor(ARBITER, first == penalty ? SLASH_GAS : ARBITER_GAS, call);
+        call = abi.encodeCall(IStakingManager.slash, (provider, ok ? allowed : first, bytes32(uint256(reason))));
+        Guarded.tryCall(STAKING, SLASH_GAS, call);
     }
 }

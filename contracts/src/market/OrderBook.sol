@@ -196,7 +196,7 @@ contract OrderBook is IOrderBook, Eras {
     /// @inheritdoc IOrderBook
     function orderWords(uint256 order) external view returns (Order0 word0, Order1 word1, bytes32 hash) {
         Order storage o = _orders[order];
-        return (o.word0, o.word1, o.hash);
+        return (o.word0.withUnused(0), o.word1, o.hash);
     }
 
     /// @inheritdoc IOrderBook
@@ -244,12 +244,12 @@ contract OrderBook is IOrderBook, Eras {
                 _era(),
                 TokenWord.decimals(tokenWord)
             );
-        Order0 w0 = Order0.wrap(word);
+        Order0 w0 = Order0.wrap(word).withUnused(0);
         Order1 w1 = _packPrices(terms.maxRate, tokenWord, termsWord);
 
         order = ++orderCount;
         Order storage o = _orders[order];
-        o.word0 = w0;
+        o.word0 = Order0.wrap(word);
         o.word1 = w1;
         o.hash = keccak256(abi.encode(spec));
         if (spec.providers != 0) o.providers = spec.providers;
@@ -264,8 +264,8 @@ contract OrderBook is IOrderBook, Eras {
     }
 
     function _packSize(Spec calldata spec) private pure returns (uint256) {
-        (uint256 units, uint256 gpus) = SpecRules.check(spec);
-        return OrderWord.packSize(units, gpus);
+        (uint256 units, uint256 unused, uint256 gpus) = SpecRules.check(spec);
+        return Order0.unwrap(Order0.wrap(OrderWord.packSize(units, gpus)).withUnused(unused));
     }
 
     /// @dev Maximum rate and present fees. For SPON neither payer's nor receiver's fee is due (SP-24).
@@ -297,10 +297,11 @@ contract OrderBook is IOrderBook, Eras {
 
     /// @dev Opens the winner's lease, releases the rest of the reserve and pays the match fee to the caller.
     function _match(uint256 order, Order0 w0, Order1 w1, Bid bid, bytes32 seed) private {
-        _orders[order].word0 = w0.withState(OrderState.Matched);
+        Order0 stored = _orders[order].word0;
+        _orders[order].word0 = stored.withState(OrderState.Matched);
         emit OrderMatched(order, bid.provider(), bid, seed, msg.sender);
 
-        uint256 locked = LEASE_BOOK.open(order, w0, w1, bid);
+        uint256 locked = LEASE_BOOK.open(order, stored, w1, bid);
         uint256 matchFee = w1.matchFee();
         ESCROW.release(w0.wallet(), w0.token(), _reserveOf(w0, w1) - locked - matchFee);
         if (matchFee != 0) ESCROW.credit(uint160(msg.sender), w0.token(), matchFee, 0);
@@ -317,7 +318,7 @@ contract OrderBook is IOrderBook, Eras {
     }
 
     function _requireOpen(uint256 order) private view returns (Order0 w0) {
-        w0 = _orders[order].word0;
+        w0 = _orders[order].word0.withUnused(0);
         OrderState state = w0.state();
         if (state != OrderState.Open) revert OrderBook_NotOpen(order, state);
     }

@@ -2,7 +2,7 @@
 pragma solidity ^0.8.37;
 
 import {IOrderBook} from "../interfaces/IOrderBook.sol";
-import {MAX_GPU_TIER, MAX_STORAGE_CLASS, ResourcesWord} from "../lib/ResourcesWord.sol";
+import {MAX_GPU_TIER, MAX_STORAGE_CLASS, ResourcesWord, SIXTIETHS, ceilDiv} from "../lib/ResourcesWord.sol";
 import {Resources, Spec} from "../lib/Types.sol";
 
 /// @title  SpecRules: validates a spec when an order is created and when a lease is updated (SP-10)
@@ -16,10 +16,15 @@ library SpecRules {
     uint256 internal constant MAX_UNITS = type(uint16).max;
 
     /// @return units size of the spec in capacity units
+    /// @return unused sixtieths of the last unit that it does not need
     /// @return gpus number of GPUs
-    function check(Spec calldata spec) internal pure returns (uint256 units, uint256 gpus) {
+    function check(Spec calldata spec) internal pure returns (uint256 units, uint256 unused, uint256 gpus) {
         Resources r = spec.resources;
-        units = r.units();
+        uint256 sixtieths = r.sixtieths();
+        units = ceilDiv(sixtieths, SIXTIETHS);
+        unchecked {
+            unused = units * SIXTIETHS - sixtieths;
+        }
         if (units > MAX_UNITS) revert IOrderBook.OrderBook_BadTerms("resources: too large");
         gpus = r.gpus();
         if (gpus == 0 ? r.gpuTier() != 0 : r.gpuTier() == 0 || r.gpuTier() > MAX_GPU_TIER) {

@@ -37,7 +37,10 @@ library Eligibility {
         uint256 wanted = w0.requirements();
         if (wanted != 0 && !_meets(wanted, p.attributes(), p.trustTier())) return "attributes or trust tier";
         if (flags & OrderFlags.VERIFIED != 0 && p.attributes() >> 14 == 0) return "not verified";
-        if (p.freeUnits() < w0.units()) return "no free units";
+        // Whether an order fits into a unit that is partly free is left to the provider.
+        if (p.freeUnits() < w0.units() && (p.freeSixtieths() == 0 || p.freeUnits() + 1 < w0.units())) {
+            return "no free units";
+        }
         if (p.freeGpus() < w0.gpus()) return "no free gpus";
         if (flags & OrderFlags.ALLOW_LIST != 0 && !_listed(providers, p.id())) return "not on the allow list";
         if (flags & OrderFlags.DENY_LIST != 0 && _listed(providers, p.id())) return "on the deny list";

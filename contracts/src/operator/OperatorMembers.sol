@@ -20,22 +20,33 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         address owner;
         uint32 ejectedIn; // era; 0 when not ejected
         bool member; // entered and has not left
+        uint24 evictedIn; // era in which it evicted another
+        uint32 seenIn; // era in which it entered, or last proved that it is there
+    }
+
+    /// Members that were removed against their will in an era.
+    struct Removals {
+        uint32 era;
+        uint32 count;
     }
 
     bytes32 private constant POSSESSION_TYPEHASH = keccak256("Possession(address owner,bytes key)");
     /// A new member needs 1.1 times the weight of the one it replaces, so that equal ones do not evict each other.
     uint256 private constant EVICTION_BP = 11_000;
+    /// One removal in an era for so many places, so that the members have time to answer a takeover.
+    uint256 private constant PLACES_PER_REMOVAL = 50;
     /// Maximum length of an endpoint in bytes.
     uint256 private constant MAX_ENDPOINT_LENGTH = 256;
 
     uint256 internal immutable CAPACITY;
     uint256 internal immutable MIN_WEIGHT;
 
-    mapping(uint256 operator => Operator) private _operators;
+    mapping(uint256 operator => Operator) internal _operators;
     /// @inheritdoc IOperatorSets
     mapping(bytes32 keyHash => uint256) public operatorOf;
     /// @inheritdoc IOperatorSets
     uint256 public operatorCount;
+    Removals private _evictions;
 
     /// @param name EIP-712 domain
     /// @param capacity maximum number of members in a set
@@ -79,7 +90,8 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         (uint256 total, uint256 size) = _newestTotals();
         if (size >= CAPACITY) _evict(evicted, operator, weight, total / size);
         else if (evicted != 0) revert OperatorRegistry_NotMember(evicted);
-        o.member = true;
+        (o.member, o.seenIn) = (true, currentEra().toUint32());
+        o.evictedIn = evicted == 0 ? 0 : currentEra().toUint24();
         emit OperatorEntered(operator, currentEra() + 1, weight);
         _setWeight(operator, weight);
     }
@@ -120,7 +132,8 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         Operator storage o = _operators[operator];
         if (o.ejectedIn != 0) return;
         o.ejectedIn = currentEra().toUint32();
-        _recordEjection(operator);
+        _exclude(operator);
+        emit OperatorEjected(operator, currentEra());
         if (o.member) _remove(operator, o, 0);
     }
 
@@ -139,21 +152,32 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         if (owner == address(0)) revert OperatorRegistry_Unknown(operator);
     }
 
+    function _countRemoval(Removals storage removals) internal {
+        uint32 era = currentEra().toUint32();
+        if (removals.era != era) (removals.era, removals.count) = (era, 0);
+        uint256 limit = Math.ceilDiv(CAPACITY, PLACES_PER_REMOVAL);
+        if (++removals.count > limit) revert OperatorRegistry_TooManyRemovals(era, limit);
+    }
+
+    function _remove(uint256 operator, Operator storage o, uint256 evictedBy) internal {
+        o.member = false;
+        emit OperatorLeft(operator, currentEra() + 1, evictedBy);
+        _setWeight(operator, 0);
+    }
+
     // ---------------------------------------------------------------- internals
 
     function _evict(uint256 evicted, uint256 newcomer, uint256 weight, uint256 average) private {
         Operator storage o = _operators[evicted];
         if (!o.member) revert OperatorRegistry_NotMember(evicted);
         uint256 held = _newestWeightOf(evicted);
-        if (held > average) revert OperatorRegistry_TooHeavyToEvict(evicted, held, average);
+        // A place that has changed hands in this era stays open to heavier operators. Otherwise members could use up
+        // the evictions on each other.
+        bool isOpen = o.evictedIn == currentEra();
+        if (!isOpen && held > average) revert OperatorRegistry_TooHeavyToEvict(evicted, held, average);
         uint256 needed = Math.mulDiv(held, EVICTION_BP, BP, Math.Rounding.Ceil);
         if (weight < needed) revert OperatorRegistry_TooLight(newcomer, weight, needed);
+        if (!isOpen) _countRemoval(_evictions);
         _remove(evicted, o, newcomer);
-    }
-
-    function _remove(uint256 operator, Operator storage o, uint256 evictedBy) private {
-        o.member = false;
-        emit OperatorLeft(operator, currentEra() + 1, evictedBy);
-        _setWeight(operator, 0);
     }
 }

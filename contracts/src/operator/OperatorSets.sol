@@ -71,6 +71,7 @@ abstract contract OperatorSets is IOperatorSets, Eras {
         bytes memory key = q.key;
         if (keccak256(key) != set.keyHash) revert OperatorRegistry_WrongSetKey(keccak256(key));
         total = set.weight;
+        _checkSet(set.size, total);
         signed = total;
         if (q.nonSigners.length != 0) {
             uint256 missing;
@@ -104,7 +105,7 @@ abstract contract OperatorSets is IOperatorSets, Eras {
 
     /// @inheritdoc IOperatorSets
     function keyOf(uint256 operator) external view returns (bytes memory) {
-        return _load(_keys[operator]);
+        return _keyOf(operator);
     }
 
     /// @inheritdoc IOperatorSets
@@ -113,6 +114,13 @@ abstract contract OperatorSets is IOperatorSets, Eras {
     }
 
     // ---------------------------------------------------------------- for the registries
+
+    /// @dev Reverts if a set is too small to decide anything.
+    function _checkSet(uint256 size, uint256 weight) internal view virtual {}
+
+    function _keyOf(uint256 operator) internal view returns (bytes memory) {
+        return _load(_keys[operator]);
+    }
 
     function _storeKey(uint256 operator, bytes memory key) internal {
         _store(_keys[operator], key);
@@ -152,8 +160,8 @@ abstract contract OperatorSets is IOperatorSets, Eras {
         emit WeightChanged(operator, next, weight);
     }
 
-    /// @dev From now on every quorum must exclude the operator.
-    function _recordEjection(uint256 operator) internal {
+    /// @dev From now on every quorum of this era or an earlier one must exclude the operator.
+    function _exclude(uint256 operator) internal {
         uint256 era = currentEra();
         _ejections.push(Ejection(_keyHash[operator], era));
         // From the newest set back to the oldest whose quorum is still accepted.
@@ -161,7 +169,6 @@ abstract contract OperatorSets is IOperatorSets, Eras {
             _sets[point].ejections = true;
             if (point == 0) break;
         }
-        emit OperatorEjected(operator, era);
     }
 
     // ---------------------------------------------------------------- internals

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {IERC20Metadata} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Metadata.sol";
 
+import {IEntryPause} from "../interfaces/IEntryPause.sol";
 import {IMatchPolicy} from "../interfaces/IMatching.sol";
 import {IPaymentTokens} from "../interfaces/IPaymentTokens.sol";
 import {TokenWord} from "../lib/TokenWord.sol";
@@ -11,7 +12,7 @@ import {MarketTerms} from "./MarketTerms.sol";
 
 /// @title  PaymentTokens: payment tokens that governance enabled, and their prices (SP-18)
 /// @notice Disabling a token blocks only deposits and orders; balances can still be withdrawn. Immutable code.
-contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
+contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManaged {
     uint256 private constant MAX_TOKENS = 48; // number of bits in a profile's token mask
     uint256 private constant MAX_PRICE_FACTOR = 2;
     uint256 private constant PRICE_PERIOD = 1 days;
@@ -48,7 +49,7 @@ contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
         if (TokenWord.isEnabled(word)) revert PaymentTokens_AlreadyEnabled(asset);
         uint256 decimals = TokenWord.decimals(word);
         _checkPriceStep(token, word, price);
-        _storeToken(token, TokenWord.flags(word) | TokenWord.ENABLED, decimals, price);
+        _storeToken(token, (TokenWord.flags(word) & ~TokenWord.PAUSED) | TokenWord.ENABLED, decimals, price);
         // At most 18, checked in `_listToken`.
         // forge-lint: disable-next-line(unsafe-typecast)
         emit TokenEnabled(token, asset, uint8(decimals));
@@ -57,8 +58,19 @@ contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
 
     /// @inheritdoc IPaymentTokens
     function disableToken(uint256 token) external restricted {
-        _words[token] = _requireKnown(token) & ~TokenWord.ENABLED;
+        _words[token] = _requireKnown(token) & ~(TokenWord.ENABLED | TokenWord.PAUSED);
         emit TokenDisabled(token);
+    }
+
+    /// @inheritdoc IEntryPause
+    function setEntryPaused(bool paused) external restricted {
+        for (uint256 token; token < _count; ++token) {
+            uint256 word = _words[token];
+            if (word & (paused ? TokenWord.ENABLED : TokenWord.PAUSED) == 0) continue;
+            _words[token] = word ^ (TokenWord.ENABLED | TokenWord.PAUSED);
+            if (paused) emit TokenDisabled(token);
+            else emit TokenEnabled(token, _assets[token], uint8(TokenWord.decimals(word)));
+        }
     }
 
     /// @inheritdoc IPaymentTokens
@@ -75,7 +87,7 @@ contract PaymentTokens is IPaymentTokens, MarketTerms, AccessManaged {
         // Updates the fees in each token's units, at most 48 slots. A disabled token is updated when it is enabled.
         for (uint256 token; token < _count; ++token) {
             uint256 word = _words[token];
-            if (TokenWord.isEnabled(word)) {
+            if (word & (TokenWord.ENABLED | TokenWord.PAUSED) != 0) {
                 _storeToken(token, TokenWord.flags(word), TokenWord.decimals(word), TokenWord.price(word));
             }
         }

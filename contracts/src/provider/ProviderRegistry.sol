@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IEntryPause} from "../interfaces/IEntryPause.sol";
 import {IProviderAccount, IProviderRegistry, ProviderRecord} from "../interfaces/IProviderRegistry.sol";
 import {IStakeRegistry} from "../interfaces/IStakeRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {ResourcesWord} from "../lib/ResourcesWord.sol";
 import {Profile, ProfileFlags, Resources} from "../lib/Types.sol";
+import {LeasedCapacity} from "./LeasedCapacity.sol";
 import {ProviderAccount} from "./ProviderAccount.sol";
 import {RecordRules} from "./RecordRules.sol";
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
@@ -16,7 +18,7 @@ import {LibClone} from "solady/utils/LibClone.sol";
 /// @title  ProviderRegistry: registration, records and profiles of providers
 /// @notice The profile word is stored under the provider's hot key, so that a bid reads one slot. Peers find it through
 ///         the record's first slot, which has the hot key. The constructor fixes these peers.
-contract ProviderRegistry is IProviderRegistry, AccessManaged {
+contract ProviderRegistry is IProviderRegistry, IEntryPause, LeasedCapacity, AccessManaged {
     using ProfileWord for Profile;
     using ResourcesWord for Resources;
 
@@ -25,14 +27,7 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         ProviderRecord record;
     }
 
-    /// Leased capacity beyond the provider's total.
-    struct Excess {
-        uint256 units;
-        uint256 gpus;
-    }
-
     uint256 private constant NEWCOMER_TIER = 7; // SP-6
-    uint256 private constant MAX_AVAILABILITY = 255;
     /// Attribute bits from here on are measured properties; the owner sets those below.
     uint256 private constant VERIFIED_SHIFT = 14;
 
@@ -45,15 +40,22 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
     bool public autoApproval = true;
     uint32 private _providerCount;
     uint64 private _proposalCount;
+    /// A pause has switched auto-approval off.
+    bool private _approvalPaused;
 
     mapping(uint256 proposal => Proposal) private _proposals;
     mapping(uint256 provider => ProviderRecord) private _records;
     mapping(address hotKey => Profile) private _profiles;
-    mapping(uint256 provider => Excess) private _excess; // only while ProfileFlags.OVERBOOKED
     /// @inheritdoc IProviderRegistry
     mapping(uint256 provider => bytes32) public nextPin;
     /// @inheritdoc IProviderRegistry
     mapping(address hotKey => address owner) public admitted;
+    /// @inheritdoc IProviderRegistry
+    mapping(uint256 provider => uint256) public grownAt;
+    /// @inheritdoc IProviderRegistry
+    mapping(uint256 provider => uint256) public barredUntil;
+    /// @inheritdoc IProviderRegistry
+    mapping(uint256 provider => uint32) public versionOf;
 
     modifier onlyPeer(address peer) {
         if (msg.sender != peer) revert ProviderRegistry_NotPeer(msg.sender);
@@ -110,8 +112,15 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
 
     /// @inheritdoc IProviderRegistry
     function setAutoApproval(bool on) external restricted {
-        autoApproval = on;
+        (autoApproval, _approvalPaused) = (on, false);
         emit AutoApprovalSet(on);
+    }
+
+    /// @inheritdoc IEntryPause
+    function setEntryPaused(bool paused) external restricted {
+        if (!(paused ? autoApproval : _approvalPaused)) return;
+        (autoApproval, _approvalPaused) = (!paused, paused);
+        emit AutoApprovalSet(!paused);
     }
 
     /// @inheritdoc IProviderRegistry
@@ -136,8 +145,17 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
     function setVerified(uint256 provider, uint256 marks) external restricted {
         if (marks >> 10 != 0) revert ProviderRegistry_BadRecord("marks");
         (address key, Profile p) = _load(provider);
-        _store(key, p.withAttributes((p.attributes() & ((1 << VERIFIED_SHIFT) - 1)) | (marks << VERIFIED_SHIFT)));
+        if (marks != 0) p = _withFlag(p, ProfileFlags.GROWN, false);
+        _store(key, _withMarks(p, marks));
         emit ProviderVerified(provider, marks);
+    }
+
+    /// @inheritdoc IProviderRegistry
+    function barUntil(uint256 provider, uint256 until) external restricted {
+        (address key, Profile p) = _load(provider);
+        barredUntil[provider] = until;
+        _store(key, _withFlag(p, ProfileFlags.BARRED, until > block.timestamp));
+        emit ProviderBarredUntil(provider, until);
     }
 
     // ---- Owner and hot key -----------------------------------------------------------------------------------------
@@ -149,6 +167,10 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         address oldKey = old.hotKey;
         Profile p = _withRecord(_profiles[oldKey], record_);
         p = _withCapacity(provider, p, record_.capacity.units(), old.capacity.gpus(), record_.capacity.gpus());
+        if (record_.capacity.exceeds(old.capacity)) {
+            p = _withMarks(_withFlag(p, ProfileFlags.GROWN, true), 0);
+            grownAt[provider] = block.timestamp;
+        }
         if (record_.pin != old.pin) {
             nextPin[provider] = 0;
             emit PinRotated(provider, record_.pin, 0);
@@ -179,6 +201,12 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
     }
 
     /// @inheritdoc IProviderRegistry
+    function announceVersion(uint256 provider, uint32 version) external onlyOwnerOrHotKey(provider) {
+        versionOf[provider] = version;
+        emit VersionAnnounced(provider, version);
+    }
+
+    /// @inheritdoc IProviderRegistry
     function admit(address owner) external {
         admitted[msg.sender] = owner;
         emit HotKeyAdmitted(msg.sender, owner);
@@ -200,38 +228,13 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
     /// @inheritdoc IProviderRegistry
     function take(uint256 provider, uint256 units, uint256 gpus) external onlyPeer(LEASE_BOOK) {
         (address key, Profile p) = _load(provider);
-        uint256 freeUnits = p.freeUnits();
-        uint256 freeGpus = p.freeGpus();
-        if (units > freeUnits || gpus > freeGpus) {
-            Excess storage excess = _excess[provider];
-            p = _withFlag(p, ProfileFlags.OVERBOOKED, true);
-            if (units > freeUnits) {
-                excess.units += units - freeUnits;
-                units = freeUnits;
-            }
-            if (gpus > freeGpus) {
-                excess.gpus += gpus - freeGpus;
-                gpus = freeGpus;
-            }
-        }
-        _store(key, _withFree(p, freeUnits - units, freeGpus - gpus));
+        _store(key, _take(provider, p, units, gpus));
     }
 
     /// @inheritdoc IProviderRegistry
     function give(uint256 provider, uint256 units, uint256 gpus) external onlyPeer(LEASE_BOOK) {
         (address key, Profile p) = _load(provider);
-        if (_hasFlag(p, ProfileFlags.OVERBOOKED)) {
-            Excess memory excess = _excess[provider];
-            uint256 repaid = Math.min(units, excess.units);
-            excess.units -= repaid;
-            units -= repaid;
-            repaid = Math.min(gpus, excess.gpus);
-            excess.gpus -= repaid;
-            gpus -= repaid;
-            _excess[provider] = excess;
-            p = _withFlag(p, ProfileFlags.OVERBOOKED, excess.units != 0 || excess.gpus != 0);
-        }
-        _store(key, _withFree(p, Math.min(p.freeUnits() + units, p.totalUnits()), p.freeGpus() + gpus));
+        _store(key, _give(provider, p, units, gpus));
     }
 
     /// @inheritdoc IProviderRegistry
@@ -251,7 +254,9 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         p = p.withSlashes(Math.min(slashes, type(uint8).max));
         if (!sufficient) (p, sufficient) = _withLowerTier(p, stake);
         p = _withFlag(p, ProfileFlags.STAKED, sufficient);
-        if (toppedUp) p = _withFlag(p, ProfileFlags.BARRED, false);
+        if (toppedUp && _hasFlag(p, ProfileFlags.BARRED) && block.timestamp >= barredUntil[provider]) {
+            p = _withFlag(p, ProfileFlags.BARRED, false);
+        }
         if (Profile.unwrap(p) != Profile.unwrap(old)) _store(key, p);
     }
 
@@ -331,8 +336,7 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         provider = ++_providerCount;
         _records[provider] = record_;
         Profile p = _withRecord(Profile.wrap(0).withId(provider).withTrustTier(NEWCOMER_TIER), record_);
-        uint256 units = record_.capacity.units();
-        p = _withFree(p.withTotalUnits(units), units, record_.capacity.gpus());
+        p = _withCapacity(provider, p, record_.capacity.units(), 0, record_.capacity.gpus());
 
         address account = LibClone.cloneDeterministic(ACCOUNT_IMPLEMENTATION, bytes32(provider));
         IProviderAccount(account).initialize(provider, owner);
@@ -348,21 +352,8 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         return _withFlag(p, ProfileFlags.FIZZ, record_.offersFizz);
     }
 
-    /// @dev Changes the total capacity while leases continue. An overbooked provider may keep or increase its capacity.
-    function _withCapacity(uint256 provider, Profile p, uint256 totalUnits, uint256 oldGpus, uint256 totalGpus)
-        private
-        returns (Profile)
-    {
-        Excess memory excess = _hasFlag(p, ProfileFlags.OVERBOOKED) ? _excess[provider] : Excess(0, 0);
-        uint256 units = p.totalUnits() - p.freeUnits() + excess.units;
-        uint256 gpus = oldGpus - p.freeGpus() + excess.gpus;
-        if (totalUnits < units && totalUnits < p.totalUnits()) revert ProviderRegistry_BadRecord("capacity: leased");
-        if (totalGpus < gpus && totalGpus < oldGpus) revert ProviderRegistry_BadRecord("capacity: gpus leased");
-
-        Excess memory left = Excess(Math.saturatingSub(units, totalUnits), Math.saturatingSub(gpus, totalGpus));
-        if (left.units != excess.units || left.gpus != excess.gpus) _excess[provider] = left;
-        p = _withFlag(p.withTotalUnits(totalUnits), ProfileFlags.OVERBOOKED, left.units != 0 || left.gpus != 0);
-        return _withFree(p, Math.saturatingSub(totalUnits, units), Math.saturatingSub(totalGpus, gpus));
+    function _withMarks(Profile p, uint256 marks) private pure returns (Profile) {
+        return p.withAttributes((p.attributes() & ((1 << VERIFIED_SHIFT) - 1)) | (marks << VERIFIED_SHIFT));
     }
 
     function _load(uint256 provider) private view returns (address key, Profile p) {
@@ -381,17 +372,5 @@ contract ProviderRegistry is IProviderRegistry, AccessManaged {
         if (Profile.unwrap(_profiles[hotKey]) != 0 || (admittedOwner != address(0) && admittedOwner != owner)) {
             revert ProviderRegistry_HotKeyTaken(hotKey);
         }
-    }
-
-    function _withFree(Profile p, uint256 units, uint256 gpus) private pure returns (Profile) {
-        return p.withFreeUnits(units).withFreeGpus(gpus).withAvailability(MAX_AVAILABILITY * units / p.totalUnits());
-    }
-
-    function _hasFlag(Profile p, uint256 flag) private pure returns (bool) {
-        return p.flags() & flag != 0;
-    }
-
-    function _withFlag(Profile p, uint256 flag, bool on) private pure returns (Profile) {
-        return p.withFlags(on ? p.flags() | flag : p.flags() & ~flag);
     }
 }

@@ -17,7 +17,7 @@ import {SPON} from "../token/SPON.sol";
 
 /// @title  EraBudgets: closes eras and mints their rewards within the budget (SP-49, ST-12)
 /// @notice See IEraManager. Only the latest closed era is stored. This contract holds its unpaid funds and
-///         `reporterShares`.
+///         tips, and `reporterShares`.
 abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     using SafeCast for uint256;
     using SafeERC20 for SPON;
@@ -28,6 +28,10 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     uint256 internal constant LICENSES = 2;
     uint256 private constant FOUNDATION_CLASS = 3;
     uint256 private constant MAX_CARRIED_BUDGETS = 7;
+    uint256 private constant MAX_LATE_ERAS = 7;
+    /// A tip is at most a thousandth of the licenses' budget, and all of an era are at most a tenth.
+    uint256 private constant TIP_DIVISOR = 1000;
+    uint256 private constant ALL_TIPS_DIVISOR = 10;
     bytes32 private constant SUMMARY_TYPEHASH =
         keccak256("EraSummary(uint32 era,uint64 lastSlot,uint32 records,bytes32 root,uint128[3] totals)");
 
@@ -47,6 +51,8 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     uint128[3] public carried;
     /// @inheritdoc IEraManager
     uint256 public reporterShares;
+    /// @inheritdoc IEraManager
+    uint256 public tip;
 
     constructor(Wiring memory w) Eras(EraClock(w.clock)) EIP712("Ionosphere EraManager", "1") {
         (TOKEN, RULES, OPERATORS, FOUNDATION) = (SPON(w.token), IRewardRules(w.rules), w.operators, w.foundation);
@@ -57,21 +63,23 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         uint256 era = summary.era;
         if (era >= _era()) revert EraManager_EraNotOver(era, _era());
         if (era <= _summary.era) revert EraManager_Closed(era, _summary.era);
+        if (era + MAX_LATE_ERAS < _era()) revert EraManager_TooLate(era, _era());
         if (_pending != 0 && block.timestamp < _pendingUntil) {
             revert EraManager_RecordsPending(_summary.era, _pending, _pendingUntil);
         }
         if (quorum.era < era) revert EraManager_WrongSet(era, quorum.era);
         IOperatorSets(OPERATORS).checkQuorum(summaryDigest(summary), quorum);
 
+        uint256 unpaid = _left[LIVENESS] + _left[BONUS] + _left[LICENSES] + _pending * tip;
         (_previousEra, _pending) = (_summary.era, summary.records);
         _pendingUntil = (block.timestamp + CLOCK.LENGTH()).toUint40();
         _summary = summary;
-        uint256 unpaid = _left[LIVENESS] + _left[BONUS] + _left[LICENSES];
         (uint256 minted, uint256 foundation) = _fund(summary);
         emit EraClosed(era, summary, _funds, foundation, minted, unpaid);
         TOKEN.burn(unpaid);
         TOKEN.mint(address(this), minted);
         TOKEN.safeTransfer(FOUNDATION, foundation);
+        _payTips(1);
     }
 
     /// @inheritdoc IEraManager
@@ -93,6 +101,13 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         --_pending;
     }
 
+    /// @dev Pays the caller for so many records, or for the closing.
+    function _payTips(uint256 count) internal {
+        if (count * tip == 0) return;
+        emit KeeperPaid(msg.sender, _summary.era, count * tip);
+        TOKEN.safeTransfer(msg.sender, count * tip);
+    }
+
     /// @dev The part of a class's funds that belongs to this part of its total. It stays within the funds, also if the
     ///      quorum signed too small a total.
     function _spend(uint256 class, uint256 part) internal returns (uint256 tokens) {
@@ -106,15 +121,16 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         return total == 0 ? part : part * _funds[class] / total;
     }
 
-    /// @dev Near SPON's cap the classes get what can be minted, in their order.
+    /// @dev Near SPON's cap or mint limit the tips and then the classes get what can be minted, in their order.
     function _fund(EraSummary calldata summary) private returns (uint256 minted, uint256 foundation) {
         uint256 emission = RULES.emissionAt(summary.era);
         uint16[4] memory split = RULES.rulesAt(summary.era).split;
-        uint256 room = TOKEN.cap() - TOKEN.totalSupply();
+        uint256 room = TOKEN.mintable();
+        uint256 tips = minted = _fundTips(summary.records, Math.min(emission * split[LICENSES] / BP, room));
         for (uint256 class; class < FOUNDATION_CLASS; ++class) {
             uint256 budget = emission * split[class] / BP;
             uint256 total = summary.totals[class];
-            uint256 funds = budget + carried[class];
+            uint256 funds = budget + carried[class] - (class == LICENSES ? tips : 0);
             carried[class] = total == 0 ? Math.min(funds, MAX_CARRIED_BUDGETS * budget).toUint128() : 0;
             // Providers earn fixed rates; licenses share their whole budget.
             if (class != LICENSES || total == 0) funds = Math.min(funds, total);
@@ -128,5 +144,11 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         }
         foundation = Math.min(emission * split[FOUNDATION_CLASS] / BP, room - minted);
         minted += foundation;
+    }
+
+    /// @return wei for the closing and for each record
+    function _fundTips(uint256 records, uint256 budget) private returns (uint256) {
+        tip = records == 0 ? 0 : budget / Math.max(TIP_DIVISOR, ALL_TIPS_DIVISOR * (records + 1));
+        return tip * (records + 1);
     }
 }

@@ -58,11 +58,14 @@ contract EraManager is EraBudgets {
     function applyProviders(ProviderEra[] calldata records, bytes32[][] calldata proofs) external {
         uint256 era = _summary.era;
         EraRules memory rules = RULES.rulesAt(era);
+        uint256 applied;
         for (uint256 i; i < records.length; ++i) {
             if (_providers[records[i].provider].era == era) continue;
             _accept(abi.encode(records[i]), proofs[i]);
             _applyProvider(rules, records[i]);
+            ++applied;
         }
+        _payTips(applied);
     }
 
     /// @inheritdoc IEraManager
@@ -70,15 +73,20 @@ contract EraManager is EraBudgets {
     function applyLicenses(LicenseEra[] calldata records, bytes32[][] calldata proofs) external {
         uint256 era = _summary.era;
         EraRules memory rules = RULES.rulesAt(era);
+        uint256 applied;
         for (uint256 i; i < records.length; ++i) {
-            LicenseEra calldata r = records[i];
-            if (_licenses[r.license].era == era) continue;
-            _accept(abi.encode(r), proofs[i]);
-            uint256 reward = _spend(LICENSES, r.work);
-            emit LicenseEraApplied(r.license, era, r.owner, r.accuracy, reward, _updateLicenseTier(rules, r));
-            TOKEN.safeTransfer(address(LICENSE_REWARDS), reward);
-            LICENSE_REWARDS.credit(r.owner, reward);
+            if (_licenses[records[i].license].era == era) continue;
+            _accept(abi.encode(records[i]), proofs[i]);
+            _applyLicense(rules, records[i]);
+            ++applied;
         }
+        _payTips(applied);
+    }
+
+    /// @inheritdoc IEraManager
+    function addReporterShare(uint256 tokens) external {
+        if (msg.sender != address(PENALTIES)) revert EraManager_NotPenalties(msg.sender);
+        reporterShares += tokens;
     }
 
     /// @inheritdoc IEraManager
@@ -96,11 +104,7 @@ contract EraManager is EraBudgets {
         uint256 liveness = _spend(LIVENESS, hour * r.rewardedHours);
         uint256 bonus = _spend(BONUS, rules.bonus(r));
         uint256 penalty = rules.penalty(r, _scaled(LIVENESS, hour), STAKING.slashableOf(r.provider));
-        if (penalty != 0 || r.seized != 0) {
-            uint256 share;
-            (penalty, share) = PENALTIES.settleEra(r.provider, penalty, r.seized, r.harms);
-            reporterShares += share;
-        }
+        if (penalty != 0 || r.seized != 0) (penalty,) = PENALTIES.settleEra(r.provider, penalty, r.seized, r.harms);
         if (liveness + bonus != 0) {
             TOKEN.safeTransfer(address(STAKE_REWARDS), liveness + bonus);
             STAKE_REWARDS.share(r.provider, _summary.era, liveness + bonus);
@@ -108,6 +112,13 @@ contract EraManager is EraBudgets {
         // Delegations of the era count from now on.
         STAKING.sync(r.provider);
         emit ProviderEraApplied(r.provider, _summary.era, r, liveness, bonus, penalty, _updateTrustTier(rules, r));
+    }
+
+    function _applyLicense(EraRules memory rules, LicenseEra calldata r) private {
+        uint256 reward = _spend(LICENSES, r.work);
+        emit LicenseEraApplied(r.license, _summary.era, r.owner, r.accuracy, reward, _updateLicenseTier(rules, r));
+        TOKEN.safeTransfer(address(LICENSE_REWARDS), reward);
+        LICENSE_REWARDS.credit(r.owner, reward);
     }
 
     /// @dev Moves only into a tier whose stake the provider has, so that it can still bid.

@@ -58,6 +58,6 @@ contract LicenseRewards is ILicenseRewards {
         earningsOf[owner] = Earnings(0, e.toDelegate - delegated, e.provider);
         emit LicenseRewardsClaimed(owner, e.liquid, e.provider, delegated);
         TOKEN.safeTransfer(owner, e.liquid);
-        if (delegated != 0) STAKING.delegateFor(e.provider, owner, delegated, 0);
+        if (delegated != 0) STAKING.delegateVesting(e.provider, owner, delegated);
     }
 }

@@ -21,6 +21,8 @@ contract RewardRules is IRewardRules, Eras, AccessManaged {
     /// 1,000 SPON, so that sums of rewards fit into 128 bits.
     uint256 private constant MAX_HOURLY_GWEI = 1e12;
     uint256 private constant STANDARDS = 3;
+    /// Time for providers to upgrade.
+    uint256 private constant UPGRADE_ERAS = 14;
 
     /// By era: the key in `_rules`.
     Checkpoints.Trace208 private _versions;
@@ -28,6 +30,8 @@ contract RewardRules is IRewardRules, Eras, AccessManaged {
     EmissionStep[] private _emission;
     /// @inheritdoc IRewardRules
     mapping(uint256 provider => uint16) public attested;
+    /// By era.
+    Checkpoints.Trace208 private _minVersions;
 
     /// @param perEra wei of emission until governance sets a schedule
     constructor(address authority, EraClock clock, uint96 perEra) Eras(clock) AccessManaged(authority) {
@@ -86,6 +90,19 @@ contract RewardRules is IRewardRules, Eras, AccessManaged {
         _require(attributes >> 14 == 0 && (attributes >> 4) & 15 <= 10 && (attributes >> 8) & 7 <= 4, "attributes");
         attested[provider] = attributes;
         emit Attested(provider, attributes);
+    }
+
+    /// @inheritdoc IRewardRules
+    function setMinVersion(uint32 version) external restricted {
+        uint256 fromEra = _era() + UPGRADE_ERAS;
+        _minVersions.push(fromEra.toUint48(), version);
+        emit MinVersionSet(fromEra, version);
+    }
+
+    /// @inheritdoc IRewardRules
+    function minVersion() external view returns (uint256 present, uint256 next, uint256 fromEra) {
+        (, fromEra, next) = _minVersions.latestCheckpoint();
+        present = _minVersions.upperLookup(_era().toUint48());
     }
 
     /// @inheritdoc IRewardRules

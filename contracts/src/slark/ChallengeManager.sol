@@ -9,13 +9,19 @@ import {IOperatorSets, Quorum} from "../interfaces/IOperatorSets.sol";
 import {BP} from "../lib/Bill.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {SlotResults} from "./SlotResults.sol";
-import {Slots} from "./Slots.sol";
 import {Standings} from "./Standings.sol";
 
 /// @title  ChallengeManager: one report for each slot, signed by a quorum of Slark operators (SP-40 to SP-45, SB-3)
 /// @notice See IChallengeManager. Immutable code, wired by constructor. A report's content is in its event; only its
 ///         hash is stored.
 contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
+    /// The rest of a report.
+    struct Unapplied {
+        bytes32 results; // hash
+        uint256 from; // position in bytes
+    }
+
+    uint256 private constant RULES_VERSION = 2;
     bytes32 private constant REPORT_TYPEHASH =
         keccak256("SlotReport(uint256 slot,bytes32 seed,bytes results,bytes votes)");
 
@@ -25,19 +31,18 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
     IOperatorSets private immutable OPERATORS;
     address private immutable RANDOMNESS;
     uint16 private immutable REPEAT_BP;
-    /// @inheritdoc IChallengeManager
-    uint256 public immutable slotLength;
 
     /// @inheritdoc IChallengeManager
     mapping(uint256 slot => bytes32 digest) public reportOf;
+    mapping(uint256 slot => Unapplied) private _unapplied;
 
     constructor(Wiring memory w) Standings(w) EIP712("Ionosphere ChallengeManager", "1") {
-        slotLength = Slots.lengthFor(w.clock, w.leases);
         if (slotLength == 0) revert ChallengeManager_BadWiring("clock");
         if (w.repeatBp > BP) revert ChallengeManager_BadWiring("repeatBp");
         CLOCK = EraClock(w.clock);
         (GENESIS, ERA_LENGTH) = (CLOCK.GENESIS(), CLOCK.LENGTH());
         (OPERATORS, RANDOMNESS, REPEAT_BP) = (IOperatorSets(w.operators), w.randomness, w.repeatBp);
+        emit RulesVersion(RULES_VERSION);
     }
 
     /// @inheritdoc IChallengeManager
@@ -45,16 +50,29 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
         external
         nonReentrant
     {
-        if (slot >= currentSlot()) revert ChallengeManager_SlotNotOver(slot, currentSlot());
-        if (reportOf[slot] != 0) revert ChallengeManager_Reported(slot);
-        uint256 era = _eraOf(slot);
-        if (quorum.era != era) revert ChallengeManager_WrongSet(era, quorum.era);
-        bytes32 digest = reportDigest(slot, seed, results, votes);
-        (uint256 signed,) = OPERATORS.checkQuorum(digest, quorum);
+        Batch memory batch;
+        (batch.slot, batch.gasBefore) = (slot, gasleft());
+        uint256 signed = _accept(slot, reportDigest(slot, seed, results, votes), quorum);
         SlotResults.checkVotes(votes);
-        reportOf[slot] = digest;
-        emit SlotReported(slot, era, seed, signed, results, votes);
-        _apply(slot, results);
+        SlotResults.check(results);
+        emit SlotReported(slot, quorum.era, seed, signed, results, votes);
+        _applyFrom(batch, results, 0);
+    }
+
+    /// @inheritdoc IChallengeManager
+    function continueReport(uint256 slot, bytes calldata results) external nonReentrant {
+        Batch memory batch;
+        (batch.slot, batch.gasBefore) = (slot, gasleft());
+        Unapplied memory rest = _unapplied[slot];
+        if (rest.results != keccak256(results)) revert ChallengeManager_NothingToContinue(slot);
+        delete _unapplied[slot];
+        emit ReportContinued(slot);
+        _applyFrom(batch, results, rest.from);
+    }
+
+    /// @inheritdoc IChallengeManager
+    function isIncomplete(uint256 slot) external view returns (bool) {
+        return _unapplied[slot].results != 0;
     }
 
     /// @inheritdoc IChallengeManager
@@ -85,6 +103,23 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
             slashBp: SLASH_BP,
             repeatBp: REPEAT_BP
         });
+    }
+
+    /// @return signed weight of the signers
+    function _accept(uint256 slot, bytes32 digest, Quorum calldata quorum) private returns (uint256 signed) {
+        if (slot >= currentSlot()) revert ChallengeManager_SlotNotOver(slot, currentSlot());
+        if (reportOf[slot] != 0) revert ChallengeManager_Reported(slot);
+        if (quorum.era != _eraOf(slot)) revert ChallengeManager_WrongSet(_eraOf(slot), quorum.era);
+        (signed,) = OPERATORS.checkQuorum(digest, quorum);
+        reportOf[slot] = digest;
+        if (slot > _newestSlot) _newestSlot = slot;
+    }
+
+    function _applyFrom(Batch memory batch, bytes calldata results, uint256 from) private {
+        from = _apply(batch, results, from);
+        if (from == results.length) return;
+        _unapplied[batch.slot] = Unapplied(keccak256(results), from);
+        emit ReportIncomplete(batch.slot, from / SlotResults.RESULT_BYTES);
     }
 
     /// @dev The era in which the slot starts; 0 before the first.

@@ -73,7 +73,9 @@ contract SlarkLicense is ISlarkLicense, ERC721, AccessManaged {
     function setBanned(uint256 license, bool banned) external restricted {
         _known(license).banned = banned;
         emit LicenseBanned(license, banned);
-        if (banned) _endUse(license);
+        if (!banned) return;
+        _endUse(license);
+        REGISTRY.excludeUsers(license);
     }
 
     // ---------------------------------------------------------------- sale

@@ -8,12 +8,14 @@ import {ISlarkLicense} from "../interfaces/ISlarkLicense.sol";
 import {ISlarkRegistry} from "../interfaces/ISlarkRegistry.sol";
 import {TierCounts} from "../lib/TierCounts.sol";
 import {OperatorMembers} from "../operator/OperatorMembers.sol";
+import {OperatorSets} from "../operator/OperatorSets.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {SecretChains} from "./SecretChains.sol";
+import {SilentOperators} from "./SilentOperators.sol";
 
 /// @title  SlarkRegistry: operators of Slark nodes, weighted by the licenses that they use (SP-43, SP-46, SP-48)
 /// @notice See ISlarkRegistry. Immutable code, wired by constructor; governance only decides about tiers.
-contract SlarkRegistry is SecretChains, AccessManaged {
+contract SlarkRegistry is SecretChains, SilentOperators, AccessManaged {
     using SafeCast for uint256;
     using TierCounts for uint256;
 
@@ -23,6 +25,9 @@ contract SlarkRegistry is SecretChains, AccessManaged {
         bool inUse;
         uint8 tier; // 0 until it first changes: the tier with which it was sold
         uint8 consent; // highest tier to which its owner agreed
+        uint32 usedFrom; // first era in which it counts for `operator`
+        uint32 former; // the last operator for which it counted before
+        uint32 formerUntil; // last era in which it did
     }
 
     struct Places {
@@ -31,19 +36,23 @@ contract SlarkRegistry is SecretChains, AccessManaged {
     }
 
     ISlarkLicense private immutable LICENSES;
+    uint256 private immutable MIN_SET_SIZE;
+    uint256 private immutable MIN_SET_WEIGHT;
 
     mapping(uint256 license => License) private _licenses;
     mapping(uint256 tier => Places) private _places;
     /// @inheritdoc ISlarkRegistry
     mapping(uint256 operator => uint256 counts) public licensesOf;
+    mapping(uint256 operator => uint256 era) private _excludedIn;
 
-    constructor(address authority, Wiring memory w)
+    constructor(address authority, Wiring memory w, uint256 minSetSize, uint256 minSetWeight)
         OperatorMembers("Ionosphere SlarkRegistry", w.clock, w.responseEras, w.capacity, TierCounts.LOWEST_WEIGHT)
         SecretChains(EraClock(w.clock))
         AccessManaged(authority)
     {
         if (w.licenses == address(0)) revert OperatorRegistry_BadWiring("licenses");
-        LICENSES = ISlarkLicense(w.licenses);
+        if (minSetSize > w.capacity) revert OperatorRegistry_BadWiring("minSetSize");
+        (LICENSES, MIN_SET_SIZE, MIN_SET_WEIGHT) = (ISlarkLicense(w.licenses), minSetSize, minSetWeight);
     }
 
     // ---------------------------------------------------------------- use of licenses
@@ -93,10 +102,23 @@ contract SlarkRegistry is SecretChains, AccessManaged {
         uint256 operator = l.operator;
         bool isOver = LICENSES.ownerOf(license) != l.offeredBy || LICENSES.isBanned(license);
         if (!isOver && msg.sender != _ownerOf(operator)) _requireLicenseOwner(license);
+        if (l.usedFrom <= currentEra()) (l.former, l.formerUntil) = (l.operator, currentEra().toUint32());
         (l.inUse, l.operator) = (false, 0);
         licensesOf[operator] -= tierOf(license).one();
         emit LicenseReleased(license, operator, msg.sender);
         _applyCounts(operator);
+    }
+
+    /// @inheritdoc ISlarkRegistry
+    function excludeUsers(uint256 license) external {
+        if (msg.sender != address(LICENSES)) revert SlarkRegistry_NotLicenses(msg.sender);
+        (uint256 operator, uint256 era) = (_licenses[license].former, currentEra());
+        if (operator == 0 || _licenses[license].formerUntil + RESPONSE_ERAS < era || _excludedIn[operator] == era) {
+            return;
+        }
+        _excludedIn[operator] = era;
+        _exclude(operator);
+        emit OperatorExcluded(operator, era);
     }
 
     // ---------------------------------------------------------------- tiers
@@ -170,6 +192,11 @@ contract SlarkRegistry is SecretChains, AccessManaged {
     }
 
     /// @inheritdoc ISlarkRegistry
+    function smallestSet() external view returns (uint256 size, uint256 weight) {
+        return (MIN_SET_SIZE, MIN_SET_WEIGHT);
+    }
+
+    /// @inheritdoc ISlarkRegistry
     function wiring() external view returns (Wiring memory) {
         return Wiring({
             clock: address(CLOCK),
@@ -186,9 +213,16 @@ contract SlarkRegistry is SecretChains, AccessManaged {
         return licensesOf[operator].weight();
     }
 
+    /// @inheritdoc OperatorSets
+    function _checkSet(uint256 size, uint256 weight) internal view override {
+        if (size < MIN_SET_SIZE || weight < MIN_SET_WEIGHT) {
+            revert SlarkRegistry_SetTooSmall(size, weight, MIN_SET_SIZE, MIN_SET_WEIGHT);
+        }
+    }
+
     /// @dev Begins the use; the caller applies the operator's new counts.
     function _use(uint256 license, uint256 operator) private {
-        _licenses[license].inUse = true;
+        (_licenses[license].inUse, _licenses[license].usedFrom) = (true, (currentEra() + 1).toUint32());
         uint256 tier = tierOf(license);
         licensesOf[operator] += tier.one();
         emit LicenseAccepted(license, operator, tier);

@@ -45,11 +45,8 @@ library SlotResults {
     }
 
     /// @dev Reverts unless all results are well-formed and sorted.
-    /// @return down the providers that did not answer
-    function check(bytes calldata results) internal pure returns (uint256[] memory down) {
+    function check(bytes calldata results) internal pure {
         if (results.length % RESULT_BYTES != 0) revert IChallengeManager.ChallengeManager_BadResults("length");
-        down = new uint256[](results.length / RESULT_BYTES);
-        uint256 count;
         uint256 previous;
         // Only numbers below 2^32. The differences wrap around on purpose.
         unchecked {
@@ -65,11 +62,7 @@ library SlotResults {
                 if (r.seats() < MIN_SEATS || r.seats() - agreeing >= agreeing) {
                     revert IChallengeManager.ChallengeManager_BadResults("seats");
                 }
-                if (kind == uint256(Outcome.Down)) down[count++] = previous;
             }
-        }
-        assembly ("memory-safe") {
-            mstore(down, count)
         }
     }
 

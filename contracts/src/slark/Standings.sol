@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+import {LibBitmap} from "solady/utils/LibBitmap.sol";
+
 import {IArbiter} from "../interfaces/IArbiter.sol";
 import {IChallengeManager, Outcome} from "../interfaces/IChallengeManager.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
@@ -11,13 +14,23 @@ import {Guarded} from "../lib/Guarded.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {Profile, ProfileFlags} from "../lib/Types.sol";
 import {SlotResult, SlotResults} from "./SlotResults.sol";
+import {Slots} from "./Slots.sol";
 
 /// @title  Standings: what the results of slots mean for providers (SP-45, SB-3)
 /// @notice See IChallengeManager for the rules. A provider's standing has four bits, so that a report about 1,000
 ///         providers that passed reads 16 slots. Calls that concern one provider are guarded: if one fails, the report
 ///         continues, and the next result of that provider tries it again.
 abstract contract Standings is IChallengeManager {
+    using LibBitmap for LibBitmap.Bitmap;
     using ProfileWord for Profile;
+
+    /// The results of a slot that one transaction applies.
+    struct Batch {
+        uint256 slot;
+        uint256 gasBefore; // left when the call began
+        uint256[] down; // providers whose leases are not billed
+        uint256 count; // of them
+    }
 
     /// Fields of a standing: failures in a row 2 (at most 3) | suspended 1 | verified 1.
     uint256 private constant FAILURES = 3;
@@ -31,8 +44,12 @@ abstract contract Standings is IChallengeManager {
     /// Limits the work of `standingOf`.
     uint256 private constant MAX_SILENT = 24;
 
+    /// Leaves room below a transaction's 16.7 million (EIP-7825) for calldata, one more result and the sender's margin.
+    uint256 private constant BATCH_GAS = 10_000_000;
+    /// For each provider in `recordDowntime`.
+    uint256 private constant DOWNTIME_GAS = 24_000;
     uint256 private constant REGISTRY_GAS = 150_000;
-    uint256 private constant SLASH_GAS = 500_000;
+    uint256 private constant SLASH_GAS = 700_000;
     bytes32 private constant SLASH_REASON = "failed challenges";
 
     address internal immutable ARBITER;
@@ -40,16 +57,20 @@ abstract contract Standings is IChallengeManager {
     address internal immutable REGISTRY;
     address internal immutable STAKING;
     uint16 internal immutable SLASH_BP;
+    /// @inheritdoc IChallengeManager
+    uint256 public immutable slotLength;
 
     /// The newest slot with a report.
-    uint256 private _newestSlot;
+    uint256 internal _newestSlot;
     /// Standings of 64 providers each.
     mapping(uint256 group => uint256) private _standings;
+    /// By slot: downtime for failures, in which the provider was not silent.
+    mapping(uint256 provider => LibBitmap.Bitmap) private _failedDown;
 
     constructor(Wiring memory w) {
         if (w.slashBp > BP) revert ChallengeManager_BadWiring("slashBp");
         (ARBITER, LEASES, REGISTRY, STAKING) = (w.arbiter, w.leases, w.registry, w.staking);
-        SLASH_BP = w.slashBp;
+        (SLASH_BP, slotLength) = (w.slashBp, Slots.lengthFor(w.clock, w.leases));
     }
 
     /// @inheritdoc IChallengeManager
@@ -59,56 +80,74 @@ abstract contract Standings is IChallengeManager {
         returns (uint256 failures, uint256 silent, bool suspended, bool verified)
     {
         uint256 standing = (_standings[provider >> 6] >> _shiftOf(provider)) & STANDING;
-        while (silent < MAX_SILENT && ILeaseBook(LEASES).wasDown(provider, _newestSlot - silent)) ++silent;
-        return (standing & FAILURES, silent, standing & SUSPENDED != 0, standing & VERIFIED != 0);
+        while (silent < MAX_SILENT && _wasSilent(provider, _newestSlot - silent)) ++silent;
+        verified = standing & VERIFIED != 0 && !_hasGrown(provider);
+        return (standing & FAILURES, silent, standing & SUSPENDED != 0, verified);
     }
 
-    /// @dev Checks all results and acts on them.
-    function _apply(uint256 slot, bytes calldata results) internal {
-        uint256[] memory down = SlotResults.check(results);
-        bool isNewest = slot > _newestSlot;
-        if (isNewest) _newestSlot = slot;
-        uint256 from = IArbiter(ARBITER).judgeFrom(address(this));
-        if (from == 0 || block.timestamp < from) return;
-        if (isNewest) _updateStandings(slot, results);
-        if (down.length == 0) return;
-        IArbiter(ARBITER).execute(LEASES, abi.encodeCall(ILeaseBook.recordDowntime, (slot, down)));
-    }
-
-    function _updateStandings(uint256 slot, bytes calldata results) private {
+    /// @dev Acts on checked results from a position on, until they end or the batch's gas is used.
+    /// @return the position of the first result that is left, in bytes
+    function _apply(Batch memory batch, bytes calldata results, uint256 from) internal returns (uint256) {
+        uint256 start = IArbiter(ARBITER).judgeFrom(address(this));
+        if (start == 0 || block.timestamp < start) return results.length;
+        batch.down = new uint256[](Math.min(results.length / SlotResults.RESULT_BYTES, BATCH_GAS / DOWNTIME_GAS + 1));
         uint256 group = type(uint256).max;
         uint256 standings; // of the group
-        for (uint256 from; from < results.length;) {
+        while (from < results.length) {
             SlotResult r = SlotResults.read(results, from);
             unchecked {
                 from += SlotResults.RESULT_BYTES;
             }
-            uint256 provider = r.provider();
-            if (provider >> 6 != group) {
-                group = provider >> 6;
+            if (r.provider() >> 6 != group) {
+                group = r.provider() >> 6;
                 standings = _standings[group];
             }
-            uint256 old = (standings >> _shiftOf(provider)) & STANDING;
+            uint256 old = (standings >> _shiftOf(r.provider())) & STANDING;
             if (old == VERIFIED && r.outcome() == Outcome.Passed) continue;
-            uint256 changes = _standingAfter(slot, r, old) ^ old;
-            if (changes == 0) continue;
-            standings ^= changes << _shiftOf(provider);
-            _standings[group] = standings;
+            uint256 changes = _applyResult(batch, r, old) ^ old;
+            if (changes != 0) {
+                standings ^= changes << _shiftOf(r.provider());
+                _standings[group] = standings;
+            }
+            if (batch.gasBefore - gasleft() + batch.count * DOWNTIME_GAS > BATCH_GAS) break;
         }
+        _recordDowntime(batch);
+        return from;
     }
 
-    function _standingAfter(uint256 slot, SlotResult r, uint256 standing) private returns (uint256) {
-        if (r.outcome() == Outcome.Down) return _afterSilence(slot, r.provider(), standing);
-        if (r.outcome() == Outcome.Failed) return _afterFailure(slot, r, standing);
-        return _afterPass(r, standing & ~FAILURES);
+    /// @return the standing afterwards
+    function _applyResult(Batch memory batch, SlotResult r, uint256 standing) private returns (uint256) {
+        if (r.outcome() == Outcome.Down) batch.down[batch.count++] = r.provider();
+        if (batch.slot != _newestSlot) return standing;
+        if (r.outcome() == Outcome.Down) return _afterSilence(batch.slot, r.provider(), standing);
+        if (r.outcome() != Outcome.Failed) return _afterPass(batch.slot, r, standing & ~FAILURES);
+        standing = _afterFailure(batch.slot, r, standing);
+        if (standing & FAILURES == FAILURES && r.seats() >= THIRD_SEATS) {
+            batch.down[batch.count++] = r.provider();
+            _failedDown[r.provider()].set(batch.slot);
+        }
+        return standing;
     }
 
-    /// @dev Only `Verified` lifts a suspension.
-    function _afterPass(SlotResult r, uint256 standing) private returns (uint256) {
+    function _recordDowntime(Batch memory batch) private {
+        (uint256[] memory down, uint256 count) = (batch.down, batch.count);
+        if (count == 0) return;
+        assembly ("memory-safe") {
+            mstore(down, count)
+        }
+        IArbiter(ARBITER).execute(LEASES, abi.encodeCall(ILeaseBook.recordDowntime, (batch.slot, down)));
+    }
+
+    /// @dev Only `Verified` lifts a suspension. Capacity that was added after the slot's start was not tested.
+    function _afterPass(uint256 slot, SlotResult r, uint256 standing) private returns (uint256) {
         uint256 provider = r.provider();
         if (standing & SUSPENDED != 0) {
             if (r.outcome() != Outcome.Verified || !_setSuspended(provider, false)) return standing;
             standing &= ~SUSPENDED;
+        }
+        if (_hasGrown(provider)) {
+            standing &= ~VERIFIED;
+            if (IProviderRegistry(REGISTRY).grownAt(provider) >= slot * slotLength) return standing;
         }
         if (standing & VERIFIED == 0 && _setVerified(provider, r.proven())) standing |= VERIFIED;
         return standing;
@@ -119,7 +158,7 @@ abstract contract Standings is IChallengeManager {
         return _suspend(slot, provider, standing);
     }
 
-    /// @dev Failures after the third have no further consequences until the provider passes.
+    /// @dev Failures after the third cost no further stake until the provider passes.
     function _afterFailure(uint256 slot, SlotResult r, uint256 standing) private returns (uint256) {
         uint256 provider = r.provider();
         uint256 failures = standing & FAILURES;
@@ -148,9 +187,19 @@ abstract contract Standings is IChallengeManager {
     function _slash(uint256 slot, uint256 provider) private {
         uint256 tokens = IStakingManager(STAKING).slashableOf(provider) * SLASH_BP / BP;
         bytes memory call = abi.encodeCall(IStakingManager.seize, (provider, tokens, SLASH_REASON, true));
-        if (tokens != 0 && _tryExecute(STAKING, SLASH_GAS, call)) {
-            emit ProviderPunished(provider, slot, FAILURES, tokens);
-        }
+        uint256 before = IStakingManager(STAKING).seizedOf(provider);
+        _tryExecute(STAKING, SLASH_GAS, call);
+        // The slash limit may allow less.
+        tokens = IStakingManager(STAKING).seizedOf(provider) - before;
+        if (tokens != 0) emit ProviderPunished(provider, slot, FAILURES, tokens);
+    }
+
+    function _wasSilent(uint256 provider, uint256 slot) private view returns (bool) {
+        return ILeaseBook(LEASES).wasDown(provider, slot) && !_failedDown[provider].get(slot);
+    }
+
+    function _hasGrown(uint256 provider) private view returns (bool) {
+        return IProviderRegistry(REGISTRY).profile(provider).flags() & ProfileFlags.GROWN != 0;
     }
 
     function _setSuspended(uint256 provider, bool on) private returns (bool) {

@@ -9,7 +9,7 @@ import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {BP} from "../lib/Bill.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
-import {ResourcesWord} from "../lib/ResourcesWord.sol";
+import {ResourcesWord, SIXTIETHS} from "../lib/ResourcesWord.sol";
 import {Profile, Resources} from "../lib/Types.sol";
 import {SPON} from "../token/SPON.sol";
 
@@ -114,7 +114,8 @@ contract FoundationDelegation is IFoundationDelegation {
     function utilisationOf(uint256 provider) public view returns (uint256) {
         Profile profile = REGISTRY.profile(provider);
         if (Profile.unwrap(profile) == 0) return 0;
-        uint256 units = _leased(profile.freeUnits(), profile.totalUnits());
+        uint256 free = profile.freeUnits() * SIXTIETHS + profile.freeSixtieths();
+        uint256 units = _leased(free, profile.totalUnits() * SIXTIETHS);
         uint256 gpus = _leased(profile.freeGpus(), REGISTRY.record(provider).capacity.gpus());
         return units > gpus ? units : gpus;
     }

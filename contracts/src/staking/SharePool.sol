@@ -13,9 +13,9 @@ struct SharePool {
 }
 
 /// @title  SharePools: deposit, redeem and slash in constant time (after The Graph's Horizon staking)
-/// @notice Every division rounds down, in favour of the remaining holders. At first a share costs one wei. A slash that
-///         would leave less than a millionth of a wei per share is a total loss, so there are never more than 10^6 ×
-///         tokens shares. With at most 10^27 wei of SPON both values fit into their fields.
+/// @notice Every division rounds down, in favour of the remaining holders. At first a share costs one wei. A pool
+///         with less than a millionth of a wei per share is diluted and must get no deposits, so with at most 10^27 wei
+///         of SPON both values fit into their fields.
 library SharePools {
     using SafeCast for uint256;
 
@@ -34,10 +34,11 @@ library SharePools {
     }
 
     /// @param tokens at most the pool's tokens
-    /// @return taken `tokens`, or all tokens when the remainder is so small that it counts as a total loss
-    function slash(SharePool storage self, uint256 tokens) internal returns (uint256 taken) {
+    /// @param dust a remainder below it is a total loss if it would leave the pool diluted
+    /// @return taken `tokens`, or all tokens in a total loss
+    function slash(SharePool storage self, uint256 tokens, uint256 dust) internal returns (uint256 taken) {
         uint256 left = self.tokens - tokens;
-        if (left * SHARES_PER_TOKEN >= self.shares) {
+        if (left >= dust || left * SHARES_PER_TOKEN >= self.shares) {
             self.tokens = left.toUint112();
             return tokens;
         }
@@ -45,6 +46,10 @@ library SharePools {
         self.tokens = 0;
         self.shares = 0;
         ++self.nonce;
+    }
+
+    function isDiluted(SharePool storage self) internal view returns (bool) {
+        return self.shares > self.tokens * SHARES_PER_TOKEN;
     }
 
     function sharesFor(SharePool storage self, uint256 tokens) internal view returns (uint256) {

@@ -19,6 +19,7 @@ abstract contract SlashRecords is StakingBase {
         /// Era from which the next expiry of a slash is counted: that of the last slash or of the last expiry.
         uint32 markedIn;
         bool exists;
+        uint32 seizures;
     }
 
     uint256 private constant ERAS_PER_MARK = 30;
@@ -36,13 +37,16 @@ abstract contract SlashRecords is StakingBase {
 
     /// @inheritdoc IStakingManager
     function releaseSeized(uint256 provider, uint256 tokens, address payee, uint256 wanted) external {
-        _onlySlasher();
-        tokens = Math.min(tokens, _slashes[provider].seized);
-        _slashes[provider].seized -= tokens.toUint112();
+        tokens = _takeSeized(provider, tokens);
         uint256 paid = Math.min(wanted, tokens / 2);
         emit SeizedReleased(provider, payee, paid, tokens - paid);
         TOKEN.burn(tokens - paid);
         TOKEN.safeTransfer(payee, paid);
+    }
+
+    /// @inheritdoc IStakingManager
+    function returnSeized(uint256 provider, uint256 tokens, address staker) external {
+        TOKEN.safeTransfer(staker, _takeSeized(provider, tokens));
     }
 
     /// @inheritdoc IStakingManager
@@ -56,7 +60,12 @@ abstract contract SlashRecords is StakingBase {
     }
 
     function _addSeized(uint256 provider, uint256 tokens) internal {
-        _slashes[provider].seized += tokens.toUint112();
+        SlashRecord storage r = _slashes[provider];
+        (r.seized, r.seizures) = (r.seized + tokens.toUint112(), r.seizures + 1);
+    }
+
+    function _seizureCount(uint256 provider) internal view returns (uint32) {
+        return _slashes[provider].seizures;
     }
 
     /// @param marksBefore number of slashes in the registry
@@ -80,5 +89,11 @@ abstract contract SlashRecords is StakingBase {
         address caller = msg.sender;
         bool isListed = caller == SLASHER_0 || caller == SLASHER_1 || caller == SLASHER_2 || caller == SLASHER_3;
         if (!isListed || caller == address(0)) revert StakingManager_NotSlasher(caller);
+    }
+
+    function _takeSeized(uint256 provider, uint256 wanted) private returns (uint256 tokens) {
+        _onlySlasher();
+        tokens = Math.min(wanted, _slashes[provider].seized);
+        _slashes[provider].seized -= tokens.toUint112();
     }
 }

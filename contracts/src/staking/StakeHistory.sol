@@ -15,6 +15,7 @@ abstract contract StakeHistory is StakingBase {
     using SafeCast for uint256;
 
     uint256 private constant NONCE = 112;
+    uint256 internal constant PRICED_SHARES = 1e30;
 
     /// By era: shares 112 | nonce 32.
     mapping(uint256 provider => Checkpoints.Trace208) private _totals;
@@ -22,6 +23,8 @@ abstract contract StakeHistory is StakingBase {
     /// Shares that were held at the start of an era and unstaked in it. They earn nothing of that era.
     mapping(uint256 provider => mapping(uint256 era => uint256)) private _totalUnstaked;
     mapping(uint256 provider => mapping(address staker => mapping(uint256 era => uint256))) private _unstaked;
+    /// By era: 1 + the value of PRICED_SHARES at its first added reward, unstaking during a reward, or total loss.
+    mapping(uint256 provider => Checkpoints.Trace208) private _prices;
 
     /// @inheritdoc IStakingManager
     function sharesAt(uint256 provider, address staker, uint256 era) external view returns (uint256) {
@@ -63,6 +66,15 @@ abstract contract StakeHistory is StakingBase {
         if (remaining >= kept) return;
         _unstaked[provider][staker][era] += kept - remaining;
         _totalUnstaked[provider][era] += kept - remaining;
+    }
+
+    function _checkpointPrice(uint256 provider, uint256 price) internal {
+        if (_priceFrom(provider, _era()) == 0) _prices[provider].push(_era().toUint48(), (price + 1).toUint208());
+    }
+
+    /// @return 1 + the first price that was stored in this era or later; 0 for none
+    function _priceFrom(uint256 provider, uint256 era) internal view returns (uint256) {
+        return _prices[provider].lowerLookup(era.toUint48());
     }
 
     function _checkpointTotal(uint256 provider, uint256 era, uint256 nonce, uint256 shares) internal {

@@ -12,6 +12,7 @@ import {SharePool, SharePools} from "./SharePool.sol";
 import {SlashRecords} from "./SlashRecords.sol";
 import {StakeHistory} from "./StakeHistory.sol";
 import {StakingBase} from "./StakingBase.sol";
+import {Unbonding} from "./Unbonding.sol";
 import {UnclaimedRewards} from "./UnclaimedRewards.sol";
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
@@ -25,7 +26,7 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 ///         The first deposit into an empty pool leaves DEAD_SHARES that belong to nobody, and tokens sent by a plain
 ///         transfer are not counted. So nobody can raise the price of a share so far that another deposit is rounded to
 ///         nothing.
-contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessManaged {
+contract StakingManager is StakeHistory, Unbonding, UnclaimedRewards, AccessManaged {
     using ProfileWord for Profile;
     using RewardStreams for RewardStream;
     using SafeCast for uint256;
@@ -34,7 +35,6 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
 
     struct Pool {
         SharePool active;
-        SharePool thawing;
         uint112 pending; // active shares delegated in `era`; they count from the next era on
         uint32 era;
         uint112 owed; // wei that the owner must stake until a bar is lifted
@@ -45,16 +45,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
         uint32 nonce; // of the active pool
         uint112 pending;
         uint32 era;
-    }
-
-    struct Request {
-        address staker;
-        uint32 provider;
-        uint32 target; // 0: pay the staker
-        uint32 nonce; // of the thawing pool
-        uint112 shares; // of the thawing pool
-        uint40 until; // unix seconds
-        uint112 minShares; // of the target's active pool
+        uint112 vesting;
     }
 
     /// @inheritdoc IStakingManager
@@ -62,18 +53,16 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     ///      limits rounding losses.
     uint256 public constant DEAD_SHARES = 1e15;
     uint256 private constant TIERS = 7;
+    /// Wei that a slash takes at most in addition from a pool, which would be diluted otherwise.
+    uint256 private constant DUST = 0.1e18;
 
     IStakeRegistry private immutable REGISTRY;
 
-    /// @inheritdoc IStakingManager
-    uint256 public immutable unbondingTime;
     /// @inheritdoc IStakingManager
     mapping(uint256 tier => uint256) public tierStake;
 
     mapping(uint256 provider => Pool) private _pools;
     mapping(uint256 provider => mapping(address staker => Holding)) private _holdings;
-    mapping(uint256 request => Request) private _requests;
-    uint256 private _requestCount;
     mapping(uint256 provider => RewardStream) private _rewards;
     /// Rewards received while there were no shares; they are added to the owner's next stake.
     mapping(uint256 provider => uint256) private _waiting;
@@ -87,12 +76,11 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
         EraClock clock,
         uint256 unbondingTime_,
         address[4] memory slashers
-    ) StakingBase(token, clock) SlashRecords(slashers) AccessManaged(authority) {
+    ) StakingBase(token, clock) Unbonding(unbondingTime_) SlashRecords(slashers) AccessManaged(authority) {
         if (unbondingTime_ <= clock.LENGTH()) {
             revert StakingManager_BadUnbondingTime(unbondingTime_, clock.LENGTH());
         }
         REGISTRY = registry;
-        unbondingTime = unbondingTime_;
 
         uint256[TIERS] memory defaults = [uint256(500e18), 400e18, 300e18, 200e18, 150e18, 100e18, 50e18]; // SP-6
         for (uint256 i; i < TIERS; ++i) {
@@ -135,8 +123,14 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     }
 
     /// @inheritdoc IStakingManager
+    function delegateVesting(uint256 provider, address staker, uint256 tokens) external {
+        uint256 shares = delegateFor(provider, staker, tokens, 0);
+        _holdings[provider][staker].vesting += shares.toUint112();
+    }
+
+    /// @inheritdoc IStakingManager
     function unstake(uint256 provider, uint256 shares) external returns (uint256 request) {
-        (request,) = _thaw(provider, shares, 0, 0);
+        (request,,) = _thaw(provider, shares);
     }
 
     /// @inheritdoc IStakingManager
@@ -146,26 +140,22 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     {
         if (from == to) revert StakingManager_SameProvider(from);
         _requireKnown(to);
+        Request storage r;
         uint256 tokens;
-        (request, tokens) = _thaw(from, shares, to, minShares);
-        emit Redelegated(from, to, msg.sender, tokens, block.timestamp + unbondingTime);
+        (request, r, tokens) = _thaw(from, shares);
+        (r.target, r.minShares) = (to.toUint32(), Math.min(minShares, type(uint112).max).toUint112());
+        emit Redelegated(from, to, msg.sender, tokens, r.until);
     }
 
     /// @inheritdoc IStakingManager
     function withdraw(uint256 request) external returns (uint256 tokens) {
-        Request memory r = _requests[request];
-        if (r.staker != msg.sender) revert StakingManager_UnknownRequest(request);
-        if (block.timestamp < r.until) revert StakingManager_StillUnbonding(request, r.until);
-        delete _requests[request];
-
-        SharePool storage thawing = _pools[r.provider].thawing;
-        if (r.nonce == thawing.nonce) tokens = thawing.redeem(r.shares);
-        emit StakeWithdrawn(r.provider, msg.sender, request, tokens);
-
-        if (r.target != 0) _collectRewards(r.target);
-        if (r.target != 0 && _acceptsDeposit(r.target, tokens, r.minShares)) {
-            _delegate(r.target, msg.sender, tokens);
-            _updateRegistry(r.target, false);
+        uint256 target;
+        uint256 minShares;
+        (tokens, target, minShares) = _endUnbonding(request);
+        if (target != 0) _collectRewards(target);
+        if (target != 0 && _acceptsDeposit(target, tokens, minShares)) {
+            _delegate(target, msg.sender, tokens);
+            _updateRegistry(target, false);
         } else {
             TOKEN.safeTransfer(msg.sender, tokens);
         }
@@ -198,7 +188,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     // slither-disable-next-line reentrancy-no-eth
     function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed) {
         slashed = _slash(provider, tokens, reason, marked ? 1 : 0);
-        _addSeized(provider, slashed);
+        if (tokens != 0) _addSeized(provider, slashed);
     }
 
     /// @inheritdoc IStakingManager
@@ -207,6 +197,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
         _requireKnown(provider);
         TOKEN.safeTransferFrom(msg.sender, address(this), tokens);
         _collectRewards(provider);
+        _checkpointPrice(provider, tokensFor(provider, PRICED_SHARES));
         if (_hasHolders(provider)) _rewards[provider].add(tokens, CLOCK.LENGTH());
         else _waiting[provider] += tokens;
         emit RewardAdded(provider, tokens);
@@ -240,7 +231,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
 
     /// @inheritdoc IStakingManager
     function slashableOf(uint256 provider) external view returns (uint256) {
-        return _activeTokens(provider) + _pools[provider].thawing.tokens + unclaimedOf[provider].tokens;
+        return _activeTokens(provider) + _thawing[provider].tokens + _slashableRewards(provider);
     }
 
     /// @inheritdoc IStakingManager
@@ -266,25 +257,20 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     }
 
     /// @inheritdoc IStakingManager
+    function tokensAt(uint256 provider, uint256 shares, uint256 era) external view returns (uint256 tokens) {
+        tokens = tokensFor(provider, shares);
+        uint256 price = _priceFrom(provider, era + 1);
+        if (price != 0) tokens = Math.min(tokens, Math.mulDiv(shares, price - 1, PRICED_SHARES));
+    }
+
+    /// @inheritdoc IStakingManager
     function poolOf(uint256 provider)
         external
         view
         returns (uint256 tokens, uint256 shares, uint256 thawing, uint256 thawingShares)
     {
-        Pool storage pool = _pools[provider];
-        return (_activeTokens(provider), pool.active.shares, pool.thawing.tokens, pool.thawing.shares);
-    }
-
-    /// @inheritdoc IStakingManager
-    function requestOf(uint256 request)
-        external
-        view
-        returns (address staker, uint256 provider, uint256 target, uint256 tokens, uint256 until)
-    {
-        Request memory r = _requests[request];
-        SharePool storage thawing = _pools[r.provider].thawing;
-        tokens = r.nonce == thawing.nonce ? thawing.tokensFor(r.shares) : 0;
-        return (r.staker, r.provider, r.target, tokens, r.until);
+        SharePool storage unbonding = _thawing[provider];
+        return (_activeTokens(provider), _pools[provider].active.shares, unbonding.tokens, unbonding.shares);
     }
 
     function _stake(uint256 provider, uint256 tokens) private returns (uint256 shares) {
@@ -325,21 +311,22 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     function _slashPools(uint256 provider, uint256 tokens) private returns (uint256 slashed) {
         Pool storage pool = _pools[provider];
         uint256 active = pool.active.tokens;
-        uint256 staked = active + pool.thawing.tokens;
-        uint256 total = staked + unclaimedOf[provider].tokens;
+        uint256 staked = active + _thawing[provider].tokens;
+        uint256 total = staked + _slashableRewards(provider);
         tokens = Math.min(tokens, total);
         if (tokens == 0) return 0;
 
         // Rounded up: otherwise each slash could halve the price of shares in a pool of two wei of rewards.
         uint256 fromStake = Math.ceilDiv(tokens * staked, total);
-        if (fromStake != tokens) slashed = unclaimedOf[provider].slash(tokens - fromStake);
+        if (fromStake != tokens) slashed = unclaimedOf[provider].slash(tokens - fromStake, type(uint256).max);
         if (fromStake == 0) return slashed;
         uint256 fromActive = fromStake * active / staked;
-        slashed += pool.thawing.slash(fromStake - fromActive);
-        slashed += pool.active.slash(fromActive);
+        slashed += _thawing[provider].slash(fromStake - fromActive, DUST);
+        slashed += pool.active.slash(fromActive, DUST);
         if (pool.active.shares == 0) {
             pool.pending = 0;
             _checkpointTotal(provider, _era(), pool.active.nonce, 0);
+            _checkpointPrice(provider, 0);
         }
     }
 
@@ -367,9 +354,9 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     }
 
     /// @dev Moves active shares of the caller to the thawing pool.
-    function _thaw(uint256 provider, uint256 shares, uint256 target, uint256 minShares)
+    function _thaw(uint256 provider, uint256 shares)
         private
-        returns (uint256 request, uint256 tokens)
+        returns (uint256 request, Request storage r, uint256 tokens)
     {
         if (shares == 0) revert StakingManager_ZeroAmount();
         _collectRewards(provider);
@@ -382,21 +369,15 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
         holding.pending -= uncounted;
         pool.pending -= uncounted;
 
+        // The rest of a reward goes to fewer shares, and must not raise the past value of those that leave.
+        if (_rewards[provider].left != 0) _checkpointPrice(provider, tokensFor(provider, PRICED_SHARES));
         tokens = pool.active.redeem(shares);
         _writeCheckpoints(provider, msg.sender, holding);
         _recordUnstake(provider, msg.sender, holding.nonce, holding.shares);
-        uint256 until = block.timestamp + unbondingTime;
-        request = ++_requestCount;
-        _requests[request] = Request({
-            staker: msg.sender,
-            provider: provider.toUint32(),
-            target: target.toUint32(),
-            nonce: pool.thawing.nonce,
-            shares: pool.thawing.deposit(tokens).toUint112(),
-            until: until.toUint40(),
-            minShares: Math.min(minShares, type(uint112).max).toUint112()
-        });
-        emit UnbondingStarted(provider, msg.sender, request, tokens, until);
+        // Shares that vest leave last.
+        uint112 vesting = Math.saturatingSub(holding.vesting, holding.shares).toUint112();
+        holding.vesting -= vesting;
+        (request, r) = _beginUnbonding(provider, tokens, tokens * vesting / shares);
         _updateRegistry(provider, false);
     }
 
@@ -408,6 +389,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
             holding.nonce = pool.active.nonce;
             holding.shares = 0;
             holding.pending = 0;
+            holding.vesting = 0;
         }
         uint32 era = _era().toUint32();
         if (pool.era != era) (pool.era, pool.pending) = (era, 0);
@@ -467,7 +449,7 @@ contract StakingManager is StakeHistory, UnclaimedRewards, SlashRecords, AccessM
     /// @dev Shares that a deposit of `tokens` would get.
     function _sharesFor(uint256 provider, uint256 tokens) private view returns (uint256) {
         SharePool storage active = _pools[provider].active;
-        if (active.shares != 0) return active.sharesFor(tokens);
+        if (active.shares != 0) return active.isDiluted() ? 0 : active.sharesFor(tokens);
         return tokens > DEAD_SHARES ? tokens - DEAD_SHARES : 0;
     }
 

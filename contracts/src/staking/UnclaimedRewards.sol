@@ -14,6 +14,9 @@ abstract contract UnclaimedRewards is StakingBase {
     using SafeERC20 for SPON;
     using SharePools for SharePool;
 
+    /// A pool with more shares for a wei is not slashed, so that no small slash can dilute it and be a total loss.
+    uint256 private constant SLASHED_SHARES_PER_TOKEN = 1000;
+
     /// @inheritdoc IStakingManager
     mapping(uint256 provider => SharePool) public unclaimedOf;
     mapping(uint256 provider => mapping(uint256 nonce => mapping(address depositor => uint256))) private _deposited;
@@ -34,5 +37,10 @@ abstract contract UnclaimedRewards is StakingBase {
         deposited[msg.sender] -= shares;
         tokens = pool.redeem(shares);
         TOKEN.safeTransfer(to, tokens);
+    }
+
+    function _slashableRewards(uint256 provider) internal view returns (uint256 tokens) {
+        tokens = unclaimedOf[provider].tokens;
+        if (unclaimedOf[provider].shares > tokens * SLASHED_SHARES_PER_TOKEN) return 0;
     }
 }

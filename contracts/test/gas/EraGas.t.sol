@@ -40,6 +40,8 @@ contract EraGasTest is EraBase {
     }
 
     function test_close() public {
+        // So that both store another tip than this era's.
+        _close(0, 0, [uint128(1), 1, 1]);
         uint256 state = vm.snapshotState();
         _close(keccak256("root"), 10, [10 * ERA_REWARD, 1e18, 1e9]);
         uint256 gas = vm.snapshotGasLastCall("eras", "close_10_providers");

@@ -21,7 +21,7 @@ contract ReportGasTest is ChallengeBase {
             _providerWith(n, _record(_hotKey(n)), 0);
         }
         for (uint256 from = 1; from <= PROVIDERS; from += 100) {
-            _report(_endSlot(), _results(from, 100, Outcome.Verified));
+            _report(_endSlot(), _results(from, 100, Outcome.Verified, 5));
         }
     }
 
@@ -53,23 +53,11 @@ contract ReportGasTest is ChallengeBase {
     }
 
     function _measure(string memory name, uint256 count, Outcome outcome, uint256 silent, uint256 budget) private {
-        bytes memory results = _results(1, count, outcome);
+        bytes memory results = _results(1, count, outcome, 5);
         uint256 slot = _endSlot();
         Quorum memory quorum = _signed(slot, results, ((1 << silent) - 1) << 1);
         challenges.report(slot, SEED, results, "", quorum);
         assertLe(vm.snapshotGasLastCall("report", name), budget, name);
-    }
-
-    function _results(uint256 first, uint256 count, Outcome outcome) private pure returns (bytes memory results) {
-        results = new bytes(16 * count + 16); // the last copy is longer than the result
-        for (uint256 i; i < count; ++i) {
-            bytes memory result = _result(first + i, outcome, 5);
-            assembly ("memory-safe") {
-                mstore(add(add(results, 0x20), shl(4, i)), mload(add(result, 0x20)))
-            }
-        }
-        assembly ("memory-safe") {
-            mstore(results, shl(4, count))
-        }
+        assertFalse(challenges.isIncomplete(slot));
     }
 }

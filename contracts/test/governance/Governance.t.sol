@@ -6,6 +6,7 @@ import {TimelockController} from "@openzeppelin/contracts/governance/TimelockCon
 
 import {NetworkGovernor} from "../../src/governance/NetworkGovernor.sol";
 import {ObjectionPeriod} from "../../src/governance/ObjectionPeriod.sol";
+import {Outcome} from "../../src/interfaces/IChallengeManager.sol";
 import {IEscrow} from "../../src/interfaces/IEscrow.sol";
 import {IGuardian} from "../../src/interfaces/IGuardian.sol";
 import {TokenWord} from "../../src/lib/TokenWord.sol";
@@ -29,10 +30,10 @@ contract GovernanceTest is EraBase {
         governorAt[0] = vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 1);
         address timelock = address(new TimelockController(2 days, governorAt, governorAt, address(0)));
         votes = NetworkGovernor(payable(makeGovernor(timelock, 5 days, 200)));
-        guardian = IGuardian(Built.make("Guardian", abi.encode(manager, tokens, registry, keeper)));
+        guardian = IGuardian(Built.make("Guardian", abi.encode(manager, tokens, registry, keeper, arbiter)));
         _allow(timelock, address(registry), registry.setAutoApproval.selector);
-        _allow(address(guardian), address(tokens), tokens.enableToken.selector);
-        _allow(address(guardian), address(tokens), tokens.disableToken.selector);
+        _allow(address(guardian), address(tokens), tokens.setEntryPaused.selector);
+        _allow(address(guardian), address(registry), registry.setEntryPaused.selector);
         targets.push(address(registry));
         calls.push(abi.encodeCall(registry.setAutoApproval, (false)));
         _delegate(alice, 300_000e18);
@@ -214,6 +215,44 @@ contract GovernanceTest is EraBase {
         assertEq(_cast(id, alice, 1), 50_000e18);
         vm.expectPartialRevert(IGovernor.GovernorAlreadyCastVote.selector);
         _cast(id, alice, 1);
+    }
+
+    function test_aRewardAfterTheSnapshotAddsNoVotes() public {
+        uint256 id = _propose();
+        vm.startPrank(governor);
+        spon.approve(address(staking), 400_000e18);
+        staking.addReward(1, 200_000e18);
+        skip(1 days);
+        staking.addReward(1, 200_000e18);
+        vm.stopPrank();
+        skip(1 days);
+        assertEq(_cast(id, bob, 0), 100_000e18);
+    }
+
+    function test_aLyingQuorumCannotSlashTheVotesAway() public {
+        uint256 id = _propose();
+        for (uint256 i; i < 6; ++i) {
+            _fail(3);
+            _report(1, Outcome.Verified);
+        }
+        assertEq(_cast(id, alice, 1), 243_000e18);
+    }
+
+    function test_theEndOfAPauseUndoesNoVote() public {
+        uint256 id = _propose();
+        _cast(id, alice, 1);
+        skip(5 days);
+        _queue();
+        skip(2 days);
+        vm.prank(keeper);
+        guardian.pause();
+        _execute();
+        vm.prank(governor);
+        tokens.disableToken(DOLLAR);
+        vm.prank(keeper);
+        guardian.resume();
+        assertFalse(registry.autoApproval() || TokenWord.isEnabled(tokens.tokenWord(DOLLAR)));
+        assertEq(TokenWord.flags(tokens.tokenWord(0)), TokenWord.ENABLED | TokenWord.SPON);
     }
 
     function test_settingsHaveBounds() public {

@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
+import {IArbiter} from "../../src/interfaces/IArbiter.sol";
 import {Terms} from "../../src/lib/Types.sol";
 import {ChallengeActions} from "./ChallengeActions.sol";
 
@@ -21,6 +22,10 @@ contract ChallengeInvariants is ChallengeActions {
 
     function setUp() public override {
         super.setUp();
+        // The limit has invariants of its own.
+        vm.prank(governor);
+        IArbiter(arbiter).setSlashLimit(10_000);
+        skip(7 days);
         for (uint256 n = 1; n <= PROVIDERS; ++n) {
             _provider(n);
         }

@@ -25,7 +25,9 @@ abstract contract ProviderModel {
             if (outcome == Outcome.Verified) m.suspended = false;
             if (!m.suspended) m.verified = true;
         } else if (outcome == Outcome.Failed) {
-            if (m.failures == 3 || seats < _seatsFor(m.failures + 1)) return;
+            if (seats < _seatsFor(m.failures + 1)) return;
+            if (m.failures >= 2) wasDown[provider][slot] = true;
+            if (m.failures == 3) return;
             ++m.failures;
             if (m.failures == 3) ++m.slashes;
             if (m.failures > 1) (m.suspended, m.verified) = (true, false);

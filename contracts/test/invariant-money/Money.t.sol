@@ -80,8 +80,8 @@ contract MoneyInvariants is MarketBase {
         for (uint256 n = 1; n <= 4; ++n) {
             Profile p = registry.profileOf(hotKeys[n - 1]);
             // An overbooked provider has leased more than its capacity.
-            uint256 free = units[n] < p.totalUnits() ? p.totalUnits() - units[n] : 0;
-            assertEq(p.freeUnits(), free, "4: capacity");
+            uint256 free = units[n] < p.totalUnits() * 60 ? p.totalUnits() * 60 - units[n] : 0;
+            assertEq(p.freeUnits() * 60 + p.freeSixtieths(), free, "4: capacity");
         }
     }
 
@@ -92,7 +92,7 @@ contract MoneyInvariants is MarketBase {
         assertEq(locked + handler.lockRemoved(id), handler.lockAdded(id), "2: a lease's lock");
         assertLe(handler.paid(id), handler.billableCost(id), "7: paid for hours that were proven down");
         LeaseState state = w1.state();
-        if (state != LeaseState.Closed) units[w0.provider()] += w0.units();
+        if (state != LeaseState.Closed) units[w0.provider()] += w0.units() * 60 - w1.unused();
         if (state == LeaseState.Pending) return;
         uint256 until = state == LeaseState.Closed ? w1.stoppedAt() : w1.end();
         assertLe(w1.settledTo() + w1.unbilled(), until, "3: seconds");

@@ -29,6 +29,7 @@ contract OperatorHandler is Test {
     uint256[] private _requests;
     address[] private _requesters;
     uint256[] private _eras;
+    uint256 private _evictedIn;
     mapping(uint256 era => bytes32) private _recordedSets;
 
     constructor(
@@ -100,7 +101,8 @@ contract OperatorHandler is Test {
                 uint256 held = _newestWeight(other);
                 if (held != 0 && held <= total / size && weight * 10 >= held * 11) evicted = other;
             }
-            if (evicted == 0) return;
+            if (evicted == 0 || _evictedIn == OPERATORS.currentEra()) return;
+            _evictedIn = OPERATORS.currentEra();
         }
         vm.prank(OPERATORS.ownerOf(operator));
         OPERATORS.enter(operator, evicted);

@@ -5,7 +5,6 @@ import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
 import {LicenseEra, ProviderEra} from "../../src/interfaces/IEraManager.sol";
-import {Harm} from "../../src/interfaces/IPenalties.sol";
 import {AutoClaim} from "../../src/interfaces/IStakeRewards.sol";
 import {EraBase} from "../rewards/EraBase.sol";
 
@@ -64,8 +63,10 @@ abstract contract RewardActions is EraBase {
     function punish(uint256 seed) external {
         uint256 bp = seed % 16 == 7 ? 10_000 : 1 + seed % 2000;
         uint256[3] memory before = _pools();
-        vm.prank(governor);
-        penalties.punish(1, bp, stranger, new Harm[](0), "");
+        // A lost lease has no limit.
+        uint256 amount = staking.slashableOf(1) * bp / 10_000;
+        vm.prank(address(leases));
+        staking.slash(1, amount, "");
         uint256[3] memory left = _pools();
         for (uint256 i; i < 3; ++i) {
             assertApproxEqAbs(before[i] - left[i], before[i] * bp / 10_000, 3, "R4");
@@ -90,7 +91,7 @@ abstract contract RewardActions is EraBase {
         (r.fees, r.outages) = (uint72(seed >> 56), uint8((seed >> 128) % 2));
         LicenseEra memory l = LicenseEra(1, keeper, 10_000, uint8(seed >> 136));
         (bytes32 left, bytes32 right) = (keccak256(abi.encode(r)), keccak256(abi.encode(l)));
-        uint256 supply = spon.totalSupply() - _unpaid();
+        uint256 supply = spon.totalSupply() - _unpaid() - _unpaidTips();
         uint128[3] memory totals =
             [uint128((seed >> 144) % 5 * 2000e18), uint72(seed >> 152), uint128((seed >> 224) % 3 * 200)];
         _close(Hashes.commutativeKeccak256(left, right), 2, totals);
@@ -120,9 +121,9 @@ abstract contract RewardActions is EraBase {
         }
     }
 
-    function _unpaid() internal view returns (uint256) {
-        (,, uint128[3] memory left,) = eras.latest();
-        return left[0] + left[1] + left[2];
+    function _unpaidTips() internal view returns (uint256) {
+        (,,, uint256 pending) = eras.latest();
+        return pending * eras.tip();
     }
 
     /// @return pools active stake, thawing stake, unclaimed rewards

@@ -39,8 +39,8 @@ contract RewardInvariants is RewardActions {
         }
         assertLe(claimable, _unclaimed(), "R2: covered");
         assertLe(claimed + _unclaimed(), rewarded, "R2");
-        assertEq(spon.balanceOf(address(staking)), staking.slashableOf(1), "R6: stakes");
-        assertEq(spon.balanceOf(address(eras)), _unpaid() + eras.reporterShares(), "R6: eras");
+        assertEq(spon.balanceOf(address(staking)), staking.slashableOf(1) + staking.seizedOf(1), "R6: stakes");
+        assertEq(spon.balanceOf(address(eras)), _unpaid() + _unpaidTips(), "R6: eras");
         (uint256 liquid, uint256 toDelegate,) = licenseRewards.earningsOf(keeper);
         assertEq(spon.balanceOf(address(licenseRewards)), liquid + toDelegate, "R6: licenses");
         assertEq(spon.balanceOf(address(rewards)) + spon.balanceOf(address(penalties)), 0, "R6: others");
@@ -67,6 +67,6 @@ contract RewardInvariants is RewardActions {
             vm.prank(staker);
             staking.withdraw(requests[i]);
         }
-        assertLe(spon.balanceOf(address(staking)), staking.DEAD_SHARES() + ROUNDING, "R7");
+        assertLe(spon.balanceOf(address(staking)), staking.seizedOf(1) + staking.DEAD_SHARES() + ROUNDING, "R7");
     }
 }

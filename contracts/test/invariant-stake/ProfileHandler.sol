@@ -3,14 +3,17 @@ pragma solidity ^0.8.37;
 
 import {ProviderRecord} from "../../src/interfaces/IProviderRegistry.sol";
 import {ResourcesWord} from "../../src/lib/ResourcesWord.sol";
+import {Resources} from "../../src/lib/Types.sol";
 import {ProviderRegistry} from "../../src/provider/ProviderRegistry.sol";
 import {StakingManager} from "../../src/staking/StakingManager.sol";
 import {Test} from "forge-std/Test.sol";
 
 /// @title  ProfileHandler: random changes of a profile word by all contracts that may change it, recorded here as well
 contract ProfileHandler is Test {
+    using ResourcesWord for Resources;
+
     struct Lease {
-        uint256 units;
+        uint256 units; // as the registry takes them
         uint256 gpus;
     }
 
@@ -25,6 +28,7 @@ contract ProfileHandler is Test {
     ProviderRecord private _record;
     bool public draining;
     bool public barred;
+    bool public grown;
     uint256 public owed; // wei to stake before the bar is lifted
     uint256 public rating;
     uint256 public slashes;
@@ -44,7 +48,7 @@ contract ProfileHandler is Test {
     }
 
     function take(uint256 units, uint256 gpus) external {
-        Lease memory lease = Lease(bound(units, 0, 12), bound(gpus, 0, 3));
+        Lease memory lease = Lease(bound(units, 1, 12) | ((gpus >> 8) % 60 << 128), bound(gpus, 0, 3));
         vm.prank(LEASE_BOOK);
         REGISTRY.take(PROVIDER, lease.units, lease.gpus);
         leases.push(lease);
@@ -74,10 +78,11 @@ contract ProfileHandler is Test {
         if (seed % 4 == 0) r.hotKey = address(uint160(0xabc000 + ++_keyCount));
         vm.prank(OWNER);
         try REGISTRY.setRecord(PROVIDER, r) {
+            if (units * 1000 > _record.capacity.cpu() || gpus > _record.capacity.gpus()) grown = true;
             _record = r;
         } catch {
             (uint256 leased, uint256 leasedGpus) = leasedNow();
-            assertTrue(units < leased || gpus < leasedGpus, "P2: refused although nothing leased is in the way");
+            assertTrue(units * 60 < leased || gpus < leasedGpus, "P2: refused although nothing leased is in the way");
         }
     }
 
@@ -127,9 +132,9 @@ contract ProfileHandler is Test {
         REGISTRY.setRating(PROVIDER, rating);
     }
 
-    function leasedNow() public view returns (uint256 units, uint256 gpus) {
+    function leasedNow() public view returns (uint256 sixtieths, uint256 gpus) {
         for (uint256 i; i < leases.length; ++i) {
-            units += leases[i].units;
+            sixtieths += uint128(leases[i].units) * 60 - (leases[i].units >> 128);
             gpus += leases[i].gpus;
         }
     }

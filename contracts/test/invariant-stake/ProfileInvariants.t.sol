@@ -46,10 +46,10 @@ contract ProfileInvariants is StakeBase {
 
     function _capacity(ProviderRecord memory r) private view returns (uint256) {
         (uint256 leased, uint256 leasedGpus) = handler.leasedNow();
-        uint256 total = r.capacity.units();
+        uint256 total = r.capacity.units() * 60;
         uint256 gpus = r.capacity.gpus();
         uint256 free = total > leased ? total - leased : 0;
-        return ((255 * free / total) << 78) | (free << 126) | (total << 150)
+        return ((255 * free / total) << 78) | (free / 60 << 126) | (total / 60 << 150) | (free % 60 << 250)
             | ((gpus > leasedGpus ? gpus - leasedGpus : 0) << 174);
     }
 
@@ -59,9 +59,10 @@ contract ProfileInvariants is StakeBase {
         flags = ProfileFlags.ACTIVE;
         if (counted >= staking.tierStake(7)) flags |= ProfileFlags.STAKED;
         if (handler.barred()) flags |= ProfileFlags.BARRED;
+        if (handler.grown()) flags |= ProfileFlags.GROWN;
         if (handler.draining()) flags |= ProfileFlags.DRAINING;
         if (r.offersOwn) flags |= ProfileFlags.PROVIDER;
         if (r.offersFizz) flags |= ProfileFlags.FIZZ;
-        if (leased > r.capacity.units() || leasedGpus > r.capacity.gpus()) flags |= ProfileFlags.OVERBOOKED;
+        if (leased > r.capacity.units() * 60 || leasedGpus > r.capacity.gpus()) flags |= ProfileFlags.OVERBOOKED;
     }
 }

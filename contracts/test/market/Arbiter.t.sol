@@ -24,7 +24,7 @@ contract ArbiterTest is MarketBase {
     function setUp() public override {
         super.setUp();
         _provider(1);
-        bytes memory args = abi.encode(address(manager), leases, staking, registry, DELAY);
+        bytes memory args = abi.encode(address(manager), leases, staking, registry, DELAY, clock, 2000);
         deployed = Arbiter(Built.make("Arbiter", args));
         bytes4[] memory methods = new bytes4[](2);
         (methods[0], methods[1]) = (IProviderRegistry.setSuspended.selector, IProviderRegistry.setVerified.selector);
@@ -73,7 +73,7 @@ contract ArbiterTest is MarketBase {
         deployed.execute(address(escrow), "");
         // The target's error is returned unchanged.
         vm.expectRevert(abi.encodeWithSelector(IStakingManager.StakingManager_NotSlasher.selector, address(deployed)));
-        deployed.execute(address(staking), abi.encodeCall(IStakingManager.slash, (1, 1, "")));
+        deployed.execute(address(staking), abi.encodeCall(IStakingManager.slash, (1, 0, "")));
         vm.expectRevert(abi.encodeWithSelector(IAccessManaged.AccessManagedUnauthorized.selector, judge));
         deployed.appoint(judge);
         vm.expectRevert(abi.encodeWithSelector(IAccessManaged.AccessManagedUnauthorized.selector, judge));

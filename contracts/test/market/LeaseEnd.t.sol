@@ -239,17 +239,16 @@ contract LeaseEndTest is MarketBase {
         leases.expire{gas: 150_000}(lease);
     }
 
-    /// A provider with less stake than the penalty loses all of it, and the lease ends.
-    function test_penalty_atMostTheStake() public {
+    /// What a lower price of SPON adds is the arbiter's to take, and this market has none.
+    function test_penalty_atMostTheFirstOneWithoutTheArbiter() public {
         _provider(1);
         for (uint256 i; i < 3; ++i) {
             uint256 lease = _active();
-            vm.startPrank(governor);
+            vm.prank(governor);
             tokens.setPrice(0, 0.5e8);
-            vm.stopPrank();
             _closeByProvider(lease, CloseReason.ProviderClosed);
         }
-        assertEq(_slashed(), 30e18);
+        assertEq(_slashed(), 15e18);
     }
 
     // ---------------------------------------------------------------- helpers

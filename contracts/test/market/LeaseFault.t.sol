@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IArbiter} from "../../src/interfaces/IArbiter.sol";
 import {ILeaseBook} from "../../src/interfaces/ILeaseBook.sol";
 import {ProfileWord} from "../../src/lib/ProfileWord.sol";
 import {TermsWord} from "../../src/lib/TermsWord.sol";
@@ -71,8 +72,8 @@ contract LeaseFaultTest is MarketBase {
         uint256 later = _active();
         _closeByProvider(lease, CloseReason.ProviderClosed);
         assertEq(_slashed(), 5e18);
+        vm.expectCall(arbiter, abi.encodeCall(IArbiter.limitPenalty, (1, 5e18, 8995e18)));
         _closeByProvider(later, CloseReason.ProviderClosed);
-        assertEq(_slashed(), 1000e18, "the whole stake");
     }
 
     function test_overdue_costsTheSameWhoeverClosesIt() public {

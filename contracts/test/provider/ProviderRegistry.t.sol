@@ -180,7 +180,7 @@ contract ProviderRegistryTest is ProviderBase {
         assertEq(p.region(), 0x0505);
         assertEq(p.attributes(), 1);
         assertEq(p.tokens(), 7);
-        assertEq(p.flags(), ProfileFlags.ACTIVE | ProfileFlags.FIZZ);
+        assertEq(p.flags(), ProfileFlags.ACTIVE | ProfileFlags.FIZZ | ProfileFlags.GROWN);
         assertEq(p.totalUnits(), 16);
         assertEq(p.freeUnits(), 16);
         assertEq(p.freeGpus(), 5);

@@ -5,10 +5,11 @@ import {IArbiter} from "../../src/interfaces/IArbiter.sol";
 import {EraSummary, IEraManager, LicenseEra, ProviderEra} from "../../src/interfaces/IEraManager.sol";
 import {ILicenseRewards} from "../../src/interfaces/ILicenseRewards.sol";
 import {Quorum} from "../../src/interfaces/IOperatorSets.sol";
-import {IPenalties} from "../../src/interfaces/IPenalties.sol";
+import {Harm, IPenalties} from "../../src/interfaces/IPenalties.sol";
 import {EmissionStep, IRewardRules} from "../../src/interfaces/IRewardRules.sol";
 import {IStakeRewards} from "../../src/interfaces/IStakeRewards.sol";
 import {ProfileWord} from "../../src/lib/ProfileWord.sol";
+import {Terms} from "../../src/lib/Types.sol";
 import {Built} from "../Built.sol";
 import {ChallengeBase} from "../slark/ChallengeBase.sol";
 
@@ -18,6 +19,7 @@ abstract contract EraBase is ChallengeBase {
     /// Of `_perfect` in tier 6: 10 units × 0.002 SPON × 1.0.
     uint128 internal constant HOUR_REWARD = 0.02e18;
     uint128 internal constant ERA_REWARD = 24 * HOUR_REWARD;
+    uint128 internal constant TIP = 0.864e18;
     uint16 internal constant SOC2 = 1 << 11;
     uint64 internal constant ERA_ROLE = 2;
 
@@ -99,6 +101,28 @@ abstract contract EraBase is ChallengeBase {
         (amount,,) = staking.unclaimedOf(1);
     }
 
+    /// @dev An active lease of provider 1, paid in SPON from a new wallet that has just enough.
+    function _rent(address who, uint80 rate, uint32 duration) internal returns (uint256 lease) {
+        uint256 deposit = uint256(rate) * duration + 100e18;
+        Terms memory terms = _terms();
+        vm.startPrank(governor);
+        spon.approve(address(escrow), deposit);
+        terms.wallet = uint48(escrow.depositTo(who, 0, 0, deposit));
+        (terms.token, terms.maxRate, terms.duration) = (0, rate, duration);
+        vm.startPrank(who);
+        lease = orders.createOrder(terms, _spec());
+        vm.stopPrank();
+        _bid(1, lease, rate);
+        _resolve(lease);
+        _confirm(lease);
+    }
+
+    /// @dev Waits for the release of the latest seizure.
+    function _release(address reporter, Harm[] memory harms) internal {
+        skip(7 days);
+        penalties.release(IArbiter(arbiter).seizureCount(), reporter, harms);
+    }
+
     // ---------------------------------------------------------------- eras
 
     /// @dev An era of provider 1 that meets every tier.
@@ -138,9 +162,15 @@ abstract contract EraBase is ChallengeBase {
     /// @return paid wei for the provider and its delegators, if there is no penalty
     function _runEra(ProviderEra memory r) internal returns (uint256 paid) {
         _close(keccak256(abi.encode(r)), 1, [uint128(1000e18), 1000e18, 0]);
-        uint256 before = spon.balanceOf(address(eras)) - eras.reporterShares();
+        uint256 before = _unpaid();
         _apply(r, 0);
-        return before - (spon.balanceOf(address(eras)) - eras.reporterShares());
+        return before - _unpaid();
+    }
+
+    /// @dev Wei of the closed era's funds.
+    function _unpaid() internal view returns (uint256) {
+        (,, uint128[3] memory left,) = eras.latest();
+        return left[0] + left[1] + left[2];
     }
 
     function _runEras(ProviderEra memory r, uint256 count) internal {

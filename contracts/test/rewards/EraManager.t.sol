@@ -28,6 +28,26 @@ contract EraManagerTest is EraBase {
         _expectRefusal(s, _signed(s), IEraManager.EraManager_EraNotOver.selector);
     }
 
+    function test_close_isAtMostSevenErasLate() public {
+        EraSummary memory s = _summary(0, 0, [uint128(0), 0, 0]);
+        skip(7 days);
+        _expectRefusal(s, _signed(s), IEraManager.EraManager_TooLate.selector);
+        ++s.era;
+        eras.close(s, _signed(s));
+    }
+
+    function test_keepersGetTipsFromTheLicensesBudget() public {
+        vm.startPrank(keeper);
+        _close(keccak256(abi.encode(_perfect())), 1, [ERA_REWARD, 0, 1]);
+        for (uint256 i; i < 2; ++i) {
+            _apply(_perfect(), 0);
+        }
+        assertEq(spon.balanceOf(keeper), 2 * TIP);
+        assertEq(_unpaid(), 864e18 - 2 * TIP);
+        _close(keccak256("root"), 9999, [uint128(0), 0, 1]);
+        assertEq(_unpaid(), 777.6e18, "a tenth at most");
+    }
+
     function test_close_waitsForRecordsAndThenBurnsTheirFunds() public {
         EraSummary memory s = _summary(keccak256(abi.encode(_perfect())), 1, [ERA_REWARD, 0, 0]);
         skip(1 hours);
@@ -45,7 +65,7 @@ contract EraManagerTest is EraBase {
         uint256 room = spon.cap() - spon.totalSupply();
         vm.prank(governor);
         spon.mint(governor, room - 500e18);
-        assertEq(_runEra(_perfect()), ERA_REWARD / 2);
+        assertEq(_runEra(_perfect()), ERA_REWARD * 499 / 1000, "two tips of half a SPON come first");
         assertEq(spon.totalSupply(), spon.cap());
     }
 
@@ -71,7 +91,7 @@ contract EraManagerTest is EraBase {
             _apply(l, left);
         }
         assertEq(_unclaimed(), ERA_REWARD);
-        assertEq(spon.balanceOf(address(licenseRewards)), 216e18);
+        assertEq(spon.balanceOf(address(licenseRewards)), (864e18 - 3 * TIP) / 4);
     }
 
     function test_apply_staysWithinTheFundsIfTheTotalIsTooSmall() public {
@@ -144,6 +164,21 @@ contract EraManagerTest is EraBase {
         }
         rules.attest(1, SOC2);
         assertEq(rules.attested(1), SOC2);
+    }
+
+    function test_SP50_aMinimumVersionCountsAfterFourteenEras() public {
+        vm.prank(governor);
+        rules.setMinVersion(3);
+        skip(13 days);
+        (uint256 present, uint256 next, uint256 from) = rules.minVersion();
+        assertEq(abi.encode(present, next, from), abi.encode(0, 3, clock.current() + 1));
+        _nextEra();
+        (present,,) = rules.minVersion();
+        vm.expectPartialRevert(bytes4(keccak256("ProviderRegistry_NotHotKey(uint256,address)")));
+        registry.announceVersion(1, 4);
+        vm.prank(_hotKey(1));
+        registry.announceVersion(1, 4);
+        assertEq(abi.encode(present, registry.versionOf(1)), abi.encode(3, 4));
     }
 
     function test_emission_changesOnlyInTheFuture() public {

@@ -166,11 +166,11 @@ contract PaperTablesTest is EraBase {
         assertEq(slark.tierOf(1), 2);
     }
 
-    /// The paper names neither threshold nor length of the vesting. Every undelegation waits for the unbonding time.
+    /// The paper names neither threshold nor length of the vesting. Unbonding.t.sol has ours.
     function test_SP47_SP48_theOwnerGets20PercentAnd80AreDelegated() public {
         _runLicenseEras(10_000, 1);
         licenseRewards.claim(alice);
-        assertEq(spon.balanceOf(alice), 172.8e18);
+        assertEq(spon.balanceOf(alice), (864e18 - 2 * TIP) / 5);
         assertEq(staking.sharesOf(1, alice), 0);
         vm.startPrank(alice);
         vm.expectPartialRevert(bytes4(keccak256("ProviderRegistry_UnknownProvider(uint256)")));
@@ -178,8 +178,8 @@ contract PaperTablesTest is EraBase {
         licenseRewards.choose(1);
         licenseRewards.claim(alice);
         licenseRewards.claim(alice);
-        assertEq(spon.balanceOf(alice), 172.8e18);
-        assertEq(staking.sharesOf(1, alice), 691.2e18);
+        assertEq(spon.balanceOf(alice), (864e18 - 2 * TIP) / 5);
+        assertEq(staking.sharesOf(1, alice), (864e18 - 2 * TIP) * 4 / 5);
         assertEq(spon.balanceOf(address(licenseRewards)), 0);
     }
 

@@ -45,7 +45,9 @@ abstract contract ChallengeBase is MarketBase, QuorumSigner {
                     manager,
                     ISlarkRegistry.Wiring({
                         clock: address(clock), licenses: address(licenses), responseEras: 2, capacity: 100
-                    })
+                    }),
+                    2,
+                    20
                 )
             )
         );
@@ -62,9 +64,12 @@ abstract contract ChallengeBase is MarketBase, QuorumSigner {
     /// @dev At the address that the other contracts know.
     function _deployArbiter() private {
         deployCodeTo(
-            "out/Arbiter.sol/Arbiter.json", abi.encode(manager, leases, staking, registry, JUDGE_DELAY), arbiter
+            "out/Arbiter.sol/Arbiter.json",
+            abi.encode(manager, leases, staking, registry, JUDGE_DELAY, clock, 2000),
+            arbiter
         );
-        bytes4[] memory methods = new bytes4[](2);
+        bytes4[] memory methods = new bytes4[](3);
+        methods[2] = IProviderRegistry.barUntil.selector;
         (methods[0], methods[1]) = (IProviderRegistry.setSuspended.selector, IProviderRegistry.setVerified.selector);
         vm.startPrank(governor);
         manager.setTargetFunctionRole(address(registry), methods, VERIFIER);
@@ -156,6 +161,23 @@ abstract contract ChallengeBase is MarketBase, QuorumSigner {
         return abi.encodePacked(uint128(word));
     }
 
+    function _results(uint256 first, uint256 count, Outcome outcome, uint256 seats)
+        internal
+        pure
+        returns (bytes memory results)
+    {
+        results = new bytes(16 * count + 16); // the last copy is longer than the result
+        for (uint256 i; i < count; ++i) {
+            bytes memory result = _result(first + i, outcome, seats);
+            assembly ("memory-safe") {
+                mstore(add(add(results, 0x20), shl(4, i)), mload(add(result, 0x20)))
+            }
+        }
+        assembly ("memory-safe") {
+            mstore(results, shl(4, count))
+        }
+    }
+
     function _vote(uint256 operator, uint256 seats, uint256 agreeing) internal pure returns (bytes memory) {
         return abi.encodePacked(uint32(operator), uint16(seats), uint16(agreeing));
     }
@@ -176,6 +198,13 @@ abstract contract ChallengeBase is MarketBase, QuorumSigner {
         bytes memory results = _result(provider, outcome);
         slot = _endSlot();
         _report(slot, results);
+    }
+
+    /// @dev Failures of provider 1 in the next slots.
+    function _fail(uint256 times) internal {
+        for (uint256 i; i < times; ++i) {
+            _report(1, Outcome.Failed);
+        }
     }
 
     // ---------------------------------------------------------------- providers

@@ -96,7 +96,7 @@ contract SecretChainsTest is SlarkBase {
     function test_isSecret_WhenErasStartWithinASlot() public {
         vm.warp(1_800_000_000 + SLOT / 2);
         clock = new EraClock(block.timestamp, ERA);
-        registry = new SlarkRegistry(address(manager), _wiring());
+        registry = new SlarkRegistry(address(manager), _wiring(), 1, 10);
         operator = _register();
         _setAnchor(hashChain(SEED, 10));
         uint256 first = clock.startOf(2) / SLOT + 1;
@@ -108,7 +108,7 @@ contract SecretChainsTest is SlarkBase {
         clock = new EraClock(block.timestamp, ERA + 1);
         ISlarkRegistry.Wiring memory w = _wiring();
         vm.expectRevert(abi.encodeWithSelector(IOperatorSets.OperatorRegistry_BadWiring.selector, "clock"));
-        new SlarkRegistry(address(manager), w);
+        new SlarkRegistry(address(manager), w, 1, 10);
     }
 
     function _setAnchor(bytes32 tip) private {

@@ -37,7 +37,8 @@ abstract contract SlarkBase is Test, QuorumSigner {
         bls = IBlsVerifier(Built.make("BlsVerifier", ""));
         address registryAt = vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 1);
         licenses = SlarkLicense(Built.make("SlarkLicense", abi.encode(manager, foundation, LOCK_TIME, registryAt)));
-        registry = SlarkRegistry(Built.make("SlarkRegistry", abi.encode(manager, _wiring())));
+        registry =
+            SlarkRegistry(Built.make("SlarkRegistry", bytes.concat(abi.encode(manager, _wiring()), _smallestSet())));
         assertEq(address(registry), registryAt);
     }
 
@@ -45,6 +46,11 @@ abstract contract SlarkBase is Test, QuorumSigner {
         return ISlarkRegistry.Wiring({
             clock: address(clock), licenses: address(licenses), responseEras: 2, capacity: _capacity()
         });
+    }
+
+    /// @return its size and its weight, encoded
+    function _smallestSet() internal pure virtual returns (bytes memory) {
+        return abi.encode(1, 10);
     }
 
     function _capacity() internal view virtual returns (uint32) {

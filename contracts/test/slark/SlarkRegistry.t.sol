@@ -308,13 +308,15 @@ contract SlarkRegistryTest is SlarkBase {
         assertEq(keccak256(abi.encode(registry.wiring())), keccak256(abi.encode(w)));
         w.capacity = 0;
         _expectBadWiring(w, "capacity");
+        w.capacity = 1;
+        _expectBadWiring(w, "minSetSize");
         (w.capacity, w.licenses) = (1, address(0));
         _expectBadWiring(w, "licenses");
     }
 
     function _expectBadWiring(ISlarkRegistry.Wiring memory w, string memory what) private {
         vm.expectRevert(abi.encodeWithSelector(IOperatorSets.OperatorRegistry_BadWiring.selector, what));
-        new SlarkRegistry(address(manager), w);
+        new SlarkRegistry(address(manager), w, 2, 10);
     }
 
     function _expectWeight(uint256 operator, uint256 era, uint256 weight) private view {

@@ -3,7 +3,9 @@ pragma solidity ^0.8.37;
 
 import {IChallengeManager, Outcome} from "../../src/interfaces/IChallengeManager.sol";
 import {Quorum} from "../../src/interfaces/IOperatorSets.sol";
+import {ProviderRecord} from "../../src/interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../../src/interfaces/IStakingManager.sol";
+import {ResourcesWord} from "../../src/lib/ResourcesWord.sol";
 import {Arbiter} from "../../src/market/Arbiter.sol";
 import {ChallengeBase} from "./ChallengeBase.sol";
 
@@ -44,7 +46,34 @@ contract StandingsTest is ChallengeBase {
         _assertStanding(1, 1, 0, false, true);
     }
 
+    function test_growthNeedsANewPass() public {
+        _report(1, Outcome.Verified);
+        _setCores(8);
+        _assertStanding(1, 0, 0, false, true);
+        _setCores(1000);
+        _assertStanding(1, 0, 0, false, false);
+        _report(1, Outcome.Verified);
+        _assertStanding(1, 0, 0, false, false); // the task of that slot was for the small machine
+        _report(1, Outcome.Verified);
+        _assertStanding(1, 0, 0, false, true);
+    }
+
+    function _setCores(uint256 cores) private {
+        ProviderRecord memory record = _record(_hotKey(1));
+        record.capacity = ResourcesWord.pack(cores * 1000, 4096, 65_536, 0, 0, 3, 0, "");
+        vm.prank(_owner(1));
+        registry.setRecord(1, record);
+    }
+
     // ---------------------------------------------------------------- failures
+
+    function test_failed_fromTheThirdOnIsNotBilled() public {
+        uint256 lease = _active();
+        _fail(28);
+        leases.settle(lease);
+        assertEq(leases.paidSeconds(lease), 2 hours - 4);
+        _assertStanding(1, 3, 0, true, false);
+    }
 
     function test_failed_theSecondSuspendsAndTheThirdSlashes() public {
         _report(1, Outcome.Verified);

@@ -18,9 +18,9 @@ use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
     IArbiter, IBlsVerifier, IChallengeManager, IDrandRandomness, IEraManager, IEscrow, IFizzRegistry,
     IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy,
-    IMatchTaskManager, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount,
-    IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards,
-    IStakingManager, ISubnetGovernor,
+    IMatchTaskManager, IMintLimit, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties,
+    IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry,
+    IStakeRewards, IStakingManager, ISubnetGovernor,
 };
 use crate::tokens::{IERC20, IERC721};
 
@@ -129,7 +129,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IProviderRegistry::IProviderRegistryErrors => provider::provider_registry,
         IStakingManager::IStakingManagerErrors => provider::staking,
         IFoundationDelegation::IFoundationDelegationErrors => provider::foundation,
-        IArbiter::IArbiterErrors => |_| None,
+        IArbiter::IArbiterErrors => eras::arbiter,
         IOperatorRegistry::IOperatorRegistryErrors => quorum::registry,
         IMatchTaskManager::IMatchTaskManagerErrors => quorum::tasks,
         ISlarkRegistry::ISlarkRegistryErrors => slark::registry,
@@ -141,7 +141,8 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IRewardRules::IRewardRulesErrors => eras::rules,
         IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,
         ILicenseRewards::ILicenseRewardsErrors => |_| None,
-        IPenalties::IPenaltiesErrors => |_| None,
+        IPenalties::IPenaltiesErrors => eras::penalties,
+        IMintLimit::IMintLimitErrors => eras::mint_limit,
         IGuardian::IGuardianErrors => eras::guardian,
         INetworkGovernor::INetworkGovernorErrors => eras::governor,
         IAccessManager::IAccessManagerErrors => eras::roles,

@@ -194,6 +194,15 @@ alloy::sol! {
         uint40 expiry;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct RequestHistory {
+        address staker;
+        uint256 provider;
+        uint256 era;
+        uint256 endedBefore;
+        uint256 shares;
+        uint256 scale;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Result {
         bytes32 orderHash;
         bytes32 closeHash;
@@ -213,6 +222,16 @@ alloy::sol! {
         address asset;
         uint96 price;
         uint32 left;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Seizure {
+        uint256 provider;
+        address judge;
+        uint256 tokens;
+        uint256 payout;
+        uint256 releaseAt;
+        bool givenBack;
+        uint256 previous;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct Share {
@@ -273,15 +292,40 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IArbiter {
+        error Arbiter_BadCall(bytes4 selector);
+        error Arbiter_BadLimit(uint256 bp);
         error Arbiter_BadTarget(address target);
+        error Arbiter_NoRefund(uint256 seizure);
         error Arbiter_NotJudge(address caller, uint256 from);
+        error Arbiter_NotLeaseBook(address caller);
+        error Arbiter_NothingSeized(uint256 seizure);
+        error Arbiter_StillHeld(uint256 seizure, uint256 until);
         event JudgeAppointed(address indexed judge, uint256 from);
         event JudgeDismissed(address indexed judge);
+        event JudgeFrozen(address indexed judge, bool frozen);
+        event Seized(uint256 indexed seizure, uint256 indexed provider, address judge, uint256 tokens, uint256 releaseAt);
+        event SeizureReleased(uint256 indexed seizure);
+        event SeizuresGivenBack(uint256 first, uint256 last);
+        event SlashLimitSet(uint256 bp, uint256 from);
+        event StakeRefunded(uint256 indexed seizure, address indexed staker, uint256 tokens);
         function appoint(address judge) external;
+        function claimRefund(uint256 seizure, address staker, uint256[] memory requests) external returns (uint256 tokens);
         function delay() external view returns (uint256);
         function dismiss(address judge) external;
         function execute(address target, bytes memory call) external returns (bytes memory result);
+        function giveBack(uint256 first, uint256 last) external;
+        function isFrozen(address judge) external view returns (bool);
         function judgeFrom(address judge) external view returns (uint256);
+        function latestSeizureOf(uint256 provider) external view returns (uint256);
+        function limitPenalty(uint256 provider, uint256 tokens, uint256 excess) external returns (uint256 allowed);
+        function release(uint256 seizure, address payee, uint256 wanted) external returns (uint256 paid);
+        function seizureCount() external view returns (uint256);
+        function seizureOf(uint256 seizure) external view returns (Seizure memory);
+        function setFrozen(address judge, bool frozen) external;
+        function setSlashLimit(uint256 bp) external;
+        function slashLimit() external view returns (uint256 bp, uint256 nextBp, uint256 from);
+        function slashableNow(uint256 provider) external view returns (uint256);
+        function window() external view returns (uint256);
     }
     #[sol(rpc)]
     interface IBlsVerifier {
@@ -307,12 +351,18 @@ alloy::sol! {
         }
         error ChallengeManager_BadResults(string what);
         error ChallengeManager_BadWiring(string what);
+        error ChallengeManager_NothingToContinue(uint256 slot);
         error ChallengeManager_Reported(uint256 slot);
         error ChallengeManager_SlotNotOver(uint256 slot, uint256 current);
         error ChallengeManager_WrongSet(uint256 era, uint256 setEra);
         event ProviderPunished(uint256 indexed provider, uint256 indexed slot, uint256 failures, uint256 slashed);
+        event ReportContinued(uint256 indexed slot);
+        event ReportIncomplete(uint256 indexed slot, uint256 applied);
+        event RulesVersion(uint256 version);
         event SlotReported(uint256 indexed slot, uint256 setEra, bytes32 seed, uint256 signed, bytes results, bytes votes);
+        function continueReport(uint256 slot, bytes memory results) external;
         function currentSlot() external view returns (uint256);
+        function isIncomplete(uint256 slot) external view returns (bool);
         function report(uint256 slot, bytes32 seed, bytes memory results, bytes memory votes, Quorum memory quorum) external;
         function reportDigest(uint256 slot, bytes32 seed, bytes memory results, bytes memory votes) external view returns (bytes32);
         function reportOf(uint256 slot) external view returns (bytes32 digest);
@@ -337,15 +387,23 @@ alloy::sol! {
         function submit(bytes memory header, bytes memory signature) external returns (bytes32 seed);
     }
     #[sol(rpc)]
+    interface IEntryPause {
+        function setEntryPaused(bool paused) external;
+    }
+    #[sol(rpc)]
     interface IEraManager {
         error EraManager_BadProof(uint256 era);
         error EraManager_Closed(uint256 era, uint256 latest);
         error EraManager_EraNotOver(uint256 era, uint256 current);
+        error EraManager_NotPenalties(address caller);
         error EraManager_RecordsPending(uint256 era, uint256 records, uint256 until);
+        error EraManager_TooLate(uint256 era, uint256 current);
         error EraManager_WrongSet(uint256 era, uint256 setEra);
         event EraClosed(uint256 indexed era, EraSummary summary, uint128[3] funds, uint256 foundation, uint256 minted, uint256 burnt);
+        event KeeperPaid(address indexed keeper, uint256 indexed era, uint256 tokens);
         event LicenseEraApplied(uint256 indexed license, uint256 indexed era, address indexed owner, uint256 accuracy, uint256 reward, uint256 tier);
         event ProviderEraApplied(uint256 indexed provider, uint256 indexed era, ProviderEra record, uint256 liveness, uint256 bonus, uint256 penalty, uint256 tier);
+        function addReporterShare(uint256 tokens) external;
         function applyLicenses(LicenseEra[] memory records, bytes32[][] memory proofs) external;
         function applyProviders(ProviderEra[] memory records, bytes32[][] memory proofs) external;
         function carried(uint256 class) external view returns (uint128);
@@ -355,6 +413,7 @@ alloy::sol! {
         function providerProgress(uint256 provider) external view returns (TierProgress memory);
         function reporterShares() external view returns (uint256);
         function summaryDigest(EraSummary memory summary) external view returns (bytes32);
+        function tip() external view returns (uint256);
     }
     #[sol(rpc)]
     interface IEscrow {
@@ -494,6 +553,7 @@ alloy::sol! {
         function pause() external;
         function paused() external view returns (bool);
         function resume() external;
+        function setFrozen(address judge, bool frozen) external;
         function setGuardian(address account) external;
     }
     #[sol(rpc)]
@@ -541,8 +601,10 @@ alloy::sol! {
         error LeaseBook_QuoteMismatch(string what);
         error LeaseBook_TooLong(uint256 duration, uint256 maximum);
         error LeaseBook_WrongState(uint256 lease, uint8 state);
+        event ConfirmWindowSet(uint256 secs);
         event DowntimeRecorded(uint256 indexed hour, uint256[] providers);
         event LeaseClosed(uint256 indexed lease, uint256 indexed wallet, uint256 indexed provider, uint8 reason, uint256 end, uint256 refund);
+        event LeaseClosedLate(uint256 indexed lease, uint256 time);
         event LeaseConfirmed(uint256 indexed lease, uint256 indexed provider, uint256 start, uint256 end);
         event LeaseCreated(uint256 indexed lease, uint256 indexed wallet, uint256 indexed provider, uint256 word0, uint256 word1);
         event LeaseExtended(uint256 indexed lease, uint256 end, uint256 amount);
@@ -648,6 +710,14 @@ alloy::sol! {
         function wiring() external view returns (Wiring memory);
     }
     #[sol(rpc)]
+    interface IMintLimit {
+        error SPON_MintLimit(uint256 amount, uint256 mintable);
+        event MintLimitSet(uint256 tokens, uint256 from);
+        function mintLimit() external view returns (uint256 tokens, uint256 nextTokens, uint256 from);
+        function mintable() external view returns (uint256);
+        function setMintLimit(uint256 tokens) external;
+    }
+    #[sol(rpc)]
     interface IOperatorRegistry {
         #[derive(serde::Serialize, serde::Deserialize)]
         struct Wiring {
@@ -673,6 +743,7 @@ alloy::sol! {
         error OperatorRegistry_NotStaking(address caller);
         error OperatorRegistry_TooHeavyToEvict(uint256 operator, uint256 weight, uint256 average);
         error OperatorRegistry_TooLight(uint256 operator, uint256 weight, uint256 needed);
+        error OperatorRegistry_TooManyRemovals(uint256 era, uint256 limit);
         error OperatorRegistry_Unknown(uint256 operator);
         error OperatorRegistry_WrongEra(uint256 era, uint256 current);
         error OperatorRegistry_WrongPoint(uint256 era, uint256 point);
@@ -721,6 +792,7 @@ alloy::sol! {
         error OperatorRegistry_NotOwner(uint256 operator, address caller);
         error OperatorRegistry_TooHeavyToEvict(uint256 operator, uint256 weight, uint256 average);
         error OperatorRegistry_TooLight(uint256 operator, uint256 weight, uint256 needed);
+        error OperatorRegistry_TooManyRemovals(uint256 era, uint256 limit);
         error OperatorRegistry_Unknown(uint256 operator);
         error OperatorRegistry_WrongEra(uint256 era, uint256 current);
         error OperatorRegistry_WrongPoint(uint256 era, uint256 point);
@@ -827,10 +899,16 @@ alloy::sol! {
     interface IPenalties {
         error Penalties_BadShare(uint256 bp);
         error Penalties_NotEraManager(address caller);
+        error Penalties_OtherClaims(uint256 seizure);
+        error Penalties_TooManyHarms(uint256 harms, uint256 limit);
+        event ClaimsFiled(uint256 indexed seizure, address reporter, Harm[] harms);
         event Compensated(uint256 indexed lease, address indexed tenant, uint256 secs, uint256 tokens);
         event Punished(uint256 indexed provider, uint256 slashed, address reporter, uint256 share, string evidence);
+        event ReporterPaid(uint256 indexed seizure, address indexed reporter, uint256 tokens);
+        function claimsOf(uint256 seizure) external view returns (bytes32);
         function compensated(uint256 lease) external view returns (uint256);
         function punish(uint256 provider, uint256 bp, address reporter, Harm[] memory harms, string memory evidence) external;
+        function release(uint256 seizure, address reporter, Harm[] memory harms) external;
         function settleEra(uint256 provider, uint256 penalty, uint256 seized, Harm[] memory harms) external returns (uint256 taken, uint256 share);
     }
     #[sol(rpc)]
@@ -864,18 +942,24 @@ alloy::sol! {
         event ProfileChanged(uint256 indexed provider, uint256 profile);
         event ProposalRejected(uint256 indexed proposal);
         event ProviderBarred(uint256 indexed provider, uint256 indexed lease);
+        event ProviderBarredUntil(uint256 indexed provider, uint256 until);
         event ProviderProposed(uint256 indexed proposal, address indexed owner, ProviderRecord record);
         event ProviderRegistered(uint256 indexed provider, address indexed owner, address indexed account, uint256 proposal);
         event ProviderSuspended(uint256 indexed provider, bool suspended);
         event ProviderVerified(uint256 indexed provider, uint256 marks);
         event RecordChanged(uint256 indexed provider, ProviderRecord record);
+        event VersionAnnounced(uint256 indexed provider, uint32 version);
         function accountOf(uint256 provider) external view returns (address);
         function admit(address owner) external;
         function admitted(address hotKey) external view returns (address owner);
+        function announceVersion(uint256 provider, uint32 version) external;
         function approve(uint256 proposal) external returns (uint256 provider);
         function autoApproval() external view returns (bool);
         function bar(uint256 provider, uint256 lease) external;
+        function barUntil(uint256 provider, uint256 until) external;
+        function barredUntil(uint256 provider) external view returns (uint256);
         function give(uint256 provider, uint256 units, uint256 gpus) external;
+        function grownAt(uint256 provider) external view returns (uint256);
         function hotKeyOf(uint256 provider) external view returns (address);
         function lowerTrustTier(uint256 provider, uint256 tier) external;
         function nextPin(uint256 provider) external view returns (bytes32);
@@ -896,6 +980,7 @@ alloy::sol! {
         function setTrustTier(uint256 provider, uint256 tier) external;
         function setVerified(uint256 provider, uint256 marks) external;
         function take(uint256 provider, uint256 units, uint256 gpus) external;
+        function versionOf(uint256 provider) external view returns (uint32);
     }
     #[sol(rpc)]
     interface IRandomness {
@@ -925,13 +1010,16 @@ alloy::sol! {
         error RewardRules_OutOfBounds(string what);
         event Attested(uint256 indexed provider, uint256 attributes);
         event EmissionSet(EmissionStep[] steps);
+        event MinVersionSet(uint256 indexed fromEra, uint32 version);
         event RulesSet(uint256 indexed fromEra, EraRules rules);
         function attest(uint256 provider, uint16 attributes) external;
         function attested(uint256 provider) external view returns (uint16 attributes);
         function emission() external view returns (EmissionStep[] memory);
         function emissionAt(uint256 era) external view returns (uint256);
+        function minVersion() external view returns (uint256 present, uint256 next, uint256 fromEra);
         function rulesAt(uint256 era) external view returns (EraRules memory);
         function setEmission(EmissionStep[] memory steps) external;
+        function setMinVersion(uint32 version) external;
         function setRules(EraRules memory rules) external;
     }
     #[sol(rpc)]
@@ -980,6 +1068,7 @@ alloy::sol! {
         error OperatorRegistry_NotOwner(uint256 operator, address caller);
         error OperatorRegistry_TooHeavyToEvict(uint256 operator, uint256 weight, uint256 average);
         error OperatorRegistry_TooLight(uint256 operator, uint256 weight, uint256 needed);
+        error OperatorRegistry_TooManyRemovals(uint256 era, uint256 limit);
         error OperatorRegistry_Unknown(uint256 operator);
         error OperatorRegistry_WrongEra(uint256 era, uint256 current);
         error OperatorRegistry_WrongPoint(uint256 era, uint256 point);
@@ -987,11 +1076,16 @@ alloy::sol! {
         error SlarkRegistry_BadTier(uint256 tier);
         error SlarkRegistry_Banned(uint256 license);
         error SlarkRegistry_InUse(uint256 license, uint256 operator);
+        error SlarkRegistry_MajoritySilent(uint256 alive, uint256 total);
         error SlarkRegistry_NoConsent(uint256 license, uint256 tier);
         error SlarkRegistry_NoPlace(uint256 tier, uint256 places);
         error SlarkRegistry_NotInUse(uint256 license);
         error SlarkRegistry_NotLicenseOwner(uint256 license, address caller);
+        error SlarkRegistry_NotLicenses(address caller);
         error SlarkRegistry_NotOffered(uint256 license);
+        error SlarkRegistry_SetTooSmall(uint256 size, uint256 weight, uint256 minSize, uint256 minWeight);
+        error SlarkRegistry_StillAlive(uint256 operator, uint256 seenIn);
+        error SlarkRegistry_Unsorted();
         error SlarkRegistry_ZeroTip();
         event AnchorSet(uint256 indexed operator, uint256 fromEra, bytes32 tip);
         event EndpointChanged(uint256 indexed operator, string url);
@@ -1002,8 +1096,10 @@ alloy::sol! {
         event LicensesChanged(uint256 indexed operator, uint256 fromEra, uint256 counts);
         event OperatorEjected(uint256 indexed operator, uint256 era);
         event OperatorEntered(uint256 indexed operator, uint256 fromEra, uint256 weight);
+        event OperatorExcluded(uint256 indexed operator, uint256 era);
         event OperatorLeft(uint256 indexed operator, uint256 fromEra, uint256 evictedBy);
         event OperatorRegistered(uint256 indexed operator, address indexed owner, bytes key);
+        event OperatorSeen(uint256 indexed operator, uint256 era);
         event PlacesChanged(uint256 indexed tier, uint256 places);
         event SetChanged(uint256 indexed point, uint256 fromEra, uint256 weight, uint256 size, bytes key);
         event TierChanged(uint256 indexed license, uint256 tier);
@@ -1017,10 +1113,14 @@ alloy::sol! {
         function currentEra() external view returns (uint256);
         function ejectedIn(uint256 operator) external view returns (uint256);
         function enter(uint256 operator, uint256 evicted) external;
+        function excludeUsers(uint256 license) external;
         function exit(uint256 operator) external;
         function isSecret(uint256 operator, uint256 slot, uint256 step, bytes32 secret) external view returns (bool);
+        function keepAlive(uint256 operator, uint256 era, bytes memory signature) external;
+        function keepAliveDigest(uint256 operator, uint256 era) external view returns (bytes32);
         function keyHashOf(uint256 operator) external view returns (bytes32);
         function keyOf(uint256 operator) external view returns (bytes memory);
+        function lapse(uint256 operator, uint256[] memory alive) external;
         function licensesOf(uint256 operator) external view returns (uint256 counts);
         function offer(uint256 license, uint256 operator) external;
         function offeredTo(uint256 license) external view returns (uint256);
@@ -1037,6 +1137,7 @@ alloy::sol! {
         function setAt(uint256 era) external view returns (uint256 point, uint256 weight, uint256 size, bytes32 keyHash);
         function setPlaces(uint256 tier, uint256 places) external;
         function setTier(uint256 license, uint256 tier) external;
+        function smallestSet() external view returns (uint256 size, uint256 weight);
         function tierOf(uint256 license) external view returns (uint256);
         function weightAt(uint256 operator, uint256 era) external view returns (uint256 point, uint256 weight);
         function wiring() external view returns (Wiring memory);
@@ -1092,7 +1193,9 @@ alloy::sol! {
         function checkpointOf(uint256 provider, address staker, uint32 position) external view returns (ShareCheckpoint memory);
         function delegate(uint256 provider, uint256 tokens, uint256 minShares) external returns (uint256 shares);
         function delegateFor(uint256 provider, address staker, uint256 tokens, uint256 minShares) external returns (uint256 shares);
+        function delegateVesting(uint256 provider, address staker, uint256 tokens) external;
         function depositUnclaimed(uint256 provider, uint256 tokens) external returns (uint256 shares, uint256 nonce);
+        function historyOf(uint256 request) external view returns (RequestHistory memory);
         function marksOf(uint256 provider) external view returns (uint256 marks);
         function owedOf(uint256 provider) external view returns (uint256);
         function penalise(uint256 provider, uint256 tokens, bytes32 reason) external returns (uint256 slashed);
@@ -1102,6 +1205,7 @@ alloy::sol! {
         function redelegate(uint256 from, uint256 to, uint256 shares, uint256 minShares) external returns (uint256 request);
         function releaseSeized(uint256 provider, uint256 tokens, address payee, uint256 wanted) external;
         function requestOf(uint256 request) external view returns (address staker, uint256 provider, uint256 target, uint256 tokens, uint256 until);
+        function returnSeized(uint256 provider, uint256 tokens, address staker) external;
         function seize(uint256 provider, uint256 tokens, bytes32 reason, bool marked) external returns (uint256 slashed);
         function seizedOf(uint256 provider) external view returns (uint256);
         function setTierStake(uint256 tier, uint256 tokens) external;
@@ -1114,9 +1218,12 @@ alloy::sol! {
         function stake(uint256 provider, uint256 tokens) external returns (uint256 shares);
         function stakeOf(uint256 provider) external view returns (uint256 own, uint256 counted);
         function sync(uint256 provider) external;
+        function thawingScaleOf(uint256 provider) external view returns (uint256);
         function tierStake(uint256 tier) external view returns (uint256);
+        function tokensAt(uint256 provider, uint256 shares, uint256 era) external view returns (uint256);
         function tokensFor(uint256 provider, uint256 shares) external view returns (uint256);
         function totalSharesAt(uint256 provider, uint256 era) external view returns (uint256);
+        function unbondingOf(uint256 provider, address staker) external view returns (uint256);
         function unbondingTime() external view returns (uint256);
         function unclaimedOf(uint256 provider) external view returns (uint112 tokens, uint112 shares, uint32 nonce);
         function unstake(uint256 provider, uint256 shares) external returns (uint256 request);

@@ -129,6 +129,9 @@ packed_words! {
         tokens: u64 = 48,
         /// [`profile_flags`].
         flags: u16 = 16,
+        /// Sixtieths of a unit that are free in addition to `free_units`.
+        #[serde(default)]
+        free_sixtieths: u8 = 6,
     ]}
 }
 
@@ -251,7 +254,7 @@ packed_words! {
 packed_words! {
     /// A payment token as stored by `PaymentTokens`.
     TokenWord, 1 {[
-        /// 1 enabled, 2 SPON (no payer and receiver fee).
+        /// 1 enabled, 2 SPON (no payer and receiver fee), 4 disabled by a pause.
         flags: u8 = 8,
         /// Digits.
         decimals: u8 = 8,
@@ -306,6 +309,8 @@ pub mod profile_flags {
     pub const FIZZ: u16 = 32;
     /// Suspended for proven faults, until the suspension is lifted.
     pub const SUSPENDED: u16 = 128;
+    /// Its capacity has grown since it was verified.
+    pub const GROWN: u16 = 256;
 }
 
 impl BidWord {
@@ -391,7 +396,7 @@ mod tests {
     proptest! {
         #[test]
         fn every_bit_of_a_word_is_kept(a in word(), b in word()) {
-            prop_assert_eq!(ProfileWord::read([a]).packed(), [low(a, 250)]);
+            prop_assert_eq!(ProfileWord::read([a]).packed(), [a]);
             prop_assert_eq!(BidWord::read([a]).packed(), [low(a, 238)]);
             prop_assert_eq!(OrderWords::read([a, b]).packed(), [low(a, 256), b]);
             prop_assert_eq!(LeaseWords::read([a, b]).packed(), [a, low(b, 248)]);

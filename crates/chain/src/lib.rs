@@ -46,6 +46,7 @@ pub use follower::{Follower, Update};
 pub use http::read_body;
 pub use logs::LogReader;
 pub use rpc::Rpc;
+pub use sender::gas::gas_limit;
 pub use sender::{MinedTransaction, Sender, refusal, transaction_with_nonce};
 
 /// Fail-points of this crate; see [`iono_telemetry::fail_point`].

@@ -93,6 +93,10 @@ impl Fixture {
         self.emit(BOOK.challenge_manager.unwrap(), event);
     }
 
+    pub(crate) fn announce_rules_2(&mut self) {
+        self.emit_manager(&IChallengeManager::RulesVersion { version: U256::from(2) });
+    }
+
     fn add_operator(&mut self, number: u32, counts: [u32; 6]) {
         let (operator, era) = (U256::from(number), U256::from(1));
         let key = Bytes::from(bls_key(number).public_key().to_bytes());

@@ -11,6 +11,7 @@ mod typed {
     alloy::sol! {
         struct SlotReport { uint256 slot; bytes32 seed; bytes results; bytes votes; }
         struct Answer { uint256 slot; uint256 provider; uint256 operator; bytes32 nonce; bytes32 content; }
+        struct KeepAlive { uint256 operator; uint256 era; }
         struct Entry {
             uint256 provider; string vote; uint256 missing; uint256 response; uint256 download; uint256 upload;
             bytes32 nonce; bytes32 content; bytes signature;
@@ -71,6 +72,18 @@ impl Domain {
         };
         message.eip712_signing_hash(&domain)
     }
+}
+
+/// The digest that an operator signs for `SlarkRegistry.keepAlive`.
+#[must_use]
+pub fn keep_alive_digest(chain_id: u64, registry: Address, operator: u32, era: u32) -> B256 {
+    let domain = eip712_domain! {
+        name: "Ionosphere SlarkRegistry",
+        version: "1",
+        chain_id: chain_id,
+        verifying_contract: registry,
+    };
+    typed::KeepAlive { operator: U256::from(operator), era: U256::from(era) }.eip712_signing_hash(&domain)
 }
 
 fn typed_entry(entry: &BallotEntry) -> typed::Entry {

@@ -10,11 +10,11 @@ use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as SlarkEvent;
 use iono_bindings::{AddressBook, ProfileWord, ProviderRecord};
 use iono_primitives::ProviderId;
-use iono_quorum::Roster;
+use iono_quorum::{Member, Roster};
 
 use crate::history::History;
 use crate::licenses::Licenses;
-use crate::{ListedProvider, ProviderResult, Slots};
+use crate::{ListedProvider, Presence, ProviderResult, Slots};
 
 /// An operator's commitment to its secrets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +30,10 @@ pub struct Anchor {
 pub struct Network {
     /// The operators of Slark nodes and their sets.
     pub operators: Roster,
+    /// Which of them are silent or excluded.
+    pub presence: Presence,
+    /// As `ChallengeManager` announced it; 0 for one that did not.
+    rules_version: u32,
     licenses: BTreeMap<u32, History<Licenses>>,
     anchors: BTreeMap<u32, History<Anchor>>,
     providers: BTreeMap<ProviderId, ListedProvider>,
@@ -49,6 +53,7 @@ impl Network {
         } else if Some(log.address) == book.slark_registry {
             self.operators.apply(log);
             if let Ok(event) = SlarkEvent::decode_log(log) {
+                self.presence.apply(&event.data);
                 self.apply_operator(&event.data, slots);
             }
         } else if Some(log.address) == book.challenge_manager
@@ -56,6 +61,26 @@ impl Network {
         {
             self.apply_results(event.data);
         }
+    }
+
+    /// Whether the market has the second version of the rules (docs/compatibility.md). Nodes of all versions have to
+    /// agree, so in earlier markets the first one stays.
+    #[must_use]
+    pub fn has_rules_2(&self) -> bool {
+        self.rules_version >= 2
+    }
+
+    /// Whether all operators of an era have proven that they are there, which nodes of earlier releases never do.
+    #[must_use]
+    pub fn are_operators_current(&self, era: u32) -> bool {
+        let has_proven = |member: &Member| self.presence.has_proven(member.operator);
+        self.operators.set_at(era).is_some_and(|set| set.members.iter().all(has_proven))
+    }
+
+    /// Whether operators check a provider: it is in the market, or tenants still pay it.
+    #[must_use]
+    pub fn is_checked(&self, provider: &ListedProvider) -> bool {
+        provider.is_active() || (self.has_rules_2() && provider.has_leases())
     }
 
     /// A provider.
@@ -103,6 +128,9 @@ impl Network {
             ProviderEvent::PinRotated(e) => self.update(e.provider, |provider| {
                 (provider.pin, provider.next_pin) = (e.current, e.next);
             }),
+            ProviderEvent::VersionAnnounced(e) => {
+                self.update(e.provider, |provider| provider.version = e.version)
+            }
             ProviderEvent::ProfileChanged(e) => {
                 self.update(e.provider, |provider| provider.set_profile(ProfileWord::read([e.profile])));
             }
@@ -144,7 +172,8 @@ impl Network {
             ManagerEvent::ProviderPunished(e) if e.slashed.is_zero() => {
                 self.update(e.provider, ListedProvider::suspend);
             }
-            ManagerEvent::ProviderPunished(_) => {}
+            ManagerEvent::RulesVersion(e) => self.rules_version = e.version.saturating_to(),
+            _ => {}
         }
     }
 

@@ -37,7 +37,7 @@ pub struct SlotPlan {
     pub seed: B256,
     /// The era, whose set of operators checks the providers.
     pub era: u32,
-    /// All active providers.
+    /// All providers that are checked.
     pub targets: BTreeMap<ProviderId, Target>,
 }
 
@@ -96,17 +96,18 @@ impl Network {
         let electorate = Electorate::new(&self.licenses(era));
         let times = slots.times(slot);
         let work_time = Duration::from_secs(times.answers_at - times.secrets_until);
+        let are_current = self.are_operators_current(era);
         let target = |(id, provider): (ProviderId, &ListedProvider)| {
             let mut draw = Draw::new(seed, id.0);
             let is_challenged = is_due(provider, slots, slot, repeat_bp, &mut draw);
             let failures = provider.standing.failures;
             let seats = SEATS[usize::from(failures).min(SEATS.len() - 1)];
             let seats = electorate.draw(&mut draw, seats, provider.profile.trust_tier);
-            let task = is_challenged.then(|| Task::draw(provider, work_time, &mut draw));
+            let task = is_challenged.then(|| Task::draw(provider, are_current, work_time, &mut draw));
             (!seats.is_empty()).then_some((id, Target { seats, task, failures }))
         };
         let targets =
-            self.providers().filter(|(_, provider)| provider.is_active()).filter_map(target).collect();
+            self.providers().filter(|(_, provider)| self.is_checked(provider)).filter_map(target).collect();
         SlotPlan { slot, seed, era, targets }
     }
 }
@@ -128,16 +129,14 @@ fn is_due(provider: &ListedProvider, slots: &Slots, slot: u64, repeat_bp: u16, d
 impl Task {
     /// Draws a part of what is certainly free: a lease may hold less than its units, but never more. A slow machine
     /// must be able to work on it within `work_time`.
-    fn draw(provider: &ListedProvider, work_time: Duration, draw: &mut Draw) -> Self {
-        let (capacity, profile) = (&provider.capacity, &provider.profile);
-        let used = profile.total_units.saturating_sub(profile.free_units);
-        let free = |registered: u32, unit: u32| registered.saturating_sub(used.saturating_mul(unit));
+    fn draw(provider: &ListedProvider, are_current: bool, work_time: Duration, draw: &mut Draw) -> Self {
+        let (capacity, free) = (&provider.capacity, provider.testable(provider.leased(), are_current));
         let mut part = |free: u32| (u64::from(free) * draw.below(MAX_PERCENT + 1)).div_ceil(100) as u32;
-        let (tenths, memory) = (free(capacity.cpu, 1_000) / 100, free(capacity.memory, 4_096));
+        let (tenths, memory) = (free.cpu / 100, free.memory);
         let size = Size {
             cores_tenths: part(tenths).max(1).min(tenths),
             memory_mib: part(memory),
-            disk_mib: part(free(capacity.storage, 65_536)).min(MAX_DISK_MIB),
+            disk_mib: part(free.storage).min(MAX_DISK_MIB),
             // The program that works on tasks cannot use GPUs.
             gpus: 0,
         };
@@ -212,6 +211,40 @@ mod tests {
         fixture.report(1_004, &result(Outcome::Verified, 61));
         assert_eq!(seats(&fixture, 1_005), (5, false, 0));
         assert!(fixture.network.plan(&fixture.slots, 1_005, B256::ZERO, 10_000).targets[&ID].task.is_some());
+    }
+
+    #[test]
+    fn small_leases_leave_a_task_unless_an_earlier_program_takes_part() {
+        use alloy::primitives::U256;
+        use iono_bindings::{IProviderRegistry::VersionAnnounced, ISlarkRegistry::OperatorSeen};
+
+        let mut fixture = Fixture::new(&[[1; 6]; 2], 0);
+        fixture.add_provider(1, Resources { cpu: 2_000, memory: 2_048, ..Resources::default() });
+        // Two leases of a tenth of a core.
+        fixture.set_profile(1, |profile| (profile.free_units, profile.free_sixtieths) = (1, 48));
+        let largest = |fixture: &Fixture| {
+            let sizes = (0..300).map(|seed| fixture.plan(1_000, seed).targets[&ID].task.unwrap().size);
+            sizes.fold((0, 0), |most, size| (size.cores_tenths.max(most.0), size.memory_mib.max(most.1)))
+        };
+        fixture.emit_provider(&VersionAnnounced { provider: U256::ONE, version: 3 });
+        fixture.emit_operator(&OperatorSeen { operator: U256::ONE, era: U256::ONE });
+        assert_eq!(largest(&fixture), (9, 0));
+        fixture.emit_operator(&OperatorSeen { operator: U256::from(2), era: U256::ONE });
+        assert_eq!(largest(&fixture), (17, 1_106));
+        fixture.emit_provider(&VersionAnnounced { provider: U256::ONE, version: 2 });
+        assert_eq!(largest(&fixture), (9, 0));
+    }
+
+    #[test]
+    fn a_provider_without_stake_is_checked_while_it_has_leases() {
+        let mut fixture = Fixture::new(&[[1; 6]], 2);
+        for provider in [1, 2] {
+            fixture.set_profile(provider, |profile| profile.flags ^= iono_bindings::profile_flags::STAKED);
+        }
+        fixture.set_profile(1, |profile| profile.free_units -= 1);
+        assert!(fixture.plan(1_000, 1).targets.is_empty(), "as released nodes plan it");
+        fixture.announce_rules_2();
+        assert_eq!(fixture.plan(1_000, 1).targets.into_keys().collect::<Vec<_>>(), [ID]);
     }
 
     #[test]

@@ -2,13 +2,15 @@
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::{ProfileWord, ProviderRecord, profile_flags};
-use iono_primitives::Resources;
+use iono_primitives::{Resources, SIXTIETHS};
 
 use crate::plan::SEATS;
 use crate::{Outcome, ProviderResult};
 
 /// Largest number of silent slots that a standing counts.
 const MAX_SILENT: u8 = 24;
+/// First version of the providers' software that counts leases in sixtieths when it derives its task.
+const SIXTIETHS_VERSION: u32 = 3;
 
 /// What earlier slots have shown about a provider; as `ChallengeManager.standingOf`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -21,13 +23,6 @@ pub struct Standing {
     pub suspended: bool,
     /// It has passed since it registered or was suspended.
     pub verified: bool,
-}
-
-impl Standing {
-    /// Whether passing again changes nothing.
-    pub(crate) fn is_clean(self) -> bool {
-        self == Self { verified: true, ..Self::default() }
-    }
 }
 
 /// A registered provider.
@@ -51,6 +46,8 @@ pub struct ListedProvider {
     pub last_result: Option<u64>,
     /// The block in which it registered.
     pub first_block: u64,
+    /// Of its software, as announced; 0 if it was not.
+    pub version: u32,
 }
 
 impl ListedProvider {
@@ -65,6 +62,7 @@ impl ListedProvider {
             standing: Standing::default(),
             last_result: None,
             first_block: block,
+            version: 0,
         }
     }
 
@@ -116,12 +114,38 @@ impl ListedProvider {
         [self.pin, self.next_pin].into_iter().filter(|pin| !pin.is_zero())
     }
 
+    /// Whether passing again changes nothing.
+    pub(crate) fn is_clean(&self) -> bool {
+        self.standing == Standing { verified: true, ..Standing::default() }
+            && self.profile.flags & profile_flags::GROWN == 0
+    }
+
+    /// Sixtieths of units that its leases hold.
+    #[must_use]
+    pub fn leased(&self) -> u32 {
+        let profile = &self.profile;
+        let units = profile.total_units.saturating_sub(profile.free_units);
+        (units * SIXTIETHS).saturating_sub(profile.free_sixtieths.into())
+    }
+
+    /// The capacity from which a task is drawn while leases hold so many sixtieths. Provider and operators must draw
+    /// the same, and earlier programs count whole units: `are_current` says that no operator runs one.
+    #[must_use]
+    pub fn testable(&self, leased: u32, are_current: bool) -> Resources {
+        let is_exact = are_current && self.version >= SIXTIETHS_VERSION;
+        self.capacity.beside(if is_exact {
+            leased
+        } else {
+            leased.div_ceil(SIXTIETHS).saturating_mul(SIXTIETHS)
+        })
+    }
+
     pub(crate) fn has_leases(&self) -> bool {
         let profile = &self.profile;
         profile.free_units < profile.total_units || profile.free_gpus < self.capacity.gpus.into()
     }
 
-    /// Whether it is checked: it is approved and staked, and nobody but `ChallengeManager` has suspended it.
+    /// Whether it is in the market: it is approved and staked, and nobody but `ChallengeManager` has suspended it.
     #[must_use]
     pub fn is_active(&self) -> bool {
         let has = |flag: u16| self.profile.flags & flag != 0;

@@ -14,8 +14,10 @@ use crate::{
     Target, Vote,
 };
 
-/// Results other than [`Outcome::Passed`] in a report: a transaction has gas for the consequences of about 450.
+/// Results other than [`Outcome::Passed`] in a report that one transaction has to apply.
 const MAX_CONSEQUENCES: usize = 400;
+/// The same in a report that can be continued: nodes of the chain relay transactions of up to 128 KiB.
+const MAX_CONTINUED_CONSEQUENCES: usize = 6_000;
 
 /// The results of a slot, which the operators sign for `ChallengeManager.report`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -87,7 +89,8 @@ pub(crate) fn count<'a>(
             .and_then(|(verdict, provider)| verdict.outcome(provider, is_challenged));
         report.results.extend(outcome.map(|outcome| result(*provider, target, outcome, &majority)));
     }
-    drop_excess(&mut report.results, plan.seed);
+    let limit = if network.has_rules_2() { MAX_CONTINUED_CONSEQUENCES } else { MAX_CONSEQUENCES };
+    drop_excess(&mut report.results, plan.seed, limit);
     report.votes = operators.into_values().collect();
     report
 }
@@ -135,7 +138,7 @@ impl Verdict {
     fn outcome(self, provider: &ListedProvider, is_challenged: bool) -> Option<Outcome> {
         match self {
             Self::Passed if !is_challenged => None,
-            Self::Passed if provider.standing.is_clean() => Some(Outcome::Passed),
+            Self::Passed if provider.is_clean() => Some(Outcome::Passed),
             Self::Passed => Some(Outcome::Verified),
             Self::Failed => Some(Outcome::Failed),
             // Nobody pays it, and it is suspended already.
@@ -147,14 +150,13 @@ impl Verdict {
 }
 
 /// Drops results for which the contract has no room. Chance decides which, so that all have their turn.
-fn drop_excess(results: &mut Vec<ProviderResult>, seed: B256) {
+fn drop_excess(results: &mut Vec<ProviderResult>, seed: B256, limit: usize) {
     let others = results.iter().filter(|result| result.outcome != Outcome::Passed);
     let mut others: Vec<(u64, ProviderId)> = others
         .map(|result| (Draw::new(seed, result.provider.0).below(u32::MAX.into()), result.provider))
         .collect();
     others.sort_unstable();
-    let excess: BTreeSet<ProviderId> =
-        others.into_iter().skip(MAX_CONSEQUENCES).map(|(_, provider)| provider).collect();
+    let excess: BTreeSet<ProviderId> = others.into_iter().skip(limit).map(|(_, provider)| provider).collect();
     results.retain(|result| !excess.contains(&result.provider));
 }
 
@@ -215,11 +217,24 @@ mod tests {
 
     #[test]
     fn a_report_has_room_for_all_consequences() {
-        let fixture = Fixture::new(&[[1; 6]], 450);
+        let mut fixture = Fixture::new(&[[1; 6]], 450);
         let results = silence(&fixture);
         assert_eq!(results.len(), MAX_CONSEQUENCES);
         assert!(results.is_sorted_by_key(|result| result.provider));
         assert!(results.iter().any(|result| result.provider.0 > MAX_CONSEQUENCES as u32));
+        fixture.announce_rules_2();
+        assert_eq!(silence(&fixture).len(), 450);
+    }
+
+    #[test]
+    fn a_pass_after_growth_verifies_again() {
+        let mut fixture = Fixture::new(&[[1; 6]], 1);
+        fixture.report(1_000, &crate::fixture::result(Outcome::Verified, 5));
+        let outcome =
+            |fixture: &Fixture| Verdict::Passed.outcome(fixture.network.provider(ProviderId(1))?, true);
+        assert_eq!(outcome(&fixture), Some(Outcome::Passed));
+        fixture.set_profile(1, |profile| profile.flags |= profile_flags::GROWN);
+        assert_eq!(outcome(&fixture), Some(Outcome::Verified));
     }
 
     #[test]

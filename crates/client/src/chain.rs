@@ -324,6 +324,18 @@ pub fn revert_failure(doing: &str, explained: &errors::DecodedRevert) -> Error {
 pub trait CallContext<T> {
     /// `doing` says what failed.
     fn or_call(self, doing: &str) -> Result<T>;
+
+    /// For a function that contracts of earlier releases lack. `feature` follows "has no".
+    fn or_lacking(self, feature: &str) -> Result<T>
+    where
+        Self: Sized,
+    {
+        self.or_call(&format!("cannot read the {feature}")).map_err(|error| match error.kind {
+            ErrorKind::Refused => Error::new(ErrorKind::Setup, format!("this market has no {feature}"))
+                .hint("its contracts are of an earlier release; docs/security.md says what that means"),
+            _ => error,
+        })
+    }
 }
 
 impl<T> CallContext<T> for std::result::Result<T, alloy::contract::Error> {

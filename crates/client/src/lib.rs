@@ -39,6 +39,7 @@ mod probe;
 pub mod providers;
 mod remote;
 pub mod rewards;
+pub mod seizures;
 pub mod slark;
 pub mod spon;
 pub mod staking;

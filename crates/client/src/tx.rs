@@ -132,7 +132,10 @@ impl Sender {
     pub(crate) async fn submit(&self, step: &Step) -> Result<SentTransaction> {
         let (rpc, request) = (&self.chain.rpc, self.request(step));
         let gas = match rpc.estimate_gas(request.clone()).await {
-            Ok(gas) => gas.saturating_mul(GAS_MARGIN) / 100 + GAS_EXTRA + rand::random_range(0..GAS_JITTER),
+            Ok(gas) => {
+                let margin = gas.saturating_mul(GAS_MARGIN - 100) / 100 + GAS_EXTRA;
+                iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER))
+            }
             Err(error) if error.as_error_resp().is_none() => {
                 return Err(self
                     .explain(step, &error)

@@ -113,7 +113,8 @@ fn check_attributes(wanted: u32, has: u32, tier: u8) -> Option<Ineligible> {
 
 fn check_capacity(order: &OrderWords, profile: &ProfileWord) -> Option<Ineligible> {
     let (units, gpus) = (u32::from(order.units), u32::from(order.gpus));
-    if profile.free_units < units {
+    // Whether an order fits into a unit that is partly free is left to the provider.
+    if profile.free_units + u32::from(profile.free_sixtieths != 0) < units {
         return Some(Ineligible::Units { asked: units, free: profile.free_units });
     }
     let free = u32::from(profile.free_gpus);

@@ -23,4 +23,4 @@ pub use id::{LeaseId, LightNodeId, OrderId, ProviderId, TokenId, WalletId};
 pub use money::{Amount, Rate};
 pub use reason::{CloseReason, LeaseState, OrderState};
 pub use region::Region;
-pub use resources::{GpuModel, Group, Resources, StorageClass};
+pub use resources::{GpuModel, Group, Resources, SIXTIETHS, StorageClass};

@@ -92,6 +92,9 @@ impl From<GpuModel> for String {
     }
 }
 
+/// Parts of a unit in which the chain counts leased capacity.
+pub const SIXTIETHS: u32 = 60;
+
 /// Totals over all services and replicas of a lease; the `Resources` word of the contracts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Resources {
@@ -120,6 +123,23 @@ impl Resources {
     pub fn units(&self) -> u32 {
         let steps = [self.cpu.div_ceil(1_000), self.memory.div_ceil(4_096), self.storage.div_ceil(65_536), 1];
         steps.into_iter().fold(1, u32::max)
+    }
+
+    /// Size in sixtieths of a unit, rounded up, which a lease takes from its provider's capacity.
+    #[must_use]
+    pub fn sixtieths(&self) -> u32 {
+        let of = |amount: u32, unit: u64| (u64::from(amount) * u64::from(SIXTIETHS)).div_ceil(unit) as u32;
+        of(self.cpu, 1_000).max(of(self.memory, 4_096)).max(of(self.storage, 65_536)).max(1)
+    }
+
+    /// What is certainly left of this capacity's CPU, memory and storage beside leases of so many sixtieths.
+    #[must_use]
+    pub fn beside(&self, sixtieths: u32) -> Self {
+        let left = |all: u32, unit: u64| {
+            u64::from(all).saturating_sub((u64::from(sixtieths) * unit).div_ceil(SIXTIETHS.into())) as u32
+        };
+        let (cpu, memory) = (left(self.cpu, 1_000), left(self.memory, 4_096));
+        Self { cpu, memory, storage: left(self.storage, 65_536), ..*self }
     }
 
     /// The resources packed into one word, as stored on chain.

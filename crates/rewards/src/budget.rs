@@ -5,6 +5,9 @@ use iono_bindings::EraRules;
 use crate::math::{BP, mul_div};
 
 const MAX_CARRIED_BUDGETS: u128 = 7;
+/// A tip is at most a thousandth of the licenses' budget, and all of an era are at most a tenth.
+const TIP_DIVISOR: u128 = 1_000;
+const ALL_TIPS_DIVISOR: u128 = 10;
 
 /// Classes of rewards, in the order of the contracts' arrays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,11 +49,27 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Closes an era. Returns its funds and what is minted, the foundation's part included.
+    /// [`Budget::close_with_tips`] without tips.
     pub fn close(&mut self, rules: &EraRules, emission: u128, totals: [u128; 3]) -> (Funds, u128) {
+        self.close_with_tips(rules, emission, totals, 0)
+    }
+
+    /// Closes an era with so many records. Returns its funds and what is minted, with the keepers' tips and the
+    /// foundation's part.
+    pub fn close_with_tips(
+        &mut self,
+        rules: &EraRules,
+        emission: u128,
+        totals: [u128; 3],
+        records: u32,
+    ) -> (Funds, u128) {
         let [budgets @ .., mut minted] = rules.split.map(|part| mul_div(emission, part.into(), BP));
+        let count = if records == 0 { 0 } else { u128::from(records) + 1 };
+        let tips = budgets[Class::Licenses as usize] / TIP_DIVISOR.max(ALL_TIPS_DIVISOR * count) * count;
+        minted += tips;
         let funds = std::array::from_fn(|class| {
-            let available = budgets[class] + std::mem::take(&mut self.carried[class]);
+            let spent = if class == Class::Licenses as usize { tips } else { 0 };
+            let available = budgets[class] - spent + std::mem::take(&mut self.carried[class]);
             if totals[class] == 0 {
                 self.carried[class] = available.min(MAX_CARRIED_BUDGETS * budgets[class]);
                 return 0;

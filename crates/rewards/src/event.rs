@@ -3,11 +3,13 @@
 use alloy::primitives::{Address, B256, Log};
 use alloy::sol_types::{self, SolEventInterface};
 use iono_bindings::AddressBook;
+use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents;
 use iono_bindings::IEraManager::IEraManagerEvents;
 use iono_bindings::ILeaseBook::ILeaseBookEvents;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents;
+use iono_bindings::IPenalties::IPenaltiesEvents;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
 use iono_bindings::IRewardRules::IRewardRulesEvents;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents;
@@ -35,6 +37,8 @@ pub(crate) enum Event {
     Rules(IRewardRulesEvents),
     StakeReward(IStakeRewardsEvents),
     LicenseReward(ILicenseRewardsEvents),
+    Arbiter(IArbiterEvents),
+    Penalty(IPenaltiesEvents),
 }
 
 impl Event {
@@ -50,6 +54,8 @@ impl Event {
             from if Some(from) == book.reward_rules => decode(log)?.map(Self::Rules),
             from if Some(from) == book.stake_rewards => decode(log)?.map(Self::StakeReward),
             from if Some(from) == book.license_rewards => decode(log)?.map(Self::LicenseReward),
+            from if Some(from) == book.arbiter => decode(log)?.map(Self::Arbiter),
+            from if Some(from) == book.penalties => decode(log)?.map(Self::Penalty),
             _ => None,
         })
     }

@@ -9,6 +9,7 @@ use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent
 use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents as LicenseRewardEvent;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents as TokenEvent;
+use iono_bindings::IPenalties::IPenaltiesEvents as PenaltyEvent;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
 use iono_bindings::IRewardRules::IRewardRulesEvents as RulesEvent;
 use iono_bindings::IStakeRewards::IStakeRewardsEvents as StakeRewardEvent;
@@ -20,10 +21,12 @@ use iono_primitives::{LeaseId, ProviderId};
 use crate::event::{Event, UndecodableEvent};
 use crate::leases::Leases;
 use crate::licenses::Licenses;
-use crate::provider_hours::{self, ProviderHistory, ProviderHour};
+use crate::occupancy::Occupancy;
+use crate::provider_hours::{self, ProviderHistory, ProviderHour, Slash, SlotFacts};
 use crate::records::EraRecords;
+use crate::seizures::Seizures;
 
-/// Eras before that of the newest report that keepers still close.
+/// Eras by which one can be closed late.
 const LATE_ERAS: u32 = 7;
 
 /// A slot with a report.
@@ -53,13 +56,20 @@ pub struct Ledger {
     pub claiming_stakers: BTreeSet<(u32, Address)>,
     /// Owners of licenses for whom keepers claim.
     pub claiming_owners: BTreeSet<Address>,
+    /// Stake that waits for its release.
+    pub seizures: Seizures,
     /// By first era.
     rules: BTreeMap<u32, EraRules>,
+    min_versions: BTreeMap<u32, u32>,
+    has_rules_2: bool,
+    /// Whether a report was continued since the newest one.
+    is_continued: bool,
     /// By slot, from the latest closed era on.
     hours: BTreeMap<u64, Arc<Hour>>,
     newest_slot: u64,
     providers: BTreeMap<u32, ProviderHistory>,
     leases: Leases,
+    occupancy: Occupancy,
     licenses: Licenses,
 }
 
@@ -69,6 +79,7 @@ impl Ledger {
         let prices = book.era_manager.map(|_| book.payment_tokens);
         [prices, book.era_manager, book.reward_rules, book.stake_rewards, book.license_rewards]
             .into_iter()
+            .chain([book.penalties, book.penalties.and(book.arbiter)])
             .flatten()
     }
 
@@ -84,12 +95,22 @@ impl Ledger {
         log: &Log,
     ) -> Result<(), UndecodableEvent> {
         let Some(event) = Event::decode(book, log)? else { return Ok(()) };
+        self.has_rules_2 = network.has_rules_2();
         match event {
             Event::Era(event) => _ = self.apply_era(slots, event),
-            Event::Lease(event) => _ = self.leases.apply(slots, event),
+            Event::Lease(event) => {
+                self.occupancy.apply(&event);
+                self.leases.apply(slots, event);
+            }
             Event::Token(TokenEvent::PriceSet(e)) => self.leases.set_price(e.token.saturating_to(), e.price),
             Event::Provider(ProviderEvent::ProviderRegistered(e)) => self.note_capacity(network, e.provider),
             Event::Provider(ProviderEvent::RecordChanged(e)) => self.note_capacity(network, e.provider),
+            Event::Provider(ProviderEvent::VersionAnnounced(e)) => {
+                self.history(e.provider).has_announced[1] = true
+            }
+            Event::Arbiter(event) => self.seizures.apply(&event),
+            Event::Penalty(PenaltyEvent::ClaimsFiled(claims)) => self.seizures.file(claims),
+            Event::Challenge(ChallengeEvent::ReportContinued(_)) => self.is_continued = true,
             Event::License(event) => self.licenses.apply(&event),
             Event::Challenge(ChallengeEvent::SlotReported(e)) => self.add_report(slots, network, &e),
             Event::Challenge(ChallengeEvent::ProviderPunished(e)) if !e.slashed.is_zero() => {
@@ -97,6 +118,9 @@ impl Ledger {
             }
             Event::Rules(RulesEvent::RulesSet(e)) => {
                 _ = self.rules.insert(e.fromEra.saturating_to(), e.rules)
+            }
+            Event::Rules(RulesEvent::MinVersionSet(e)) => {
+                _ = self.min_versions.insert(e.fromEra.saturating_to(), e.version)
             }
             Event::Rules(RulesEvent::Attested(e)) => {
                 self.history(e.provider).attested = e.attributes.saturating_to();
@@ -124,11 +148,12 @@ impl Ledger {
     }
 
     /// The records of the oldest era that can be closed at a unix time: the report of its last slot is there, or is
-    /// more than a slot late. An era without any report is never closed.
+    /// more than a slot late. An era without any report is never closed, nor one that is too old.
     #[must_use]
     pub fn due(&self, slots: &Slots, time: u64) -> Option<EraRecords> {
         let closed = self.closed.as_ref().map_or(0, |closed| closed.summary.era);
-        let era = slots.era(*self.hours.range(slots.first_of_era(closed + 1)..).next()?.0);
+        let oldest = if self.has_rules_2 { slots.era(slots.at(time)).saturating_sub(LATE_ERAS) } else { 0 };
+        let era = slots.era(*self.hours.range(slots.first_of_era(oldest.max(closed + 1))..).next()?.0);
         let next = slots.first_of_era(era + 1);
         if self.newest_slot + 1 < next && slots.at(time) <= next {
             return None;
@@ -160,10 +185,10 @@ impl Ledger {
         for (provider, hour) in hours.iter().flat_map(|hour| &hour.providers) {
             by_provider.entry(*provider).or_default().push(hour);
         }
-        let providers =
-            by_provider.iter().filter_map(|(id, own)| provider_hours::record(*id, own, hours.len()));
-        let licenses = self.licenses.records(era, hours.iter().flat_map(|hour| &hour.votes));
         let (_, rules) = self.rules.range(..=era).next_back()?;
+        let providers =
+            by_provider.iter().filter_map(|(id, own)| provider_hours::record(rules, *id, own, hours.len()));
+        let licenses = self.licenses.records(era, hours.iter().flat_map(|hour| &hour.votes));
         Some(EraRecords::new(era, last_slot, rules, providers.collect(), licenses))
     }
 
@@ -173,35 +198,57 @@ impl Ledger {
         if slot <= self.newest_slot {
             return;
         }
-        self.newest_slot = slot;
+        (self.newest_slot, self.is_continued) = (slot, false);
+        let min_version = self.min_versions.range(..=slots.era(slot)).next_back().map_or(0, |(_, min)| *min);
         let results = report.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
         let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
         let mut activity = self.leases.end_slot(&(slots.start(slot)..slots.start(slot + 1)));
+        let leased = self.occupancy.leased_before(slots.start(slot));
+        let are_current = network.are_operators_current(slots.era(slot));
         let providers = network.providers().filter_map(|(id, listed)| {
             let activity = activity.remove(&id.0).unwrap_or_default();
-            Some((
-                id.0,
-                self.providers.entry(id.0).or_default().add_slot(listed, results.get(&id), &activity)?,
-            ))
+            let history = self.providers.entry(id.0).or_default();
+            let is_exact = are_current && !history.has_announced.contains(&true);
+            let testable = listed.testable(leased.get(&id.0).copied().unwrap_or(0), is_exact);
+            let is_outdated = listed.version < min_version;
+            let facts = SlotFacts { listed, result: results.get(&id), activity, testable, is_outdated };
+            Some((id.0, history.add_slot(network, &facts)?))
         });
         let votes = report.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
         self.hours.insert(slot, Arc::new(Hour { providers: providers.collect(), votes }));
-        self.hours = self.hours.split_off(&slots.first_of_era(slots.era(slot).saturating_sub(LATE_ERAS)));
+        self.forget_before(slots, slots.era(slot).saturating_sub(LATE_ERAS));
     }
 
-    /// The event follows that of the newest report.
+    /// Drops the hours before an era. Their slashes are carried over to the next hour, unless a record has filed them.
+    fn forget_before(&mut self, slots: &Slots, era: u32) {
+        let kept = self.hours.split_off(&slots.first_of_era(era));
+        for (slot, hour) in std::mem::replace(&mut self.hours, kept) {
+            let closed = self.closed.as_ref().filter(|closed| slot <= closed.summary.lastSlot);
+            for (id, hour) in hour.providers.iter().filter(|(_, hour)| hour.slash.seized != 0) {
+                if self.has_rules_2 && closed.is_none_or(|closed| !closed.providers.contains(id)) {
+                    self.providers.entry(*id).or_default().carried.add(hour.slash.clone());
+                }
+            }
+        }
+    }
+
+    /// The event follows that of the newest report. Its hour must not change afterwards, when the report is continued.
     fn add_slash(&mut self, provider: U256, slashed: U256) -> Option<()> {
-        let harms = self.history(provider).take_harms();
+        let slash = Slash { seized: slashed.saturating_to(), harms: self.history(provider).take_harms() };
+        if self.is_continued {
+            self.history(provider).carried.add(slash);
+            return Some(());
+        }
         let providers = &mut Arc::make_mut(self.hours.get_mut(&self.newest_slot)?).providers;
         let (_, hour) = providers.iter_mut().find(|(id, _)| U256::from(*id) == provider)?;
-        (hour.seized, hour.harms) = (slashed.saturating_to(), harms);
+        hour.slash.add(slash);
         Some(())
     }
 
     fn apply_era(&mut self, slots: &Slots, event: EraEvent) -> Option<()> {
         match event {
             EraEvent::EraClosed(e) => {
-                self.hours = self.hours.split_off(&slots.first_of_era(e.summary.era));
+                self.forget_before(slots, e.summary.era);
                 self.closed = Some(ClosedEra {
                     summary: e.summary,
                     providers: BTreeSet::new(),
@@ -212,6 +259,7 @@ impl Ledger {
             EraEvent::LicenseEraApplied(e) => {
                 _ = self.closed.as_mut()?.licenses.insert(e.license.saturating_to(), e.reward.saturating_to())
             }
+            EraEvent::KeeperPaid(_) => {}
         }
         Some(())
     }

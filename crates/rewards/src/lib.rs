@@ -2,17 +2,21 @@
 //! `contracts/src/rewards`. Amounts are in wei of SPON. No I/O. See docs/rewards.md.
 
 mod budget;
+mod capacity;
 pub mod emission;
 mod event;
 mod leases;
 mod ledger;
 mod licenses;
 pub mod math;
+mod occupancy;
 mod provider_hours;
 mod records;
+mod seizures;
 pub mod tiers;
 
 pub use budget::{Budget, Class, Funds};
 pub use event::UndecodableEvent;
 pub use ledger::{ClosedEra, Ledger};
 pub use records::{EraRecords, Proven, totals};
+pub use seizures::Seizures;

@@ -3,18 +3,18 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use iono_bindings::{Harm, ProviderEra, profile_flags};
-use iono_challenge::{ListedProvider, Outcome, ProviderResult};
-use iono_primitives::attributes::{Attributes, Compute, Connectivity};
+use iono_bindings::{EraRules, Harm, ProviderEra, profile_flags};
+use iono_challenge::{ListedProvider, Network, Outcome, ProviderResult};
+use iono_primitives::Resources;
+use iono_primitives::attributes::{Attributes, Connectivity};
 
+use crate::capacity;
 use crate::leases::Activity;
 use crate::math::{BP, mul_div};
 use crate::tiers::{self, NO_RESPONSE, WORST};
 
 /// Leases in a record whose tenants are compensated, so that a transaction has gas for it. The dearest come first.
 const MAX_HARMS: usize = 50;
-/// MiB that belong to a unit of capacity.
-const UNIT_MEMORY: u128 = 4_096;
 
 /// A provider in one slot.
 #[derive(Debug, Clone)]
@@ -23,6 +23,7 @@ pub(crate) struct ProviderHour {
     is_rewarded: bool,
     /// The second hour of an outage, without leases.
     is_outage: bool,
+    is_outdated: bool,
     /// The price of its leases, if it was offline with some.
     lost_fees: Option<u128>,
     /// `response_ms` is of this slot.
@@ -32,12 +33,13 @@ pub(crate) struct ProviderHour {
     attributes: u16,
     rating: u16,
     capacity: u32,
+    /// More capacity, which was leased during its challenge.
+    leased: u32,
     stake: u32,
     fees: u128,
     completed: u32,
     failed: u32,
-    pub(crate) seized: u128,
-    pub(crate) harms: Vec<Harm>,
+    pub(crate) slash: Slash,
 }
 
 /// What earlier slots have shown about a provider.
@@ -45,59 +47,100 @@ pub(crate) struct ProviderHour {
 pub(crate) struct ProviderHistory {
     /// Packed attributes that governance attested.
     pub(crate) attested: u16,
-    /// Least registered capacity before and since the last report. A slot's task is drawn in that time, so a provider
-    /// cannot register little for the task and much for the report.
+    /// Least registered capacity before and since the last report. A slot's task is drawn in that time, so a provider cannot
+    /// register little for the task and much for the report.
     least_capacity: [Option<u32>; 2],
+    /// Whether it announced a version in that time, so that the task may have been drawn by whole units.
+    pub(crate) has_announced: [bool; 2],
     /// The latest challenge that it passed, and its capacity then.
     passed: Option<(ProviderResult, u32)>,
+    /// The part of that capacity which no lease held, so that it was tested.
+    tested: u32,
     was_available: bool,
     /// Seconds and price by lease, in its failed slots in a row.
     harmed: BTreeMap<u64, (u32, u128)>,
+    /// For its next hour.
+    pub(crate) carried: Slash,
+}
+
+/// Seized stake, and the leases that are compensated from it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Slash {
+    pub(crate) seized: u128,
+    pub(crate) harms: Vec<Harm>,
+}
+
+impl Slash {
+    pub(crate) fn add(&mut self, other: Self) {
+        self.seized = self.seized.saturating_add(other.seized);
+        self.harms.extend(other.harms);
+        self.harms.truncate(MAX_HARMS);
+    }
+}
+
+/// What a slot's report and the other logs say about a provider.
+pub(crate) struct SlotFacts<'a> {
+    /// With the report applied.
+    pub(crate) listed: &'a ListedProvider,
+    pub(crate) result: Option<&'a ProviderResult>,
+    pub(crate) activity: Activity,
+    /// What no lease held when the slot began.
+    pub(crate) testable: Resources,
+    /// Its software is older than the network's minimum.
+    pub(crate) is_outdated: bool,
 }
 
 impl ProviderHistory {
     /// Notes what the provider has registered now.
     pub(crate) fn note_capacity(&mut self, listed: &ListedProvider) {
-        let now = capacity(listed);
+        let now = capacity::of(&listed.capacity);
         self.least_capacity[1] = Some(self.least_capacity[1].map_or(now, |least| least.min(now)));
     }
 
-    /// Adds a slot whose report `listed` includes. `None` for a provider that was not checked.
-    pub(crate) fn add_slot(
-        &mut self,
-        listed: &ListedProvider,
-        result: Option<&ProviderResult>,
-        activity: &Activity,
-    ) -> Option<ProviderHour> {
-        let registered = self.least_capacity.into_iter().flatten().fold(capacity(listed), u32::min);
-        self.least_capacity = [self.least_capacity[1], Some(capacity(listed))];
+    /// Adds a slot. `None` for a provider that was not checked.
+    pub(crate) fn add_slot(&mut self, network: &Network, facts: &SlotFacts<'_>) -> Option<ProviderHour> {
+        let SlotFacts { listed, result, ref activity, testable, is_outdated } = *facts;
+        let now = capacity::of(&listed.capacity);
+        let registered = self.least_capacity.into_iter().flatten().fold(now, u32::min);
+        self.least_capacity = [self.least_capacity[1], Some(now)];
+        self.has_announced = [self.has_announced[1], false];
         let was_available = std::mem::take(&mut self.was_available);
-        if result.is_none() && !listed.is_active() {
+        let is_checked = result.is_some() || network.is_checked(listed);
+        if !is_checked && self.carried.seized == 0 {
             return None;
         }
         let outcome = result.map(|result| result.outcome);
         let has_passed = matches!(outcome, Some(Outcome::Passed | Outcome::Verified));
+        let (standing, profile, has_rules_2) = (listed.standing, listed.profile, network.has_rules_2());
+        // From the third failure on, tenants do not pay.
+        let is_down = outcome == Some(Outcome::Down)
+            || (has_rules_2 && outcome == Some(Outcome::Failed) && standing.failures == 3);
         if has_passed {
             self.passed = result.map(|result| (*result, registered));
+            // What it has registered since the task was drawn does not count.
+            self.tested = capacity::of(&testable).saturating_sub(now - registered);
             self.harmed.clear();
-        } else if outcome == Some(Outcome::Failed) {
+        } else if outcome == Some(Outcome::Failed) && !is_down {
             for running in activity.running.iter().filter(|running| !running.on_light_node) {
                 let (seconds, price) = self.harmed.entry(running.lease).or_default();
                 (*seconds, *price) = (seconds.saturating_add(running.seconds), *price + running.price);
             }
         }
-        let (standing, profile) = (listed.standing, listed.profile);
         // Reports do not name the providers that only had to answer heartbeats, and did.
-        let is_up = has_passed || (outcome.is_none() && !standing.suspended && standing.failures == 0);
-        let takes_orders = profile.flags & (profile_flags::DRAINING | profile_flags::BARRED) == 0;
-        self.was_available = is_up && standing.verified && takes_orders;
-        let is_deployed_down = outcome == Some(Outcome::Down) && !activity.running.is_empty();
-        let capacity = self.passed.map_or(0, |(_, proven)| proven.min(registered));
+        let is_up =
+            has_passed || (is_checked && outcome.is_none() && !standing.suspended && standing.failures == 0);
+        let takes_orders = profile.flags & (profile_flags::DRAINING | profile_flags::BARRED) == 0
+            && (listed.is_active() || !has_rules_2);
+        self.was_available = is_up && standing.verified && takes_orders && !is_outdated;
+        let is_deployed_down = is_down && !activity.running.is_empty();
+        let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
+        let capacity = if has_rules_2 { self.tested.min(all) } else { all };
         Some(ProviderHour {
             is_up,
             // The first hour after an interruption earns nothing.
             is_rewarded: was_available && self.was_available,
             is_outage: standing.silent == 2 && !is_deployed_down,
+            is_outdated,
             lost_fees: is_deployed_down.then(|| activity.running.iter().map(|running| running.price).sum()),
             has_passed,
             response_ms: self.passed.map_or(NO_RESPONSE, |(result, _)| result.response_ms),
@@ -105,12 +148,12 @@ impl ProviderHistory {
             attributes: self.attributes(capacity),
             rating: tiers::rating(profile.rating),
             capacity,
+            leased: all - capacity,
             stake: profile.stake,
             fees: activity.fees,
             completed: activity.completed,
             failed: activity.failed,
-            seized: 0,
-            harms: Vec::new(),
+            slash: std::mem::take(&mut self.carried),
         })
     }
 
@@ -124,23 +167,20 @@ impl ProviderHistory {
     /// The better of what was measured and what was attested. The owner's own statement does not count.
     fn attributes(&self, capacity: u32) -> u16 {
         let mut tiers = Attributes::read(self.attested.into());
-        if let Some((result, _)) = self.passed {
-            tiers.compute = tiers.compute.max(Some(Compute::of(0, capacity / 1_000)));
-            // A result has the speeds as the operators see them.
-            tiers.connectivity =
-                tiers.connectivity.max(Some(Connectivity::of(result.upload, result.download)));
-        }
-        tiers.packed() as u16
+        let Some((result, _)) = self.passed else { return tiers.packed() as u16 };
+        // A result has the speeds as the operators see them.
+        tiers.connectivity = tiers.connectivity.max(Some(Connectivity::of(result.upload, result.download)));
+        capacity::with_compute(tiers.packed() as u16, capacity)
     }
 }
 
-/// Thousandths of units. The scarcer resource counts, so the parts of a machine never sum to more than the whole.
-fn capacity(listed: &ListedProvider) -> u32 {
-    listed.capacity.cpu.min(mul_div(listed.capacity.memory.into(), 1_000, UNIT_MEMORY) as u32)
-}
-
 /// The record of a provider's hours in an era with `reports` reports; `None` if it could have no consequences.
-pub(crate) fn record(provider: u32, hours: &[&ProviderHour], reports: usize) -> Option<ProviderEra> {
+pub(crate) fn record(
+    rules: &EraRules,
+    provider: u32,
+    hours: &[&ProviderHour],
+    reports: usize,
+) -> Option<ProviderEra> {
     let last = hours.last()?;
     let sum = |value: &dyn Fn(&ProviderHour) -> u128| hours.iter().map(|hour| value(hour)).sum::<u128>();
     // The last hour's value if no hour counts.
@@ -161,12 +201,13 @@ pub(crate) fn record(provider: u32, hours: &[&ProviderHour], reports: usize) -> 
         responseMs: average(|hour| hour.has_passed, |hour| hour.response_ms.into()) as u16,
         rating: last.rating,
         fees: sum(&|hour| hour.fees),
-        outages: sum(&|hour| hour.is_outage.into()) as u8,
+        outages: sum(&|hour| hour.is_outage.into()) as u8 + u8::from(last.is_outdated),
         deployedDownHours: sum(&|hour| hour.lost_fees.is_some().into()) as u8,
         lostFees: sum(&|hour| hour.lost_fees.unwrap_or(0)),
-        seized: sum(&|hour| hour.seized),
-        harms: hours.iter().flat_map(|hour| &hour.harms).take(MAX_HARMS).cloned().collect(),
+        seized: sum(&|hour| hour.slash.seized),
+        harms: hours.iter().flat_map(|hour| &hour.slash.harms).take(MAX_HARMS).cloned().collect(),
     };
+    let record = capacity::add_leased(rules, record, average(|hour| hour.is_rewarded, |hour| hour.leased));
     let has_left = record.tier == WORST && record.uptime == 0;
     (!has_left || record.lostFees != 0 || record.seized != 0).then_some(record)
 }

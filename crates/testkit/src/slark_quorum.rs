@@ -9,7 +9,7 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
 use iono_bindings::{IChallengeManager, IEraClock, IEraManager, Quorum};
 use iono_bls::SecretKey;
-use iono_challenge::{Domain, Network, OperatorVotes, Outcome, ProviderResult, Report, Slots};
+use iono_challenge::{Domain, Network, OperatorVotes, Outcome, ProviderResult, Report, SLOTS_PER_ERA, Slots};
 use iono_primitives::ProviderId;
 use iono_quorum::{Roster, SharePool};
 use iono_rewards::{EraRecords, Ledger};
@@ -113,9 +113,7 @@ impl<'a> SlarkQuorum<'a> {
     /// When a transaction fails.
     pub async fn close(&self, era: &EraRecords) -> Result<()> {
         let (net, manager) = (self.net, self.net.book.era_manager.context(NO_SLARK)?);
-        let quorum = self.sign(era.summary.era, era.digest(net.book.chain_id, manager)).await?;
-        net.send(&net.admin(), manager, IEraManager::closeCall { summary: era.summary.clone(), quorum })
-            .await?;
+        self.close_only(era).await?;
         let (records, proofs) = era.providers.iter().cloned().map(|one| (one.record, one.proof)).unzip();
         net.send(&net.admin(), manager, IEraManager::applyProvidersCall { records, proofs }).await?;
         let (records, proofs) = era.licenses.iter().cloned().map(|one| (one.record, one.proof)).unzip();
@@ -140,9 +138,29 @@ impl<'a> SlarkQuorum<'a> {
     /// # Errors
     /// When there is none, or it is not over.
     pub async fn close_reported(&self) -> Result<EraRecords> {
-        let records = self.ledger().await?.due(&self.slots, u64::MAX).context("no era has reports")?;
+        let records = self.reported().await?;
         self.close(&records).await?;
         Ok(records)
+    }
+
+    /// The records of the oldest era with reports that is not closed, as they are so far.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub async fn reported(&self) -> Result<EraRecords> {
+        let after_this_era = self.net.anvil.now().await? + (SLOTS_PER_ERA + 1) * self.slots.length();
+        self.ledger().await?.due(&self.slots, after_this_era).context("no era has reports")
+    }
+
+    /// Closes an era and applies none of its records.
+    ///
+    /// # Errors
+    /// When the transaction fails.
+    pub async fn close_only(&self, era: &EraRecords) -> Result<()> {
+        let (net, manager) = (self.net, self.net.book.era_manager.context(NO_SLARK)?);
+        let quorum = self.sign(era.summary.era, era.digest(net.book.chain_id, manager)).await?;
+        let call = IEraManager::closeCall { summary: era.summary.clone(), quorum };
+        net.send(&net.admin(), manager, call).await.map(drop)
     }
 
     async fn sign(&self, era: u32, digest: B256) -> Result<Quorum> {

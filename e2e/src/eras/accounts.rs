@@ -42,14 +42,16 @@ impl<'a> Accounts<'a> {
         let minted =
             transfers.clone().filter(|transfer| transfer.from.is_zero()).map(|transfer| transfer.value).sum();
         let burnt = transfers.filter(|transfer| transfer.to.is_zero()).map(|transfer| transfer.value).sum();
-        let (staked, unclaimed) = pools(net).await?;
+        let (staked, unclaimed, seized) = pools(net).await?;
+        let tips = events::all::<IEraManager::KeeperPaid>(chain, self.manager).await?;
         let manager = IEraManager::new(self.manager, chain);
         let sources = [("minted", minted), ("from stakes", self.staked - staked)];
         let uses = [
             ("claimed", balance(net, self.delegator).await?),
             ("for stakers", unclaimed),
             ("for licenses", license_earnings(net).await?),
-            ("for reporters", manager.reporterShares().call().await?),
+            ("for keepers", tips.iter().map(|paid| paid.event.tokens).sum()),
+            ("seized", seized),
             ("for the foundation", balance(net, net.admin().address()).await? - self.foundation),
             ("remainders", manager.latest().call().await?.left.into_iter().map(U256::from).sum()),
             ("burnt", burnt),
@@ -69,18 +71,19 @@ async fn balance(net: &Devnet, account: Address) -> Result<U256> {
     Ok(IERC20::new(net.book.spon, net.anvil.provider()).balanceOf(account).call().await?)
 }
 
-/// Stakes and unclaimed rewards of all providers.
-async fn pools(net: &Devnet) -> Result<(U256, U256)> {
+/// Stakes, unclaimed rewards and seized stake of all providers.
+async fn pools(net: &Devnet) -> Result<(U256, U256, U256)> {
     let chain = net.anvil.provider();
     let staking = IStakingManager::new(net.book.staking_manager, chain);
     let count: u32 =
         IProviderRegistry::new(net.book.provider_registry, chain).providerCount().call().await?.to();
-    let (mut staked, mut unclaimed) = (U256::ZERO, U256::ZERO);
+    let (mut staked, mut unclaimed, mut seized) = (U256::ZERO, U256::ZERO, U256::ZERO);
     for provider in (1..=count).map(U256::from) {
         staked += staking.poolOf(provider).call().await?.tokens;
         unclaimed += U256::from(staking.unclaimedOf(provider).call().await?.tokens);
+        seized += staking.seizedOf(provider).call().await?;
     }
-    Ok((staked, unclaimed))
+    Ok((staked, unclaimed, seized))
 }
 
 /// Each license has an owner of its own.

@@ -35,6 +35,21 @@ async fn a_lease_serves_its_nonce_bills_exactly_and_is_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn two_cores_serve_fifteen_leases_of_a_tenth() {
+    let market = Market::open().await.unwrap();
+    let mut urls = Vec::new();
+    for nonce in (1..=15).map(|number| format!("small-{number}.")) {
+        let changes = [("units: 0.25", "units: 0.1"), ("hello-ionosphere", &nonce)];
+        let manifest = iono_e2e::examples::adapt(market.network.dir(), "hello", &nonce, &changes).unwrap();
+        let deployed = market.tenant.json(&["deploy", &manifest, "--token", "1"]).await.unwrap();
+        urls.push((text(&deployed, "/urls/0").unwrap(), nonce));
+    }
+    for (url, nonce) in urls {
+        assert!(http::answers(&url, &nonce).await, "{url} does not answer with {nonce}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_update_to_two_replicas_fails_no_request() {
     let market = Market::open().await.unwrap();
     let one = hello::manifest(market.network.dir(), "one", 1).unwrap();

@@ -27,7 +27,7 @@ use crate::challenge_engine::BackendForChallenges;
 use crate::control::{self, Control};
 use crate::gateway::{Gateway, LeaseApiRelay};
 use crate::transactor::HotKeyTransactor;
-use crate::{backend, gas, hot_key, pins, registration, settlement, stake};
+use crate::{backend, gas, hot_key, pins, registration, settlement, stake, version};
 
 /// Time for open requests and pending transactions when the daemon shuts down.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -89,6 +89,8 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         None => None,
     };
     let challenges = Challenges::open(&node, Arc::clone(&engine), hot_key, shutdown.token()).await?;
+    let (chain, book) = (rpc.provider().clone(), node.reader.address_book().clone());
+    shutdown.spawn("version", version::run(chain, book, me, sender.clone(), shutdown.token()));
     if let Some(challenges) = &challenges {
         shutdown.spawn("challenges", Arc::clone(challenges).run(rpc));
     }

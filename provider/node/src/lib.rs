@@ -29,6 +29,7 @@ pub mod requests;
 pub mod settlement;
 pub mod stake;
 pub mod transactor;
+pub mod version;
 
 /// Places at which a test may kill the daemon; see [`iono_telemetry::fail_point`].
 pub const FAIL_POINTS: &[&str] = &[

@@ -1,13 +1,13 @@
 //! What the contracts' logs say, up to a block. A slot's plan follows from the state before the slot's first block, so
 //! states of a few slots are kept; older and re-organised ones are derived again from the stored logs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use alloy::primitives::B256;
-use alloy::sol_types::SolEvent as _;
+use alloy::sol_types::SolEventInterface as _;
 use anyhow::Result;
-use iono_bindings::IChallengeManager::SlotReported;
+use iono_bindings::IChallengeManager::IChallengeManagerEvents as ManagerEvent;
 use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
 use iono_rewards::{Ledger, UndecodableEvent};
 use iono_slots::Deployment;
@@ -34,6 +34,8 @@ pub(crate) struct ChainState {
     pub(crate) ledger: Ledger,
     /// The newest reports by slot.
     pub(crate) reports: BTreeMap<u64, Arc<Reported>>,
+    /// Slots whose reports have to be continued.
+    pub(crate) incomplete: BTreeSet<u64>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
     /// Unix seconds of the last block that was followed; 0 in states that were derived from the store.
@@ -65,18 +67,29 @@ impl ChainState {
             self.network.apply(&deployment.book, &deployment.slots, log, *block);
             self.ledger.apply(&deployment.book, &deployment.slots, &self.network, log)?;
             if log.address == deployment.domain.manager
-                && let Ok(event) = SlotReported::decode_log(log)
+                && let Ok(event) = ManagerEvent::decode_log(log)
             {
-                let results = event.results.as_chunks().0.iter().filter_map(ProviderResult::unpack).collect();
-                let votes = event.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
-                self.reports.insert(event.slot.saturating_to(), Arc::new(Reported { results, votes }));
-                if self.reports.len() > KEPT_REPORTS {
-                    self.reports.pop_first();
-                }
+                self.apply_report(&event.data);
             }
         }
         self.next = last + 1;
         Ok(())
+    }
+
+    fn apply_report(&mut self, event: &ManagerEvent) {
+        match event {
+            ManagerEvent::SlotReported(e) => {
+                let results = e.results.as_chunks().0.iter().filter_map(ProviderResult::unpack).collect();
+                let votes = e.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
+                self.reports.insert(e.slot.saturating_to(), Arc::new(Reported { results, votes }));
+                if self.reports.len() > KEPT_REPORTS {
+                    self.reports.pop_first();
+                }
+            }
+            ManagerEvent::ReportIncomplete(e) => _ = self.incomplete.insert(e.slot.saturating_to()),
+            ManagerEvent::ReportContinued(e) => _ = self.incomplete.remove(&e.slot.saturating_to()),
+            _ => {}
+        }
     }
 }
 

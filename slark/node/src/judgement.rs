@@ -85,15 +85,11 @@ pub(crate) fn is_right_secret(
 
 /// Whether a task still fits beside the present leases, which never hold more than their units.
 pub(crate) fn has_room(provider: &ListedProvider, size: &Size) -> bool {
-    let (capacity, profile) = (&provider.capacity, &provider.profile);
-    let used = profile.total_units.saturating_sub(profile.free_units);
-    let fits = |asked: u32, registered: u32, unit: u32| {
-        asked <= registered.saturating_sub(used.saturating_mul(unit))
-    };
-    fits(size.cores_tenths * 100, capacity.cpu, 1_000)
-        && fits(size.memory_mib, capacity.memory, 4_096)
-        && fits(size.disk_mib, capacity.storage, 65_536)
-        && u16::from(size.gpus) <= profile.free_gpus
+    let free = provider.capacity.beside(provider.leased());
+    size.cores_tenths * 100 <= free.cpu
+        && size.memory_mib <= free.memory
+        && size.disk_mib <= free.storage
+        && u16::from(size.gpus) <= provider.profile.free_gpus
 }
 
 #[cfg(test)]

@@ -90,9 +90,8 @@ impl Keeper {
 
     /// Seconds for which work is left to the keepers before this one.
     fn delay(&self) -> u64 {
-        let ((era, turn), own) = (self.era_and_turn(), self.node.number());
-        let before = self.node.turns_in(era).into_iter().take_while(|other| Some(*other) != own);
-        turn * before.count() as u64
+        let (era, turn) = self.era_and_turn();
+        turn * self.node.operators_before(era)
     }
 
     async fn close(&self) -> Result<()> {

@@ -32,6 +32,7 @@ mod slot;
 mod slot_work;
 mod status;
 mod transfer;
+mod upkeep;
 
 use std::process::ExitCode;
 

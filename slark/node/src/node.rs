@@ -97,6 +97,12 @@ impl Node {
         set.map(|set| aggregators(&set, B256::from(U256::from(era)))).unwrap_or_default()
     }
 
+    /// Number of operators whose turn comes before this node's; all of them if it is none.
+    pub(crate) fn operators_before(&self, era: u32) -> u64 {
+        let own = self.number();
+        self.turns_in(era).into_iter().take_while(|other| Some(*other) != own).count() as u64
+    }
+
     /// Waits until a slot's report is on the chain.
     pub(crate) async fn reported(&self, slot: u64) {
         let mut state = self.state.clone();

@@ -23,6 +23,7 @@ use crate::node::{Limits, Node, PEER_TIMEOUT};
 use crate::secrets::Secrets;
 use crate::seeds::Seeds;
 use crate::slot::ActiveSlots;
+use crate::upkeep::Upkeep;
 use crate::{FAIL_POINTS, api, eras, settlement};
 
 /// Wait before the deployment's rules are read again.
@@ -64,6 +65,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     if config.challenges.settle_leases {
         shutdown.spawn("settlement", settlement::run(node.clone(), shutdown.token()));
     }
+    shutdown.spawn("upkeep", Upkeep::new(node.clone(), config.eras.keeper).run(shutdown.token()));
     match book.era_manager {
         Some(manager) if config.eras.keeper => {
             shutdown.spawn(

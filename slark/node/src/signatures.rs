@@ -37,7 +37,7 @@ pub(crate) async fn collect(
     request: &SignatureRequest,
 ) -> Result<Quorum> {
     let members: Vec<u32> = set.members.iter().map(|member| member.operator).collect();
-    let ejected = members.iter().copied().filter(|member| is_ejected(node, *member)).collect();
+    let ejected = members.iter().copied().filter(|member| is_excluded(node, *member, set.era)).collect();
     let mut pool = SharePool::new(request.digest, set.clone(), ejected);
     if let Some((operator, signature)) = own {
         pool.add_own(operator, signature);
@@ -63,9 +63,10 @@ pub(crate) async fn collect(
 }
 
 /// Whether an operator's signature no longer counts.
-fn is_ejected(node: &Node, operator: u32) -> bool {
-    let state = node.state.borrow();
-    state.network.operators.operator(operator).is_none_or(|operator| operator.ejected)
+fn is_excluded(node: &Node, operator: u32, era: u32) -> bool {
+    let network = &node.state.borrow().network;
+    network.presence.is_excluded(operator, era)
+        || network.operators.operator(operator).is_none_or(|operator| operator.ejected)
 }
 
 /// Asks an operator to sign; `None` when it does not.

@@ -1,10 +1,13 @@
 //! Messages for errors of eras, rewards and votes.
 
+use alloy::primitives::U256;
 use iono_primitives::money::format_decimal;
 
 use super::Message;
 use crate::governance::{IAccessManager, INetworkGovernor};
-use crate::interfaces::{IEraManager, IGuardian, IRewardRules, IStakeRewards};
+use crate::interfaces::{
+    IArbiter, IEraManager, IGuardian, IMintLimit, IPenalties, IRewardRules, IStakeRewards,
+};
 
 const STAKE_HINT: &str = "SPON that is staked with a provider votes from the next era on";
 
@@ -23,7 +26,47 @@ pub(super) fn manager(error: &IEraManager::IEraManagerErrors) -> Option<Message>
         E::EraManager_BadProof(e) => {
             (format!("this is no record of era {}, the latest closed one", e.era), "")
         }
+        E::EraManager_TooLate(e) => {
+            (format!("era {} ended more than seven eras ago", e.era), "close a later one")
+        }
+        E::EraManager_NotPenalties(_) => return None,
     })
+}
+
+pub(super) fn arbiter(error: &IArbiter::IArbiterErrors) -> Option<Message> {
+    use IArbiter::IArbiterErrors as E;
+    let (list, unfreeze) =
+        ("`iono admin judge seizures` lists them", "`iono admin judge unfreeze` ends that");
+    Some(match error {
+        E::Arbiter_NotJudge(e) if e.from == U256::MAX => {
+            (format!("the judge {} is frozen", e.caller), unfreeze)
+        }
+        E::Arbiter_NothingSeized(e) => {
+            (format!("seizure {} does not exist, or was released", e.seizure), list)
+        }
+        E::Arbiter_StillHeld(e) if e.until == U256::MAX => {
+            (format!("the judge of seizure {} is frozen", e.seizure), unfreeze)
+        }
+        E::Arbiter_StillHeld(e) => {
+            (format!("seizure {} is held until {} (unix seconds)", e.seizure, e.until), "")
+        }
+        E::Arbiter_NoRefund(e) => (format!("nothing of seizure {} is given back", e.seizure), list),
+        _ => return None,
+    })
+}
+
+pub(super) fn penalties(error: &IPenalties::IPenaltiesErrors) -> Option<Message> {
+    let IPenalties::IPenaltiesErrors::Penalties_TooManyHarms(e) = error else { return None };
+    Some((
+        format!("a slash compensates at most {} leases, not {}", e.limit, e.harms),
+        "divide it into several",
+    ))
+}
+
+pub(super) fn mint_limit(error: &IMintLimit::IMintLimitErrors) -> Option<Message> {
+    let IMintLimit::IMintLimitErrors::SPON_MintLimit(e) = error;
+    let what = format!("only {} SPON can be minted now", format_decimal(e.mintable, 18));
+    Some((what, "`iono admin mint-limit` shows the limit"))
 }
 
 pub(super) fn rules(error: &IRewardRules::IRewardRulesErrors) -> Option<Message> {

@@ -32,6 +32,9 @@ pub(super) fn registry(error: &IOperatorRegistry::IOperatorRegistryErrors) -> Op
             format!("operator {} was slashed and is out for good", e.operator),
             "register a new key; what is left of the stake can be unstaked",
         ),
+        E::OperatorRegistry_TooManyRemovals(e) => {
+            (format!("an era removes at most {} members from the set", e.limit), "try again in the next era")
+        }
         E::OperatorRegistry_IsMember(e) => {
             let what = format!("operator {} is in the set already", e.operator);
             (what, "more stake or more licenses count from the next era on by themselves")

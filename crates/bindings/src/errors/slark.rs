@@ -61,6 +61,13 @@ pub(super) fn registry(error: &ISlarkRegistry::ISlarkRegistryErrors) -> Option<M
             format!("all {} places for promotions into tier {} are taken", e.places, e.tier),
             "governance changes their number: `iono admin slark places`",
         ),
+        E::SlarkRegistry_SetTooSmall(e) => (
+            format!(
+                "{} operators with a weight of {} are too few: a quorum needs {} with {}",
+                e.size, e.weight, e.minSize, e.minWeight
+            ),
+            "more operators have to enter the set, or use more licenses",
+        ),
         E::SlarkRegistry_ZeroTip(_) => {
             ("the tip of a hash chain is not zero".to_owned(), "give the one that the node shows")
         }

@@ -6,6 +6,7 @@
 mod account;
 mod balance;
 mod fees;
+pub(crate) mod gas;
 mod job;
 mod lock;
 mod nonce;

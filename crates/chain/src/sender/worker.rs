@@ -18,6 +18,7 @@ use iono_telemetry::{Check, Health, fail_point};
 use super::account::{Account, Broadcast, Nonces};
 use super::balance::BalanceCheck;
 use super::fees::Fees;
+use super::gas::gas_limit;
 use super::job::Job;
 use super::refusal::{INSUFFICIENT_FUNDS, message_contains};
 use super::{MinedTransaction, Shared, now};
@@ -286,7 +287,7 @@ impl Worker {
         }
         let (simulated, estimate) = tokio::join!(self.account.simulate(&job), self.account.fees());
         let gas = match simulated {
-            Ok(gas) => gas + gas * self.config.gas_margin_percent / 100,
+            Ok(gas) => gas_limit(gas, gas * self.config.gas_margin_percent / 100),
             Err(error) => match revert_from_rpc(&error) {
                 Some(explained) => return self.record_failure(intent, job, &explained).await,
                 None if message_contains(&error, INSUFFICIENT_FUNDS) => {

@@ -14,7 +14,7 @@ use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, Prov
 use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet};
 use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
-use iono_bindings::{AddressBook, IMatchPolicy, IPenalties, IStakingManager, TermsWord};
+use iono_bindings::{AddressBook, IMatchPolicy, IMintLimit, IPenalties, IStakingManager, TermsWord};
 use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
 
@@ -72,7 +72,7 @@ impl Changes {
 
     fn known(&self, to: Address, data: &[u8], block: u64) -> Option<String> {
         // Tokens have names too, which they choose themselves.
-        if self.book.tokens.values().any(|token| *token == to) {
+        if to != self.book.spon && self.book.tokens.values().any(|token| *token == to) {
             return None;
         }
         Some(match self.book.name_of(to)? {
@@ -81,6 +81,10 @@ impl Changes {
             "rewardRules" => self.rules(Rules::abi_decode(data).ok()?, block)?,
             "slarkLicense" => self.licenses(Licenses::abi_decode(data).ok()?)?,
             "penalties" => punishment(&IPenalties::punishCall::abi_decode(data).ok()?),
+            "spon" => {
+                let call = IMintLimit::setMintLimitCall::abi_decode(data).ok()?;
+                format!("limit minting to {} SPON in 30 days", Spon::from(call.tokens))
+            }
             "stakingManager" => {
                 let call = IStakingManager::setTierStakeCall::abi_decode(data).ok()?;
                 format!("ask for {} SPON of stake in trust tier {}", Spon::from(call.tokens), call.tier)
@@ -103,10 +107,18 @@ impl Changes {
             "arbiter" => match Judges::abi_decode(data).ok()? {
                 Judges::appoint(c) => format!("appoint {} as a judge, who can slash any provider", c.judge),
                 Judges::dismiss(c) => format!("dismiss {} as a judge", c.judge),
+                Judges::setSlashLimit(c) => {
+                    format!("let judges take {}% of a stake in an unbonding time", format_decimal(c.bp, 2))
+                }
+                Judges::giveBack(c) => {
+                    format!("give the seizures {} to {} back to their stakers", c.first, c.last)
+                }
                 _ => return None,
             },
             "guardian" => match Guardian::abi_decode(data).ok()? {
                 Guardian::setGuardian(c) => format!("make {} the guardian, who can pause entry", c.account),
+                Guardian::setFrozen(c) if c.frozen => format!("freeze the judge {}", c.judge),
+                Guardian::setFrozen(c) => format!("unfreeze the judge {}", c.judge),
                 Guardian::pause(_) => "pause deposits, orders and new providers".to_owned(),
                 Guardian::resume(_) => "resume deposits, orders and new providers".to_owned(),
                 _ => return None,
@@ -172,6 +184,9 @@ impl Changes {
                     .iter()
                     .map(|step| format!("{} SPON an era from era {}", Spon(step.perEra.to()), step.fromEra));
                 format!("replace the future steps of the emission by: {}", list(steps))
+            }
+            Rules::setMinVersion(c) => {
+                format!("penalise providers with software older than version {}", c.version)
             }
             Rules::attest(c) => {
                 format!("attest for provider {}: {}", c.provider, Attributes::read(c.attributes.into()))

@@ -85,6 +85,7 @@ fn record(_: u64, random: &mut StdRng, file: &mut Vec<u8>) {
         region: region(random),
         attributes: tiers | verified << VERIFIED_SHIFT,
         free_units: skewed(random, 24) as u32,
+        free_sixtieths: skewed(random, 6) as u8,
         free_gpus: skewed(random, 12) as u16,
         tokens: if random.random_ratio(7, 8) { u64::MAX >> 16 } else { skewed(random, 48) as u64 },
         flags: flags(

@@ -67,7 +67,8 @@ async fn rust_and_solidity_agree_on_random_eras() {
         }
         quorum.close(&era).await.unwrap();
 
-        let (funds, minted) = budget.close(&rules, 8_640 * SPON, era.summary.totals);
+        let (funds, minted) =
+            budget.close_with_tips(&rules, 8_640 * SPON, era.summary.totals, era.summary.records);
         let closed = events::last::<EraClosed>(chain, manager, |_| true).await.unwrap().event;
         assert_eq!((closed.funds, closed.minted.to()), (funds.funds, minted));
         limited += u32::from(funds.funds[0] < funds.totals[0]);
@@ -78,7 +79,6 @@ async fn rust_and_solidity_agree_on_random_eras() {
             let (applied, _) = &applied[index];
             let hour = funds.scale(Class::Liveness, math::hourly(&rules, record));
             let penalty = math::penalty(&rules, record, hour, slashable[index]);
-            budget.reporter_shares += math::reporter_share(&rules, penalty);
             let stake: u128 = staking.stakeOf(applied.provider).call().await.unwrap().counted.to();
             tiers[index].count(&rules, record, |tier| stake >= TIER_STAKES[usize::from(tier) - 1] * SPON);
             let expected = [

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod arithmetic;
+mod limits;
 mod logs;
 mod market;
 mod records;

@@ -14,7 +14,7 @@ use iono_testkit::slark_quorum::result;
 use crate::market::market;
 
 /// Reports slots with a letter for each provider: `v`erified, `f`ailed, `d`own, or `.` for no result.
-async fn report(quorum: &SlarkQuorum<'_>, histories: &[&str]) {
+pub(crate) async fn report(quorum: &SlarkQuorum<'_>, histories: &[&str]) {
     for slot in 0..histories[0].len() {
         let results = (1..).zip(histories).filter_map(|(provider, history)| match history.as_bytes()[slot] {
             b'v' => Some(result(provider, Outcome::Verified)),
@@ -37,7 +37,7 @@ async fn sp49_sp50_sp51_hours_outages_and_harms() {
         ("v..d......", true, (7, 9_000, 0, 1)),
         ("v.dddv....", true, (5, 7_000, 0, 3)),
         ("v.f.v.....", true, (6, 8_000, 0, 0)),
-        ("vfv.fff...", true, (1, 3_000, 0, 0)), // slashed for the last three
+        ("vfv.fff...", true, (1, 3_000, 0, 1)), // slashed for the last three; the third is downtime
     ];
     let (net, setups) = market(&[1_000; 8]).await;
     let (quorum, tenant) = (SlarkQuorum::of_one(&net, &net.admin()).await.unwrap(), net.anvil.key(4));
@@ -59,10 +59,16 @@ async fn sp49_sp50_sp51_hours_outages_and_harms() {
         assert_eq!(record.rating, 300, "SP-6: unrated");
     }
     let cheat = &era.providers[7].record;
-    assert_eq!((cheat.seized, &cheat.harms[..]), (100 * SPON, &[Harm { lease: 4, secs: 3 * 3_600 }][..]));
+    assert_eq!((cheat.seized, &cheat.harms[..]), (100 * SPON, &[Harm { lease: 4, secs: 2 * 3_600 }][..]));
+    net.anvil.advance(7 * 86_400).await.unwrap();
+    let ledger = quorum.ledger().await.unwrap();
+    for release in ledger.seizures.due(net.anvil.now().await.unwrap(), 7 * 86_400) {
+        net.send(&net.admin(), net.book.penalties.unwrap(), release).await.unwrap();
+    }
+    assert_eq!(quorum.ledger().await.unwrap().seizures.due(u64::MAX, 0).count(), 0);
     let restitution =
         IERC20::new(net.book.spon, net.anvil.provider()).balanceOf(tenant.address()).call().await;
-    assert_eq!(restitution.unwrap().to::<u128>(), 3 * hour);
+    assert_eq!(restitution.unwrap().to::<u128>(), 2 * hour);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,7 +100,7 @@ async fn sp5_only_what_was_proven_or_attested_counts() {
     net.send(&setups[3].owner, registry, drain).await.unwrap();
     report(&quorum, &["."; 4]).await;
 
-    let era = quorum.ledger().await.unwrap().due(&quorum.slots, u64::MAX).unwrap();
+    let era = quorum.reported().await.unwrap();
     for (index, capacity, hours, attributes) in [
         (0, 64_000, 2, "compute general, connectivity medium"), // it has memory for 64 of its cores
         (1, 1_000, 2, "compute basic, connectivity medium"),    // small while its task was drawn
@@ -123,7 +129,7 @@ async fn sp49_fees_count_in_spon_and_lost_leases_lower_the_completion() {
     report(&quorum, &["."]).await;
     net.send(hot, net.book.lease_book, ILeaseBook::settleCall { lease }).await.unwrap();
     report(&quorum, &["."]).await;
-    let era = quorum.ledger().await.unwrap().due(&quorum.slots, u64::MAX).unwrap();
+    let era = quorum.reported().await.unwrap();
     let record = &era.providers[0].record;
     assert_eq!((record.fees, record.completion), (36 * SPON * 24 / 100 * 2, 5_000));
 }
@@ -168,5 +174,5 @@ async fn an_era_waits_a_slot_for_its_last_report_and_keeps_its_records_after_a_l
     quorum.close(&signed).await.unwrap();
     let ledger = quorum.ledger().await.unwrap();
     assert_eq!(ledger.closed_records(slots).unwrap().summary, signed.summary);
-    assert!(ledger.due(slots, u64::MAX).is_none());
+    assert!(ledger.due(slots, slots.start(next + 1)).is_none());
 }

@@ -178,6 +178,8 @@ fn lease_event(event: ILeaseBookEvents) -> Option<MarketEvent> {
         ILeaseBookEvents::LeaseClosed(event) => event.lease,
         // The next settlement includes the downtime.
         ILeaseBookEvents::DowntimeRecorded(_) => return None,
+        // Neither changes a running lease. `LeaseClosed` comes with a late close.
+        ILeaseBookEvents::ConfirmWindowSet(_) | ILeaseBookEvents::LeaseClosedLate(_) => return None,
     };
     Some(MarketEvent::LeaseChanged(LeaseId(lease.try_into().ok()?)))
 }

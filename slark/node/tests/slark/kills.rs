@@ -145,18 +145,19 @@ async fn an_era_is_paid_once_after_every_kill() {
     let balance = async |account| {
         Some(spon.balanceOf(account).call().await.ok()?.to::<u128>().div_ceil(10_u128.pow(14)))
     };
-    let paid = async || balance(node.owner.address()).await.filter(|paid| *paid != 0);
+    let tips = 3 * 8_640;
+    let paid = async || balance(node.owner.address()).await.filter(|paid| *paid > tips);
     let paid = eventually("the claims", TIMEOUT, paid)
         .await
         .unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
-    assert_eq!(paid, 1_728_000, "a fifth of the licenses' 864 SPON");
+    assert_eq!(paid - tips, 1_722_816, "a fifth of what the tips leave of the licenses' 864 SPON");
     assert_eq!(balance(owner.address()).await, Some(16_928), "23 hours × 16 units × 0.002 SPON × 2.3");
     let closed = events::all::<IEraManager::EraClosed>(chain, book.era_manager.unwrap()).await.unwrap();
     assert_eq!(closed.len(), 1);
     let published = eventually("the records", TIMEOUT, || node.get("/v1/eras/latest")).await.unwrap();
     assert_eq!(published["summary"]["root"], closed[0].event.summary.root.to_string());
     let status = &node.json("status").await["closed_era"];
-    assert_eq!((&status["applied"], &status["earned"]), (&json!(2), &json!("864")));
+    assert_eq!((&status["applied"], &status["earned"]), (&json!(2), &json!("861.408")));
     // It signs nothing but the era that is due.
     let request = iono_testkit::http::client()
         .post(format!("{}/v1/eras", node.endpoint))

@@ -7,3 +7,4 @@ mod install;
 mod kills;
 mod slots;
 mod support;
+mod upkeep;

@@ -1,0 +1,54 @@
+//! Limits on slashes and minting, and seized stake that is frozen and given back (SP-51, SP-52).
+
+use iono_testkit::ProviderSetup;
+use serde_json::json;
+
+use crate::gov::DAY;
+use crate::person::{Person, quick_market};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn seized_stake_is_limited_frozen_and_given_back() {
+    let devnet = quick_market().await;
+    let key = |index| devnet.anvil.key(index);
+    let setup = ProviderSetup { stake: 1_000, ..ProviderSetup::new(key(1), key(2)) };
+    let provider = devnet.provider(&setup).await.unwrap().into();
+    devnet.delegate(&key(7), devnet.book.staking_manager, provider, 9_000).await.unwrap();
+    let (admin, ann) = (Person::admin(&devnet), Person::with_key(&devnet, &key(7)));
+    ann.json(&["stake", "undelegate", "1", "4000"]);
+    devnet.anvil.advance(DAY).await.unwrap();
+
+    admin.json(&["admin", "judge", "limit", "50"]);
+    let limit = ann.json(&["admin", "judge", "limit"]);
+    assert_eq!((&limit["present"], &limit["next"]), (&json!(2_000), &json!(5_000)));
+    let punished = admin.run(&["admin", "provider", "punish", "1", "100", "--evidence", "none"]).stdout;
+    assert!(punished.contains("lost 2000 SPON") && punished.contains("slash limit"), "{punished}");
+
+    let judge = devnet.book.penalties.unwrap().to_string();
+    assert!(ann.fails(5, &["admin", "judge", "freeze", &judge]).contains("not the guardian"));
+    admin.json(&["admin", "judge", "freeze", &judge]);
+    assert_eq!(ann.json(&["admin", "judge", "show", &judge])["frozen"], true);
+    assert!(
+        admin.fails(5, &["admin", "provider", "punish", "1", "1", "--evidence", "none"]).contains("frozen")
+    );
+
+    assert!(ann.fails(7, &["stake", "refund"]).contains("no refund"));
+    assert!(admin.fails(5, &["admin", "judge", "give-back", "1", "2"]).contains("seizure 2"));
+    admin.json(&["admin", "judge", "give-back", "1"]);
+    assert_eq!(ann.json(&["stake", "refund"])["refunded"], "1800");
+    ann.fails(7, &["stake", "refund"]);
+    let held = &ann.json(&["admin", "judge", "seizures"])[0];
+    assert_eq!((&held["tokens"], &held["given_back"]), (&json!("200"), &json!(true)));
+    admin.json(&["admin", "judge", "unfreeze", &judge]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_hand_over_limits_minting() {
+    let devnet = quick_market().await;
+    let admin = Person::admin(&devnet);
+    admin.json(&["admin", "hand-over"]);
+    admin.json(&["admin", "mint-limit", "5000000"]);
+    let limit = admin.json(&["admin", "mint-limit"]);
+    // 2% of the supply, and 45 days of emission.
+    assert_eq!((&limit["present"], &limit["next"]), (&json!("2388800"), &json!("5000000")));
+    assert_eq!(admin.json(&["admin", "hand-over"])["transactions"], json!([]));
+}

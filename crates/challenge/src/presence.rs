@@ -1,0 +1,98 @@
+//! Which operators have proven lately that they are there, and which a ban has excluded; must match
+//! `contracts/src/slark/SilentOperators.sol`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as Event;
+use iono_quorum::OperatorSet;
+
+/// Eras without a proof after which a member can be removed.
+const SILENT_ERAS: u32 = 14;
+/// Eras after which a node proves again that it is there.
+const KEEP_ALIVE_ERAS: u32 = 4;
+
+/// What `SlarkRegistry`'s logs say about the operators' presence.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Presence {
+    /// Era of each operator's entry or last proof.
+    seen: BTreeMap<u32, u32>,
+    proven: BTreeSet<u32>,
+    /// Last era whose quorums must exclude the operator.
+    excluded: BTreeMap<u32, u32>,
+}
+
+impl Presence {
+    pub(crate) fn apply(&mut self, event: &Event) {
+        let (eras, operator, era) = match event {
+            Event::OperatorEntered(e) => {
+                (&mut self.seen, e.operator, e.fromEra.saturating_to::<u32>().saturating_sub(1))
+            }
+            Event::OperatorSeen(e) => {
+                self.proven.insert(e.operator.saturating_to());
+                (&mut self.seen, e.operator, e.era.saturating_to())
+            }
+            Event::OperatorExcluded(e) => (&mut self.excluded, e.operator, e.era.saturating_to()),
+            _ => return,
+        };
+        eras.insert(operator.saturating_to(), era);
+    }
+
+    /// Whether the operator's signature does not count in the set of this era.
+    #[must_use]
+    pub fn is_excluded(&self, operator: u32, era: u32) -> bool {
+        self.excluded.get(&operator).is_some_and(|last| era <= *last)
+    }
+
+    /// Whether it is time for the operator's next proof.
+    #[must_use]
+    pub fn needs_proof(&self, operator: u32, era: u32) -> bool {
+        self.age(operator, era) >= if self.has_proven(operator) { KEEP_ALIVE_ERAS } else { 1 }
+    }
+
+    pub(crate) fn has_proven(&self, operator: u32) -> bool {
+        self.proven.contains(&operator)
+    }
+
+    /// The heaviest member of the next era's set that can be removed in `era`, and the members that are alive, ascending.
+    #[must_use]
+    pub fn lapsed(&self, next: &OperatorSet, era: u32) -> Option<(u32, Vec<u32>)> {
+        let (silent, alive): (Vec<_>, Vec<_>) =
+            next.members.iter().partition(|member| self.age(member.operator, era) > SILENT_ERAS);
+        let heaviest = silent.iter().max_by_key(|member| member.weight)?;
+        let is_majority = alive.iter().map(|member| member.weight).sum::<u128>() * 2 > next.weight();
+        let mut alive: Vec<u32> = alive.iter().map(|member| member.operator).collect();
+        alive.sort_unstable();
+        is_majority.then_some((heaviest.operator, alive))
+    }
+
+    fn age(&self, operator: u32, era: u32) -> u32 {
+        self.seen.get(&operator).map_or(0, |seen| era.saturating_sub(*seen))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy::primitives::U256;
+    use iono_bindings::ISlarkRegistry::{OperatorExcluded, OperatorSeen};
+
+    use crate::fixture::Fixture;
+
+    #[test]
+    fn only_a_majority_that_is_alive_removes_a_silent_member() {
+        let mut fixture = Fixture::new(&[[1, 0, 0, 0, 0, 0]; 4], 0);
+        let mut lapsed_after = |operator: u32, era: u32| {
+            fixture.emit_operator(&OperatorSeen { operator: U256::from(operator), era: U256::from(era) });
+            fixture.network.presence.lapsed(&fixture.network.operators.set_at(21).unwrap(), 20)
+        };
+        assert_eq!(lapsed_after(3, 6), None);
+        assert_eq!(lapsed_after(2, 5), Some((2, vec![1, 3, 4])));
+        assert_eq!(lapsed_after(4, 5), None);
+    }
+
+    #[test]
+    fn a_ban_excludes_until_the_end_of_its_era() {
+        let mut fixture = Fixture::new(&[], 0);
+        fixture.emit_operator(&OperatorExcluded { operator: U256::ONE, era: U256::from(5) });
+        assert_eq!([4, 5, 6].map(|era| fixture.network.presence.is_excluded(1, era)), [true, true, false]);
+    }
+}

@@ -1,0 +1,108 @@
+//! Stake that judges have seized, and its refunds after a vote gave it back (SP-51).
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::{Address, U256};
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use iono_bindings::IArbiter::{self, Seized, SeizureReleased, SeizuresGivenBack};
+use iono_bindings::IStakingManager::UnbondingStarted;
+use serde::Serialize;
+
+use crate::chain::{CONCURRENT_READS, CallContext as _, Chain};
+use crate::spon::Spon;
+use crate::staking::StakingPools;
+use crate::tx::{Step, StepReceipt};
+use crate::{Client, Error, ErrorKind, Result};
+
+/// Seized stake that was not released yet.
+#[derive(Debug, Clone, Serialize)]
+pub struct HeldStake {
+    /// Its number.
+    pub seizure: u64,
+    /// The provider that lost it.
+    pub provider: u32,
+    /// The judge that took it.
+    pub judge: Address,
+    /// What is left of it.
+    pub tokens: Spon,
+    /// Unix seconds from which it can be released.
+    pub release_at: u64,
+    /// Whether its stakers can claim it back.
+    pub given_back: bool,
+}
+
+/// Refunds that were paid.
+#[derive(Debug, Clone, Serialize)]
+pub struct StakeRefunded {
+    /// Their sum.
+    pub refunded: Spon,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// All seized stake that was not released yet, the oldest first.
+pub async fn held(chain: &Chain) -> Result<Vec<HeldStake>> {
+    let arbiter = chain.arbiter()?;
+    arbiter.seizureCount().call().await.or_lacking("list of seized stake")?;
+    let released = chain.all_events::<SeizureReleased>(*arbiter.address(), [None; 3]).await?;
+    let released: BTreeSet<U256> = released.iter().map(|(event, _)| event.seizure).collect();
+    let seized = chain.all_events::<Seized>(*arbiter.address(), [None; 3]).await?;
+    let read = async |seizure: U256| {
+        let now = arbiter.seizureOf(seizure).call().await.or_call("cannot read a seizure")?;
+        Ok(HeldStake {
+            seizure: seizure.saturating_to(),
+            provider: now.provider.saturating_to(),
+            judge: now.judge,
+            tokens: now.tokens.into(),
+            release_at: now.releaseAt.saturating_to(),
+            given_back: now.givenBack,
+        })
+    };
+    let open = seized.iter().map(|(event, _)| event.seizure).filter(|seizure| !released.contains(seizure));
+    stream::iter(open.collect::<Vec<_>>()).map(read).buffered(CONCURRENT_READS).try_collect().await
+}
+
+impl Client {
+    /// Claims what the account lost in all seizures that were given back.
+    pub async fn claim_refunds(&self) -> Result<StakeRefunded> {
+        let (chain, sender) = (self.chain(), self.sender().await?);
+        let (arbiter, staker) = (chain.arbiter()?, sender.address());
+        let by_staker = [None, Some(staker.into_word()), None];
+        let unbonding = chain.all_events::<UnbondingStarted>(chain.book.staking_manager, by_staker).await?;
+        let mut steps = Vec::new();
+        for Seized { seizure, provider, .. } in given_back_to(chain, staker).await? {
+            let own = unbonding.iter().filter(|(event, _)| event.provider == provider);
+            let requests = own.map(|(event, _)| event.request).collect();
+            let call = IArbiter::claimRefundCall { seizure, staker, requests };
+            let left = arbiter.seizureOf(seizure).call().await.or_call("cannot read a seizure")?.tokens;
+            if !left.is_zero()
+                && !arbiter.call_builder(&call).call().await.or_call("cannot read a refund")?.is_zero()
+            {
+                let doing = format!("claim the refund of seizure {seizure}");
+                steps.push(Step::new("claim_refund", doing, *arbiter.address(), &call));
+            }
+        }
+        if steps.is_empty() {
+            return Err(Error::new(ErrorKind::NotFound, format!("no refund waits for {staker}"))
+                .hint("`iono admin judge seizures` shows what a vote has given back"));
+        }
+        let transactions = sender.send_each(steps).await?;
+        sender.finish()?;
+        let paid = transactions.iter().filter_map(StepReceipt::event::<IArbiter::StakeRefunded>);
+        Ok(StakeRefunded { refunded: paid.map(|event| event.tokens).sum::<U256>().into(), transactions })
+    }
+}
+
+/// Seizures that were given back, of the providers with which the account has staked.
+async fn given_back_to(chain: &Chain, staker: Address) -> Result<Vec<Seized>> {
+    let arbiter = *chain.arbiter()?.address();
+    let ranges = chain.all_events::<SeizuresGivenBack>(arbiter, [None; 3]).await?;
+    let is_given_back =
+        |seizure| ranges.iter().any(|(range, _)| (range.first..=range.last).contains(&seizure));
+    let mut found = Vec::new();
+    for provider in StakingPools::of_providers(chain).joined_by(chain, staker).await? {
+        let seized = chain.all_events::<Seized>(arbiter, [None, Some(provider.into()), None]).await?;
+        found.extend(seized.into_iter().map(|(event, _)| event).filter(|event| is_given_back(event.seizure)));
+    }
+    Ok(found)
+}

@@ -1,0 +1,43 @@
+//! How much of a provider's capacity earns (SP-5, SP-49). Amounts are thousandths of units.
+
+use iono_bindings::{EraRules, ProviderEra};
+use iono_primitives::Resources;
+use iono_primitives::attributes::{Attributes, Compute};
+
+use crate::math::{self, mul_div};
+
+/// MiB that belong to a unit of capacity.
+const UNIT_MEMORY: u32 = 4_096;
+
+/// The scarcer resource counts, so the parts of a machine never sum to more than the whole.
+pub(crate) fn of(resources: &Resources) -> u32 {
+    resources.cpu.min(mul_div(resources.memory.into(), 1_000, UNIT_MEMORY.into()) as u32)
+}
+
+/// The attributes with the compute tier that so much proven capacity has.
+pub(crate) fn with_compute(attributes: u16, capacity: u32) -> u16 {
+    let mut tiers = Attributes::read(attributes.into());
+    tiers.compute = tiers.compute.max(Some(Compute::of(0, capacity / 1_000)));
+    tiers.packed() as u16
+}
+
+/// Adds capacity that was leased during the challenge to a record, as far as the leases' fees pay for its rewards. So
+/// a provider gains nothing by leasing invented capacity to itself.
+pub(crate) fn add_leased(rules: &EraRules, record: ProviderEra, leased: u32) -> ProviderEra {
+    let with = |added: u32| {
+        let capacity = record.capacity.saturating_add(added);
+        ProviderEra { capacity, attributes: with_compute(record.attributes, capacity), ..record.clone() }
+    };
+    let limit = math::liveness(rules, &record) + record.fees.saturating_sub(math::bonus(rules, &record));
+    // The reward grows with the capacity, by steps where the compute tier changes.
+    let (mut paid, mut unpaid) = (0, u64::from(leased) + 1);
+    while unpaid - paid > 1 {
+        let middle = u64::midpoint(paid, unpaid);
+        if math::liveness(rules, &with(middle as u32)) <= limit {
+            paid = middle;
+        } else {
+            unpaid = middle;
+        }
+    }
+    if paid == 0 { record } else { with(paid as u32) }
+}

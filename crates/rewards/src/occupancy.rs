@@ -1,0 +1,81 @@
+//! How much capacity leases held when a slot began, which is when its tasks were drawn. Logs have no times, but those
+//! of `LeaseBook` say when each lease took and freed its capacity.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::U256;
+use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
+use iono_bindings::LeaseWords;
+use iono_primitives::{Resources, SIXTIETHS};
+
+/// Position of the sixtieths that a lease does not need, in its second word.
+const UNUSED_SHIFT: usize = 248;
+
+#[derive(Debug, Clone, Copy)]
+struct Held {
+    provider: u32,
+    sixtieths: u32,
+    /// Unix seconds.
+    from: u64,
+}
+
+/// The capacity of all leases that a later slot may see.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Occupancy {
+    confirm_window: u64,
+    open: BTreeMap<U256, Held>,
+    /// With the unix seconds at which they ended.
+    ended: Vec<(Held, u64)>,
+    /// An update comes after a settlement up to its time.
+    last_settled: u64,
+}
+
+impl Occupancy {
+    pub(crate) fn apply(&mut self, event: &Event) {
+        match event {
+            Event::ConfirmWindowSet(e) => self.confirm_window = e.secs.saturating_to(),
+            Event::LeaseCreated(e) => self.take(e.lease, [e.word0, e.word1]),
+            Event::LeaseReopened(e) => self.take(e.lease, [e.word0, e.word1]),
+            Event::LeaseConfirmed(e) => self.last_settled = self.last_settled.max(e.start.saturating_to()),
+            Event::LeaseSettled(e) => self.last_settled = self.last_settled.max(e.settledTo.saturating_to()),
+            Event::LeaseUpdated(e) => {
+                let Some(before) = self.free(e.lease, self.last_settled) else { return };
+                // CPU, memory and storage only: the rest is the tenant's text.
+                let sizes = Resources::from_word(e.spec.resources & (U256::MAX >> 160_usize));
+                let sixtieths = sizes.unwrap_or_default().sixtieths();
+                self.open.insert(e.lease, Held { sixtieths, from: self.last_settled, ..before });
+            }
+            Event::LeaseClosedLate(e) => _ = self.free(e.lease, e.time.saturating_to()),
+            Event::LeaseClosed(e) => _ = self.free(e.lease, e.end.saturating_to()),
+            _ => {}
+        }
+    }
+
+    /// Sixtieths by provider that were leased just before a unix time. Earlier times cannot be asked for afterwards.
+    pub(crate) fn leased_before(&mut self, time: u64) -> BTreeMap<u32, u32> {
+        self.ended.retain(|(_, until)| *until >= time);
+        let mut leased = BTreeMap::<u32, u32>::new();
+        for held in
+            self.open.values().chain(self.ended.iter().map(|(held, _)| held)).filter(|held| held.from < time)
+        {
+            let sum = leased.entry(held.provider).or_default();
+            *sum = sum.saturating_add(held.sixtieths);
+        }
+        leased
+    }
+
+    fn take(&mut self, lease: U256, packed: [U256; 2]) {
+        let words = LeaseWords::read(packed);
+        let unused: u32 = (packed[1] >> UNUSED_SHIFT).to();
+        let sixtieths = (u32::from(words.units) * SIXTIETHS).saturating_sub(unused);
+        let from = words.end.saturating_sub(self.confirm_window);
+        self.free(lease, from);
+        self.open.insert(lease, Held { provider: words.provider, sixtieths, from });
+    }
+
+    fn free(&mut self, lease: U256, time: u64) -> Option<Held> {
+        let held = self.open.remove(&lease)?;
+        self.ended.push((held, time));
+        Some(held)
+    }
+}

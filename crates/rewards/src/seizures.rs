@@ -1,0 +1,63 @@
+//! Seized stake that waits for its release, from the logs of `Arbiter` and `Penalties` (SP-51).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy::primitives::{Address, U256};
+use iono_bindings::IArbiter::IArbiterEvents;
+use iono_bindings::IPenalties::{ClaimsFiled, releaseCall};
+
+#[derive(Debug, Clone)]
+struct Held {
+    judge: Address,
+    /// Unix seconds.
+    release_at: u64,
+    claims: Option<ClaimsFiled>,
+}
+
+/// Seizures that were neither released nor given back.
+#[derive(Debug, Clone, Default)]
+pub struct Seizures {
+    held: BTreeMap<U256, Held>,
+    frozen: BTreeSet<Address>,
+}
+
+impl Seizures {
+    pub(crate) fn apply(&mut self, event: &IArbiterEvents) {
+        match event {
+            IArbiterEvents::Seized(e) => {
+                let held = Held { judge: e.judge, release_at: e.releaseAt.saturating_to(), claims: None };
+                self.held.insert(e.seizure, held);
+            }
+            IArbiterEvents::SeizureReleased(e) => _ = self.held.remove(&e.seizure),
+            IArbiterEvents::SeizuresGivenBack(e) => {
+                self.held.retain(|id, _| !(e.first..=e.last).contains(id))
+            }
+            IArbiterEvents::JudgeFrozen(e) if e.frozen => _ = self.frozen.insert(e.judge),
+            IArbiterEvents::JudgeFrozen(e) => _ = self.frozen.remove(&e.judge),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn file(&mut self, claims: ClaimsFiled) {
+        if let Some(held) = self.held.get_mut(&claims.seizure) {
+            held.claims = Some(claims);
+        }
+    }
+
+    /// The calls of `Penalties` that are possible at a unix time. `window` is the arbiter's, in seconds.
+    pub fn due(&self, time: u64, window: u64) -> impl Iterator<Item = releaseCall> {
+        let open = self.held.iter().filter(|(_, held)| !self.frozen.contains(&held.judge));
+        open.filter_map(move |(&seizure, held)| match &held.claims {
+            Some(ClaimsFiled { reporter, harms, .. }) => (time >= held.release_at).then(|| releaseCall {
+                seizure,
+                reporter: *reporter,
+                harms: harms.clone(),
+            }),
+            None => (time >= held.release_at.saturating_add(window)).then(|| releaseCall {
+                seizure,
+                reporter: Address::ZERO,
+                harms: Vec::new(),
+            }),
+        })
+    }
+}

@@ -1,0 +1,166 @@
+//! Transactions that anybody may send and somebody has to: the rest of a large report, the release of seized stake, and
+//! the removal of silent operators. Each operator waits a turn longer than the one before it. Also proves that this
+//! operator is there.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::{Address, Bytes, U256};
+use alloy::sol_types::SolCall;
+use anyhow::Result;
+use iono_bindings::{IArbiter, IChallengeManager, ISlarkRegistry};
+use iono_challenge::{ProviderResult, keep_alive_digest};
+use iono_slots::now;
+use tokio_util::sync::CancellationToken;
+
+use crate::chain_state::Reported;
+use crate::node::Node;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Turns after which a transaction that failed is tried again.
+const RETRY_TURNS: u64 = 2;
+/// Releases that are looked at, the oldest first.
+const MAX_RELEASES: usize = 64;
+
+/// A transaction that is due.
+struct Job {
+    /// What it does; also its name in the sender's journal.
+    name: String,
+    to: Address,
+    call: Bytes,
+    /// Whether other operators would send it too.
+    is_shared: bool,
+}
+
+impl Job {
+    fn shared(name: String, to: Address, call: &impl SolCall) -> Self {
+        Self { name, to, call: call.abi_encode().into(), is_shared: true }
+    }
+}
+
+/// The task that sends.
+pub(crate) struct Upkeep {
+    node: Arc<Node>,
+    /// Whether it releases seized stake.
+    is_keeper: bool,
+    /// Seconds for which the arbiter holds seized stake, once they are read.
+    window: Option<u64>,
+    /// Unix seconds from which this operator sends each job.
+    send_from: BTreeMap<String, u64>,
+}
+
+impl Upkeep {
+    pub(crate) fn new(node: Arc<Node>, is_keeper: bool) -> Self {
+        Self { node, is_keeper, window: None, send_from: BTreeMap::new() }
+    }
+
+    /// Runs until the token is cancelled.
+    pub(crate) async fn run(mut self, token: CancellationToken) {
+        let work = async {
+            if self.node.state.clone().wait_for(|state| state.is_current).await.is_err() {
+                return;
+            }
+            if !self.node.state.borrow().network.has_rules_2() {
+                tracing::warn!(
+                    "this market's contracts lack the limits of docs/security.md; its own rules apply"
+                );
+                return std::future::pending().await;
+            }
+            loop {
+                if let Err(error) = self.send_due().await {
+                    tracing::warn!(error = format!("{error:#}"), "cannot read what is due; trying again");
+                }
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
+        };
+        token.run_until_cancelled(work).await;
+    }
+
+    async fn send_due(&mut self) -> Result<()> {
+        let node = self.node.clone();
+        let (slots, time) = (&node.deployment.slots, node.state.borrow().time);
+        if !node.state.borrow().is_current {
+            return Ok(());
+        }
+        let (era, turn) = (slots.era(slots.at(time)), slots.times(slots.at(time)).turn);
+        let mut jobs = self.continuations();
+        jobs.extend(self.keep_alive(era).into_iter().chain(self.lapse(era)));
+        jobs.extend(self.releases(time).await?);
+        self.send_from.retain(|name, _| jobs.iter().any(|job| job.name == *name));
+        for job in jobs {
+            let from = self
+                .send_from
+                .entry(job.name.clone())
+                .or_insert_with(|| now() + if job.is_shared { turn * node.operators_before(era) } else { 0 });
+            if now() < *from {
+                continue;
+            }
+            if let Err(error) = send(&node, &job).await {
+                *from = now() + RETRY_TURNS * turn;
+                metrics::counter!("iono_slark_keeper_failures_total").increment(1);
+                tracing::warn!(job = job.name, error = format!("{error:#}"), "trying again later");
+            }
+            // The state has changed, and a report must not wait for many releases.
+            break;
+        }
+        Ok(())
+    }
+
+    fn continuations(&self) -> Vec<Job> {
+        let (state, manager) = (self.node.state.borrow(), self.node.deployment.domain.manager);
+        let incomplete = state.reports.iter().filter(|(slot, _)| state.incomplete.contains(*slot));
+        let job = |(slot, report): (&u64, &Arc<Reported>)| {
+            let results = report.results.iter().flat_map(ProviderResult::pack).collect();
+            let call = IChallengeManager::continueReportCall { slot: U256::from(*slot), results };
+            Job::shared(format!("continue:{slot}"), manager, &call)
+        };
+        incomplete.map(job).collect()
+    }
+
+    fn keep_alive(&self, era: u32) -> Option<Job> {
+        let (node, operator) = (&self.node, self.node.number()?);
+        let network = &node.state.borrow().network;
+        if !network.presence.needs_proof(operator, era) {
+            return None;
+        }
+        network.operators.set_at(era + 1)?.member(operator)?;
+        let (chain, registry) = (node.deployment.book.chain_id, node.deployment.registry);
+        let digest = keep_alive_digest(chain, registry, operator, era);
+        let signature = node.key.sign(digest.as_slice()).to_bytes().into();
+        let call =
+            ISlarkRegistry::keepAliveCall { operator: U256::from(operator), era: U256::from(era), signature };
+        Some(Job { is_shared: false, ..Job::shared(format!("keep-alive:{era}"), registry, &call) })
+    }
+
+    fn lapse(&self, era: u32) -> Option<Job> {
+        let network = &self.node.state.borrow().network;
+        let (operator, alive) = network.presence.lapsed(&network.operators.set_at(era + 1)?, era)?;
+        let alive = alive.into_iter().map(U256::from).collect();
+        let call = ISlarkRegistry::lapseCall { operator: U256::from(operator), alive };
+        Some(Job::shared(format!("lapse:{operator}:{era}"), self.node.deployment.registry, &call))
+    }
+
+    async fn releases(&mut self, time: u64) -> Result<Vec<Job>> {
+        let book = &self.node.deployment.book;
+        let Some((arbiter, penalties)) = book.arbiter.zip(book.penalties).filter(|_| self.is_keeper) else {
+            return Ok(Vec::new());
+        };
+        let window = match self.window {
+            Some(window) => window,
+            None => IArbiter::new(arbiter, &self.node.provider).window().call().await?.saturating_to(),
+        };
+        self.window = Some(window);
+        let seizures = &self.node.state.borrow().ledger.seizures;
+        let due = seizures.due(time, window).take(MAX_RELEASES);
+        Ok(due.map(|call| Job::shared(format!("release:{}", call.seizure), penalties, &call)).collect())
+    }
+}
+
+/// Waits until the state includes the transaction.
+async fn send(node: &Node, job: &Job) -> Result<()> {
+    let mined = node.sender.submit_again(&job.name, job.to, job.call.clone()).await?;
+    tracing::info!(job = job.name, block = mined.block, "sent");
+    node.state.clone().wait_for(|state| state.includes(mined.block)).await?;
+    Ok(())
+}

@@ -1,0 +1,59 @@
+//! A node continues a large report, releases seized stake, and removes a silent operator.
+
+use alloy::primitives::U256;
+use alloy::signers::local::PrivateKeySigner;
+use iono_bindings::{IArbiter, IChallengeManager, ILeaseBook, IPenalties, ISlarkLicense, ISlarkRegistry};
+use iono_bls::SecretKey;
+use iono_challenge::Outcome;
+use iono_testkit::slark_quorum::result;
+use iono_testkit::{ProviderSetup, SlarkQuorum, events};
+
+use crate::support::Market;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_finishes_what_anybody_may_send() {
+    let market = Market::new().await;
+    let (net, node) = (&market.net, market.node(1).await);
+    let (book, chain, admin) = (&net.book, net.anvil.provider(), net.admin());
+    let (registry, arbiter) = (book.slark_registry.unwrap(), book.arbiter.unwrap());
+    // Operator 1 has the majority with a second license.
+    let grant = ISlarkLicense::grantCall { to: node.owner.address(), tier: U256::ONE };
+    net.send(&admin, book.slark_license.unwrap(), grant).await.unwrap();
+    let offer = ISlarkRegistry::offerCall { license: U256::from(2), operator: U256::ONE };
+    net.send(&node.owner, registry, offer).await.unwrap();
+    let keys = [1, 2].map(|number| SecretKey::derive(&[number; 32]));
+    net.slark_operator(&PrivateKeySigner::random(), &keys[1]).await.unwrap();
+    let provider =
+        net.provider(&ProviderSetup::new(net.anvil.key(1), net.anvil.key(2))).await.unwrap().into();
+    let (bp, reporter) = (U256::from(100), net.anvil.key(5).address());
+    let punish = IPenalties::punishCall { provider, bp, reporter, harms: vec![], evidence: String::new() };
+    net.send(&admin, book.penalties.unwrap(), punish).await.unwrap();
+
+    net.anvil.advance(15 * 86_400).await.unwrap();
+    let quorum = SlarkQuorum::begin(net, keys.into()).await.unwrap();
+    let down: Vec<_> = (1..=900).map(|provider| result(provider, Outcome::Down)).collect();
+    quorum.end_slot(&down).await.unwrap();
+    let manager = book.challenge_manager.unwrap();
+    let incomplete = events::last::<IChallengeManager::ReportIncomplete>(chain, manager, |_| true).await;
+    let slot = incomplete.unwrap().event.slot;
+
+    let daemons = [node.start(None)];
+    let leases = ILeaseBook::new(book.lease_book, chain);
+    // The node waits for the turn of the silent operator first.
+    let pass_a_minute = || market.clock.set(market.clock.now().unwrap() + 60).unwrap();
+    let is_down = async || {
+        pass_a_minute();
+        leases.wasDown(U256::from(900), slot).call().await.ok()?.then_some(())
+    };
+    market.until("the rest of the report", &daemons, is_down).await;
+    let released = async || {
+        pass_a_minute();
+        events::all::<IArbiter::SeizureReleased>(chain, arbiter).await.ok()?.pop()
+    };
+    market.until("the release", &daemons, released).await;
+    let left = async || {
+        pass_a_minute();
+        events::all::<ISlarkRegistry::OperatorLeft>(chain, registry).await.ok()?.pop()
+    };
+    assert_eq!(market.until("the lapse", &daemons, left).await.event.operator, U256::from(2));
+}
