@@ -1,7 +1,9 @@
 //! Values that count from an era on.
 
+use serde::{Deserialize, Serialize};
+
 /// The values of something by era, the newest last.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct History<T>(Vec<(u32, T)>);
 
 impl<T> Default for History<T> {

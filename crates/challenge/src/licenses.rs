@@ -1,6 +1,7 @@
 //! Licenses of operators, and the draw of seats by their weight (SP-43, SP-46).
 
 use alloy::primitives::U256;
+use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;
 
@@ -10,7 +11,7 @@ const TIERS: usize = 6;
 const LOWEST_TRUST_TIER: u8 = 7;
 
 /// Number of licenses that an operator uses, by tier from 1.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Licenses([u32; TIERS]);
 
 impl Licenses {

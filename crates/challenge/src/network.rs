@@ -11,13 +11,14 @@ use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as SlarkEvent;
 use iono_bindings::{AddressBook, ProfileWord, ProviderRecord};
 use iono_primitives::ProviderId;
 use iono_quorum::{Member, Roster};
+use serde::{Deserialize, Serialize};
 
 use crate::history::History;
 use crate::licenses::Licenses;
 use crate::{ListedProvider, Presence, ProviderResult, Slots};
 
 /// An operator's commitment to its secrets.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
     /// Tip of the hash chain.
     pub tip: B256,
@@ -26,7 +27,7 @@ pub struct Anchor {
 }
 
 /// State of `ProviderRegistry`, `SlarkRegistry` and `ChallengeManager`, derived from their logs.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Network {
     /// The operators of Slark nodes and their sets.
     pub operators: Roster,

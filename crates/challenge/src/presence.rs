@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as Event;
 use iono_quorum::OperatorSet;
+use serde::{Deserialize, Serialize};
 
 /// Eras without a proof after which a member can be removed.
 const SILENT_ERAS: u32 = 14;
@@ -12,7 +13,7 @@ const SILENT_ERAS: u32 = 14;
 const KEEP_ALIVE_ERAS: u32 = 4;
 
 /// What `SlarkRegistry`'s logs say about the operators' presence.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Presence {
     /// Era of each operator's entry or last proof.
     seen: BTreeMap<u32, u32>,

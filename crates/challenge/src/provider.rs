@@ -3,6 +3,7 @@
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::{ProfileWord, ProviderRecord, profile_flags};
 use iono_primitives::{Resources, SIXTIETHS};
+use serde::{Deserialize, Serialize};
 
 use crate::plan::SEATS;
 use crate::{Outcome, ProviderResult};
@@ -13,7 +14,7 @@ const MAX_SILENT: u8 = 24;
 const SIXTIETHS_VERSION: u32 = 3;
 
 /// What earlier slots have shown about a provider; as `ChallengeManager.standingOf`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Standing {
     /// Failures in a row, at most 3.
     pub failures: u8,
@@ -26,7 +27,7 @@ pub struct Standing {
 }
 
 /// A registered provider.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListedProvider {
     /// Signs its answers.
     pub hot_key: Address,

@@ -7,13 +7,15 @@ use alloy::primitives::{Log, U256};
 use alloy::sol_types::SolEventInterface as _;
 use iono_bindings::IOperatorRegistry::IOperatorRegistryEvents as Event;
 use iono_bls::PublicKey;
+use serde::{Deserialize, Serialize};
 
 use crate::{Member, OperatorSet};
 
 /// One operator.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operator {
     /// Its public key; the registry has verified the proof of possession.
+    #[serde(with = "key_bytes")]
     pub key: PublicKey,
     /// URL of its daemon; empty when none was announced.
     pub endpoint: String,
@@ -23,20 +25,20 @@ pub struct Operator {
     weights: Vec<Weight>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 struct Weight {
     from: u32,
     wei: u128,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct SetPoint {
     from: u32,
     size: u32,
 }
 
 /// All operators that ever registered.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster {
     operators: BTreeMap<u32, Operator>,
     /// The sets by the registry's index.
@@ -131,6 +133,22 @@ impl Roster {
 /// Numbers, eras and points have 32 bits in the contract.
 fn to_u32(value: U256) -> u32 {
     value.saturating_to()
+}
+
+/// Stores a key in its encoding of EIP-2537.
+mod key_bytes {
+    use alloy::primitives::Bytes;
+    use iono_bls::PublicKey;
+    use serde::de::Error as _;
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(key: &PublicKey, serializer: S) -> Result<S::Ok, S::Error> {
+        Bytes::from(key.to_bytes()).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PublicKey, D::Error> {
+        PublicKey::from_bytes(&Bytes::deserialize(deserializer)?).map_err(D::Error::custom)
+    }
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use iono_bindings::LeaseWords;
 use iono_bindings::enums::close_reason;
 use iono_challenge::Slots;
 use iono_primitives::LeaseId;
+use serde::{Deserialize, Serialize};
 
 /// Limit of an amount, far above all SPON, so that sums cannot overflow.
 const MAX_AMOUNT: u128 = 1 << 96;
@@ -17,7 +18,7 @@ const MAX_AMOUNT: u128 = 1 << 96;
 const SPON_ID: u16 = 0;
 
 /// What a provider's leases did since the last report.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Activity {
     pub(crate) fees: u128,
     pub(crate) completed: u32,
@@ -26,7 +27,7 @@ pub(crate) struct Activity {
 }
 
 /// A lease's part of a slot.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Running {
     pub(crate) lease: u64,
     pub(crate) seconds: u32,
@@ -34,7 +35,7 @@ pub(crate) struct Running {
     pub(crate) on_light_node: bool,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Lease {
     words: LeaseWords,
     /// `None` until it is confirmed.
@@ -55,7 +56,7 @@ impl Lease {
 }
 
 /// All leases that can still pay something.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Leases {
     leases: BTreeMap<u64, Lease>,
     prices: Prices,
@@ -63,7 +64,7 @@ pub(crate) struct Leases {
 }
 
 /// Prices of the payment tokens by id.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Prices(BTreeMap<u16, U256>);
 
 impl Prices {

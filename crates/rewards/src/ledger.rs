@@ -17,6 +17,7 @@ use iono_bindings::enums::auto_claim;
 use iono_bindings::{AddressBook, EraRules, EraSummary};
 use iono_challenge::{Network, OperatorVotes, ProviderResult, Slots};
 use iono_primitives::{LeaseId, ProviderId};
+use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, UndecodableEvent};
 use crate::leases::Leases;
@@ -30,14 +31,14 @@ use crate::seizures::Seizures;
 const LATE_ERAS: u32 = 7;
 
 /// A slot with a report.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Hour {
     providers: Vec<(u32, ProviderHour)>,
     votes: Vec<OperatorVotes>,
 }
 
 /// The latest closed era.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ClosedEra {
     /// What the operators signed.
     pub summary: EraSummary,
@@ -48,7 +49,7 @@ pub struct ClosedEra {
 }
 
 /// What the logs say about the latest eras.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Ledger {
     /// `None` before the first era is closed.
     pub closed: Option<ClosedEra>,

@@ -6,13 +6,14 @@ use alloy::primitives::Address;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as Event;
 use iono_bindings::LicenseEra;
 use iono_challenge::OperatorVotes;
+use serde::{Deserialize, Serialize};
 
 use crate::math::{BP, mul_div};
 
 /// Work for a seat that agreed with the majority.
 const WORK_PER_SEAT: u128 = 1_000_000;
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Use {
     owner: Address,
     /// 0 for none.
@@ -28,7 +29,7 @@ impl Use {
 }
 
 /// The use of all licenses, from the logs of `SlarkRegistry`.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Licenses {
     latest: BTreeMap<u32, Use>,
     /// Licenses for whose change the event with the era has not come yet.

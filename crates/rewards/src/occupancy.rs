@@ -7,11 +7,12 @@ use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::ILeaseBookEvents as Event;
 use iono_bindings::LeaseWords;
 use iono_primitives::{Resources, SIXTIETHS};
+use serde::{Deserialize, Serialize};
 
 /// Position of the sixtieths that a lease does not need, in its second word.
 const UNUSED_SHIFT: usize = 248;
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Held {
     provider: u32,
     sixtieths: u32,
@@ -20,7 +21,7 @@ struct Held {
 }
 
 /// The capacity of all leases that a later slot may see.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Occupancy {
     confirm_window: u64,
     open: BTreeMap<U256, Held>,

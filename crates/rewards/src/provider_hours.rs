@@ -7,6 +7,7 @@ use iono_bindings::{EraRules, Harm, ProviderEra, profile_flags};
 use iono_challenge::{ListedProvider, Network, Outcome, ProviderResult};
 use iono_primitives::Resources;
 use iono_primitives::attributes::{Attributes, Connectivity};
+use serde::{Deserialize, Serialize};
 
 use crate::capacity;
 use crate::leases::Activity;
@@ -17,7 +18,7 @@ use crate::tiers::{self, NO_RESPONSE, WORST};
 const MAX_HARMS: usize = 50;
 
 /// A provider in one slot.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ProviderHour {
     is_up: bool,
     is_rewarded: bool,
@@ -43,7 +44,7 @@ pub(crate) struct ProviderHour {
 }
 
 /// What earlier slots have shown about a provider.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ProviderHistory {
     /// Packed attributes that governance attested.
     pub(crate) attested: u16,
@@ -64,7 +65,7 @@ pub(crate) struct ProviderHistory {
 }
 
 /// Seized stake, and the leases that are compensated from it.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Slash {
     pub(crate) seized: u128,
     pub(crate) harms: Vec<Harm>,

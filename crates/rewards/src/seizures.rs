@@ -3,19 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::{Address, U256};
+use iono_bindings::Harm;
 use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IPenalties::{ClaimsFiled, releaseCall};
+use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Held {
     judge: Address,
     /// Unix seconds.
     release_at: u64,
-    claims: Option<ClaimsFiled>,
+    /// The reporter and the harms, once they are filed.
+    claims: Option<(Address, Vec<Harm>)>,
 }
 
 /// Seizures that were neither released nor given back.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Seizures {
     held: BTreeMap<U256, Held>,
     frozen: BTreeSet<Address>,
@@ -40,7 +43,7 @@ impl Seizures {
 
     pub(crate) fn file(&mut self, claims: ClaimsFiled) {
         if let Some(held) = self.held.get_mut(&claims.seizure) {
-            held.claims = Some(claims);
+            held.claims = Some((claims.reporter, claims.harms));
         }
     }
 
@@ -48,7 +51,7 @@ impl Seizures {
     pub fn due(&self, time: u64, window: u64) -> impl Iterator<Item = releaseCall> {
         let open = self.held.iter().filter(|(_, held)| !self.frozen.contains(&held.judge));
         open.filter_map(move |(&seizure, held)| match &held.claims {
-            Some(ClaimsFiled { reporter, harms, .. }) => (time >= held.release_at).then(|| releaseCall {
+            Some((reporter, harms)) => (time >= held.release_at).then(|| releaseCall {
                 seizure,
                 reporter: *reporter,
                 harms: harms.clone(),
