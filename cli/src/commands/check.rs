@@ -1,165 +1,34 @@
-//! `iono check`: has a service solve a puzzle that needs the resources of its lease, as Slark operators ask
-//! providers. An ordinary lease shows whether a provider serves its tenants as it serves the operators.
+//! `iono check`: has a service solve a puzzle that needs the resources of its lease.
 
-mod runner;
-
-use std::time::{Duration, Instant};
-
-use iono_client::leases::existing_lease;
+use iono_client::lease::CheckOptions;
 use iono_client::{Error, ErrorKind, Result};
-use iono_lease_api::SaltedManifest;
-use iono_manifest::{Service, ServiceResources};
-use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
-use iono_puzzle_client::{Proof, RunnerError, ask_until_proven, solve};
-use serde::Serialize;
 
-use self::runner::Runner;
-use super::shell::only_service;
 use crate::args::lease::Check;
 use crate::context::Context;
 use crate::output::Report;
 
-/// Time for solving the puzzle. Its size fits to it.
-const TIME: Duration = Duration::from_secs(120);
-/// MiB of disk at most, as in the challenges of providers.
-const MAX_DISK: u32 = 4_096;
-/// MiB of memory that show something.
-const MIN_MEMORY: u32 = 16;
-
-/// Which resources a replica has proven.
-#[derive(Serialize)]
-struct Checked<'a> {
-    lease: u64,
-    service: &'a str,
-    replica: u32,
-    provider: u32,
-    size: Size,
-    proven: &'a [&'a str],
-    missing: &'a [&'a str],
-    answered_ms: u128,
-    findings: Findings,
-}
-
 pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
-    let client = context.client().await?;
-    let provider = existing_lease(client.chain(), args.lease).await?.provider;
-    let lease = client.lease(args.lease);
-    let service = match &args.service {
-        Some(service) => service.clone(),
-        None => only_service(&lease).await?,
-    };
-    let manifest = lease.provider_manifest().await?;
-    let size = size_of(find(&manifest, &service)?, args.percent)?;
-
+    let lease = context.client().await?.lease(args.lease);
+    let options =
+        CheckOptions { service: args.service.clone(), replica: args.replica, percent: args.percent };
     let progress = context.output.progress();
-    progress.wait("copying the program");
-    let mut runner = Runner::start(&lease, &service, args.replica).await?;
-    let shown = format!(
-        "{} cores, {} MiB of memory and {} MiB of disk",
-        f64::from(size.cores_tenths) / 10.0,
-        size.memory_mib,
-        size.disk_mib
-    );
-    progress.wait(&format!("filling {shown}"));
-    let proven = prove(&mut runner, size).await;
-    let said = runner.finish().await;
+    let checked = lease.check(&options).await?;
     drop(progress);
-    let Proof { findings, missing, response } = proven.map_err(|error| failure(&error, &said))?;
 
-    let (proven, missing) = (resource::names(size.resources() & !missing), resource::names(missing));
-    let checked = Checked {
-        lease: args.lease,
-        service: &service,
-        replica: args.replica,
-        provider,
-        size,
-        proven: &proven,
-        missing: &missing,
-        answered_ms: response.as_millis(),
-        findings,
-    };
-    if missing.is_empty() {
-        let text = format!("`{service}` of lease {} has proven {shown}", args.lease);
+    let (service, asked) = (&checked.service, checked.asked());
+    if checked.missing.is_empty() {
+        let text = format!("`{service}` of lease {} has proven {asked}", args.lease);
         return Ok(Report::new(&checked, text));
     }
     let lacks = format!(
         "`{service}` of lease {} does not get all that it pays for: {}",
         args.lease,
-        missing.join(", ")
+        checked.missing.join(", ")
     );
     let problem = Error::new(ErrorKind::Workload, lacks).hint(format!(
         "the service itself may use it: try again while it is idle; `iono rate {} 1` tells other tenants",
         args.lease
     ));
     context.output.report_failure(&problem);
-    Ok(Report { status: problem.kind as u8, ..Report::new(&checked, format!("asked for {shown}")) })
-}
-
-fn find<'a>(manifest: &'a SaltedManifest, name: &str) -> Result<&'a ServiceResources> {
-    let services: &[Service] = &manifest.manifest().services;
-    services.iter().find(|service| service.name == name).map(|service| &service.resources).ok_or_else(|| {
-        let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
-        Error::new(ErrorKind::NotFound, format!("the lease has no service `{name}`"))
-            .hint(format!("its services: {}", names.join(", ")))
-    })
-}
-
-/// All processors of a service, and a share of its memory and disk.
-fn size_of(resources: &ServiceResources, percent: u8) -> Result<Size> {
-    let share = |all: u32| (u64::from(all) * u64::from(percent) / 100) as u32;
-    let cores = Size { cores_tenths: (resources.cpu / 100).max(1), ..Size::default() };
-    let memory = share(resources.memory).saturating_sub(cores.overhead_mib());
-    if memory < MIN_MEMORY {
-        let needed = (cores.overhead_mib() + MIN_MEMORY) * 100 / u32::from(percent) + 1;
-        let why = format!("the service has {} MiB of memory, and the test needs {needed}", resources.memory);
-        return Err(Error::new(ErrorKind::Usage, why).hint("let it use more: --percent 90"));
-    }
-    // The copied program needs some of it as well.
-    let disk = share(resources.ephemeral).saturating_sub(runner::MAX_PROGRAM_MIB).min(MAX_DISK);
-    Ok(Size { memory_mib: memory, disk_mib: disk, ..cores }.within(TIME))
-}
-
-async fn prove(runner: &mut Runner, size: Size) -> Result<Proof, RunnerError> {
-    let puzzle = Puzzle { version: VERSION, seed: rand::random(), size };
-    let stream = &mut runner.stream;
-    let commitment = solve(stream, puzzle, TIME).await?;
-    // The second time, only the way there and back takes time.
-    let asked = Instant::now();
-    solve(stream, puzzle, TIME).await?;
-    ask_until_proven(stream, puzzle, &commitment, asked.elapsed()).await
-}
-
-/// `said` is what the program or the engine wrote to the standard error output.
-fn failure(error: &RunnerError, said: &str) -> Error {
-    let said = said.trim();
-    match error {
-        RunnerError::Refused(why) => Error::new(ErrorKind::Workload, format!("the service has no proof: {why}")),
-        _ if said.is_empty() => Error::new(ErrorKind::Provider, format!("the test ended early: {error}")),
-        _ => Error::new(ErrorKind::Provider, format!("the test ended early: {said}"))
-            .hint("the image must have a folder /tmp from which programs can run, and the processor type of this machine"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn resources(cpu: u32, memory: u32, ephemeral: u32) -> ServiceResources {
-        ServiceResources { cpu, memory, ephemeral, gpu: None }
-    }
-
-    #[test]
-    fn a_share_of_memory_and_disk_is_used() {
-        let size = size_of(&resources(1_500, 1_024, 1_024), 50).unwrap();
-        assert_eq!((size.cores_tenths, size.memory_mib, size.disk_mib, size.gpus), (15, 446, 448, 0));
-        let size = size_of(&resources(50, 1_024, 100), 50).unwrap();
-        assert_eq!((size.cores_tenths, size.disk_mib), (1, 0));
-    }
-
-    #[test]
-    fn a_small_service_is_refused_with_what_it_needs() {
-        let failure = size_of(&resources(250, 64, 128), 50).unwrap_err();
-        assert_eq!(failure.message, "the service has 64 MiB of memory, and the test needs 163");
-        assert!(size_of(&resources(250, 163, 128), 50).is_ok());
-    }
+    Ok(Report { status: problem.kind as u8, ..Report::new(&checked, format!("asked for {asked}")) })
 }

@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 
 use futures::StreamExt as _;
-use iono_client::{Error, ErrorContext, ErrorKind, Lease, Result};
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{ShellInput, ShellOutput, ShellRequest, TtySize};
 use nix::sys::termios::{self, SetArg, Termios};
 use serde::Serialize;
@@ -32,7 +32,7 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     let lease = context.client().await?.lease(args.lease);
     let service = match &args.service {
         Some(service) => service.clone(),
-        None => only_service(&lease).await?,
+        None => lease.only_service().await?,
     };
     let command = if args.command.is_empty() { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
@@ -67,22 +67,6 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
         return Ok(Report { status, ..Report::new(&exited, "") });
     }
     Ok(Report::streamed(status))
-}
-
-/// The lease's only service.
-pub(crate) async fn only_service(lease: &Lease) -> Result<String> {
-    let services = lease.services().await?;
-    let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
-    match names.as_slice() {
-        [only] => Ok((*only).to_owned()),
-        [] => Err(Error::new(ErrorKind::NotFound, format!("lease {} runs no service yet", lease.id()))
-            .hint("`iono status` shows what it is doing")),
-        several => Err(Error::new(
-            ErrorKind::Usage,
-            format!("lease {} has several services: {}", lease.id(), several.join(", ")),
-        )
-        .hint("say which with --service")),
-    }
 }
 
 /// Output kept for `--json`.
@@ -122,11 +106,7 @@ fn write_err(bytes: &[u8]) {
 }
 
 /// Forwards stdin and, with a terminal, changes of its size, until the command ends.
-pub(crate) async fn forward_input(
-    input: mpsc::Sender<ShellInput>,
-    mut stdin: impl AsyncRead + Unpin,
-    tty: bool,
-) {
+async fn forward_input(input: mpsc::Sender<ShellInput>, mut stdin: impl AsyncRead + Unpin, tty: bool) {
     let mut resized = if tty { signal(SignalKind::window_change()).ok() } else { None };
     let mut buffer = vec![0; INPUT_CHUNK_SIZE];
     let mut has_ended = false;

@@ -98,6 +98,10 @@ pub enum Event {
     ToppingUp { wallet: u64, amount: Amount },
     /// The faucet has paid for gas.
     EtherGiven { account: Address },
+    /// The program of a check is copied into a service.
+    CopyingRunner,
+    /// The service solves the puzzle of a check.
+    Filling { asked: String },
     /// A followed stream has lost its provider.
     Reconnecting,
     /// A followed log ends with its lease.
@@ -141,6 +145,8 @@ impl Event {
             | Self::Resolving
             | Self::Confirming { .. }
             | Self::SendingManifest
+            | Self::CopyingRunner
+            | Self::Filling { .. }
             | Self::Starting { .. } => Level::Waiting,
             Self::Ordered { .. }
             | Self::Matched { .. }
@@ -179,6 +185,8 @@ impl fmt::Display for Event {
                 to.symbol
             ),
             Self::NoEligibleProvider => write!(f, "no registered provider can take this order now"),
+            Self::CopyingRunner => write!(f, "copying the program"),
+            Self::Filling { asked } => write!(f, "filling {asked}"),
             Self::AskingPrices => write!(f, "asking the providers for their prices"),
             Self::AskingReasons => write!(f, "asking the providers that did not bid"),
             Self::AskingStatus => write!(f, "asking the providers"),

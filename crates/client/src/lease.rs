@@ -1,6 +1,7 @@
 //! Leases: status, logs, shell, files, update, extension and close.
 
 mod archive;
+mod check;
 mod copy;
 pub(crate) mod endpoints;
 mod list;
@@ -25,6 +26,7 @@ pub use iono_lease_api::{
 };
 use serde::Serialize;
 
+pub use self::check::{CheckOptions, Checked};
 pub use self::copy::{Downloaded, Uploaded};
 pub use self::endpoints::PublicPort;
 pub use self::list::{LeaseList, LeaseSummary, ServiceSummary};
@@ -33,7 +35,7 @@ pub use self::payment::{Closed, Extended, Rated};
 pub use self::status::{LeaseDetails, OrderDetails, Status};
 pub use self::update::{Change, Updated};
 use crate::client::Client;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::remote::{Permission, RemoteContext, RemoteLease};
 
@@ -74,6 +76,22 @@ impl Lease {
         let remote = self.connect(Permission::Read).await?;
         let status = remote.api.status(remote.lease).await;
         Ok(status.or_remote("the provider does not say which services there are")?.services)
+    }
+
+    /// The name of its service; an error unless it has exactly one.
+    pub async fn only_service(&self) -> Result<String> {
+        let services = self.services().await?;
+        let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+        match names.as_slice() {
+            [only] => Ok((*only).to_owned()),
+            [] => Err(Error::new(ErrorKind::NotFound, format!("lease {} runs no service yet", self.id))
+                .hint("`iono status` shows what it is doing")),
+            several => Err(Error::new(
+                ErrorKind::Usage,
+                format!("lease {} has several services: {}", self.id, several.join(", ")),
+            )
+            .hint("say which with --service")),
+        }
     }
 
     /// Starts a command in a service.

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use iono_client::{Error, ErrorContext, ErrorKind, Lease, Result};
-use iono_lease_api::{FilePath, ShellOutput, ShellRequest, ShellSession};
-use tokio::io::{AsyncWriteExt as _, BufReader, DuplexStream};
+use iono_lease_api::{FilePath, ShellInput, ShellOutput, ShellRequest, ShellSession};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream, ReadHalf};
+use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::commands::shell::forward_input;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::lease::Lease;
 
 const PROGRAM: &str = "slark-runner";
 /// MiB that the program and its libraries need at most.
@@ -19,6 +20,8 @@ const FOLDER: &str = "/tmp";
 /// For removing its files at the end.
 const END_TIMEOUT: Duration = Duration::from_secs(20);
 const PIPE_SIZE: usize = 64 << 10;
+/// Bytes of input in one message.
+const INPUT_SIZE: usize = 16 << 10;
 /// Bytes of error output that are kept.
 const MAX_ERRORS: usize = 1_000;
 
@@ -67,7 +70,7 @@ fn find() -> Result<PathBuf> {
         return Ok(program);
     }
     Err(Error::new(ErrorKind::Setup, format!("there is no {}", program.display()))
-        .hint("install the package ionosphere-slark-runner, or put that program beside iono"))
+        .hint("install the package ionosphere-slark-runner, or put that program beside this one"))
 }
 
 /// Copies a program and its libraries to a folder, and returns the libraries' names.
@@ -95,7 +98,7 @@ fn command(folder: &str, libraries: &[String]) -> Vec<String> {
 /// Connects a command with a stream, until it ends. Returns its error output.
 async fn forward(mut session: ShellSession<Error>, stream: DuplexStream) -> String {
     let (reader, mut writer) = tokio::io::split(stream);
-    let input = tokio::spawn(forward_input(session.input, reader, false));
+    let input = tokio::spawn(forward_input(session.input, reader));
     let mut errors = String::new();
     while let Some(output) = session.output.next().await {
         match output {
@@ -118,6 +121,17 @@ async fn forward(mut session: ShellSession<Error>, stream: DuplexStream) -> Stri
     // The reader sees the end; if it has gone, nobody waits.
     let _ = writer.shutdown().await;
     errors
+}
+
+async fn forward_input(input: mpsc::Sender<ShellInput>, mut reader: ReadHalf<DuplexStream>) {
+    let mut buffer = vec![0; INPUT_SIZE];
+    while let Ok(count @ 1..) = reader.read(&mut buffer).await {
+        if input.send(ShellInput::Stdin(buffer[..count].to_vec().into())).await.is_err() {
+            return;
+        }
+    }
+    // An error means that the command has ended.
+    let _ = input.send(ShellInput::Eof).await;
 }
 
 #[cfg(test)]

@@ -1,0 +1,186 @@
+//! Has a service solve a puzzle that needs the resources of its lease, as Slark operators ask providers (SB-3). An
+//! ordinary lease shows whether a provider serves its tenants as it serves the operators.
+
+mod runner;
+
+use std::time::{Duration, Instant};
+
+use iono_lease_api::SaltedManifest;
+use iono_manifest::{Service, ServiceResources};
+use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
+use iono_puzzle_client::{Proof, RunnerError, ask_until_proven, solve};
+use serde::Serialize;
+
+use self::runner::Runner;
+use super::Lease;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::leases::existing_lease;
+
+/// Time for solving the puzzle. Its size fits to it.
+const TIME: Duration = Duration::from_secs(120);
+/// MiB of disk at most, as in the challenges of providers.
+const MAX_DISK: u32 = 4_096;
+/// MiB of memory that show something.
+const MIN_MEMORY: u32 = 16;
+/// Largest share of memory and disk that a check may use.
+const MAX_PERCENT: u8 = 95;
+
+/// What [`Lease::check`] tests.
+#[derive(Debug, Clone)]
+pub struct CheckOptions {
+    /// The service; may be left out when there is one.
+    pub service: Option<String>,
+    /// Which replica.
+    pub replica: u32,
+    /// Share of the memory and disk that the test may use, from 1 to 95; 50 by default.
+    pub percent: u8,
+}
+
+impl Default for CheckOptions {
+    fn default() -> Self {
+        Self { service: None, replica: 0, percent: 50 }
+    }
+}
+
+/// Which resources a replica has proven.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct Checked {
+    /// The lease's number.
+    pub lease: u64,
+    /// The service.
+    pub service: String,
+    /// Its replica.
+    pub replica: u32,
+    /// The provider's number.
+    pub provider: u32,
+    /// What was asked for.
+    pub size: Size,
+    /// Resources that it has, such as `cpu`.
+    pub proven: Vec<&'static str>,
+    /// Resources that it lacks.
+    pub missing: Vec<&'static str>,
+    /// Time of the answer.
+    pub answered_ms: u128,
+    /// What the answer proves.
+    pub findings: Findings,
+}
+
+impl Checked {
+    /// What was asked for, in words.
+    pub fn asked(&self) -> String {
+        describe(self.size)
+    }
+}
+
+impl Lease {
+    /// Copies the program `slark-runner` from the folder of this program into a service, and has it solve a puzzle.
+    /// The service should be idle: what it uses itself seems to be missing.
+    pub async fn check(&self, options: &CheckOptions) -> Result<Checked> {
+        let CheckOptions { service, replica, percent } = options.clone();
+        if !(1..=MAX_PERCENT).contains(&percent) {
+            let why = format!("a check can use 1 to {MAX_PERCENT} percent, not {percent}");
+            return Err(Error::new(ErrorKind::Usage, why));
+        }
+        let provider = existing_lease(self.client.chain(), self.id).await?.provider;
+        let service = match service {
+            Some(service) => service,
+            None => self.only_service().await?,
+        };
+        let manifest = self.provider_manifest().await?;
+        let size = size_of(find(&manifest, &service)?, percent)?;
+
+        self.client.emit(Event::CopyingRunner);
+        let mut runner = Runner::start(self, &service, replica).await?;
+        self.client.emit(Event::Filling { asked: describe(size) });
+        let proven = prove(&mut runner, size).await;
+        let said = runner.finish().await;
+        let Proof { findings, missing, response } = proven.map_err(|error| failure(&error, &said))?;
+        Ok(Checked {
+            lease: self.id,
+            service,
+            replica,
+            provider,
+            size,
+            proven: resource::names(size.resources() & !missing),
+            missing: resource::names(missing),
+            answered_ms: response.as_millis(),
+            findings,
+        })
+    }
+}
+
+fn describe(size: Size) -> String {
+    let cores = f64::from(size.cores_tenths) / 10.0;
+    format!("{cores} cores, {} MiB of memory and {} MiB of disk", size.memory_mib, size.disk_mib)
+}
+
+fn find<'a>(manifest: &'a SaltedManifest, name: &str) -> Result<&'a ServiceResources> {
+    let services: &[Service] = &manifest.manifest().services;
+    services.iter().find(|service| service.name == name).map(|service| &service.resources).ok_or_else(|| {
+        let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+        Error::new(ErrorKind::NotFound, format!("the lease has no service `{name}`"))
+            .hint(format!("its services: {}", names.join(", ")))
+    })
+}
+
+/// All processors of a service, and a share of its memory and disk.
+fn size_of(resources: &ServiceResources, percent: u8) -> Result<Size> {
+    let share = |all: u32| (u64::from(all) * u64::from(percent) / 100) as u32;
+    let cores = Size { cores_tenths: (resources.cpu / 100).max(1), ..Size::default() };
+    let memory = share(resources.memory).saturating_sub(cores.overhead_mib());
+    if memory < MIN_MEMORY {
+        let needed = (cores.overhead_mib() + MIN_MEMORY) * 100 / u32::from(percent) + 1;
+        let why = format!("the service has {} MiB of memory, and the test needs {needed}", resources.memory);
+        return Err(Error::new(ErrorKind::Usage, why).hint("let it use more: --percent 90"));
+    }
+    // The copied program needs some of it as well.
+    let disk = share(resources.ephemeral).saturating_sub(runner::MAX_PROGRAM_MIB).min(MAX_DISK);
+    Ok(Size { memory_mib: memory, disk_mib: disk, ..cores }.within(TIME))
+}
+
+async fn prove(runner: &mut Runner, size: Size) -> Result<Proof, RunnerError> {
+    let puzzle = Puzzle { version: VERSION, seed: rand::random(), size };
+    let stream = &mut runner.stream;
+    let commitment = solve(stream, puzzle, TIME).await?;
+    // The second time, only the way there and back takes time.
+    let asked = Instant::now();
+    solve(stream, puzzle, TIME).await?;
+    ask_until_proven(stream, puzzle, &commitment, asked.elapsed()).await
+}
+
+/// `said` is what the program or the engine wrote to the standard error output.
+fn failure(error: &RunnerError, said: &str) -> Error {
+    let said = said.trim();
+    match error {
+        RunnerError::Refused(why) => Error::new(ErrorKind::Workload, format!("the service has no proof: {why}")),
+        _ if said.is_empty() => Error::new(ErrorKind::Provider, format!("the test ended early: {error}")),
+        _ => Error::new(ErrorKind::Provider, format!("the test ended early: {said}"))
+            .hint("the image must have a folder /tmp from which programs can run, and the processor type of this machine"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn resources(cpu: u32, memory: u32, ephemeral: u32) -> ServiceResources {
+        ServiceResources { cpu, memory, ephemeral, gpu: None }
+    }
+
+    #[test]
+    fn a_share_of_memory_and_disk_is_used() {
+        let size = size_of(&resources(1_500, 1_024, 1_024), 50).unwrap();
+        assert_eq!((size.cores_tenths, size.memory_mib, size.disk_mib, size.gpus), (15, 446, 448, 0));
+        let size = size_of(&resources(50, 1_024, 100), 50).unwrap();
+        assert_eq!((size.cores_tenths, size.disk_mib), (1, 0));
+    }
+
+    #[test]
+    fn a_small_service_is_refused_with_what_it_needs() {
+        let failure = size_of(&resources(250, 64, 128), 50).unwrap_err();
+        assert_eq!(failure.message, "the service has 64 MiB of memory, and the test needs 163");
+        assert!(size_of(&resources(250, 163, 128), 50).is_ok());
+    }
+}
