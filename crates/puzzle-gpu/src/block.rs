@@ -11,10 +11,9 @@ pub(crate) type Key = [u8; 32];
 pub(crate) struct Block(pub(crate) [Row; 4]);
 
 /// What a key's blocks are for.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) enum Stream {
     /// Factors of the columns.
-    #[default]
     Columns,
     /// Factors of the rows.
     Rows,

@@ -19,11 +19,16 @@ impl Digest {
         Self(bytes)
     }
 
-    /// The root of a tree in which this is leaf number `leaf`.
-    pub(crate) fn root(self, leaf: u32, siblings: &[Self]) -> Self {
-        siblings.iter().enumerate().fold(self, |digest, (level, sibling)| {
-            let pair = if leaf >> level & 1 == 0 { [digest.0, sibling.0] } else { [sibling.0, digest.0] };
-            Self::of(pair.as_flattened())
+    /// The node above two others.
+    pub(crate) fn above(left: Self, right: Self) -> Self {
+        Self::of([left.0, right.0].as_flattened())
+    }
+
+    /// The root of a tree of at most 64 levels in which this is leaf number `leaf`.
+    pub(crate) fn root(self, leaf: u64, siblings: &[Self]) -> Self {
+        siblings.iter().enumerate().fold(self, |digest, (level, sibling)| match leaf >> level & 1 {
+            0 => Self::above(digest, *sibling),
+            _ => Self::above(*sibling, digest),
         })
     }
 }

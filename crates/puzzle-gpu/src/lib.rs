@@ -1,60 +1,28 @@
-//! Proofs that a machine has the graphics cards that it registered (SP-41): their processors and their memory.
+//! Measures graphics cards with proofs (SP-41): how fast they multiply, and how fast they read their memory.
 //!
-//! A card solves its [`Puzzle`] and publishes the [`Commitment`]. Then it gets a fresh nonce, and [`verify`]
-//! checks its [`Answer`] on any processor. The time until the answer counts: a card that has not stored the whole
-//! memory can answer too, but much later. All numbers are integers, so cards of all vendors compute the same.
+//! 1. A card fills its memory with the content that its [`Puzzle`] determines.
+//! 2. It gets a nonce, multiplies matrices for some seconds, and sends a [`Commitment`] to the products.
+//! 3. It gets a second nonce, walks through its memory for some seconds, and commits to the ends of the walks.
+//! 4. A third nonce chooses the rows and walks of its [`Opening`].
+//!
+//! [`verify`] checks them on any processor, and divides the work by the time that the verifier has measured. All
+//! numbers are integers, so cards of all vendors compute the same.
 
 mod block;
+pub mod client;
 mod digest;
 mod hexadecimal;
 mod memory;
 mod products;
+mod protocol;
 #[cfg(feature = "prove")]
 mod prove;
 mod puzzle;
+mod verify;
 
 pub use digest::Digest;
+pub use protocol::{CardInfo, RUNNER_PORT};
 #[cfg(feature = "prove")]
-pub use prove::{Card, CardId, CardKind, ProveError, Solver, Speed};
-pub use puzzle::{Answer, Commitment, OpenedRow, Puzzle};
-
-/// Why an answer proves nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    /// Commitment or answer have another form than the puzzle asks for.
-    #[error("the number of {0} is not what the puzzle asks for")]
-    WrongLength(&'static str),
-    /// The card computed wrongly, or solved another puzzle.
-    #[error("the products of row {row} in round {round} are wrong")]
-    WrongProducts {
-        /// The round.
-        round: u32,
-        /// The row in it.
-        row: u32,
-    },
-    /// The row is right, but was computed after the commitment.
-    #[error("the commitment does not contain row {row} of round {round}")]
-    NotCommitted {
-        /// The round.
-        round: u32,
-        /// The row in it.
-        row: u32,
-    },
-    /// The memory has another content.
-    #[error("walk {0} through the memory ends elsewhere")]
-    WrongWalk(u32),
-}
-
-/// Verifies an answer for a nonce that the card got after it had published its commitment.
-///
-/// # Errors
-/// [`Refusal`] when the answer proves nothing.
-pub fn verify(
-    puzzle: &Puzzle,
-    commitment: &Commitment,
-    nonce: [u8; 32],
-    answer: &Answer,
-) -> Result<(), Refusal> {
-    products::verify(puzzle, commitment, &nonce, &answer.rows)?;
-    memory::verify(puzzle, &nonce, answer)
-}
+pub use prove::{ProveError, Prover, serve};
+pub use puzzle::{Commitment, OpenedRow, Opening, PHASE_TIME, Phase, Puzzle, VERSION};
+pub use verify::{Refusal, Speed, TimedWork, verify};

@@ -7,7 +7,8 @@
 
 use crate::block::{Block, Key, Stream};
 use crate::digest::Digest;
-use crate::{Answer, Puzzle, Refusal};
+use crate::puzzle::numbered;
+use crate::{Phase, Puzzle, TimedWork};
 
 /// Blocks of a chunk: 16 KiB.
 pub(crate) const CHUNK_BLOCKS: u32 = 256;
@@ -16,45 +17,27 @@ const CHUNKS_OF_MIB: u32 = (1 << 20) / (CHUNK_BLOCKS * 64);
 pub(crate) const REWRITES: u32 = 2;
 /// Reads of a walk.
 pub(crate) const READS: u32 = 32;
-/// Walks that are verified. Who has some of them right can change the others until the root chooses none of these:
-/// with this number, it takes too long unless a third is right.
-const SAMPLES: usize = 16;
-const MAX_WALKS: u32 = 1 << 20;
 
 impl Puzzle {
     /// Chunks of the memory.
     pub(crate) fn chunks(&self) -> u32 {
         self.memory_mib * CHUNKS_OF_MIB
     }
-
-    /// Number of walks: a power of two, at most one for each chunk.
-    pub(crate) fn walks(&self) -> u32 {
-        1 << self.chunks().min(MAX_WALKS).ilog2()
-    }
-
-    /// The walks that a root chooses.
-    pub(crate) fn chosen_walks(&self, root: &Digest) -> [u32; SAMPLES] {
-        Block::seeded(&root.0, Stream::Samples, 0, 0).words().map(|word| word % self.walks())
-    }
 }
 
-/// Verifies the chosen walks.
-pub(crate) fn verify(puzzle: &Puzzle, nonce: &Key, answer: &Answer) -> Result<(), Refusal> {
-    let levels = puzzle.walks().ilog2() as usize;
-    if answer.ends.len() != SAMPLES || answer.ends.iter().any(|siblings| siblings.len() != levels) {
-        return Err(Refusal::WrongLength("walks"));
-    }
-    for (walk, siblings) in puzzle.chosen_walks(&answer.walks).into_iter().zip(&answer.ends) {
-        if end_of_walk(puzzle, nonce, walk).root(walk, siblings) != answer.walks {
-            return Err(Refusal::WrongWalk(walk));
-        }
-    }
-    Ok(())
+/// The number of opened walks whose ends are not in the commitment.
+pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, walks: &[Vec<Digest>]) -> usize {
+    let key = puzzle.key_of(Phase::Walks, &work.nonce);
+    let is_right = |(round, walk): (u32, u32), siblings: &[Digest]| {
+        work.commitment.contains((round, walk), end_of_walk(puzzle, &numbered(&key, round), walk), siblings)
+    };
+    let chosen = work.commitment.chosen(puzzle, Phase::Walks, nonce);
+    chosen.into_iter().zip(walks).filter(|(place, siblings)| !is_right(*place, siblings)).count()
 }
 
 /// Makes all chunks that a walk reads.
-fn end_of_walk(puzzle: &Puzzle, nonce: &Key, walk: u32) -> Digest {
-    let mut state = Block::seeded(nonce, Stream::Walks, walk, 0);
+fn end_of_walk(puzzle: &Puzzle, key: &Key, walk: u32) -> Digest {
+    let mut state = Block::seeded(key, Stream::Walks, walk, 0);
     for _ in 0..READS {
         let [chunk, block, ..] = *state.words();
         let chunk = fill_chunk(&puzzle.seed, chunk % puzzle.chunks());

@@ -1,63 +1,32 @@
 //! The puzzle for a card's processors: products of seeded matrices of 8-bit numbers, exact in 32 bits.
 //!
-//! All rounds multiply with the same columns. The rows of a round are made from the root over the products of the
-//! round before, so no round can start early. Freivalds' method verifies a row: instead of multiplying it with all
-//! columns, the verifier multiplies it once with their combination by a secret vector.
+//! All rounds multiply other rows with the same columns. Freivalds' method verifies a row: instead of multiplying it
+//! with all columns, the verifier multiplies it once with their combination by a secret vector.
 
 use crate::block::{Block, Key, Stream};
 use crate::digest::Digest;
-use crate::puzzle::{COLUMNS, FACTORS};
-use crate::{Commitment, OpenedRow, Puzzle, Refusal};
+use crate::puzzle::numbered;
+use crate::{OpenedRow, Phase, Puzzle, TimedWork};
 
-/// Rows that a nonce chooses.
-pub(crate) const SAMPLES: usize = 8;
+/// Factors of a row and of a column.
+pub(crate) const FACTORS: u32 = 4_096;
+/// Columns, and so products of a row.
+pub(crate) const COLUMNS: u32 = 256;
 
-impl Puzzle {
-    /// The rows that a nonce chooses, each with its round.
-    pub(crate) fn chosen_rows(&self, nonce: &Key) -> [(u32, u32); SAMPLES] {
-        let block = Block::seeded(nonce, Stream::Samples, 0, 0);
-        let (pairs, _) = block.words().as_chunks();
-        std::array::from_fn(|at| {
-            let [round, row] = pairs[at];
-            (round % self.rounds, row % self.rows)
-        })
-    }
-
-    /// The key of the rows' factors in a round.
-    pub(crate) fn key_of_round(&self, commitment: &[Digest], round: u32) -> Key {
-        (round as usize).checked_sub(1).map_or(self.seed, |last| commitment[last].0)
-    }
-}
-
-/// Verifies the opened rows.
-pub(crate) fn verify(
-    puzzle: &Puzzle,
-    Commitment { rounds }: &Commitment,
-    nonce: &Key,
-    rows: &[OpenedRow],
-) -> Result<(), Refusal> {
-    if rounds.len() != puzzle.rounds as usize {
-        return Err(Refusal::WrongLength("rounds"));
-    }
-    let complete = |row: &OpenedRow| {
-        row.products.len() == 4 * COLUMNS as usize && row.siblings.len() == puzzle.rows.ilog2() as usize
-    };
-    if rows.len() != SAMPLES || !rows.iter().all(complete) {
-        return Err(Refusal::WrongLength("rows"));
-    }
+/// The number of opened rows that are wrong, or not in the commitment.
+pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, rows: &[OpenedRow]) -> usize {
+    let key = puzzle.key_of(Phase::Products, &work.nonce);
     let secret: [u64; COLUMNS as usize] = rand::random();
-    let combined = combine_columns(&puzzle.seed, &secret);
-    for ((round, row), opened) in puzzle.chosen_rows(nonce).into_iter().zip(rows) {
-        let factors = factors(&puzzle.key_of_round(rounds, round), Stream::Rows, row);
+    let combined = combine_columns(&key, &secret);
+    let is_right = |(round, row): (u32, u32), opened: &OpenedRow| {
+        let factors = factors(&numbered(&key, round), Stream::Rows, row);
         let products = opened.products.as_chunks().0.iter().map(|bytes| i32::from_be_bytes(*bytes));
-        if dot(factors.into_iter().map(i32::from), &combined) != dot(products, &secret) {
-            return Err(Refusal::WrongProducts { round, row });
-        }
-        if Digest::of(&opened.products).root(row, &opened.siblings) != rounds[round as usize] {
-            return Err(Refusal::NotCommitted { round, row });
-        }
-    }
-    Ok(())
+        opened.products.len() == 4 * COLUMNS as usize
+            && dot(factors.into_iter().map(i32::from), &combined) == dot(products, &secret)
+            && work.commitment.contains((round, row), Digest::of(&opened.products), &opened.siblings)
+    };
+    let chosen = work.commitment.chosen(puzzle, Phase::Products, nonce);
+    chosen.into_iter().zip(rows).filter(|(place, opened)| !is_right(*place, opened)).count()
 }
 
 /// The factors of a row or column.
@@ -73,10 +42,10 @@ fn factors(key: &Key, stream: Stream, number: u32) -> [i8; FACTORS as usize] {
 }
 
 /// The sum of all columns, each multiplied by its number of the secret vector.
-fn combine_columns(seed: &Key, secret: &[u64]) -> Vec<u64> {
+fn combine_columns(key: &Key, secret: &[u64]) -> Vec<u64> {
     let mut combined = vec![0; FACTORS as usize];
     for (column, by) in (0..).zip(secret) {
-        for (sum, factor) in combined.iter_mut().zip(factors(seed, Stream::Columns, column)) {
+        for (sum, factor) in combined.iter_mut().zip(factors(key, Stream::Columns, column)) {
             *sum = by.wrapping_mul(extend(factor.into())).wrapping_add(*sum);
         }
     }

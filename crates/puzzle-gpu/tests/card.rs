@@ -1,165 +1,136 @@
-//! A card proves what it has. Here it is Mesa's software device.
+//! A card proves its speeds. Here it is PoCL, which runs the kernels on the processor.
 #![cfg(feature = "prove")]
 #![allow(clippy::unwrap_used)]
 
-use std::process::Command;
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use iono_puzzle_gpu::{
-    Answer, Card, CardId, CardKind, Commitment, Digest, ProveError, Puzzle, Refusal, Solver, verify,
-};
-use proptest::prelude::*;
+use iono_puzzle_gpu::client::{CardTask, RemoteCard, RunnerError};
+use iono_puzzle_gpu::{Opening, Phase, ProveError, Prover, Puzzle, Refusal, Speed, TimedWork, serve, verify};
 
-const TIME: Duration = Duration::from_secs(120);
-
-fn card() -> Card {
-    let cards = Card::all().expect("the packages libvulkan1 and mesa-vulkan-drivers are installed");
-    cards.into_iter().find(|card| card.kind == CardKind::Software).expect("Mesa's software device is there")
-}
+const SEED: [u8; 32] = [1; 32];
+const CARD_MIB: u64 = 10;
 
 #[derive(Clone)]
 struct Proof {
     puzzle: Puzzle,
-    commitment: Commitment,
+    products: TimedWork,
+    walks: TimedWork,
     nonce: [u8; 32],
-    answer: Answer,
+    opening: Opening,
 }
 
 impl Proof {
-    fn verify(&self) -> Result<(), Refusal> {
-        verify(&self.puzzle, &self.commitment, self.nonce, &self.answer)
+    /// The verifier counts two seconds for each phase.
+    fn of(puzzle: Puzzle, time: Duration) -> Self {
+        let mut prover = Prover::fill(0, puzzle).expect("the package pocl-opencl-icd is installed");
+        let [products, walks] =
+            [(Phase::Products, [2; 32]), (Phase::Walks, [3; 32])].map(|(phase, nonce)| {
+                let commitment = prover.work(phase, nonce, time).unwrap();
+                TimedWork { nonce, commitment, time: Duration::from_secs(2) }
+            });
+        Self { puzzle, products, walks, nonce: [4; 32], opening: prover.open([4; 32]).unwrap() }
     }
-}
 
-static PROOF: LazyLock<Proof> = LazyLock::new(|| {
-    let (puzzle, nonce) = (Puzzle::new([1; 32], 2).with_work(128, 2), [2; 32]);
-    let solver = Solver::solve(&card(), &puzzle, TIME).unwrap();
-    Proof { puzzle, commitment: solver.commitment().clone(), nonce, answer: solver.answer(nonce).unwrap() }
-});
-
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4))]
-
-    #[test]
-    fn a_processor_verifies_what_the_card_computes(
-        seed: [u8; 32], nonces: [[u8; 32]; 2], mib in 1_u32..6, rows in 1_u32..257, rounds in 1_u32..4,
-    ) {
-        let puzzle = Puzzle::new(seed, mib).with_work(rows, rounds);
-        let solver = Solver::solve(&card(), &puzzle, TIME).unwrap();
-        for nonce in nonces {
-            let answer = solver.answer(nonce).unwrap();
-            prop_assert_eq!(verify(&puzzle, solver.commitment(), nonce, &answer), Ok(()));
-        }
-    }
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(40))]
-
-    #[test]
-    fn a_changed_bit_is_refused(part: prop::sample::Index, byte: prop::sample::Index, bit in 0..8) {
-        let mut proof = PROOF.clone();
-        let Answer { rows, walks, ends } = &mut proof.answer;
-        let mut parts = vec![&mut walks.0[..]];
-        parts.extend(ends.iter_mut().flatten().map(|digest| &mut digest.0[..]));
-        for row in rows {
-            parts.push(&mut row.products);
-            parts.extend(row.siblings.iter_mut().map(|digest| &mut digest.0[..]));
-        }
-        let part = part.index(parts.len());
-        *byte.get_mut(&mut *parts[part]) ^= 1_u8 << bit;
-        prop_assert!(proof.verify().is_err());
-    }
-}
-
-#[test]
-fn a_proof_is_for_one_puzzle_one_commitment_and_one_nonce() {
-    assert_eq!(PROOF.verify(), Ok(()));
-    let other_seed = Proof { puzzle: Puzzle::new([3; 32], 2).with_work(128, 2), ..PROOF.clone() };
-    assert!(matches!(other_seed.verify(), Err(Refusal::WrongProducts { .. })));
-    let other_nonce = Proof { nonce: [3; 32], ..PROOF.clone() };
-    assert!(matches!(other_nonce.verify(), Err(Refusal::WrongProducts { .. })));
-    let other_size = Proof { puzzle: Puzzle::new([1; 32], 3).with_work(128, 2), ..PROOF.clone() };
-    assert!(matches!(other_size.verify(), Err(Refusal::WrongWalk(_))));
-
-    let mut late = PROOF.clone();
-    late.commitment.rounds[1] = Digest([0; 32]);
-    assert!(matches!(late.verify(), Err(Refusal::NotCommitted { round: 1, .. })));
-}
-
-#[test]
-fn incomplete_proofs_are_refused() {
-    let refusal = |change: fn(&mut Proof)| {
-        let mut proof = PROOF.clone();
+    fn verify_after(&self, change: impl FnOnce(&mut Self)) -> Result<Speed, Refusal> {
+        let mut proof = self.clone();
         change(&mut proof);
-        proof.verify()
+        verify(&proof.puzzle, &proof.products, &proof.walks, proof.nonce, &proof.opening)
+    }
+}
+
+#[test]
+fn speed_is_proven_work_by_the_verifiers_time() {
+    let proof = Proof::of(Puzzle::of_card(SEED, 0, CARD_MIB), Duration::from_millis(200));
+    assert_eq!(proof.puzzle.memory_mib(), 8);
+    let done = |work: &TimedWork| u64::from(work.commitment.size) * u64::from(work.commitment.rounds);
+    let all = Speed { products: done(&proof.products) * 4_096 * 256 / 2, steps: done(&proof.walks) * 32 / 2 };
+    assert_eq!(proof.verify_after(|_| {}), Ok(all));
+
+    let two_wrong = |proof: &mut Proof| {
+        proof.opening.rows[5].products[1_000] ^= 1;
+        proof.opening.walks[31][0].0[0] ^= 1;
     };
-    for change in [
-        (|proof| proof.commitment.rounds.truncate(1)) as fn(&mut Proof),
-        |proof| proof.answer.rows.truncate(7),
-        |proof| proof.answer.rows[7].products.truncate(1_020),
-        |proof| proof.answer.rows[7].siblings.truncate(6),
-        |proof| proof.answer.ends.truncate(15),
-        |proof| proof.answer.ends[15].truncate(6),
-    ] {
-        assert!(matches!(refusal(change), Err(Refusal::WrongLength(_))));
-    }
+    let lower = Speed { products: all.products * 31 / 32, steps: all.steps * 31 / 32 };
+    assert_eq!(proof.verify_after(two_wrong), Ok(lower));
+    let three_wrong = |proof: &mut Proof| {
+        two_wrong(proof);
+        proof.opening.rows[0].siblings[2].0[9] ^= 4;
+    };
+    assert_eq!(proof.verify_after(three_wrong), Err(Refusal::WrongProofs { rows: 2, walks: 1 }));
 }
 
 #[test]
-fn a_card_needs_enough_memory_and_time() {
-    let card = card();
-    let all = Puzzle::new([1; 32], u32::try_from(card.memory_mib).unwrap());
-    let error = Solver::solve(&card, &all, TIME).unwrap_err();
-    assert!(matches!(error, ProveError::TooLittleMemory { .. }), "{error}");
-    let error = Solver::solve(&card, &PROOF.puzzle, Duration::ZERO).unwrap_err();
-    assert!(matches!(error, ProveError::TooLate), "{error}");
-}
-
-#[test]
-fn cards_are_found_by_their_ids() {
-    let card = card();
-    for id in [card.number.to_string(), card.uuid.to_string(), format!("GPU-{}", card.uuid)] {
-        assert_eq!(Card::find(&id.parse().unwrap()).unwrap().uuid, card.uuid);
-    }
-    let error = Card::find(&"00000000:0A:00.0".parse().unwrap()).unwrap_err().to_string();
-    assert!(error.contains("no card 0000:0a:00.0") && error.contains(&card.name), "{error}");
-    for text in ["", "-1", "GPU-1", "0000:01:00", "1:2:3.x"] {
-        assert!(matches!(text.parse::<CardId>(), Err(ProveError::InvalidId(_))), "{text}");
-    }
-}
-
-/// Runs itself again without drivers, since the loader reads the environment only once.
-#[test]
-fn a_machine_without_vulkan_says_what_to_install() {
-    const NAME: &str = "a_machine_without_vulkan_says_what_to_install";
-    const VARIABLE: &str = "VK_DRIVER_FILES";
-    if std::env::var_os(VARIABLE).is_some() {
-        let error = Card::all().unwrap_err();
-        assert!(matches!(error, ProveError::NoVulkan), "{error}");
-        return;
-    }
-    let test = std::env::current_exe().unwrap();
-    let output = Command::new(test)
-        .args(["--exact", NAME])
-        .env(VARIABLE, "/nonexistent")
-        .env("VK_ICD_FILENAMES", "/nonexistent")
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-}
-
-#[test]
-fn proofs_travel_as_json() {
-    let text = serde_json::to_string(&(&PROOF.commitment, &PROOF.answer)).unwrap();
+fn a_proof_is_for_one_card_its_memory_its_nonces_and_the_work_that_was_done() {
+    let proof = Proof::of(Puzzle::of_card(SEED, 0, CARD_MIB), Duration::ZERO);
+    let wrong = |change: fn(&mut Proof)| match proof.verify_after(change) {
+        Err(Refusal::WrongProofs { rows, walks }) => (rows, walks),
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(wrong(|proof| proof.puzzle = Puzzle::of_card(SEED, 1, CARD_MIB)), (32, 32), "another card");
     assert_eq!(
-        serde_json::from_str::<(Commitment, Answer)>(&text).unwrap(),
-        (PROOF.commitment.clone(), PROOF.answer.clone())
+        wrong(|proof| proof.puzzle = Puzzle::of_card(SEED, 0, 2 * CARD_MIB)),
+        (0, 32),
+        "half the memory"
     );
-    let unknown = r#"{"rounds": [], "more": 1}"#;
-    assert!(serde_json::from_str::<Commitment>(unknown).is_err());
-    for digest in ["0x00", "00", "0xzz"] {
-        assert!(serde_json::from_value::<Digest>(digest.into()).is_err());
+    assert_eq!(wrong(|proof| proof.products.nonce = [9; 32]), (32, 0), "products from before the nonce");
+    assert_eq!(wrong(|proof| proof.walks.nonce = [9; 32]), (0, 32), "walks from before the nonce");
+    let (rows, walks) = wrong(|proof| proof.nonce = [9; 32]);
+    assert!(rows > 25 && walks > 25, "rows and walks of the card's own choice");
+
+    // It claims a second round, whose place in the tree has no work.
+    let (rows, walks) = wrong(|proof| {
+        let (commitment, empty) = (&mut proof.products.commitment, iono_puzzle_gpu::Digest([0; 32]));
+        commitment.rounds = 2;
+        commitment.root.0 =
+            <sha2::Sha256 as sha2::Digest>::digest([commitment.root.0, empty.0].concat()).into();
+        proof.opening.rows.iter_mut().for_each(|row| row.siblings.push(empty));
+    });
+    assert!((8..=24).contains(&rows) && walks == 0, "{rows} rows, {walks} walks");
+
+    for change in [
+        (|proof| proof.products.commitment.rounds = 0) as fn(&mut Proof),
+        |proof| proof.products.commitment.size = 1 << 16,
+        |proof| proof.walks.commitment.size = 0,
+        |proof| proof.walks.commitment.size = 96,
+        |proof| proof.walks.commitment.rounds = u32::MAX,
+        |proof| proof.opening.rows.truncate(31),
+        |proof| proof.opening.walks.clear(),
+    ] {
+        assert!(matches!(proof.verify_after(change), Err(Refusal::WrongLength(_))));
     }
+    let long = |proof: &mut Proof| proof.opening.walks.iter_mut().for_each(|walk| *walk = vec![walk[0]; 70]);
+    assert_eq!(wrong(long), (0, 32));
+}
+
+#[test]
+fn a_card_must_be_there_and_have_the_memory() {
+    let error = Prover::fill(0, Puzzle::of_card(SEED, 0, u64::MAX)).unwrap_err();
+    assert!(matches!(error, ProveError::TooLittleMemory { .. }), "{error}");
+    let error = Prover::fill(300, Puzzle::of_card(SEED, 0, CARD_MIB)).unwrap_err();
+    assert!(matches!(error, ProveError::UnknownCard { number: 300, .. }), "{error}");
+}
+
+#[test]
+fn requests_out_of_order_of_another_version_or_too_long_are_refused() {
+    let open = format!(r#"{{"open":{{"nonce":"0x{}"}}}}"#, "0".repeat(64));
+    let requests =
+        format!("{open}\n{}\n{}\n{open}\n", r#"{"select":{"version":9,"card":0}}"#, "1".repeat(5_000));
+    let mut replies = Vec::new();
+    serve(requests.as_bytes(), &mut replies).unwrap();
+    let replies = String::from_utf8(replies).unwrap();
+    assert_eq!(replies.lines().count(), 3, "{replies}");
+    for (reply, part) in
+        replies.lines().zip(["fill the memory first", "version 1, not 9", "one line of JSON"])
+    {
+        assert!(reply.contains(part), "{reply}");
+    }
+}
+
+#[tokio::test]
+async fn a_driver_that_hangs_is_given_up() {
+    let (near, _far) = tokio::io::duplex(4_096);
+    let task =
+        CardTask { seed: SEED, card: 0, device: 0, memory_mib: None, timeout: Duration::from_millis(50) };
+    let error = RemoteCard::fill(tokio::io::BufReader::new(near), task).await.unwrap_err();
+    assert!(matches!(error, RunnerError::Late), "{error}");
 }

@@ -1,134 +1,119 @@
-//! Solves puzzles with a card, through Vulkan.
+//! Works on a puzzle with a card, through OpenCL 1.2. The system's library is loaded at run time.
 
 mod card;
 mod device;
 mod memory;
 mod products;
-mod tree;
-mod vulkan;
+mod rounds;
+mod serve;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-pub use card::{Card, CardId, CardKind};
+use card::Card;
 use device::Device;
 use memory::Memory;
-use parking_lot::Mutex;
+use opencl3::error_codes::{CL_MEM_OBJECT_ALLOCATION_FAILURE, ClError};
 use products::Products;
-use tree::Hashing;
+use rounds::Rounds;
+pub use serve::serve;
 
-use crate::{Answer, Commitment, Puzzle};
+use crate::{Commitment, OpenedRow, Opening, Phase, Puzzle};
 
-/// An answer takes milliseconds. A card that needs longer than this has failed.
-const MAX_ANSWER_TIME: Duration = Duration::from_secs(60);
-
-/// Why a card cannot solve a puzzle.
+/// Why a card cannot work on a puzzle.
 #[derive(Debug, thiserror::Error)]
 pub enum ProveError {
-    /// Vulkan or all drivers are missing.
+    /// OpenCL's loader or all drivers are missing.
     #[error(
-        "no Vulkan device was found: install libvulkan1 and the card's Vulkan driver; in a container, NVIDIA's driver \
-         also needs the capability `graphics`"
+        "no OpenCL device was found: install OpenCL's loader (ocl-icd-libopencl1) and the card's OpenCL driver; in \
+         a container, NVIDIA's driver needs the capability `compute`, and AMD's must be in the image"
     )]
-    NoVulkan,
-    /// No card has this id.
-    #[error("there is no card {id} here; cards: {found}")]
+    NoDriver,
+    /// There are fewer cards.
+    #[error("there is no card {number}, since OpenCL finds only {found}: see what `clinfo` lists")]
     UnknownCard {
-        /// What was asked for.
-        id: CardId,
-        /// The ids and names of all cards.
-        found: String,
+        /// What was asked for, from 0.
+        number: u32,
+        /// The number of cards.
+        found: usize,
     },
-    /// The text is no id of a card.
-    #[error("{0:?} is no card: write its number, its PCI address as 0000:01:00.0, or its UUID")]
-    InvalidId(String),
     /// The card has less memory than the puzzle fills.
-    #[error("{card} has {memory_mib} MiB of memory, the puzzle needs {needed_mib} MiB")]
+    #[error("{card} has {memory_mib} MiB of memory, and the puzzle of its model fills {needed_mib} MiB")]
     TooLittleMemory {
         /// The card's name.
         card: String,
         /// The card's memory.
         memory_mib: u64,
         /// What the puzzle needs.
-        needed_mib: u64,
+        needed_mib: u32,
     },
     /// Others use too much of the card's memory.
     #[error("the card's memory is full: end the other programs that use the card")]
     MemoryFull,
-    /// The card is too slow.
-    #[error("the card did not finish in time")]
-    TooLate,
+    /// A step before this one is missing.
+    #[error("this request is too early: {0} first")]
+    TooEarly(&'static str),
     /// The driver reports an error.
     #[error("the card's driver failed: {0}")]
     Driver(String),
 }
 
-/// A card that has solved its puzzle and keeps the memory filled for answers.
+impl From<ClError> for ProveError {
+    fn from(error: ClError) -> Self {
+        match error.0 {
+            CL_MEM_OBJECT_ALLOCATION_FAILURE => Self::MemoryFull,
+            _ => Self::Driver(error.to_string()),
+        }
+    }
+}
+
+/// A card whose memory is filled. Its methods block.
 #[derive(Debug)]
-pub struct Solver {
-    device: Device,
+pub struct Prover {
     puzzle: Puzzle,
-    commitment: Commitment,
-    /// One answer at a time uses them.
-    solved: Mutex<(Products, Memory)>,
-    speed: Speed,
+    products: Rounds<Products>,
+    walks: Rounds<Memory>,
+    device: Device,
 }
 
-/// How long the parts of a puzzle took.
-#[derive(Debug, Clone, Copy)]
-pub struct Speed {
-    /// Multiplying the matrices.
-    pub products: Duration,
-    /// Filling the memory.
-    pub memory: Duration,
-}
-
-impl Solver {
-    /// Solves a puzzle; blocks for up to `time`. Other programs should leave the card alone until the last answer.
+impl Prover {
+    /// Fills the memory of the card with this number, and finds the size of rounds that suits it.
     ///
     /// # Errors
-    /// [`ProveError`] when the card has too little memory, is too slow or fails.
-    pub fn solve(card: &Card, puzzle: &Puzzle, time: Duration) -> Result<Self, ProveError> {
-        let needed_mib = Memory::size(puzzle).div_ceil(1 << 20);
-        if card.memory_mib < needed_mib {
-            return Err(ProveError::TooLittleMemory {
-                card: card.name.clone(),
-                memory_mib: card.memory_mib,
-                needed_mib,
-            });
+    /// [`ProveError`] when there is no such card, when it has too little memory or fails.
+    pub fn fill(card: u32, puzzle: Puzzle) -> Result<Self, ProveError> {
+        let Card { id, info } = Card::find(card)?;
+        if info.memory_mib < puzzle.memory_mib.into() {
+            let (card, memory_mib) = (info.name, info.memory_mib);
+            return Err(ProveError::TooLittleMemory { card, memory_mib, needed_mib: puzzle.memory_mib });
         }
-        let start = Instant::now();
-        let until = start + time;
-        let device = Device::open(card)?;
-        let hashing = Hashing::new(&device)?;
-        let products = Products::compute(&device, &hashing, puzzle, until)?;
-        let middle = Instant::now();
-        let memory = Memory::fill(&device, &hashing, puzzle, until)?;
-        let speed = Speed { products: middle - start, memory: middle.elapsed() };
-        let commitment = products.commitment();
-        Ok(Self { device, puzzle: *puzzle, commitment, solved: Mutex::new((products, memory)), speed })
+        let device = Device::open(id)?;
+        let products = Rounds::new(&device, Phase::Products, Products::new(&device)?)?;
+        let walks = Rounds::new(&device, Phase::Walks, Memory::fill(&device, &puzzle)?)?;
+        Ok(Self { puzzle, products, walks, device })
     }
 
-    /// What has to be published before the nonce is known.
-    #[must_use]
-    pub fn commitment(&self) -> &Commitment {
-        &self.commitment
-    }
-
-    /// Answers for a nonce. Simultaneous answers wait for each other.
+    /// Works on a phase until the time is over, for at least one round.
     ///
     /// # Errors
     /// [`ProveError`] when the card fails.
-    pub fn answer(&self, nonce: [u8; 32]) -> Result<Answer, ProveError> {
-        let (products, memory) = &*self.solved.lock();
-        let until = Instant::now() + MAX_ANSWER_TIME;
-        let (walks, ends) = memory.walk(&self.device, &self.puzzle, &nonce, until)?;
-        let rows = products.open(&self.device, &self.puzzle, &self.commitment, &nonce, until)?;
-        Ok(Answer { rows, walks, ends })
+    pub fn work(&mut self, phase: Phase, nonce: [u8; 32], time: Duration) -> Result<Commitment, ProveError> {
+        let key = self.puzzle.key_of(phase, &nonce);
+        match phase {
+            Phase::Products => self.products.work(&self.device, key, time),
+            Phase::Walks => self.walks.work(&self.device, key, time),
+        }
     }
 
-    /// How long the parts took.
-    #[must_use]
-    pub fn speed(&self) -> Speed {
-        self.speed
+    /// Opens the rows and walks that a nonce chooses, by computing their rounds again.
+    ///
+    /// # Errors
+    /// [`ProveError`] before both phases are done, and when the card fails.
+    pub fn open(&self, nonce: [u8; 32]) -> Result<Opening, ProveError> {
+        let Self { puzzle, device, .. } = self;
+        let rows = self.products.open(device, puzzle, &nonce, |products, row, siblings| {
+            Ok(OpenedRow { products: products.row(device, row)?, siblings })
+        })?;
+        let walks = self.walks.open(device, puzzle, &nonce, |_, _, siblings| Ok(siblings))?;
+        Ok(Opening { rows, walks })
     }
 }

@@ -18,10 +18,11 @@ use iono_host::config::Config;
 use iono_host::program::{output, sources};
 
 /// Files that `tools/install-provider` installs, besides the configuration.
-const INSTALLED: [&str; 10] = [
+const INSTALLED: [&str; 11] = [
     "usr/local/bin/provider",
     "usr/local/bin/provider.previous",
     "usr/local/bin/slark-runner",
+    "usr/local/bin/slark-gpu-runner",
     "etc/systemd/system/provider.service",
     "etc/systemd/system/provider-remove-ended.service",
     "etc/systemd/system/provider-remove-ended.timer",

@@ -1,0 +1,140 @@
+//! The rounds of a phase. The card hashes the results of a round into a tree, and only its root is kept. In all trees
+//! node 1 is the root, and the children of node n are 2n and 2n + 1.
+
+use std::time::{Duration, Instant};
+
+use super::ProveError;
+use super::device::{Buffer, Device, Kernel};
+use crate::block::Key;
+use crate::puzzle::{MAX_ROUNDS, MIN_SIZE, numbered};
+use crate::{Commitment, Digest, Phase, Puzzle};
+
+/// Rounds grow until they take so long. Shorter ones leave the card idle, longer ones make openings slow.
+const ROUND_TIME: Duration = Duration::from_millis(20);
+/// Words of a digest.
+const DIGEST_WORDS: usize = 8;
+
+/// What a card computes in a phase.
+pub(super) trait Work {
+    /// Queues what all rounds of a phase need.
+    fn begin(&self, _device: &Device, _key: &Key) -> Result<(), ProveError> {
+        Ok(())
+    }
+
+    /// Queues a round, which writes the leaves of a tree: the nodes from `size` on.
+    fn round(&self, device: &Device, key: &Key, size: u32, nodes: &Buffer) -> Result<(), ProveError>;
+}
+
+#[derive(Debug)]
+pub(super) struct Rounds<W> {
+    phase: Phase,
+    work: W,
+    size: u32,
+    /// The tree of the latest round.
+    nodes: Buffer,
+    done: Option<Done>,
+}
+
+/// A finished phase.
+#[derive(Debug)]
+struct Done {
+    key: Key,
+    commitment: Commitment,
+    /// The tree over the rounds' roots, which zeros fill up to a power of two.
+    upper: Vec<Digest>,
+}
+
+impl<W: Work> Rounds<W> {
+    pub(super) fn new(device: &Device, phase: Phase, work: W) -> Result<Self, ProveError> {
+        let nodes = device.buffer(2 * phase.max_size() as usize * DIGEST_WORDS)?;
+        let mut rounds = Self { phase, work, size: MIN_SIZE, nodes, done: None };
+        let key = Key::default();
+        rounds.work.begin(device, &key)?;
+        // A driver may compile a kernel when it first runs at a size, so the second run counts.
+        while rounds.time(device, &key)?.min(rounds.time(device, &key)?) < ROUND_TIME
+            && rounds.size < phase.max_size()
+        {
+            rounds.size *= 2;
+        }
+        Ok(rounds)
+    }
+
+    pub(super) fn work(
+        &mut self,
+        device: &Device,
+        key: Key,
+        time: Duration,
+    ) -> Result<Commitment, ProveError> {
+        let (started, mut roots) = (Instant::now(), Vec::new());
+        self.done = None;
+        self.work.begin(device, &key)?;
+        for round in 0..MAX_ROUNDS {
+            roots.push(self.compute(device, &numbered(&key, round))?);
+            if started.elapsed() >= time {
+                break;
+            }
+        }
+        let upper = tree_over(&roots);
+        let commitment = Commitment { size: self.size, rounds: roots.len() as u32, root: upper[1] };
+        self.done = Some(Done { key, commitment, upper });
+        Ok(commitment)
+    }
+
+    /// Calls `open` for each chosen row or walk with its number and siblings, while its round is on the card.
+    pub(super) fn open<T>(
+        &self,
+        device: &Device,
+        puzzle: &Puzzle,
+        nonce: &Key,
+        open: impl Fn(&W, u32, Vec<Digest>) -> Result<T, ProveError>,
+    ) -> Result<Vec<T>, ProveError> {
+        let Done { key, commitment, upper } =
+            self.done.as_ref().ok_or(ProveError::TooEarly("work on both phases"))?;
+        let mut chosen: Vec<_> = commitment.chosen(puzzle, self.phase, nonce).into_iter().zip(0..).collect();
+        chosen.sort_unstable();
+        let (mut opened, mut present) = (Vec::<(u32, T)>::new(), None);
+        for ((round, number), sample) in chosen {
+            if present.replace(round) != Some(round) {
+                self.compute(device, &numbered(key, round))?;
+            }
+            let lower = siblings(self.size, number).map(|node| self.node(device, node));
+            let upper = siblings(upper.len() as u32 / 2, round).map(|node| Ok(upper[node as usize]));
+            opened.push((sample, open(&self.work, number, lower.chain(upper).collect::<Result<_, _>>()?)?));
+        }
+        opened.sort_unstable_by_key(|(sample, _)| *sample);
+        Ok(opened.into_iter().map(|(_, opened)| opened).collect())
+    }
+
+    fn time(&self, device: &Device, key: &Key) -> Result<Duration, ProveError> {
+        let started = Instant::now();
+        self.compute(device, key).map(|_| started.elapsed())
+    }
+
+    /// Computes a round and returns its root.
+    fn compute(&self, device: &Device, key: &Key) -> Result<Digest, ProveError> {
+        self.work.round(device, key, self.size, &self.nodes)?;
+        for level in (0..self.size.ilog2()).rev() {
+            device.run(Kernel::HashPairs, &[&self.nodes], key, [1 << level, 0, 0, 0])?;
+        }
+        self.node(device, 1)
+    }
+
+    fn node(&self, device: &Device, node: u32) -> Result<Digest, ProveError> {
+        device.read(&self.nodes, node as usize * DIGEST_WORDS).map(Digest::from_words)
+    }
+}
+
+fn tree_over(leaves: &[Digest]) -> Vec<Digest> {
+    let width = leaves.len().next_power_of_two();
+    let mut nodes = vec![Digest([0; 32]); 2 * width];
+    nodes[width..][..leaves.len()].copy_from_slice(leaves);
+    for node in (1..width).rev() {
+        nodes[node] = Digest::above(nodes[2 * node], nodes[2 * node + 1]);
+    }
+    nodes
+}
+
+/// The siblings on the way from a leaf to the root.
+fn siblings(leaves: u32, leaf: u32) -> impl Iterator<Item = u32> {
+    (0..leaves.ilog2()).map(move |level| (leaves + leaf) >> level ^ 1)
+}

@@ -1,0 +1,97 @@
+//! Verifies a card's work, and derives its speeds.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::memory::READS;
+use crate::products::{COLUMNS, FACTORS};
+use crate::puzzle::SAMPLES;
+use crate::{Commitment, Opening, Phase, Puzzle, memory, products};
+
+/// So many wrong rows and walks prove nothing. Fewer can be errors of memory without correction.
+const WRONG_PROOFS: usize = 3;
+
+/// A phase as its verifier has seen it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TimedWork {
+    /// What the card could not know before.
+    pub nonce: [u8; 32],
+    /// What the card has sent.
+    pub commitment: Commitment,
+    /// From sending the nonce to receiving the commitment.
+    pub time: Duration,
+}
+
+/// Proven work in a second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Speed {
+    /// Products of two 8-bit numbers.
+    pub products: u64,
+    /// Steps of walks, each of which reads 64 bytes at a random place.
+    pub steps: u64,
+}
+
+/// Why an opening proves nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// A commitment or the opening has another form than the puzzle asks for.
+    #[error("the number of {0} is not what the puzzle asks for")]
+    WrongLength(&'static str),
+    /// The card computed wrongly, lacks memory, or did the work after its commitment.
+    #[error("{rows} of {SAMPLES} rows and {walks} of {SAMPLES} walks are wrong")]
+    WrongProofs {
+        /// Rows that are wrong.
+        rows: usize,
+        /// Walks that are wrong.
+        walks: usize,
+    },
+}
+
+impl Speed {
+    /// The lowest of each speed; zero without any card.
+    pub fn slowest(cards: impl IntoIterator<Item = Self>) -> Self {
+        let lower = |one: Self, other: Self| Self {
+            products: one.products.min(other.products),
+            steps: one.steps.min(other.steps),
+        };
+        cards.into_iter().reduce(lower).unwrap_or_default()
+    }
+}
+
+/// Verifies the opening for a nonce that the card got after both commitments. Wrong rows and walks lower the speeds
+/// by their share.
+///
+/// # Errors
+/// [`Refusal`] when the opening proves nothing.
+pub fn verify(
+    puzzle: &Puzzle,
+    products: &TimedWork,
+    walks: &TimedWork,
+    nonce: [u8; 32],
+    opening: &Opening,
+) -> Result<Speed, Refusal> {
+    if !products.commitment.is_possible(Phase::Products) || opening.rows.len() != SAMPLES {
+        return Err(Refusal::WrongLength("rows"));
+    }
+    if !walks.commitment.is_possible(Phase::Walks) || opening.walks.len() != SAMPLES {
+        return Err(Refusal::WrongLength("walks"));
+    }
+    let wrong_rows = products::count_wrong(puzzle, products, &nonce, &opening.rows);
+    let wrong_walks = memory::count_wrong(puzzle, walks, &nonce, &opening.walks);
+    if wrong_rows + wrong_walks >= WRONG_PROOFS {
+        return Err(Refusal::WrongProofs { rows: wrong_rows, walks: wrong_walks });
+    }
+    Ok(Speed {
+        products: per_second(products, FACTORS * COLUMNS, wrong_rows),
+        steps: per_second(walks, READS, wrong_walks),
+    })
+}
+
+/// `each` is the work for one row or walk.
+fn per_second(TimedWork { commitment, time, .. }: &TimedWork, each: u32, wrong: usize) -> u64 {
+    let claimed: u128 = [commitment.rounds, commitment.size, each].map(u128::from).iter().product();
+    let proven = claimed * (SAMPLES - wrong) as u128 / SAMPLES as u128;
+    u64::try_from(proven * 1_000_000 / time.as_micros().max(1)).unwrap_or(u64::MAX)
+}
