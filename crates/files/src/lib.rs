@@ -9,7 +9,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-pub use program::shared_libraries;
+pub use program::{opencl_libraries, shared_libraries};
 
 /// Replaces `path` by a file with this content and mode. The folder must exist.
 ///

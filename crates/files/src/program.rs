@@ -4,6 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+const OPENCL_LIBRARIES: [&str; 5] =
+    ["libOpenCL.so.1", "libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1"];
+
 /// The shared libraries of a program, with the loader itself; none for a static one.
 ///
 /// # Errors
@@ -12,6 +15,26 @@ pub fn shared_libraries(program: &Path) -> io::Result<Vec<PathBuf>> {
     let listed = Command::new("ldd").arg(program).output()?;
     // It fails for a static program.
     Ok(library_paths(&String::from_utf8_lossy(&listed.stdout)))
+}
+
+/// The libraries that a program needs for OpenCL beside [`shared_libraries`]: the loader, and what NVIDIA's driver
+/// links to. They are looked for beside the program's C library.
+///
+/// # Errors
+/// When `ldd` cannot be run, or one is missing: what to install.
+pub fn opencl_libraries(program: &Path) -> io::Result<Vec<PathBuf>> {
+    let linked = shared_libraries(program)?;
+    let folder = linked.iter().find(|path| path.ends_with("libc.so.6")).and_then(|path| path.parent());
+    let folder =
+        folder.ok_or_else(|| io::Error::other("it is not linked to glibc: build it without `crt-static`"))?;
+    let paths = OPENCL_LIBRARIES.map(|name| folder.join(name));
+    if let Some(missing) = paths.iter().find(|path| !path.exists()) {
+        return Err(io::Error::other(format!(
+            "there is no {}: install ocl-icd-libopencl1",
+            missing.display()
+        )));
+    }
+    Ok(paths.into_iter().filter(|path| !linked.contains(path)).collect())
 }
 
 /// The paths in the output of `ldd`: `name => /path (address)` or `/path (address)`.

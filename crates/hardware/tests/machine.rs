@@ -163,6 +163,25 @@ fn a_made_up_machine_is_found_as_it_was_made() {
 }
 
 #[test]
+fn an_amd_card_needs_the_compute_driver_a_render_node_and_memory_of_its_own() {
+    let (folder, source) = made_up();
+    let write = |path: &str, text: &str| {
+        let path = folder.path().join(path);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    };
+    let unusable = || AmdSysfs::new(&source).gpus().remove(0).unusable;
+    assert!(unusable().unwrap().contains("no /dev/kfd"));
+    write("sys/class/kfd/kfd/dev", "236:0\n");
+    write("sys/class/drm/renderD128/device/uevent", "PCI_SLOT_NAME=0000:04:00.0\n");
+    assert!(unusable().unwrap().contains("no card at 0000:03:00.0 has a render node"));
+    write("sys/class/drm/renderD129/device/uevent", "PCI_SLOT_NAME=0000:03:00.0\n");
+    assert_eq!(unusable(), None);
+    write("sys/class/drm/card0/device/mem_info_vram_total", "536870912");
+    assert!(unusable().unwrap().contains("graphics of a processor"));
+}
+
+#[test]
 fn a_machine_without_gpus_or_proc() {
     let empty = tempfile::tempdir().unwrap();
     let source = SystemRoot::at(empty.path());

@@ -106,7 +106,7 @@ fn gpu(info: &SystemInfo) -> Enforcement {
     enforcement(
         Limit::Gpu,
         false,
-        "the engine has no NVIDIA runtime; install nvidia-container-toolkit to offer GPUs",
+        "the engine has no NVIDIA runtime; install nvidia-container-toolkit to offer NVIDIA's GPUs",
     )
 }
 

@@ -19,10 +19,14 @@ const LABEL: &str = "network.ionosphere.program";
 /// Where the program is: a folder in which the engine looks for commands.
 const FOLDER: &str = "/usr/local/bin";
 
-/// See [`iono_runtime::Runtime::import_program`].
-pub(crate) async fn import(engine: &Engine, program: &Path) -> Result<String, RuntimeError> {
+/// See [`iono_runtime::Runtime::import_program_with`].
+pub(crate) async fn import(
+    engine: &Engine,
+    program: &Path,
+    files: &[PathBuf],
+) -> Result<String, RuntimeError> {
     let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let archive = archive(&name, program).await?;
+    let archive = archive(&name, program, files).await?;
     let repository = format!("ionosphere/{name}");
     let tag = hex::encode(&Sha256::digest(&archive)[..8]);
     let reference = format!("{repository}:{tag}");
@@ -66,14 +70,16 @@ async fn remove(engine: &Engine, selects: impl Fn(&ImageSummary) -> bool) -> Res
     Ok(())
 }
 
-/// A root file system with the program, its libraries, and a folder for temporary files. The same files always
-/// make the same archive.
-async fn archive(name: &str, program: &Path) -> Result<Vec<u8>, RuntimeError> {
+/// A root file system with the program, its libraries, further files, and a folder for temporary files. The same
+/// files always make the same archive.
+async fn archive(name: &str, program: &Path, further: &[PathBuf]) -> Result<Vec<u8>, RuntimeError> {
     let mut files = vec![(PathBuf::from(FOLDER).join(name), program.to_owned())];
     let (of, cannot_run) = (program.to_owned(), |error| disk_error("run", Path::new("ldd"), &error));
     let libraries = tokio::task::spawn_blocking(move || iono_files::shared_libraries(&of));
     let libraries = libraries.await.expect("listing libraries does not panic").map_err(cannot_run)?;
-    files.extend(libraries.into_iter().map(|library| (library.clone(), library)));
+    files.extend(
+        libraries.into_iter().chain(further.iter().cloned()).map(|library| (library.clone(), library)),
+    );
     let mut archive = tar::Builder::new(Vec::new());
     let add =
         |result: std::io::Result<()>, path: &Path| result.map_err(|error| disk_error("read", path, &error));

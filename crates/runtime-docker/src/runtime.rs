@@ -1,6 +1,6 @@
 //! Implements [`Runtime`] for Docker.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -159,8 +159,8 @@ impl Runtime for DockerRuntime {
         self.parts.guard.uninstall().await
     }
 
-    async fn import_program(&self, program: &Path) -> Result<String, RuntimeError> {
-        program_images::import(&self.parts.engine, program).await
+    async fn import_program_with(&self, program: &Path, files: &[PathBuf]) -> Result<String, RuntimeError> {
+        program_images::import(&self.parts.engine, program, files).await
     }
 
     /// Replicas keep their addresses, so the router needs no update.

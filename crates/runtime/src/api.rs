@@ -1,7 +1,7 @@
 //! The [`Runtime`] trait: what a provider asks of a container engine.
 
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -79,6 +79,15 @@ pub trait Runtime: Send + Sync {
     /// # Errors
     /// [`RuntimeError::Refused`] by an engine that takes images from registries only.
     async fn import_program(&self, program: &Path) -> Result<String, RuntimeError> {
+        self.import_program_with(program, &[]).await
+    }
+
+    /// [`Runtime::import_program`] with further files at their own paths, such as libraries that the program loads
+    /// at run time.
+    ///
+    /// # Errors
+    /// As [`Runtime::import_program`].
+    async fn import_program_with(&self, program: &Path, _files: &[PathBuf]) -> Result<String, RuntimeError> {
         let text = format!("this engine takes images from registries only, not {}", program.display());
         Err(RuntimeError::Refused(text))
     }
@@ -186,7 +195,7 @@ pub trait Runtime: Send + Sync {
     /// See the trait.
     async fn rights(&self) -> Result<Vec<Right>, RuntimeError>;
 
-    /// Whether the engine can assign NVIDIA GPUs to containers; GPUs of other vendors cannot be assigned.
+    /// Whether the engine can assign NVIDIA GPUs to containers; AMD's need nothing of the engine.
     ///
     /// # Errors
     /// See the trait.

@@ -150,7 +150,8 @@ pub struct ServiceLimits {
     pub pids: u32,
     /// GPUs of every replica.
     pub gpus: u8,
-    /// The devices (UUIDs) given to this service: `gpus × replicas` of them, in the replicas' order.
+    /// The devices given to this service, by NVIDIA's UUIDs or AMD's PCI addresses: `gpus × replicas` of them, in
+    /// the replicas' order.
     pub gpu_devices: Vec<String>,
 }
 

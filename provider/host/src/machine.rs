@@ -10,8 +10,8 @@ use crate::capacity::{Gpu, MachineOffer, WithheldGpu};
 use crate::config::{Config, Engine};
 use crate::engine;
 
-/// The only GPU vendor that the engine supports.
-const ASSIGNABLE_GPU_VENDOR: &str = "nvidia";
+/// The vendor whose GPUs need an extension of the engine. Those of others are files of devices.
+const VENDOR_WITH_RUNTIME: &str = "nvidia";
 /// Time limit for requests to the engine.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -25,7 +25,7 @@ pub struct MachineInspection {
     pub gpu_support_error: Option<String>,
 }
 
-/// The local machine's capacity, including all GPUs; empty when a cluster runs the leases.
+/// The local machine's capacity, including all usable GPUs; empty when a cluster runs the leases.
 ///
 /// # Errors
 /// When the hardware cannot be read.
@@ -107,12 +107,15 @@ pub fn offer(found: &Hardware) -> MachineOffer {
         vendor: gpu.vendor.clone(),
         node: None,
     };
+    let withheld =
+        |found: &iono_hardware::Gpu| Some(WithheldGpu { why: found.unusable.clone()?, gpu: gpu(found) });
     MachineOffer {
         cpu: found.cpu.millicores.into(),
         memory: mebibytes(found.memory.usable),
         storage: mebibytes(found.space.total),
         storage_class: found.space.class,
-        gpus: found.gpus.iter().map(gpu).collect(),
+        gpus: found.gpus.iter().filter(|found| found.unusable.is_none()).map(gpu).collect(),
+        withheld: found.gpus.iter().filter_map(withheld).collect(),
         ..MachineOffer::default()
     }
 }
@@ -122,14 +125,12 @@ pub fn offer(found: &Hardware) -> MachineOffer {
 #[must_use]
 pub fn with_assignable_gpus(machine: MachineOffer, support: Option<&Enforcement>) -> MachineOffer {
     let why = |gpu: &Gpu| match support {
-        _ if gpu.vendor != ASSIGNABLE_GPU_VENDOR => {
-            Some(format!("the engine assigns NVIDIA's cards alone, this is one of {}", gpu.vendor))
-        }
+        _ if gpu.vendor != VENDOR_WITH_RUNTIME => None,
         Some(support) if support.enforced => None,
         Some(support) => Some(support.note.clone()),
         None => Some("the engine has not said whether it can assign it".to_owned()),
     };
-    let mut offer = MachineOffer { gpus: Vec::new(), withheld: Vec::new(), ..machine };
+    let mut offer = MachineOffer { gpus: Vec::new(), ..machine };
     for gpu in machine.gpus {
         match why(&gpu) {
             Some(why) => offer.withheld.push(WithheldGpu { gpu, why }),
@@ -160,6 +161,7 @@ mod tests {
         let machine = MachineOffer {
             cpu: 1,
             gpus: vec![gpu("nvidia", "h100"), gpu("amd", "mi300x"), gpu("nvidia", "h100")],
+            withheld: vec![WithheldGpu { gpu: gpu("amd", "mi210"), why: "no /dev/kfd".to_owned() }],
             ..MachineOffer::default()
         };
         let offer = with_assignable_gpus(machine, support.as_ref());
@@ -170,16 +172,13 @@ mod tests {
 
     #[test]
     fn only_gpus_that_the_engine_can_assign_are_offered() {
-        let amd = "mi300x: the engine assigns NVIDIA's cards alone, this is one of amd";
-        assert_eq!(
-            left(Some(true)),
-            (vec!["nvidia-h100".to_owned(), "nvidia-h100".to_owned()], vec![amd.to_owned()])
-        );
+        let (offered, why) = left(Some(true));
+        assert_eq!(offered, ["nvidia-h100", "amd-mi300x", "nvidia-h100"]);
+        assert_eq!(why, ["mi210: no /dev/kfd"]);
         let (offered, why) = left(Some(false));
-        assert!(offered.is_empty());
-        assert_eq!(why[0], "h100: install nvidia-container-toolkit");
-        assert_eq!(why[1], amd);
+        assert_eq!(offered, ["amd-mi300x"]);
+        assert_eq!(why[1], "h100: install nvidia-container-toolkit");
         let (offered, why) = left(None);
-        assert!(offered.is_empty() && why[0].contains("has not said"), "{why:?}");
+        assert!(offered == ["amd-mi300x"] && why[1].contains("has not said"), "{why:?}");
     }
 }

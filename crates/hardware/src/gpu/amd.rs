@@ -1,10 +1,14 @@
 //! AMD's GPUs from sysfs, as the `amdgpu` driver shows them.
 
+use std::os::unix::fs::MetadataExt as _;
+
 use super::{Gpu, GpuSource, model_of};
 use crate::SystemRoot;
 
 /// AMD's PCI vendor id.
 const VENDOR: &str = "0x1002";
+/// MiB of memory below which a card is taken for the graphics of a processor.
+const MIN_MEMORY: u64 = 3 << 10;
 
 /// Names by PCI device id, for cards whose driver reports no product name.
 const NAMES: [(&str, &str); 14] = [
@@ -24,6 +28,15 @@ const NAMES: [(&str, &str); 14] = [
     ("0x73bf", "RX 6900 XT"),
 ];
 
+/// A file that a container needs to compute on a card.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeviceFile {
+    /// Its absolute path.
+    pub path: String,
+    /// The group that may use it; `None` when this process does not see the file.
+    pub group: Option<u32>,
+}
+
 /// Cards below `/sys/class/drm`.
 #[derive(Debug, Clone)]
 pub struct AmdSysfs {
@@ -37,8 +50,36 @@ impl AmdSysfs {
         Self { source: source.clone() }
     }
 
-    fn card(&self, name: &str) -> Option<Gpu> {
-        let device = format!("sys/class/drm/{name}/device");
+    /// The files through which programs compute on the card at a PCI address: the driver's, which all cards share,
+    /// and the card's render node.
+    ///
+    /// # Errors
+    /// What is missing, and what to do.
+    pub fn device_files(&self, address: &str) -> Result<[DeviceFile; 2], String> {
+        if !self.source.path("sys/class/kfd/kfd").exists() {
+            return Err(
+                "the kernel has no /dev/kfd; install AMD's driver with compute support (amdgpu-dkms)".into(),
+            );
+        }
+        let is_own =
+            |name: &String| name.starts_with("renderD") && self.address(name).as_deref() == Some(address);
+        let render = self.source.names("sys/class/drm").into_iter().find(is_own).ok_or_else(|| {
+            format!("no card at {address} has a render node in /dev/dri; see what `dmesg` says about amdgpu")
+        })?;
+        Ok(["dev/kfd".to_owned(), format!("dev/dri/{render}")].map(|path| DeviceFile {
+            group: self.source.path(&path).metadata().ok().map(|file| file.gid()),
+            path: format!("/{path}"),
+        }))
+    }
+
+    /// The PCI address of a card or render node.
+    fn address(&self, name: &str) -> Option<String> {
+        let uevent = self.source.optional(&format!("sys/class/drm/{name}/device/uevent"))?;
+        uevent.lines().find_map(|line| line.strip_prefix("PCI_SLOT_NAME=").map(str::to_owned))
+    }
+
+    fn card(&self, card: &str) -> Option<Gpu> {
+        let device = format!("sys/class/drm/{card}/device");
         let text = |file: &str| self.source.optional(&format!("{device}/{file}"));
         if text("vendor")? != VENDOR {
             return None;
@@ -48,11 +89,14 @@ impl AmdSysfs {
         let known = NAMES.iter().find(|(known, _)| *known == id).map(|(_, name)| (*name).to_owned());
         let product = text("product_name").filter(|name| !name.is_empty());
         let name = product.or(known).unwrap_or_else(|| format!("amd{}", id.trim_start_matches("0x")));
-        let address = text("uevent").and_then(|uevent| {
-            uevent.lines().find_map(|line| line.strip_prefix("PCI_SLOT_NAME=").map(str::to_owned))
-        });
-        let model = model_of(&name, memory);
-        Some(Gpu { vendor: "amd".into(), model, name, id: address.unwrap_or_default(), memory })
+        let (id, model) = (self.address(card).unwrap_or_default(), model_of(&name, memory));
+        let unusable = match memory {
+            ..MIN_MEMORY => {
+                Some("it has less than 3 GiB of memory, as the graphics of a processor have".into())
+            }
+            _ => self.device_files(&id).err(),
+        };
+        Some(Gpu { vendor: "amd".into(), model, name, id, memory, unusable })
     }
 }
 

@@ -20,6 +20,9 @@ pub struct Gpu {
     pub id: String,
     /// MiB of its memory.
     pub memory: u64,
+    /// Why containers cannot compute on it, and what to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unusable: Option<String>,
 }
 
 /// Finds GPUs.

@@ -37,5 +37,6 @@ fn device(library: &Library, index: u32) -> Result<Gpu, NvmlError> {
     let device = library.device_by_index(index)?;
     let name = device.name()?;
     let memory = device.memory_info()?.total >> 20;
-    Ok(Gpu { vendor: "nvidia".into(), model: model_of(&name, memory), name, id: device.uuid()?, memory })
+    let model = model_of(&name, memory);
+    Ok(Gpu { vendor: "nvidia".into(), model, name, id: device.uuid()?, memory, unusable: None })
 }

@@ -4,6 +4,7 @@
 
 mod apply;
 mod check_workload;
+mod gpus;
 mod observe;
 mod probe;
 mod replica;

@@ -71,7 +71,7 @@ impl Leases {
             size: None,
         };
         let name = self.engine.names.container(workload.lease, &service.name, replica, spec);
-        let body = self.specs.create_body(&own, &container, mounts);
+        let body = self.specs.create_body(&own, &container, mounts)?;
         container.id = self.engine.create_container(&name, body).await?;
         fail_point("docker.after_create");
         let subject = Some((service.name.as_str(), replica));

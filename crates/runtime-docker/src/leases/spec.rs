@@ -4,14 +4,15 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 
 use bollard::models::{
-    ContainerCreateBody, DeviceRequest, EndpointIpamConfig, EndpointSettings, HostConfig,
-    HostConfigLogConfig, Mount, NetworkingConfig, ResourcesUlimits, RestartPolicy as EnginePolicy,
-    RestartPolicyNameEnum,
+    ContainerCreateBody, EndpointIpamConfig, EndpointSettings, HostConfig, HostConfigLogConfig, Mount,
+    NetworkingConfig, ResourcesUlimits, RestartPolicy as EnginePolicy, RestartPolicyNameEnum,
 };
+use iono_hardware::SystemRoot;
 use iono_primitives::LeaseId;
 use iono_runtime::isolation::{CAPABILITIES, VISIBLE_GPUS};
 use iono_runtime::{RestartPolicy, RuntimeError, Service, Vault, Workload};
 
+use super::gpus::{GpuAccess, has_nvidia};
 use crate::config::DockerConfig;
 use crate::engine::labels::{Container, Names};
 
@@ -78,7 +79,8 @@ impl Specs {
         own: &Service,
         container: &Container,
         mounts: Vec<Mount>,
-    ) -> ContainerCreateBody {
+    ) -> Result<ContainerCreateBody, RuntimeError> {
+        let gpus = GpuAccess::to(&own.limits.gpu_devices, &SystemRoot::system())?;
         let address = EndpointSettings {
             ipam_config: Some(EndpointIpamConfig {
                 ipv4_address: Some(container.address.to_string()),
@@ -89,22 +91,22 @@ impl Specs {
         };
         let network = self.names.network(container.lease);
         let non_empty = |list: &Vec<String>| (!list.is_empty()).then(|| list.clone());
-        ContainerCreateBody {
+        Ok(ContainerCreateBody {
             hostname: Some(hostname(&own.name, container.replica)),
             image: Some(container.image_id.clone()),
             entrypoint: non_empty(&own.command),
             cmd: non_empty(&own.args),
             env: Some(env(own)),
             labels: Some(container.labels(&self.names)),
-            host_config: Some(self.host_config(own, container.lease, mounts)),
+            host_config: Some(self.host_config(own, container.lease, mounts, gpus)),
             networking_config: Some(NetworkingConfig {
                 endpoints_config: Some(HashMap::from([(network, address)])),
             }),
             ..Default::default()
-        }
+        })
     }
 
-    fn host_config(&self, own: &Service, lease: LeaseId, mounts: Vec<Mount>) -> HostConfig {
+    fn host_config(&self, own: &Service, lease: LeaseId, mounts: Vec<Mount>, gpus: GpuAccess) -> HostConfig {
         let limits = &own.limits;
         let ulimit = |name: &str, max: i64| ResourcesUlimits {
             name: Some(name.into()),
@@ -127,7 +129,9 @@ impl Specs {
             shm_size: Some(mib(limits.shm_mib.max(1))),
             pids_limit: Some(i64::from(limits.pids)),
             ulimits: Some(vec![ulimit("nofile", MAX_OPEN_FILES), ulimit("core", 0)]),
-            device_requests: (!limits.gpu_devices.is_empty()).then(|| vec![gpu_request(&limits.gpu_devices)]),
+            device_requests: gpus.requests,
+            devices: gpus.files,
+            group_add: gpus.groups,
             cap_drop: Some(vec!["ALL".to_owned()]),
             cap_add: Some(CAPABILITIES.map(str::to_owned).to_vec()),
             security_opt: Some(vec!["no-new-privileges".to_owned()]),
@@ -142,10 +146,10 @@ impl Specs {
     }
 }
 
-/// A service's environment variables. The engine sets the GPUs of a container by itself, if it has some.
+/// A service's environment variables. The engine sets NVIDIA's GPUs of a container by itself, if it has some.
 fn env(own: &Service) -> Vec<String> {
     let variables = own.env.iter().filter(|(name, _)| *name != VISIBLE_GPUS);
-    let none = own.limits.gpu_devices.is_empty().then(|| format!("{VISIBLE_GPUS}=void"));
+    let none = (!has_nvidia(&own.limits.gpu_devices)).then(|| format!("{VISIBLE_GPUS}=void"));
     variables.map(|(name, value)| format!("{name}={}", value.expose())).chain(none).collect()
 }
 
@@ -153,15 +157,6 @@ fn env(own: &Service) -> Vec<String> {
 fn hostname(service: &str, replica: u32) -> String {
     let end = format!("-{replica}");
     format!("{}{end}", &service[..service.len().min(63 - end.len())])
-}
-
-fn gpu_request(devices: &[String]) -> DeviceRequest {
-    DeviceRequest {
-        driver: Some("nvidia".to_owned()),
-        device_ids: Some(devices.to_vec()),
-        capabilities: Some(vec![vec!["gpu".to_owned()]]),
-        ..Default::default()
-    }
 }
 
 fn engine_policy(restart: RestartPolicy) -> EnginePolicy {
@@ -193,6 +188,8 @@ mod tests {
         assert_eq!(env(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"]);
         service.limits.gpu_devices = vec!["GPU-1".to_owned()];
         assert_eq!(env(&service), ["A=1"]);
+        service.limits.gpu_devices = vec!["0000:03:00.0".to_owned()];
+        assert_eq!(env(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"], "it has AMD's card only");
     }
 
     #[test]
