@@ -39,3 +39,17 @@ async fn a_program_of_this_machine_runs_in_the_background_without_a_registry() {
     assert!(exists(&second) && !exists(&first), "{first} {second}");
     output("docker", &["rmi", &second]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn libraries_that_a_program_loads_at_run_time_are_in_its_image() {
+    let docker = Docker::new();
+    let name = format!("ls-{}", std::process::id());
+    let program = docker.dir.path().join(&name);
+    std::fs::copy("/bin/ls", &program).unwrap();
+    let libraries = iono_files::opencl_libraries(&program).unwrap();
+    let image = docker.runtime().import_program_with(&program, &libraries).await.unwrap();
+    let loader = libraries.iter().find(|path| path.ends_with("libOpenCL.so.1")).unwrap().to_str().unwrap();
+    let listed = output("docker", &["run", "--rm", "--network", "none", &image, &name, loader]);
+    output("docker", &["rmi", &image]);
+    assert_eq!(listed.trim(), loader);
+}
