@@ -63,6 +63,16 @@ impl Fetcher {
         Self::new(rpc.provider().clone(), rpc.logs().clone(), self.contracts.to_vec())
     }
 
+    /// Reads other contracts over the same RPC.
+    pub(crate) fn of(&self, contracts: Vec<Address>) -> Self {
+        Self::new(self.provider.clone(), self.reader.clone(), contracts)
+    }
+
+    /// The contracts that it reads.
+    pub(crate) fn contracts(&self) -> &[Address] {
+        &self.contracts
+    }
+
     /// A block's header; `None` when the chain is not that long, or when the endpoint is behind.
     pub(crate) async fn header(
         &self,

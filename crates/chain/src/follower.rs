@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use alloy::eips::BlockNumberOrTag;
 use alloy::primitives::Address;
-use iono_store::{Batch, BlockRef, Change, SharedStore, StoredLog};
+use iono_store::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
 
+use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
 use crate::fetch::{BlockHeader, FetchedRange, Fetcher};
 use crate::final_ranges::FinalRanges;
@@ -45,7 +46,7 @@ pub enum Update {
         /// Blocks to store for parent-hash checks.
         blocks: Vec<BlockRef>,
     },
-    /// A re-org removed the blocks above `to`: changes that were derived from them must be undone.
+    /// The blocks above `to` were removed by a re-org, or lack logs: changes that were derived from them must be undone.
     Rollback {
         /// The highest block that stays.
         to: u64,
@@ -77,6 +78,8 @@ pub struct Follower {
     is_shown: bool,
     /// Chain id and contract; `None` once the store is bound to the chain, at the first answer of an endpoint.
     unbound_deployment: Option<String>,
+    /// `None` unless earlier logs of added contracts are read.
+    coverage: Option<Coverage>,
 }
 
 impl Follower {
@@ -107,6 +110,7 @@ impl Follower {
             reported_head: false,
             is_shown: true,
             unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
+            coverage: None,
         })
     }
 
@@ -114,6 +118,15 @@ impl Follower {
     #[must_use]
     pub fn secondary(self) -> Self {
         Self { is_shown: false, ..self }
+    }
+
+    /// Also reads the earlier logs of contracts that the store has not followed so far: the first update is then a
+    /// rollback to before them. For stores that keep all logs.
+    #[must_use]
+    pub fn with_added_contracts(self) -> Self {
+        let contracts = self.fetcher.contracts().to_vec();
+        let coverage = Coverage::new(self.store.clone(), contracts, self.start, self.finality_depth);
+        Self { coverage: Some(coverage), ..self }
     }
 
     /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
@@ -171,14 +184,12 @@ impl Follower {
     /// # Errors
     /// When the store fails, or when the update is not the next one.
     pub async fn commit(&mut self, update: &Update, changes: &[Change]) -> Result<(), ChainError> {
+        let (Update::Rollback { to: last } | Update::Blocks { to: BlockRef { number: last, .. }, .. }) =
+            update;
+        let record = self.coverage.as_ref().map(|coverage| coverage.record(*last)).transpose()?;
+        let changes = &[changes, record.as_slice()].concat();
         match update {
-            Update::Rollback { to } => {
-                fail_point("chain.before_rollback");
-                self.store.rollback(*to, changes).await?;
-                self.cursor = self.store.cursor().await?;
-                self.final_ranges.clear();
-                metrics::counter!("iono_chain_reorgs_total").increment(self.is_shown.into());
-            }
+            Update::Rollback { to } => self.roll_back(*to, changes).await?,
             Update::Blocks { from, to, logs, blocks, .. } => {
                 let next = self.next_block();
                 if *from != next {
@@ -201,6 +212,25 @@ impl Follower {
         Ok(())
     }
 
+    async fn roll_back(&mut self, to: u64, changes: &[Change]) -> Result<(), ChainError> {
+        fail_point("chain.before_rollback");
+        let restart = self.coverage.as_ref().and_then(|coverage| coverage.restart);
+        if let Some(Restart::Forgotten(block)) = restart {
+            // The block is stored again, so that it becomes the cursor.
+            let logs = &self.store.logs(&LogQuery::blocks(to..=to)).await?;
+            self.store.apply(&Batch { from: to, blocks: &[block], logs, changes, forget_below: 0 }).await?;
+        } else {
+            self.store.rollback(to, changes).await?;
+        }
+        self.cursor = self.store.cursor().await?;
+        self.final_ranges.clear();
+        if let Some(coverage) = &mut self.coverage {
+            (coverage.restart, coverage.is_complete) = (None, true);
+        }
+        metrics::counter!("iono_chain_reorgs_total").increment((self.is_shown && restart.is_none()).into());
+        Ok(())
+    }
+
     fn show(&self, gauge: &'static str, block: u64) {
         if self.is_shown {
             metrics::gauge!(gauge).set(block as f64);
@@ -220,6 +250,11 @@ impl Follower {
         }
         self.final_ranges.clear();
         self.bind_store().await?;
+        if let Some(coverage) = &mut self.coverage
+            && let Some(to) = coverage.find_gap(&self.fetcher, self.cursor).await?
+        {
+            return Ok(Some(Update::Rollback { to }));
+        }
         let head = self.fetcher.header(BlockNumberOrTag::Latest).await.map_err(FetchError::from)?;
         let head = head.ok_or(FetchError::Inconsistent)?;
         self.show("iono_chain_head", head.block.number);

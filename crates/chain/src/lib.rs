@@ -26,6 +26,7 @@
 
 mod announced_offer;
 mod config;
+mod coverage;
 mod error;
 mod fetch;
 mod final_ranges;

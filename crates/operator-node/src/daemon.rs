@@ -62,9 +62,10 @@ impl Daemon {
     ///
     /// # Errors
     /// When the store cannot be read, or a task panicked.
-    pub async fn run(self, contracts: Vec<Address>, handler: impl ChainHandler) -> Result<()> {
+    pub async fn run<H: ChainHandler>(self, contracts: Vec<Address>, handler: H) -> Result<()> {
         let (store, start) = (self.store.clone(), self.book.start_block);
         let follower = Follower::new(&self.rpc, store, &self.chain, start, contracts).await?;
+        let follower = if H::KEEPS_ALL_LOGS { follower.with_added_contracts() } else { follower };
         let task = follow(follower, handler, self.follower_check.clone(), self.shutdown.clone());
         self.shutdown.spawn("follower", task);
         self.drain().await

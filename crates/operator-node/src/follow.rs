@@ -12,6 +12,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// What a daemon does with the chain's updates.
 pub trait ChainHandler: Send + 'static {
+    /// Whether its state follows from all logs since the deployment, so that those of added contracts are read too.
+    const KEEPS_ALL_LOGS: bool = false;
+
     /// Calls [`Follower::commit`] and changes the daemon's state accordingly. An error fails the health check
     /// `follower`; an update that was not committed comes again.
     fn apply(&mut self, follower: &mut Follower, update: &Update) -> impl Future<Output = Result<()>> + Send;

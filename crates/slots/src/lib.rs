@@ -1,12 +1,15 @@
 //! What Slark nodes and providers read from the chain for each slot: the rules of the deployment, the slot's first
-//! block, and that block's seed. Also this machine's clock, by which slots pass.
+//! block, and that block's seed. Also this machine's clock, by which slots pass, and snapshots of what they derive from
+//! the logs.
 
 mod clock;
 mod deployment;
 mod first_block;
 mod seed;
+mod snapshots;
 
 pub use clock::{now, sleep, sleep_until};
 pub use deployment::Deployment;
 pub use first_block::first_block_since;
 pub use seed::read_seed;
+pub use snapshots::{Derived, Snapshots};

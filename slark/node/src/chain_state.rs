@@ -1,5 +1,6 @@
 //! What the contracts' logs say, up to a block. A slot's plan follows from the state before the slot's first block, so
-//! states of a few slots are kept; older and re-organised ones are derived again from the stored logs.
+//! states of a few slots are kept; older and re-organised ones are derived again from a snapshot and the
+//! stored logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,25 +11,24 @@ use anyhow::Result;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents as ManagerEvent;
 use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
 use iono_rewards::{Ledger, UndecodableEvent};
-use iono_slots::Deployment;
-use iono_store::{LogQuery, SharedStore, StoredLog};
+use iono_slots::{Deployment, Snapshots};
+use iono_store::{Change, SharedStore, StoredLog};
+use serde::{Deserialize, Serialize};
 
-/// Blocks whose logs are read at once.
-const RANGE: u64 = 50_000;
 /// Slots whose states are kept: the present one, the one before, and one to derive both from after a re-org.
 const KEPT_SLOTS: usize = 3;
 /// Reports that are kept: those of an era.
 const KEPT_REPORTS: usize = 24;
 
 /// A slot's report on the chain.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Reported {
     pub(crate) results: Vec<ProviderResult>,
     pub(crate) votes: Vec<OperatorVotes>,
 }
 
 /// State of the contracts before block `next`.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ChainState {
     pub(crate) network: Network,
     pub(crate) ledger: Ledger,
@@ -95,7 +95,7 @@ impl ChainState {
 
 /// Derives states from the stored logs.
 pub(crate) struct History {
-    store: SharedStore,
+    snapshots: Snapshots,
     deployment: Arc<Deployment>,
     /// The states before the first blocks of the last slots, by slot.
     slots: BTreeMap<u64, ChainState>,
@@ -103,19 +103,20 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn new(store: SharedStore, deployment: Arc<Deployment>) -> Self {
-        Self { store, deployment, slots: BTreeMap::new() }
+        Self { snapshots: Snapshots::new(store, &deployment.book), deployment, slots: BTreeMap::new() }
     }
 
     /// The state before a block, all of whose predecessors must be stored.
     pub(crate) async fn before(&self, block: u64) -> Result<ChainState> {
-        let start = || ChainState { next: self.deployment.book.start_block, ..ChainState::default() };
         let earlier = self.slots.values().filter(|state| state.next <= block);
-        let mut state = earlier.max_by_key(|state| state.next).cloned().unwrap_or_else(start);
-        while state.next < block {
-            let last = (state.next + RANGE).min(block) - 1;
-            let logs = self.store.logs(&LogQuery::blocks(state.next..=last)).await?;
-            state.apply(&self.deployment, &logs, last)?;
-        }
+        let mut state = match earlier.max_by_key(|state| state.next) {
+            Some(state) => state.clone(),
+            None => self.snapshots.load(block).await.map(|(state, next)| ChainState { next, ..state })?,
+        };
+        let next = state.next;
+        self.snapshots
+            .replay(next, block, |logs, last| Ok(state.apply(&self.deployment, logs, last)?))
+            .await?;
         Ok(state)
     }
 
@@ -139,13 +140,22 @@ impl History {
         }
     }
 
+    /// Stores the state before the first block of a slot that has begun, for the next start.
+    pub(crate) async fn save(&self, slot: u64) {
+        if let Some(state) = self.slots.get(&slot) {
+            self.snapshots.save(state.clone(), state.next).await;
+        }
+    }
+
     /// Whether the state before a slot's first block is kept.
     pub(crate) fn has_begun(&self, slot: u64) -> bool {
         self.slots.contains_key(&slot)
     }
 
-    /// Drops the slots whose first block was above `to` and was removed by a re-org.
-    pub(crate) fn roll_back(&mut self, to: u64) {
+    /// Drops the slots whose first block was above `to` and was removed by a re-org. The changes must be committed
+    /// together with the rollback.
+    pub(crate) async fn roll_back(&mut self, to: u64) -> Result<Vec<Change>> {
         self.slots.retain(|_, state| state.next <= to);
+        Ok(self.snapshots.roll_back(to).await?)
     }
 }

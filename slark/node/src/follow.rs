@@ -25,9 +25,15 @@ pub(crate) struct ChainFollower {
 }
 
 impl ChainHandler for ChainFollower {
+    const KEEPS_ALL_LOGS: bool = true;
+
     async fn apply(&mut self, follower: &mut Follower, update: &Update) -> Result<()> {
+        let changes = match update {
+            Update::Blocks { .. } => Vec::new(),
+            Update::Rollback { to } => self.history.roll_back(*to).await?,
+        };
         fail_point("slark.before_commit");
-        follower.commit(update, &[]).await?;
+        follower.commit(update, &changes).await?;
         fail_point("slark.after_commit");
         match update {
             Update::Blocks { from, to, logs, timestamp, .. } => {
@@ -43,7 +49,6 @@ impl ChainHandler for ChainFollower {
                 Ok(applied?)
             }
             Update::Rollback { to } => {
-                self.history.roll_back(*to);
                 self.node.slots.retain(|slot| slot.first_block <= *to);
                 self.state.send_modify(|state| state.is_current = false);
                 Ok(())
@@ -70,6 +75,7 @@ impl ChainFollower {
             let is_reported = self.state.borrow().reports.contains_key(&slot);
             if !is_reported && !self.history.has_begun(slot) {
                 self.start(slot, head).await?;
+                self.history.save(slot).await;
             }
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod added_contracts;
 mod follower;
 mod public_rpc;
 mod sender;

@@ -10,8 +10,8 @@ use anyhow::Result;
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_chain::{Follower, Update};
 use iono_challenge::{Network, ProviderResult};
-use iono_slots::{Deployment, first_block_since, now, read_seed, sleep_until};
-use iono_store::{Change, LogQuery, StoreError, StoredLog};
+use iono_slots::{Deployment, Snapshots, first_block_since, now, read_seed, sleep_until};
+use iono_store::{Change, StoreError, StoredLog};
 
 use super::Challenges;
 use super::assignment::Assignment;
@@ -21,8 +21,6 @@ use super::slot::ActiveSlot;
 
 /// Wait after the store failed.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
-/// Blocks whose logs are read from the store at once.
-const RANGE: u64 = 50_000;
 /// Seconds between reads of the chain while the plan of the present slot is known.
 const PAUSE: (u64, u64) = (1, 60);
 
@@ -39,8 +37,9 @@ pub(super) struct ChainFollower {
     provider: DynProvider,
     follower: Follower,
     priority: BackfillPriority,
+    snapshots: Snapshots,
     /// State before the first block of the last slot that was planned.
-    before: NetworkBefore,
+    before: Option<NetworkBefore>,
     /// The last slot whose first block was found, and that block.
     first_block: Option<(u64, u64)>,
     /// The last slot that was planned.
@@ -55,14 +54,14 @@ impl ChainFollower {
         follower: Follower,
         priority: BackfillPriority,
     ) -> Self {
-        let before = NetworkBefore { network: Network::default(), next: deployment.book.start_block };
         Self {
+            snapshots: Snapshots::new(challenges.store.clone(), &deployment.book),
             challenges,
             deployment,
             provider,
-            follower,
+            follower: follower.with_added_contracts(),
             priority,
-            before,
+            before: None,
             first_block: None,
             planned: None,
         }
@@ -109,12 +108,11 @@ impl ChainFollower {
                 }
             }
             Update::Rollback { to } => {
-                let changes = drop_results(&self.challenges.store, *to).await?;
+                let mut changes = drop_results(&self.challenges.store, *to).await?;
+                changes.extend(self.snapshots.roll_back(*to).await?);
                 self.follower.commit(update, &changes).await?;
                 self.first_block = None;
-                if self.before.next > *to {
-                    let next = self.deployment.book.start_block;
-                    self.before = NetworkBefore { network: Network::default(), next };
+                if self.before.take_if(|before| before.next > *to).is_some() {
                     self.planned = None;
                 }
             }
@@ -155,12 +153,13 @@ impl ChainFollower {
                 return Ok(());
             }
         };
-        self.read_until(first).await?;
-        let (network, me) = (&self.before.network, self.challenges.node.host_id.provider);
+        let before = self.state_before(first).await?;
+        let (network, me) = (&before.network, self.challenges.node.host_id.provider);
         let plan = network.plan(&deployment.slots, slot, seed, deployment.repeat_bp);
         let assignment = Assignment::new(&deployment.slots, network, plan, me);
         self.begin(assignment).await?;
-        self.planned = Some(slot);
+        self.snapshots.save(network.clone(), before.next).await;
+        (self.planned, self.before) = (Some(slot), Some(before));
         Ok(())
     }
 
@@ -173,17 +172,19 @@ impl ChainFollower {
         Ok(self.first_block.map(|(_, block)| block))
     }
 
-    /// Applies the stored logs of all blocks before `block`.
-    async fn read_until(&mut self, block: u64) -> Result<(), StoreError> {
+    /// Continues the last state, or else a snapshot, with the stored logs of all blocks before `block`.
+    async fn state_before(&mut self, block: u64) -> Result<NetworkBefore> {
+        let (mut network, next) = match self.before.take().filter(|before| before.next <= block) {
+            Some(NetworkBefore { network, next }) => (network, next),
+            None => self.snapshots.load::<Network>(block).await?,
+        };
         let Deployment { book, slots, .. } = &*self.deployment;
-        while self.before.next < block {
-            let last = (self.before.next + RANGE).min(block) - 1;
-            for stored in self.challenges.store.logs(&LogQuery::blocks(self.before.next..=last)).await? {
-                self.before.network.apply(book, slots, &stored.log, stored.block);
-            }
-            self.before.next = last + 1;
-        }
-        Ok(())
+        let apply = |logs: &[StoredLog], _| {
+            logs.iter().for_each(|stored| network.apply(book, slots, &stored.log, stored.block));
+            Ok(())
+        };
+        self.snapshots.replay(next, block, apply).await?;
+        Ok(NetworkBefore { network, next: block })
     }
 
     async fn begin(&self, assignment: Option<Assignment>) -> Result<(), StoreError> {

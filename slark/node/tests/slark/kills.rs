@@ -76,6 +76,8 @@ async fn one_report_and_one_refund_after_every_kill() {
     kill_at(&node, &SETTLEMENT).await;
     let mut daemons = [node.start(None)];
     daemons[0].logged("the slot begins", TIMEOUT).await.unwrap();
+    let logs = daemons[0].logs();
+    assert!(logs.contains("continuing from a snapshot") && !logs.contains("is ignored"), "{logs}");
     market.until_reported(number + 1, &daemons).await;
     market.until("the right refund", &daemons, async || is_refunded(&market, &silent, lease).await).await;
     assert!(daemons[0].terminate(TIMEOUT).await.unwrap().success());
