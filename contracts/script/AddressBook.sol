@@ -18,7 +18,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[33] memory names = [
+        string[35] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -44,6 +44,8 @@ abstract contract AddressBook is Deployer, Parameters {
             "SlarkLicense",
             "SlarkRegistry",
             "ChallengeManager",
+            "ChallengeRules",
+            "Measurements",
             "RewardRules",
             "StakeRewards",
             "LicenseRewards",

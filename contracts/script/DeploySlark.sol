@@ -5,6 +5,8 @@ import {IChallengeManager} from "../src/interfaces/IChallengeManager.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
 import {ChallengeManager} from "../src/slark/ChallengeManager.sol";
+import {ChallengeRules} from "../src/slark/ChallengeRules.sol";
+import {Measurements} from "../src/slark/Measurements.sol";
 import {SlarkLicense} from "../src/slark/SlarkLicense.sol";
 import {SlarkRegistry} from "../src/slark/SlarkRegistry.sol";
 import {Slots} from "../src/slark/Slots.sol";
@@ -13,12 +15,17 @@ import {Parameters} from "./Parameters.sol";
 
 /// @title  DeploySlark: the contracts by which Slark operators check providers
 abstract contract DeploySlark is Deployer, Parameters {
+    uint32 private constant RULES_VERSION = 3;
+
     /// @dev Does nothing in a market without slots. ChallengeManager is appointed as a judge only when it is deployed,
     ///      so that a repetition does not undo a dismissal. It is deployed last, so that an interrupted deployment
     ///      appoints it when it is repeated.
     function _deploySlark(address authority) internal {
         address manager = _addr("ChallengeManager");
-        if (manager.code.length != 0 || Slots.lengthFor(_addr("EraClock"), _addr("LeaseBook")) == 0) return;
+        if (Slots.lengthFor(_addr("EraClock"), _addr("LeaseBook")) == 0) return;
+        // Operators of a running market need time to upgrade, so governance schedules its next rules.
+        _deployRules(authority, manager.code.length == 0 ? RULES_VERSION : 0);
+        if (manager.code.length != 0) return;
         _deployOnce(
             "SlarkLicense",
             type(SlarkLicense).name,
@@ -41,6 +48,13 @@ abstract contract DeploySlark is Deployer, Parameters {
         );
         Arbiter(_addr("Arbiter")).appoint(manager);
         _deployOnce("ChallengeManager", type(ChallengeManager).name, abi.encode(_challengeWiring()));
+    }
+
+    function _deployRules(address authority, uint32 version) private {
+        (address clock, address operators) = (_addr("EraClock"), _addr("SlarkRegistry"));
+        bytes memory wiring = abi.encode(authority, clock, _addr("ProviderRegistry"), operators, version);
+        _deployOnce("ChallengeRules", type(ChallengeRules).name, wiring);
+        _deployOnce("Measurements", type(Measurements).name, abi.encode(clock, operators));
     }
 
     function _challengeWiring() private view returns (IChallengeManager.Wiring memory) {

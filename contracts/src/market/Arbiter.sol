@@ -71,6 +71,7 @@ contract Arbiter is Seizures {
     }
 
     /// @inheritdoc IArbiter
+    // slither-disable-next-line reentrancy-no-eth
     function limitPenalty(uint256 provider, uint256 tokens, uint256 excess) external returns (uint256 allowed) {
         if (msg.sender != LEASE_BOOK) revert Arbiter_NotLeaseBook(msg.sender);
         if (excess != 0) _seize(provider, excess, "raised penalty", false);

@@ -68,6 +68,7 @@ contract Penalties is IPenalties, Eras, AccessManaged {
     }
 
     /// @inheritdoc IPenalties
+    // slither-disable-next-line reentrancy-no-eth
     function settleEra(uint256 provider, uint256 penalty, uint256 seized, Harm[] calldata harms)
         external
         returns (uint256 taken, uint256)
@@ -148,6 +149,7 @@ contract Penalties is IPenalties, Eras, AccessManaged {
     }
 
     /// @dev If the harms exceed `limit`, all tenants get the same part.
+    // slither-disable-next-line reentrancy-no-eth
     function _restitutions(uint256 provider, Harm[] calldata harms, uint256 limit)
         private
         returns (Restitution[] memory all, uint256 paid)

@@ -123,6 +123,7 @@ contract StakingManager is StakeHistory, Unbonding, UnclaimedRewards, AccessMana
     }
 
     /// @inheritdoc IStakingManager
+    // slither-disable-next-line reentrancy-no-eth
     function delegateVesting(uint256 provider, address staker, uint256 tokens) external {
         uint256 shares = delegateFor(provider, staker, tokens, 0);
         _holdings[provider][staker].vesting += shares.toUint112();

@@ -72,6 +72,12 @@ pub struct AddressBook {
     /// Outcomes of providers' challenges; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub challenge_manager: Option<Address>,
+    /// Versions of the rules of challenges, and providers' speeds; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub challenge_rules: Option<Address>,
+    /// Speeds of GPUs and response times of operators; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measurements: Option<Address>,
     /// Read access to the market's data as structs; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub market_lens: Option<Address>,
@@ -223,6 +229,8 @@ impl AddressBook {
             ("slarkLicense", self.slark_license),
             ("slarkRegistry", self.slark_registry),
             ("challengeManager", self.challenge_manager),
+            ("challengeRules", self.challenge_rules),
+            ("measurements", self.measurements),
             ("marketLens", self.market_lens),
             ("rewardRules", self.reward_rules),
             ("eraManager", self.era_manager),

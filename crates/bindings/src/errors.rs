@@ -16,9 +16,9 @@ use alloy::transports::{RpcError, TransportErrorKind};
 
 use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
-    IArbiter, IBlsVerifier, IChallengeManager, IDrandRandomness, IEraManager, IEscrow, IFizzRegistry,
-    IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy,
-    IMatchTaskManager, IMintLimit, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties,
+    IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IDrandRandomness, IEraManager, IEscrow,
+    IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy,
+    IMatchTaskManager, IMeasurements, IMintLimit, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties,
     IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry,
     IStakeRewards, IStakingManager, ISubnetGovernor,
 };
@@ -135,6 +135,8 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         ISlarkRegistry::ISlarkRegistryErrors => slark::registry,
         ISlarkLicense::ISlarkLicenseErrors => slark::licenses,
         IChallengeManager::IChallengeManagerErrors => slark::challenges,
+        IChallengeRules::IChallengeRulesErrors => slark::rules,
+        IMeasurements::IMeasurementsErrors => slark::measurements,
         IFizzRegistry::IFizzRegistryErrors => subnet::registry,
         ISubnetGovernor::ISubnetGovernorErrors => subnet::governor,
         IEraManager::IEraManagerErrors => eras::manager,

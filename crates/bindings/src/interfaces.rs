@@ -371,6 +371,29 @@ alloy::sol! {
         function wiring() external view returns (Wiring memory);
     }
     #[sol(rpc)]
+    interface IChallengeRules {
+        error ChallengeRules_AlreadyRequired(uint256 fromEra);
+        error ChallengeRules_BadSignature();
+        error ChallengeRules_BadSpeed(uint256 speed, uint256 least, uint256 most);
+        error ChallengeRules_NotMember(uint256 operator);
+        error ChallengeRules_NotProvider(uint256 provider, address caller);
+        error ChallengeRules_OlderVersion(uint256 version, uint256 present);
+        error ChallengeRules_PastEra(uint256 era, uint256 current);
+        error ChallengeRules_TooManyRequests(uint256 operator, uint256 limit);
+        event ChallengeRequested(uint256 indexed provider, uint256 indexed operator);
+        event RulesScheduled(uint256 indexed fromEra, uint256 version);
+        event SpeedRegistered(uint256 indexed provider, uint256 era, uint256 speed);
+        event SpeedRequired(uint256 indexed fromEra);
+        function registerSpeed(uint256 provider, uint32 speed) external;
+        function requestChallenge(uint256 operator, uint256 provider, bytes memory signature) external;
+        function requestDigest(uint256 operator, uint256 provider) external view returns (bytes32);
+        function requireSpeed(uint32 fromEra) external;
+        function schedule(uint32 version, uint32 fromEra) external;
+        function speedOf(uint256 provider) external view returns (uint32 speed);
+        function speedRequiredFrom() external view returns (uint32 era);
+        function version() external view returns (uint256 present, uint256 next, uint256 fromEra);
+    }
+    #[sol(rpc)]
     interface IDrandRandomness {
         error Drand_BadHeader();
         error Drand_BadNetwork();
@@ -708,6 +731,17 @@ alloy::sol! {
         function rootDigest(uint256 closeBlock, uint256 setEra, bytes32 root) external view returns (bytes32);
         function spentInWindow() external view returns (uint256 spent);
         function wiring() external view returns (Wiring memory);
+    }
+    #[sol(rpc)]
+    interface IMeasurements {
+        error Measurements_BadLength();
+        error Measurements_Reported(uint256 slot);
+        error Measurements_SlotNotOver(uint256 slot, uint256 current);
+        error Measurements_WrongSet(uint256 era, uint256 setEra);
+        event Measured(uint256 indexed slot, bytes gpus, bytes responses);
+        function report(uint256 slot, bytes memory gpus, bytes memory responses, Quorum memory quorum) external;
+        function reportDigest(uint256 slot, bytes memory gpus, bytes memory responses) external view returns (bytes32);
+        function reportOf(uint256 slot) external view returns (bytes32 digest);
     }
     #[sol(rpc)]
     interface IMintLimit {

@@ -3,7 +3,7 @@
 use alloy::primitives::U256;
 
 use super::Message;
-use crate::interfaces::{IChallengeManager, ISlarkLicense, ISlarkRegistry};
+use crate::interfaces::{IChallengeManager, IChallengeRules, IMeasurements, ISlarkLicense, ISlarkRegistry};
 use crate::tokens::IERC721;
 
 pub(super) fn licenses(error: &ISlarkLicense::ISlarkLicenseErrors) -> Option<Message> {
@@ -94,6 +94,44 @@ pub(super) fn challenges(error: &IChallengeManager::IChallengeManagerErrors) -> 
         ),
         _ => return None,
     })
+}
+
+pub(super) fn rules(error: &IChallengeRules::IChallengeRulesErrors) -> Option<Message> {
+    use IChallengeRules::IChallengeRulesErrors as E;
+    Some(match error {
+        E::ChallengeRules_PastEra(e) => (
+            format!("era {} has begun; the present one is {}", e.era, e.current),
+            "name an era that begins after the change is executed",
+        ),
+        E::ChallengeRules_OlderVersion(e) => (
+            format!(
+                "version {} is older than the present rules, which have version {}",
+                e.version, e.present
+            ),
+            "rules cannot be taken back",
+        ),
+        E::ChallengeRules_AlreadyRequired(e) => {
+            (format!("a speed is required since era {}", e.fromEra), "that cannot be taken back")
+        }
+        E::ChallengeRules_NotProvider(e) => (
+            format!("{} is neither the owner nor the hot key of provider {}", e.caller, e.provider),
+            "use one of these keys",
+        ),
+        E::ChallengeRules_BadSpeed(e) => (
+            format!("a speed of {} is not from {} to {} tasks a second", e.speed, e.least, e.most),
+            "`provider check --challenge` measures it",
+        ),
+        E::ChallengeRules_TooManyRequests(e) => (
+            format!("operator {} has made its {} requests of this era", e.operator, e.limit),
+            "ask again in the next era",
+        ),
+        E::ChallengeRules_NotMember(_) | E::ChallengeRules_BadSignature(_) => return None,
+    })
+}
+
+pub(super) fn measurements(error: &IMeasurements::IMeasurementsErrors) -> Option<Message> {
+    let IMeasurements::IMeasurementsErrors::Measurements_Reported(e) = error else { return None };
+    Some((format!("the measurements of slot {} are published", e.slot), "another operator was faster"))
 }
 
 /// Errors of the token standard that the licenses' contract uses.
