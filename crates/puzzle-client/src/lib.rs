@@ -4,4 +4,4 @@ mod question;
 mod request;
 
 pub use question::{Proof, ask_until_proven};
-pub use request::{RunnerError, answer, connect, solve};
+pub use request::{RunnerError, answer, answer_round, connect, solve};

@@ -2,9 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::chain::Work;
+use crate::compute::Compute;
+use crate::disk::Reads;
 use crate::hash::{Hash, hash};
+use crate::memory::Walk;
 use crate::proof::Proof;
-use crate::{Puzzle, hexadecimal};
+use crate::{Done, Puzzle, hexadecimal};
 
 /// What a provider publishes once it has solved the puzzle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +30,33 @@ pub struct Answer {
     pub(crate) cores: Option<Proof>,
     pub(crate) memory: Option<Proof>,
     pub(crate) disk: Option<Proof>,
+}
+
+impl Answer {
+    /// What it proves if it is right.
+    #[must_use]
+    pub fn claimed(&self) -> Done {
+        fn steps<W: Work>(proof: Option<&Proof>) -> u64 {
+            proof.map_or(0, Proof::claimed::<W>)
+        }
+        Done {
+            tasks: steps::<Compute>(self.cores.as_ref()),
+            steps: steps::<Walk<'_>>(self.memory.as_ref()),
+            blocks: steps::<Reads<'_>>(self.disk.as_ref()),
+        }
+    }
+
+    /// Time of all processor cores together that the machine says it used, in milliseconds.
+    #[must_use]
+    pub fn busy_ms(&self) -> u32 {
+        self.busy_ms
+    }
+
+    /// Without the proof that takes longest to verify.
+    #[must_use]
+    pub fn without_disk(self) -> Self {
+        Self { disk: None, ..self }
+    }
 }
 
 /// What all work for an answer depends on.

@@ -14,8 +14,11 @@ pub(crate) trait Work {
     /// Number of steps that a proof shows. If a share p of all steps is made up, none of those is drawn with chance
     /// (1 − p)ⁿ.
     const SAMPLES: usize;
+
     /// Number of these steps that a verifier does again. It chooses them secretly.
-    const VERIFIED: usize = Self::SAMPLES;
+    fn verified(&self) -> usize {
+        Self::SAMPLES
+    }
 
     /// The result that follows from `input`, or `None` if the machine fails.
     fn step(&mut self, input: u64) -> Option<u64>;
@@ -30,11 +33,12 @@ pub(crate) struct Chain {
 }
 
 impl Chain {
-    /// Works until `end`, in a thread of its own.
-    pub(crate) fn work(work: &mut impl Work, salt: &Hash, number: usize, end: Instant) -> Self {
+    /// Works until `end`, or until it has done `enough` steps, in a thread of its own.
+    pub(crate) fn work<W: Work>(work: &mut W, salt: &Hash, number: usize, end: Instant, enough: u64) -> Self {
         let salt = chain_salt(salt, number);
         let mut segments = Tree::default();
         while Instant::now() < end
+            && ((segments.leaves().len() * W::STEPS) as u64) < enough
             && let Some(results) = results(work, &segments.next_key(&salt))
         {
             segments.push(results.root());

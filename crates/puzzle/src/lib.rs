@@ -4,6 +4,8 @@
 //! challenge ask, each with a nonce. The machine works for [`WORK_TIME`] on what depends on all nonces, and the
 //! [`Answer`] proves how much it did: tasks on all asked cores, a walk through the asked memory, reads from the disk.
 //! A machine that lacks a part does less. Each member verifies the answer and looks at the time that it took.
+//!
+//! Puzzles of [`ROUNDS_VERSION`] are asked about in a [`Round`], so that several machines can prove one task together.
 
 mod answer;
 mod chain;
@@ -11,12 +13,14 @@ mod chunk;
 mod compute;
 mod disk;
 mod error;
+mod extent;
 mod hash;
 mod hexadecimal;
 mod memory;
 mod proof;
 mod protocol;
 pub mod resource;
+mod round;
 mod size;
 mod solver;
 mod tree;
@@ -26,20 +30,26 @@ use serde::{Deserialize, Serialize};
 
 pub use answer::{Answer, Commitment};
 pub use error::PuzzleError;
+pub use extent::EXTENT_MIB;
 pub use memory::MissingPart;
 pub use protocol::{RUNNER_PORT, RunnerReply, RunnerRequest};
+pub use round::{Done, MIN_SPEED, Pace, REFERENCE_SPEED, Round};
 pub use size::Size;
 pub use solver::{Solver, WORK_TIME};
 pub use verify::{Findings, QUESTIONS, missing, verify};
 
-/// Version of the puzzles. Solver and verifier must have the same.
+/// Version of the puzzles that programs of all releases solve.
 pub const VERSION: u16 = 1;
+/// Version of the puzzles that are judged against a registered speed, and whose files cannot be made anew in time.
+pub const ROUNDS_VERSION: u16 = 2;
+/// Processor cores that a puzzle of that version uses at most.
+const MAX_CHAINS: u32 = 4_096;
 
 /// What a provider has to solve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Puzzle {
-    /// [`VERSION`] of the software that made it.
+    /// [`VERSION`] or [`ROUNDS_VERSION`].
     pub version: u16,
     /// Nobody knows it before the challenge.
     #[serde(with = "hexadecimal")]
@@ -55,10 +65,37 @@ impl Puzzle {
         verify::min_busy_ms(self)
     }
 
+    /// Memory in MiB that its solver needs at most besides the asked memory.
+    #[must_use]
+    pub fn overhead_mib(&self) -> u32 {
+        // An extent, and the longer chains of a round.
+        let more = if self.is_in_rounds() { EXTENT_MIB + 2 * self.chains() as u32 } else { 0 };
+        self.size.overhead_mib() + more
+    }
+
+    /// Whether it is asked about in a [`Round`].
+    #[must_use]
+    pub fn is_in_rounds(&self) -> bool {
+        self.version == ROUNDS_VERSION
+    }
+
+    /// Number of chains that keep the asked cores busy.
+    fn chains(&self) -> usize {
+        if !self.is_in_rounds() {
+            return self.size.core_chains();
+        }
+        self.size.cores_tenths.div_ceil(10).min(MAX_CHAINS) as usize
+    }
+
     /// Whether this software can solve and verify it.
     fn check(&self) -> Result<(), PuzzleError> {
         match self {
-            Self { version, .. } if *version != VERSION => Err(PuzzleError::Version(*version)),
+            Self { version, .. } if ![VERSION, ROUNDS_VERSION].contains(version) => {
+                Err(PuzzleError::Version(*version))
+            }
+            Self { size, .. } if self.is_in_rounds() && !size.disk_mib.is_multiple_of(EXTENT_MIB) => {
+                Err(PuzzleError::Extents(size.disk_mib))
+            }
             Self { size: Size { gpus: 1.., .. }, .. } => Err(PuzzleError::Gpus(self.size.gpus)),
             _ => Ok(()),
         }

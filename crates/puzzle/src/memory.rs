@@ -31,6 +31,8 @@ pub enum MissingPart {
     MadeAnew,
     /// It keeps the missing part on its disk.
     OnDisk,
+    /// It has no disk either, and makes its blocks anew as well.
+    NoDisk,
 }
 
 /// The memory that a puzzle asks for. A chunk that is not held is made anew for each read, unless it is on the disk.
@@ -126,8 +128,11 @@ impl<'a> Walk<'a> {
 impl Work for Walk<'_> {
     const STEPS: usize = 64;
     const SAMPLES: usize = 24;
-    // Each takes 16 chunks. A machine without a tenth of the memory has to make up most of its steps.
-    const VERIFIED: usize = 16;
+
+    fn verified(&self) -> usize {
+        // Each takes 16 chunks. A machine without a tenth of the memory has to make up most of its steps.
+        16
+    }
 
     fn step(&mut self, input: u64) -> Option<u64> {
         (0..READS).try_fold(input, |last, _| {

@@ -77,11 +77,17 @@ impl Proof {
         let shown = places.iter().zip(&self.samples);
         let inputs: Vec<u64> =
             shown.map(|(place, sample)| self.input_of::<W>(salt, *place, sample)).collect::<Option<_>>()?;
-        let mut chosen = sample(&mut rand::rng(), places.len(), W::VERIFIED.min(places.len())).into_iter();
+        let mut chosen =
+            sample(&mut rand::rng(), places.len(), work.verified().min(places.len())).into_iter();
         let is_right = chosen.all(|number| {
             work.step(inputs[number]).is_some_and(|result| leaf(result) == self.samples[number].leaf)
         });
-        is_right.then(|| self.segments() * W::STEPS as u64)
+        is_right.then(|| self.claimed::<W>())
+    }
+
+    /// The number of steps, if the proof is right.
+    pub(crate) fn claimed<W: Work>(&self) -> u64 {
+        self.segments() * W::STEPS as u64
     }
 
     /// What a shown step began with, if all earlier ones are as its path says. `None` if it does not belong to the chain.

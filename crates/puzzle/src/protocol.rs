@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Commitment, Puzzle, hexadecimal};
+use crate::{Answer, Commitment, Puzzle, Round, hexadecimal};
 
 /// TCP port of `slark-runner`.
 pub const RUNNER_PORT: u16 = 7_400;
@@ -23,6 +23,11 @@ pub enum RunnerRequest {
         /// The nonce.
         #[serde(with = "hexadecimal")]
         answer: [u8; 32],
+    },
+    /// Asks for the answer to a round.
+    Round {
+        /// The round.
+        round: Round,
     },
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::resource;
+use crate::{EXTENT_MIB, resource};
 
 /// Resources that a puzzle needs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -28,6 +28,10 @@ const DISK_MIB_PER_SECOND: f64 = 20.0;
 const MAX_CHAINS: u32 = 256;
 /// Memory that a solver needs besides the asked one, without up to 1 MiB for each core.
 const OVERHEAD_MIB: u32 = 64;
+/// Asked memory for which the overhead grows by one MiB. Page tables take half of that.
+const MIB_PER_OVERHEAD: u32 = 256;
+/// What a tenth of a slow core makes of extents in a second. One core makes them all.
+const EXTENT_MIB_PER_TENTH_AND_SECOND: f64 = 2.0;
 
 impl Size {
     /// With less memory and disk space, if every honest machine is to solve the puzzle in this time.
@@ -42,10 +46,18 @@ impl Size {
         }
     }
 
+    /// As [`within`](Self::within), for a puzzle whose file consists of extents.
+    #[must_use]
+    pub fn in_extents_within(self, time: Duration) -> Self {
+        let rate = f64::from(self.cores_tenths.clamp(1, 10)) * EXTENT_MIB_PER_TENTH_AND_SECOND;
+        let disk_mib = self.disk_mib.min((time.as_secs_f64() / 2.0 * rate) as u32);
+        Self { disk_mib: disk_mib / EXTENT_MIB * EXTENT_MIB, ..self.within(time) }
+    }
+
     /// Memory in MiB that a solver needs at most besides the asked memory. The limit of its container has to include it.
     #[must_use]
     pub fn overhead_mib(self) -> u32 {
-        OVERHEAD_MIB + self.core_chains() as u32
+        OVERHEAD_MIB + self.core_chains() as u32 + self.memory_mib / MIB_PER_OVERHEAD
     }
 
     /// The resources that are asked for, as bits of [`resource`].
@@ -69,6 +81,14 @@ impl Size {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_overhead_has_room_for_page_tables() {
+        for gib in [1, 64, 1_024] {
+            let size = Size { cores_tenths: 10, memory_mib: gib * 1_024, ..Size::default() };
+            assert!(size.overhead_mib() >= OVERHEAD_MIB + 2 * gib, "{gib} GiB");
+        }
+    }
 
     #[test]
     fn little_time_makes_a_size_smaller() {

@@ -14,7 +14,7 @@ use crate::disk::{Disk, Reads};
 use crate::hash::{Hash, hash};
 use crate::memory::{Memory, MissingPart, Walk};
 use crate::proof::Proof;
-use crate::{Puzzle, PuzzleError};
+use crate::{Puzzle, PuzzleError, Round};
 
 /// How long a machine works for an answer.
 pub const WORK_TIME: Duration = Duration::from_secs(2);
@@ -65,7 +65,10 @@ impl Solver {
         let Puzzle { seed, size, .. } = *puzzle;
         let end = Instant::now() + deadline;
         // First the disk: later, little memory is left for the page cache.
-        let (disk, write_speed) = Disk::write(seed, size, folder, end)?;
+        let (disk, write_speed) = match rest {
+            MissingPart::NoDisk => (Disk::empty(puzzle), 0),
+            MissingPart::MadeAnew | MissingPart::OnDisk => Disk::write(puzzle, folder, end)?,
+        };
         let mut memory = Memory::fill(seed, size, memory_mib.min(size.memory_mib), end)?;
         if rest == MissingPart::OnDisk {
             memory.keep_rest_on_disk(folder)?;
@@ -95,20 +98,30 @@ impl Solver {
             thread::park_timeout(GATHER_TIME);
             let _working = self.working.lock();
             let group = self.gathering.lock().take().unwrap_or_default();
-            answer.get_or_init(|| self.work(group.askers));
+            answer.get_or_init(|| self.work(group.askers, WORK_TIME, [u64::MAX; 2]));
         }
         answer.wait().clone()
     }
 
-    fn work(&self, askers: Vec<Hash>) -> Answer {
+    /// Works for the round's time and proves it.
+    #[must_use]
+    pub fn answer_round(&self, round: &Round) -> Answer {
+        let askers = round.nonces.iter().map(|nonce| hash(&[nonce])).collect();
+        let _working = self.working.lock();
+        self.work(askers, round.pace.work(), round.pace.enough(self.puzzle.size))
+    }
+
+    fn work(&self, askers: Vec<Hash>, time: Duration, [steps, blocks]: [u64; 2]) -> Answer {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;
-        let end = Instant::now() + WORK_TIME;
+        let end = Instant::now() + time;
         let [cores, memory, disk] = thread::scope(|scope| {
-            let cores = start(scope, size.core_chains(), salt, end, Compute::default);
-            let memory =
-                start(scope, usize::from(size.memory_mib > 0), salt, end, || Walk::new(&self.memory));
-            let disk = start(scope, usize::from(size.disk_mib > 0), salt, end, || Reads::new(&self.disk));
+            let cores = start(scope, self.puzzle.chains(), salt, (end, u64::MAX), Compute::default);
+            let memory = start(scope, usize::from(size.memory_mib > 0), salt, (end, steps), || {
+                Walk::new(&self.memory)
+            });
+            let disk =
+                start(scope, usize::from(size.disk_mib > 0), salt, (end, blocks), || Reads::new(&self.disk));
             let finish = |thread: ScopedJoinHandle<'_, Chain>| thread.join().expect("work does not panic");
             [cores, memory, disk].map(|threads| threads.into_iter().map(finish).collect::<Vec<_>>())
         });
@@ -128,9 +141,9 @@ fn start<'scope, W: Work>(
     scope: &'scope Scope<'scope, '_>,
     chains: usize,
     salt: Hash,
-    end: Instant,
+    (end, enough): (Instant, u64),
     make: impl Fn() -> W + Copy + Send + 'scope,
 ) -> Vec<ScopedJoinHandle<'scope, Chain>> {
-    let start = |number| scope.spawn(move || Chain::work(&mut make(), &salt, number, end));
+    let start = |number| scope.spawn(move || Chain::work(&mut make(), &salt, number, end, enough));
     (0..chains).map(start).collect()
 }

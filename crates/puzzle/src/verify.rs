@@ -11,7 +11,7 @@ use crate::disk::{Disk, Reads};
 use crate::hash::{below, hash, numbers};
 use crate::memory::{Memory, Walk};
 use crate::solver::{GATHER_TIME, WORK_TIME};
-use crate::{Puzzle, PuzzleError, Size, resource};
+use crate::{Done, Puzzle, PuzzleError, Size, resource};
 
 /// How often to ask until an answer proves everything. A machine that was busy with something else for a moment does
 /// better the next time; one that lacks hardware does not.
@@ -52,6 +52,14 @@ pub struct Findings {
     pub write_speed: u32,
 }
 
+impl Findings {
+    /// The work that is proven.
+    #[must_use]
+    pub fn done(&self) -> Done {
+        Done { tasks: self.tasks, steps: self.steps, blocks: self.blocks }
+    }
+}
+
 /// Verifies an answer. Its time and memory are bounded, whatever the answer is.
 ///
 /// # Errors
@@ -68,11 +76,9 @@ pub fn verify(
     }
     let Puzzle { seed, size, .. } = *puzzle;
     let salt = salt(puzzle, &answer.askers);
-    let (memory, disk) = (Memory::empty(seed, size), Disk::empty(seed, size));
-    let tasks = answer
-        .cores
-        .as_ref()
-        .and_then(|proof| proof.steps(&mut Compute::default(), &salt, size.core_chains()));
+    let (memory, disk) = (Memory::empty(seed, size), Disk::empty(puzzle));
+    let tasks =
+        answer.cores.as_ref().and_then(|proof| proof.steps(&mut Compute::default(), &salt, puzzle.chains()));
     let steps = answer.memory.as_ref().and_then(|proof| proof.steps(&mut Walk::new(&memory), &salt, 1));
     let blocks = answer.disk.as_ref().and_then(|proof| proof.steps(&mut Reads::new(&disk), &salt, 1));
     Ok(Findings {
@@ -97,8 +103,8 @@ fn cores(size: Size) -> f64 {
     (f64::from(size.cores_tenths) / 10.0).min(size.core_chains() as f64)
 }
 
-/// Resources that are missing (bits of [`resource`]), if the answer came after `response`, and a small request to the
-/// same provider takes `round_trip`.
+/// For a puzzle of version 1: resources that are missing (bits of [`resource`]), if the answer came after
+/// `response`, and a small request to the same provider takes `round_trip`.
 #[must_use]
 pub fn missing(findings: &Findings, response: Duration, round_trip: Duration) -> u8 {
     // Who asks while the machine already works for others waits until it has finished, and then for its own work.

@@ -6,7 +6,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use iono_puzzle::{
-    Answer, Commitment, Findings, Puzzle, PuzzleError, Size, Solver, VERSION, missing, resource, verify,
+    Answer, Commitment, Findings, MIN_SPEED, Pace, Puzzle, PuzzleError, ROUNDS_VERSION, Round, Size, Solver,
+    VERSION, missing, resource, verify,
 };
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -74,6 +75,23 @@ fn a_puzzle_that_asks_for_nothing_is_solved() {
     let solver = solve(&puzzle, Duration::from_secs(9)).unwrap();
     let found = verify(&puzzle, solver.commitment(), NONCE, &solver.answer(NONCE)).unwrap();
     assert_eq!(missing(&found, Duration::from_secs(1), Duration::ZERO), 0);
+}
+
+#[test]
+fn a_round_proves_work_for_all_its_nonces() {
+    let puzzle = Puzzle { version: ROUNDS_VERSION, size: Size { disk_mib: 32, ..PUZZLE.size }, ..PUZZLE };
+    let pace = Pace { speed: MIN_SPEED, work_ms: 1_000 };
+    let round = Round { nonces: vec![[7; 32], NONCE], pace };
+    let solver = solve(&puzzle, Duration::from_secs(600)).unwrap();
+    let answer = solver.answer_round(&round);
+    assert!(verify(&puzzle, solver.commitment(), [9; 32], &answer).is_err());
+    let found = verify(&puzzle, solver.commitment(), NONCE, &answer).unwrap();
+    assert_eq!(found.done(), answer.claimed());
+    let whole = found.done();
+    assert!(whole.tasks > 0 && whole.steps > 0 && whole.blocks > 0, "{whole:?}");
+    assert!(whole.blocks <= pace.enough(puzzle.size)[1] + 3, "it ends when it has read enough");
+    let part = Puzzle { size: Size { disk_mib: 33, ..puzzle.size }, ..puzzle };
+    assert!(solve(&part, Duration::from_secs(9)).unwrap_err().to_string().contains("multiple of 32"));
 }
 
 static FOUND: LazyLock<Findings> = LazyLock::new(|| findings(&ANSWERED.1).unwrap());

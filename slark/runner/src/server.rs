@@ -11,7 +11,7 @@ use iono_puzzle::{Commitment, Puzzle, PuzzleError, RunnerReply, RunnerRequest, S
 use parking_lot::{Condvar, Mutex};
 
 /// Maximum length of a request in bytes.
-const MAX_REQUEST: u64 = 4_096;
+const MAX_REQUEST: u64 = 8_192;
 /// Further connections wait.
 const MAX_CONNECTIONS: usize = 256;
 /// A connection without a request is closed after this time.
@@ -101,7 +101,7 @@ impl Server {
 
     fn reply(&self, line: &[u8]) -> Result<RunnerReply, String> {
         let request = serde_json::from_slice(line).map_err(|error| {
-            format!(r#"a request is {{"solve":…,"seconds":…}} or {{"answer":…}} in one line: {error}"#)
+            format!(r#"a request is {{"solve":…,"seconds":…}}, {{"answer":…}} or {{"round":…}} in one line: {error}"#)
         })?;
         match request {
             RunnerRequest::Solve { solve, seconds } => {
@@ -109,11 +109,17 @@ impl Server {
                 commitment.map(RunnerReply::Commitment).map_err(|error| error.to_string())
             }
             RunnerRequest::Answer { answer: nonce } => {
-                let solver = self.solved.lock().as_ref().map(|solved| solved.solver.clone());
-                let solver = solver.ok_or("no puzzle is solved yet: send one first")?;
-                Ok(RunnerReply::Answer(Box::new(solver.answer(nonce))))
+                Ok(RunnerReply::Answer(Box::new(self.solver()?.answer(nonce))))
+            }
+            RunnerRequest::Round { round } => {
+                Ok(RunnerReply::Answer(Box::new(self.solver()?.answer_round(&round))))
             }
         }
+    }
+
+    fn solver(&self) -> Result<Arc<Solver>, &'static str> {
+        let solver = self.solved.lock().as_ref().map(|solved| solved.solver.clone());
+        solver.ok_or("no puzzle is solved yet: send one first")
     }
 
     fn solve(&self, puzzle: &Puzzle, deadline: Duration) -> Result<Commitment, PuzzleError> {
@@ -160,7 +166,7 @@ mod tests {
         let is_error = |request: &str, part| matches!(ask(&listener, request), RunnerReply::Error(error) if error.contains(part));
         assert!(is_error(&question(1), "no puzzle is solved"));
         assert!(is_error("{}", "a request is"));
-        assert!(is_error(&"1".repeat(5_000), "a request is"));
+        assert!(is_error(&"1".repeat(9_000), "a request is"));
 
         let size = Size { cores_tenths: 5, memory_mib: 8, disk_mib: 1, gpus: 0 };
         let puzzle = Puzzle { version: VERSION, seed: [5; 32], size };

@@ -1,0 +1,131 @@
+//! Rounds: how puzzles of version 2 are asked about and judged. All parts of a task work at the same time on what depends
+//! on the nonces of all who ask. The work is compared with the registered speed and the asker's own clock, so nothing that
+//! the machine says about time counts.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::hash::Hash;
+use crate::{Size, hexadecimal, resource};
+
+/// The lowest speed that can be registered, in tasks per second and core; as in `ChallengeRules.sol`.
+pub const MIN_SPEED: u32 = 1_500;
+/// The speed that a core of 2 GHz registers.
+pub const REFERENCE_SPEED: u32 = 4_500;
+/// What an answer may take beyond the work: the wait for other nonces, the proofs and the network.
+const ALLOWANCE: Duration = Duration::from_secs(1);
+const MAX_WORK: Duration = Duration::from_secs(30);
+/// Steps of a walk that a core does in the time of a task at least, and the most that is asked of a core in a second.
+const STEPS: (u32, u32) = (16, 50_000);
+/// Blocks that a slow and busy disk reads in a second at least. A core makes about a quarter as many anew.
+const BLOCKS_PER_SECOND: f64 = 12.0;
+/// Walks and reads end when they have done so many times what is asked, and leave the cores to the tasks.
+const SURPLUS: f64 = 2.0;
+
+/// How long and how fast a machine has to work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Pace {
+    /// Tasks that each asked core does in a second.
+    pub speed: u32,
+    /// Milliseconds of work.
+    pub work_ms: u32,
+}
+
+/// A question by several askers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Round {
+    /// One of each asker.
+    #[serde(with = "hexadecimal")]
+    pub nonces: Vec<Hash>,
+    /// How to work.
+    pub pace: Pace,
+}
+
+/// What one part did in a round.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Done {
+    /// Tasks of all its cores.
+    pub tasks: u64,
+    /// Steps of the walk through its memory.
+    pub steps: u64,
+    /// Blocks that it read from its disk.
+    pub blocks: u64,
+}
+
+impl Pace {
+    /// How long a machine works for an answer.
+    #[must_use]
+    pub fn work(self) -> Duration {
+        Duration::from_millis(self.work_ms.into()).min(MAX_WORK)
+    }
+
+    /// Resources that are missing (bits of [`resource`]), if the parts of a task did so much, and the answer came
+    /// `response` after the nonce was sent.
+    #[must_use]
+    pub fn missing(self, task: Size, parts: &[(Size, Done)], response: Duration) -> u8 {
+        let seconds = response.saturating_sub(ALLOWANCE).max(self.work()).as_secs_f64();
+        let tasks: f64 = parts.iter().map(|(_, done)| done.tasks as f64).sum();
+        let is_slow = tasks < f64::from(task.cores_tenths) / 10.0 * f64::from(self.speed) * seconds;
+        let of_part = |(size, done): &(Size, Done)| {
+            let [steps, blocks] = self.rates(*size).map(|rate| rate * seconds);
+            bit((done.steps as f64) < steps, resource::MEMORY)
+                | bit((done.blocks as f64) < blocks, resource::DISK)
+        };
+        parts.iter().map(of_part).fold(bit(is_slow, resource::CPU), |bits, more| bits | more)
+    }
+
+    /// After how many steps of its walk, and after how many blocks, a part has done enough.
+    #[must_use]
+    pub fn enough(self, size: Size) -> [u64; 2] {
+        self.rates(size).map(|rate| (rate * self.work().as_secs_f64() * SURPLUS).ceil() as u64)
+    }
+
+    /// Steps and blocks in a second. The walk shares the first core with tasks.
+    fn rates(self, size: Size) -> [f64; 2] {
+        let share = f64::from(size.cores_tenths.clamp(1, 10)) / 20.0;
+        let steps = share * f64::from(self.speed.saturating_mul(STEPS.0).min(STEPS.1));
+        [steps * f64::from(size.memory_mib.min(1)), BLOCKS_PER_SECOND * f64::from(size.disk_mib.min(1))]
+    }
+}
+
+fn bit(is_set: bool, bit: u8) -> u8 {
+    if is_set { bit } else { 0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PACE: Pace = Pace { speed: REFERENCE_SPEED, work_ms: 10_000 };
+    const TASK: Size = Size { cores_tenths: 70, memory_mib: 1_024, disk_mib: 64, gpus: 0 };
+
+    /// So many cores of 6,000 tasks a second work until the answer is sent.
+    fn missing(cores: u64, seconds: u64) -> u8 {
+        let done = Done { tasks: cores * 6_000 * seconds, steps: u64::MAX, blocks: u64::MAX };
+        PACE.missing(TASK, &[(TASK, done)], Duration::from_secs(seconds))
+    }
+
+    #[test]
+    fn no_delay_lets_fewer_cores_pass() {
+        assert_eq!(missing(7, 10), 0);
+        for seconds in [1, 10, 11, 12, 45, 70, 3_600] {
+            assert_eq!([1, 4].map(|cores| missing(cores, seconds)), [resource::CPU; 2], "{seconds} s");
+        }
+    }
+
+    #[test]
+    fn each_part_has_to_hold_its_memory_and_its_disk() {
+        let [steps, blocks] = PACE.enough(TASK);
+        let whole = Done { tasks: 200_000, steps, blocks };
+        let beside = |other| PACE.missing(TASK, &[(TASK, whole), (TASK, other)], Duration::from_secs(12));
+        assert_eq!(beside(whole), 0);
+        // As with half of the memory on a fast disk, and with blocks that are made anew.
+        assert_eq!(beside(Done { steps: 36_000, ..whole }), resource::MEMORY);
+        assert_eq!(beside(Done { blocks: 48, ..whole }), resource::DISK);
+        assert_eq!(PACE.missing(Size::default(), &[], Duration::MAX), 0);
+    }
+}
