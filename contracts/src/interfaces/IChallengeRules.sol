@@ -9,8 +9,9 @@ pragma solidity ^0.8.37;
 ///         From version 3 on, a provider that has registered a speed is judged against it. The others keep the earlier
 ///         tasks and puzzles until governance requires a speed.
 interface IChallengeRules {
-    /// Replaces a version whose era has not begun.
-    event RulesScheduled(uint256 indexed fromEra, uint256 version);
+    /// Replaces a version that was to begin after `era`, the present one. The constructor's has `fromEra` 0: it counts
+    /// once more than two thirds of the operators' weight have called `SlarkRegistry.keepAlive`, as older nodes never do.
+    event RulesScheduled(uint256 indexed fromEra, uint256 version, uint256 era);
     /// Replaces an earlier one whose era has not begun; 0 for never.
     event SpeedRequired(uint256 indexed fromEra);
     /// A speed counts from the next slot on, its removal (0) from the era after `era` on.

@@ -41,7 +41,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
         EIP712("Ionosphere ChallengeRules", "1")
     {
         (REGISTRY, OPERATORS, _next) = (registry, operators, first);
-        emit RulesScheduled(0, first);
+        emit RulesScheduled(0, first, 0);
     }
 
     /// @inheritdoc IChallengeRules
@@ -50,7 +50,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
         uint32 present = _present();
         if (next < present) revert ChallengeRules_OlderVersion(next, present);
         (_earlier, _next, _fromEra) = (present, next, fromEra);
-        emit RulesScheduled(fromEra, next);
+        emit RulesScheduled(fromEra, next, _era());
     }
 
     /// @inheritdoc IChallengeRules

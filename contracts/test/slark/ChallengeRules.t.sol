@@ -29,7 +29,7 @@ contract ChallengeRulesTest is ChallengeBase {
         rules.schedule(3, era);
         rules.schedule(4, era + 1);
         vm.expectEmit();
-        emit IChallengeRules.RulesScheduled(era + 2, 3);
+        emit IChallengeRules.RulesScheduled(era + 2, 3, era);
         rules.schedule(3, era + 2);
         _nextEra();
         _assertVersion(0, 3, era + 2);

@@ -381,7 +381,7 @@ alloy::sol! {
         error ChallengeRules_PastEra(uint256 era, uint256 current);
         error ChallengeRules_TooManyRequests(uint256 operator, uint256 limit);
         event ChallengeRequested(uint256 indexed provider, uint256 indexed operator);
-        event RulesScheduled(uint256 indexed fromEra, uint256 version);
+        event RulesScheduled(uint256 indexed fromEra, uint256 version, uint256 era);
         event SpeedRegistered(uint256 indexed provider, uint256 era, uint256 speed);
         event SpeedRequired(uint256 indexed fromEra);
         function registerSpeed(uint256 provider, uint32 speed) external;

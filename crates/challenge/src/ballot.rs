@@ -22,7 +22,7 @@ pub enum Vote {
     Passed,
     /// It answered, but did not prove everything.
     Failed {
-        /// What it did not prove: 1 CPU, 2 memory, 4 disk, 8 GPU.
+        /// What it did not prove: 1 CPU, 2 memory, 4 disk, 8 GPU. 0 says that it was not ready.
         missing: u8,
     },
     /// It did not answer in the whole slot.

@@ -1,5 +1,6 @@
 //! A network for tests, made of the contracts' events.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use alloy::primitives::{Address, B256, Bytes, Log, U256};
@@ -7,16 +8,18 @@ use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolEvent;
 use iono_bindings::{
-    AddressBook, IChallengeManager, IProviderRegistry, ISlarkRegistry, ProfileWord, ProviderRecord,
-    profile_flags,
+    AddressBook, IChallengeManager, IChallengeRules, IProviderRegistry, ISlarkRegistry, ProfileWord,
+    ProviderRecord, profile_flags,
 };
 use iono_bls::SecretKey;
 use iono_primitives::{ProviderId, Resources};
 use serde_json::json;
 
+use crate::tally::count;
+use crate::valid_ballots::ValidVote;
 use crate::{
     Ballot, BallotEntry, Domain, Network, Outcome, ProviderResult, Receipt, Report, SecretChain, SlotPlan,
-    Slots, Step, Vote, heartbeat_nonce, nonces,
+    Slots, Step, Target, Vote, heartbeat_nonce, nonces,
 };
 
 /// Length of an era in seconds, with slots of an hour.
@@ -45,6 +48,7 @@ static BOOK: LazyLock<AddressBook> = LazyLock::new(|| {
         "accessManager",
         "slarkRegistry",
         "challengeManager",
+        "challengeRules",
     ];
     let mut book = json!({ "chainId": 31337, "startBlock": 1 });
     for (index, name) in names.into_iter().enumerate() {
@@ -58,6 +62,8 @@ pub(crate) struct Fixture {
     pub(crate) network: Network,
     pub(crate) slots: Slots,
     pub(crate) domain: Domain,
+    /// The block of the next events.
+    pub(crate) block: u64,
 }
 
 impl Fixture {
@@ -65,7 +71,7 @@ impl Fixture {
     pub(crate) fn new(licenses: &[[u32; 6]], providers: u32) -> Self {
         let domain = Domain { chain_id: BOOK.chain_id, manager: BOOK.challenge_manager.unwrap() };
         let slots = Slots::new(ERA, 1_000 * ERA / 24).unwrap();
-        let mut fixture = Self { network: Network::default(), slots, domain };
+        let mut fixture = Self { network: Network::default(), slots, domain, block: 7 };
         for (operator, counts) in (1..).zip(licenses) {
             fixture.add_operator(operator, *counts);
         }
@@ -78,7 +84,7 @@ impl Fixture {
 
     fn emit(&mut self, contract: Address, event: &impl SolEvent) {
         let log = Log { address: contract, data: event.encode_log_data() };
-        self.network.apply(&BOOK, &self.slots, &log, 7);
+        self.network.apply(&BOOK, &self.slots, &log, self.block);
     }
 
     pub(crate) fn emit_provider(&mut self, event: &impl SolEvent) {
@@ -95,6 +101,21 @@ impl Fixture {
 
     pub(crate) fn announce_rules_2(&mut self) {
         self.emit_manager(&IChallengeManager::RulesVersion { version: U256::from(2) });
+    }
+
+    pub(crate) fn emit_rules(&mut self, event: &impl SolEvent) {
+        self.emit(BOOK.challenge_rules.unwrap(), event);
+    }
+
+    /// Governance schedules the third rules in era `now`.
+    pub(crate) fn schedule_rules_3(&mut self, from_era: u32, now: u32) {
+        let [from, version, era] = [from_era, 3, now].map(U256::from);
+        self.emit_rules(&IChallengeRules::RulesScheduled { fromEra: from, version, era });
+    }
+
+    pub(crate) fn register_speed(&mut self, provider: u32, speed: u32) {
+        let [provider, era, speed] = [provider, 1, speed].map(U256::from);
+        self.emit_rules(&IChallengeRules::SpeedRegistered { provider, era, speed });
     }
 
     fn add_operator(&mut self, number: u32, counts: [u32; 6]) {
@@ -166,15 +187,52 @@ impl Fixture {
         self.emit_manager(&event);
     }
 
-    /// Applies the report of a slot.
+    /// Applies the report of a slot whose seed is its number.
     pub(crate) fn report(&mut self, slot: u64, report: &Report) {
         self.emit_manager(&IChallengeManager::SlotReported {
             slot: U256::from(slot),
             setEra: U256::from(self.slots.era(slot)),
-            seed: B256::ZERO,
+            seed: U256::from(slot).into(),
             signed: U256::from(1),
             results: report.results_bytes(),
             votes: report.votes_bytes(),
+        });
+    }
+
+    /// Applies a report about provider 1, and what `Standings.sol` does about it. Returns whether that is a slash.
+    pub(crate) fn report_with_consequences(&mut self, slot: u64, report: &Report) -> bool {
+        let standing = |fixture: &Self| fixture.network.provider(ProviderId(1)).unwrap().standing;
+        let before = standing(self);
+        self.report(slot, report);
+        let failures = standing(self).failures;
+        if failures > before.failures.max(1) && !before.suspended {
+            self.set_profile(1, |profile| profile.flags |= profile_flags::SUSPENDED);
+            self.suspend(1);
+        } else if before.suspended && report.results.iter().any(|result| result.outcome == Outcome::Verified)
+        {
+            self.set_profile(1, |profile| profile.flags &= !profile_flags::SUSPENDED);
+        }
+        (before.failures, failures) == (2, 3)
+    }
+
+    /// Counts the votes of operators that all have receipts, without signatures.
+    pub(crate) fn count(&self, plan: &SlotPlan, vote: impl Fn(u32) -> Vote) -> Report {
+        let entry = |operator| {
+            let (provider, vote) = (ProviderId(1), vote(operator));
+            (operator, BallotEntry { provider, vote, response_ms: 1, download: 1, upload: 1, receipt: None })
+        };
+        let entries: BTreeMap<_, _> = plan.targets.values().flat_map(Target::members).map(entry).collect();
+        count(&self.network, plan, |operator, _| {
+            Some(ValidVote { entry: &entries[&operator], is_signed: true })
+        })
+    }
+
+    /// Leases hold so many sixtieths of a provider's units.
+    pub(crate) fn set_leased(&mut self, provider: u32, sixtieths: u32) {
+        self.set_profile(provider, |profile| {
+            let units = sixtieths.div_ceil(60);
+            profile.free_units = profile.total_units - units;
+            profile.free_sixtieths = (units * 60 - sixtieths).try_into().unwrap();
         });
     }
 

@@ -19,6 +19,11 @@ impl<T> History<T> {
         self.0.push((era, value));
     }
 
+    /// Removes the values that count only after an era.
+    pub(crate) fn cancel_after(&mut self, era: u32) {
+        self.0.retain(|(from, _)| *from <= era);
+    }
+
     /// The value in an era.
     pub(crate) fn at(&self, era: u32) -> Option<&T> {
         self.0.iter().rfind(|(from, _)| *from <= era).map(|(_, value)| value)

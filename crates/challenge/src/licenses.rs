@@ -1,5 +1,7 @@
 //! Licenses of operators, and the draw of seats by their weight (SP-43, SP-46).
 
+use std::collections::BTreeSet;
+
 use alloy::primitives::U256;
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +10,9 @@ use crate::draw::Draw;
 /// Number of tiers.
 const TIERS: usize = 6;
 /// The trust tier of new providers, which every operator may challenge.
-const LOWEST_TRUST_TIER: u8 = 7;
+pub(crate) const LOWEST_TRUST_TIER: u8 = 7;
+/// Operators from whose licenses seats are drawn at least.
+const SEVERAL: usize = 3;
 
 /// Number of licenses that an operator uses, by tier from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,11 +50,25 @@ impl Electorate {
         Self { operators, weights }
     }
 
+    /// The best trust tier, from this one on, that the licenses of several operators may challenge.
+    pub(crate) fn with_several_operators(&self, trust_tier: u8) -> u8 {
+        let has_several = |tier: &u8| {
+            let mut allowed = self.operators.iter().take_while(|(_, up_to)| *up_to <= self.weight_for(*tier));
+            let mut found = BTreeSet::new();
+            allowed.any(|(operator, _)| found.insert(operator) && found.len() == SEVERAL)
+        };
+        (trust_tier..LOWEST_TRUST_TIER).find(has_several).unwrap_or(LOWEST_TRUST_TIER)
+    }
+
+    fn weight_for(&self, trust_tier: u8) -> u64 {
+        self.weights[usize::from(LOWEST_TRUST_TIER.saturating_sub(trust_tier)).min(TIERS)]
+    }
+
     /// Draws operators for a provider of a trust tier: licenses of tier k may challenge providers of tier 7 − k
     /// and worse. If there are none, all may. Empty without licenses.
     pub(crate) fn draw(&self, draw: &mut Draw, seats: usize, trust_tier: u8) -> Vec<u32> {
-        let lowest = usize::from(LOWEST_TRUST_TIER.saturating_sub(trust_tier)).min(TIERS);
-        let weight = if self.weights[lowest] == 0 { self.weights[0] } else { self.weights[lowest] };
+        let weight =
+            Some(self.weight_for(trust_tier)).filter(|weight| *weight != 0).unwrap_or(self.weights[0]);
         if weight == 0 {
             return Vec::new();
         }

@@ -11,6 +11,7 @@ mod typed {
     alloy::sol! {
         struct SlotReport { uint256 slot; bytes32 seed; bytes results; bytes votes; }
         struct Answer { uint256 slot; uint256 provider; uint256 operator; bytes32 nonce; bytes32 content; }
+        struct Seat { uint256 slot; uint256 provider; uint256 operator; }
         struct KeepAlive { uint256 operator; uint256 era; }
         struct Entry {
             uint256 provider; string vote; uint256 missing; uint256 response; uint256 download; uint256 upload;
@@ -49,6 +50,13 @@ impl Domain {
     ) -> B256 {
         let (slot, operator) = (U256::from(slot), U256::from(operator));
         self.digest(&typed::Answer { slot, provider: U256::from(provider.0), operator, nonce, content })
+    }
+
+    /// The digest whose BLS signature shows a provider that a request is from this operator.
+    #[must_use]
+    pub fn seat_digest(&self, slot: u64, provider: ProviderId, operator: u32) -> B256 {
+        let (slot, operator) = (U256::from(slot), U256::from(operator));
+        self.digest(&typed::Seat { slot, provider: U256::from(provider.0), operator })
     }
 
     /// The digest that an operator signs for its ballot. What the ballot does not have is zero or empty.

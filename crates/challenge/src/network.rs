@@ -6,15 +6,19 @@ use std::collections::BTreeMap;
 use alloy::primitives::{B256, Log, U256};
 use alloy::sol_types::SolEventInterface as _;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents as ManagerEvent;
+use iono_bindings::IChallengeRules::IChallengeRulesEvents as RulesEvent;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryEvents as SlarkEvent;
 use iono_bindings::{AddressBook, ProfileWord, ProviderRecord};
 use iono_primitives::ProviderId;
+use iono_puzzle::MIN_SPEED;
 use iono_quorum::{Member, Roster};
 use serde::{Deserialize, Serialize};
 
+use crate::draw::Draw;
 use crate::history::History;
 use crate::licenses::Licenses;
+use crate::rules::{SPEED_RULES, Schedule};
 use crate::{ListedProvider, Presence, ProviderResult, Slots};
 
 /// An operator's commitment to its secrets.
@@ -26,7 +30,7 @@ pub struct Anchor {
     pub first_slot: u64,
 }
 
-/// State of `ProviderRegistry`, `SlarkRegistry` and `ChallengeManager`, derived from their logs.
+/// State of `ProviderRegistry`, `SlarkRegistry`, `ChallengeManager` and `ChallengeRules`, derived from their logs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Network {
     /// The operators of Slark nodes and their sets.
@@ -35,6 +39,7 @@ pub struct Network {
     pub presence: Presence,
     /// As `ChallengeManager` announced it; 0 for one that did not.
     rules_version: u32,
+    schedule: Schedule,
     licenses: BTreeMap<u32, History<Licenses>>,
     anchors: BTreeMap<u32, History<Anchor>>,
     providers: BTreeMap<ProviderId, ListedProvider>,
@@ -60,8 +65,25 @@ impl Network {
         } else if Some(log.address) == book.challenge_manager
             && let Ok(event) = ManagerEvent::decode_log(log)
         {
-            self.apply_results(event.data);
+            self.apply_results(event.data, slots);
+        } else if Some(log.address) == book.challenge_rules
+            && let Ok(event) = RulesEvent::decode_log(log)
+        {
+            self.apply_rules(&event.data);
         }
+    }
+
+    /// The version of the rules in an era (docs/compatibility.md).
+    #[must_use]
+    pub fn rules(&self, era: u32) -> u32 {
+        self.schedule.version(era).max(self.rules_version).max(1)
+    }
+
+    /// The speed against which a provider is judged in an era; `None` while it gets the tasks of the earlier rules.
+    #[must_use]
+    pub fn speed(&self, provider: &ListedProvider, era: u32) -> Option<u32> {
+        let required = self.schedule.requires_speed(era).then_some(MIN_SPEED);
+        provider.demand.speed(era).or(required).filter(|_| self.rules(era) >= SPEED_RULES)
     }
 
     /// Whether the market has the second version of the rules (docs/compatibility.md). Nodes of all versions have to
@@ -124,7 +146,7 @@ impl Network {
                 }
             }
             ProviderEvent::RecordChanged(e) => {
-                self.update(e.provider, |provider| provider.set_record(e.record))
+                self.update(e.provider, |provider| provider.set_record(e.record, block))
             }
             ProviderEvent::PinRotated(e) => self.update(e.provider, |provider| {
                 (provider.pin, provider.next_pin) = (e.current, e.next);
@@ -133,7 +155,9 @@ impl Network {
                 self.update(e.provider, |provider| provider.version = e.version)
             }
             ProviderEvent::ProfileChanged(e) => {
-                self.update(e.provider, |provider| provider.set_profile(ProfileWord::read([e.profile])));
+                self.update(e.provider, |provider| {
+                    provider.set_profile(ProfileWord::read([e.profile]), block)
+                });
             }
             _ => {}
         }
@@ -150,11 +174,30 @@ impl Network {
                 let anchor = Anchor { tip: e.tip, first_slot: slots.first_of_era(era) };
                 self.anchors.entry(e.operator.saturating_to()).or_default().set(era, anchor);
             }
+            SlarkEvent::OperatorSeen(e) if self.schedule.waits_for_operators() => {
+                let era = e.era.saturating_to();
+                if self.operators.set_at(era).is_some_and(|set| self.presence.has_proven_quorum(&set)) {
+                    self.schedule.begin(era);
+                }
+            }
             _ => {}
         }
     }
 
-    fn apply_results(&mut self, event: ManagerEvent) {
+    fn apply_rules(&mut self, event: &RulesEvent) {
+        match event {
+            RulesEvent::RulesScheduled(e) => self.schedule.add(e),
+            RulesEvent::SpeedRequired(e) => self.schedule.require_speed(e.fromEra.saturating_to()),
+            RulesEvent::SpeedRegistered(e) => self.update(e.provider, |provider| {
+                provider.demand.set_speed(e.speed.saturating_to(), e.era.saturating_to());
+            }),
+            RulesEvent::ChallengeRequested(e) => {
+                self.update(e.provider, |provider| provider.demand.request())
+            }
+        }
+    }
+
+    fn apply_results(&mut self, event: ManagerEvent, slots: &Slots) {
         match event {
             ManagerEvent::SlotReported(e) => {
                 let slot = e.slot.saturating_to();
@@ -165,9 +208,15 @@ impl Network {
                 let results = e.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
                 let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
                 let follows = self.latest_report.is_some_and(|latest| latest + 1 == slot);
-                for (id, provider) in &mut self.providers {
+                let mut providers = std::mem::take(&mut self.providers);
+                for (id, provider) in &mut providers {
+                    let is_timed =
+                        self.is_checked(provider) && self.speed(provider, slots.era(slot)).is_some();
+                    let draw = is_timed.then(|| Draw::new(e.seed, id.0));
+                    provider.add_demand(slots, slot, draw, results.get(id));
                     provider.add_slot(slot, follows, results.get(id));
                 }
+                self.providers = providers;
                 self.latest_report = Some(slot);
             }
             ManagerEvent::ProviderPunished(e) if e.slashed.is_zero() => {

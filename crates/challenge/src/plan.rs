@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_primitives::ProviderId;
-use iono_puzzle::Size;
+use iono_puzzle::Pace;
 use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;
-use crate::licenses::Electorate;
+use crate::licenses::{Electorate, LOWEST_TRUST_TIER};
 use crate::slots::SLOTS_PER_ERA;
-use crate::{ListedProvider, Network, Slots};
+use crate::{ListedProvider, Network, Slots, Task, Vote};
 
 /// Seats at a provider after no, one, and more failures in a row.
 pub(crate) const SEATS: [usize; 3] = [5, 21, 61];
@@ -20,12 +20,9 @@ pub(crate) const SEATS: [usize; 3] = [5, 21, 61];
 const SECRETS: usize = 3;
 /// 3.00 stars as a profile stores them.
 const GOOD_RATING: u16 = 301;
-/// Largest part of a resource that a task uses, in percent.
-const MAX_PERCENT: u64 = 90;
-/// Smallest task, if that much is free.
-const MIN_MEMORY_MIB: u32 = 64;
-/// MiB; more would wear disks out.
-const MAX_DISK_MIB: u32 = 4_096;
+/// The shortest and the longest work of a round, which is the 360th part of a slot.
+const WORK_MS: (u64, u64) = (2_000, 10_000);
+const MAX_PARTS: u32 = 1_024;
 
 /// What happens in a slot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +34,8 @@ pub struct SlotPlan {
     pub seed: B256,
     /// The era, whose set of operators checks the providers.
     pub era: u32,
+    /// The version of the era's rules.
+    pub rules: u32,
     /// All providers that are checked.
     pub targets: BTreeMap<ProviderId, Target>,
 }
@@ -52,16 +51,21 @@ pub struct Target {
     pub task: Option<Task>,
     /// Failures in a row before this slot.
     pub failures: u8,
+    /// `None` for a provider that gets puzzles of version 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terms: Option<Terms>,
 }
 
-/// What a challenged provider has to prove.
+/// How a provider with a registered speed is judged: in rounds, with puzzles of version 2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Task {
-    /// Percentage of its registered CPU, memory, disk and GPUs, rounded up.
-    pub asked: [u8; 4],
-    /// The same in cores, MiB and GPUs. All are zero when leases use everything.
-    pub size: Size,
+pub struct Terms {
+    /// How long and how fast it has to work.
+    pub pace: Pace,
+    /// Into how many parts it may split its task: one for each registered core.
+    pub max_parts: u32,
+    /// It has been without a result for so long that leases excuse it no more.
+    pub is_overdue: bool,
 }
 
 impl SlotPlan {
@@ -79,10 +83,25 @@ impl Target {
         self.seats.iter().copied().collect()
     }
 
-    /// Number of secrets that the provider needs before it may derive its puzzle.
+    /// Whether the provider may derive its puzzle from the secrets of these operators. With terms, those who can decide
+    /// about it are enough: so it can always be ready for them.
     #[must_use]
-    pub fn secrets_needed(&self) -> usize {
-        self.members().len().min(SECRETS)
+    pub fn are_enough_secrets(&self, secrets: &BTreeMap<u32, B256>) -> bool {
+        let seats = self.seats.iter().filter(|operator| secrets.contains_key(operator)).count();
+        secrets.len() >= self.members().len().min(SECRETS)
+            || (self.terms.is_some() && seats * 2 > self.seats.len())
+    }
+
+    /// The vote about a provider that has not proven its task: it lacks `missing`, or was not ready if that is 0. `now` is
+    /// the provider at present, and `first_block` the slot's.
+    #[must_use]
+    pub fn vote_without_proof(&self, missing: u8, now: &ListedProvider, first_block: u64) -> Vote {
+        let had_room = self.task.is_none_or(|task| now.had_room(&task.size, first_block));
+        match (had_room, self.terms.is_some_and(|terms| terms.is_overdue)) {
+            (true, _) => Vote::Failed { missing },
+            (false, true) => Vote::Failed { missing: 0 },
+            (false, false) => Vote::Excused,
+        }
     }
 }
 
@@ -99,21 +118,36 @@ impl Network {
         let are_current = self.are_operators_current(era);
         let target = |(id, provider): (ProviderId, &ListedProvider)| {
             let mut draw = Draw::new(seed, id.0);
-            let is_challenged = is_due(provider, slots, slot, repeat_bp, &mut draw);
-            let failures = provider.standing.failures;
-            let seats = SEATS[usize::from(failures).min(SEATS.len() - 1)];
-            let seats = electorate.draw(&mut draw, seats, provider.profile.trust_tier);
-            let task = is_challenged.then(|| Task::draw(provider, are_current, work_time, &mut draw));
-            (!seats.is_empty()).then_some((id, Target { seats, task, failures }))
+            let (failures, tier) = (provider.standing.failures, provider.profile.trust_tier);
+            let Some(speed) = self.speed(provider, era) else {
+                let is_challenged = is_due(provider, slots, slot, repeat_bp, &mut draw);
+                let seats = SEATS[usize::from(failures).min(SEATS.len() - 1)];
+                let seats = electorate.draw(&mut draw, seats, tier);
+                let task = is_challenged.then(|| Task::draw(provider, are_current, work_time, &mut draw));
+                return (id, Target { seats, task, failures, terms: None });
+            };
+            let task = provider.task(slots, slot, repeat_bp, work_time, &mut draw);
+            // All licenses judge a repeat: few operators may hold those of a high tier.
+            let tier =
+                if failures == 0 { electorate.with_several_operators(tier) } else { LOWEST_TRUST_TIER };
+            let seats = electorate.draw(&mut draw, provider.seats(), tier);
+            let terms = Terms {
+                pace: Pace {
+                    speed,
+                    work_ms: (slots.length() * 1_000 / 360).clamp(WORK_MS.0, WORK_MS.1) as u32,
+                },
+                max_parts: provider.capacity.cpu.div_ceil(1_000).clamp(1, MAX_PARTS),
+                is_overdue: provider.demand.is_overdue(),
+            };
+            (id, Target { seats, task, failures, terms: Some(terms) })
         };
-        let targets =
-            self.providers().filter(|(_, provider)| self.is_checked(provider)).filter_map(target).collect();
-        SlotPlan { slot, seed, era, targets }
+        let targets = self.providers().filter(|(_, provider)| self.is_checked(provider)).map(target);
+        let targets = targets.filter(|(_, target)| !target.seats.is_empty()).collect();
+        SlotPlan { slot, seed, era, rules: self.rules(era), targets }
     }
 }
 
-/// Whether a provider is challenged. Each slot of an era is equally likely, so that nobody can have hardware for
-/// one hour only.
+/// Whether a provider without a speed is challenged.
 fn is_due(provider: &ListedProvider, slots: &Slots, slot: u64, repeat_bp: u16, draw: &mut Draw) -> bool {
     let Some(last) = provider.last_result else { return true };
     if provider.standing.failures != 0 || provider.standing.suspended {
@@ -122,35 +156,14 @@ fn is_due(provider: &ListedProvider, slots: &Slots, slot: u64, repeat_bp: u16, d
     if last >= slots.first_of_era(slots.era(slot)) {
         return draw.below(10_000) < repeat_bp.into();
     }
-    let is_badly_rated = (1..GOOD_RATING).contains(&provider.profile.rating);
-    draw.below(SLOTS_PER_ERA - slots.position(slot)) < if is_badly_rated { 2 } else { 1 }
+    is_drawn(provider, slots, slot, draw)
 }
 
-impl Task {
-    /// Draws a part of what is certainly free: a lease may hold less than its units, but never more. A slow machine
-    /// must be able to work on it within `work_time`.
-    fn draw(provider: &ListedProvider, are_current: bool, work_time: Duration, draw: &mut Draw) -> Self {
-        let (capacity, free) = (&provider.capacity, provider.testable(provider.leased(), are_current));
-        let mut part = |free: u32| (u64::from(free) * draw.below(MAX_PERCENT + 1)).div_ceil(100) as u32;
-        let (tenths, memory) = (free.cpu / 100, free.memory);
-        let size = Size {
-            cores_tenths: part(tenths).max(1).min(tenths),
-            memory_mib: part(memory),
-            disk_mib: part(free.storage).min(MAX_DISK_MIB),
-            // The program that works on tasks cannot use GPUs.
-            gpus: 0,
-        };
-        let size = size.within(work_time);
-        let size = Size { memory_mib: size.memory_mib.max(MIN_MEMORY_MIB).min(memory), ..size };
-        let percent = |part: u32, all: u32| (u64::from(part) * 100).div_ceil(u64::from(all.max(1))) as u8;
-        let asked = [
-            percent(size.cores_tenths * 100, capacity.cpu),
-            percent(size.memory_mib, capacity.memory),
-            percent(size.disk_mib, capacity.storage),
-            percent(size.gpus.into(), capacity.gpus.into()),
-        ];
-        Self { asked, size }
-    }
+/// Whether this is the slot of a provider's challenge in its era. Each is equally likely, so that nobody can have hardware
+/// for one hour only.
+pub(crate) fn is_drawn(provider: &ListedProvider, slots: &Slots, slot: u64, draw: &mut Draw) -> bool {
+    let is_badly_rated = (1..GOOD_RATING).contains(&provider.profile.rating);
+    draw.below(SLOTS_PER_ERA - slots.position(slot)) < if is_badly_rated { 2 } else { 1 }
 }
 
 #[cfg(test)]
@@ -287,6 +300,6 @@ mod tests {
         assert_eq!(serde_json::from_str::<SlotPlan>(&text).unwrap(), plan);
         assert_eq!(plan.seats_of(1).count(), 2);
         assert_eq!(plan.seats_of(2).count(), 0);
-        assert_eq!(plan.targets[&ID].secrets_needed(), 1);
+        assert!(plan.targets[&ID].are_enough_secrets(&[(1, B256::ZERO)].into()));
     }
 }

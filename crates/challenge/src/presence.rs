@@ -54,6 +54,12 @@ impl Presence {
         self.proven.contains(&operator)
     }
 
+    /// Whether more than two thirds of a set's weight have ever proven that they are there.
+    pub(crate) fn has_proven_quorum(&self, set: &OperatorSet) -> bool {
+        let proven = set.members.iter().filter(|member| self.has_proven(member.operator));
+        proven.map(|member| member.weight).sum::<u128>() * 3 > set.weight() * 2
+    }
+
     /// The heaviest member of the next era's set that can be removed in `era`, and the members that are alive, ascending.
     #[must_use]
     pub fn lapsed(&self, next: &OperatorSet, era: u32) -> Option<(u32, Vec<u32>)> {

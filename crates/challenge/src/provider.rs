@@ -3,9 +3,12 @@
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::{ProfileWord, ProviderRecord, profile_flags};
 use iono_primitives::{Resources, SIXTIETHS};
+use iono_puzzle::Size;
 use serde::{Deserialize, Serialize};
 
+use crate::demand::Demand;
 use crate::plan::SEATS;
+use crate::room::{RoomHistory, fits, size_of};
 use crate::{Outcome, ProviderResult};
 
 /// Largest number of silent slots that a standing counts.
@@ -49,6 +52,8 @@ pub struct ListedProvider {
     pub first_block: u64,
     /// Of its software, as announced; 0 if it was not.
     pub version: u32,
+    pub(crate) demand: Demand,
+    pub(crate) room: RoomHistory,
 }
 
 impl ListedProvider {
@@ -64,14 +69,19 @@ impl ListedProvider {
             last_result: None,
             first_block: block,
             version: 0,
+            demand: Demand::default(),
+            room: RoomHistory::default(),
         }
     }
 
-    pub(crate) fn set_record(&mut self, record: ProviderRecord) {
+    pub(crate) fn set_record(&mut self, record: ProviderRecord, block: u64) {
+        self.room.note_end(block, self.free());
+        let before = self.capacity;
         self.hot_key = record.hotKey;
         self.pin = record.pin;
         self.endpoint = record.endpoint;
         self.capacity = read_capacity(record.capacity);
+        self.demand.note_capacity(&before, &self.capacity);
     }
 
     /// Applies the report of a slot, in which the provider may have a result. `follows` says that the slot before
@@ -105,8 +115,10 @@ impl ListedProvider {
         (self.standing.suspended, self.standing.verified) = (true, false);
     }
 
-    pub(crate) fn set_profile(&mut self, profile: ProfileWord) {
+    pub(crate) fn set_profile(&mut self, profile: ProfileWord, block: u64) {
+        self.room.note_end(block, self.free());
         self.profile = profile;
+        self.room.note_leased(self.leased());
         self.standing.suspended &= profile.flags & profile_flags::SUSPENDED != 0;
     }
 
@@ -127,6 +139,17 @@ impl ListedProvider {
         let profile = &self.profile;
         let units = profile.total_units.saturating_sub(profile.free_units);
         (units * SIXTIETHS).saturating_sub(profile.free_sixtieths.into())
+    }
+
+    /// What is certainly free beside its leases.
+    pub(crate) fn free(&self) -> Resources {
+        self.capacity.beside(self.leased())
+    }
+
+    /// Whether a task fits beside its leases now, and did so at all times since a block began.
+    #[must_use]
+    pub fn had_room(&self, size: &Size, since: u64) -> bool {
+        self.room.since(since).chain([size_of(&self.free())]).all(|free| fits(size, &free))
     }
 
     /// The capacity from which a task is drawn while leases hold so many sixtieths. Provider and operators must draw

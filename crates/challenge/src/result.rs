@@ -36,7 +36,7 @@ pub struct ProviderResult {
     pub provider: ProviderId,
     /// What most seats found.
     pub outcome: Outcome,
-    /// What it lacks: 1 CPU, 2 memory, 4 disk, 8 GPU.
+    /// What it lacks: 1 CPU, 2 memory, 4 disk, 8 GPU. A failure with 0 says that it was not ready.
     pub missing: u8,
     /// Number of seats that were drawn.
     pub seats: u8,

@@ -88,6 +88,25 @@ impl Slots {
             turn: (self.length / 12).clamp(5, 300),
         }
     }
+
+    /// The times of somebody who learns the slot's seed at `known`: the challenge moves, as far as the slot has room. It
+    /// moves in steps, so that those who learn it at about the same time ask together.
+    #[must_use]
+    pub fn times_from_seed(&self, slot: u64, known: u64) -> SlotTimes {
+        let (start, times) = (self.start(slot), self.times(slot));
+        let step = times.secrets_until.saturating_sub(start).max(1);
+        let room = times.end.saturating_sub(times.last_question().saturating_add(times.turn));
+        let late = (known.saturating_sub(start) / step * step).min(room);
+        SlotTimes { secrets_until: times.secrets_until + late, answers_at: times.answers_at + late, ..times }
+    }
+}
+
+impl SlotTimes {
+    /// Until then operators send their secrets and wait for a solution.
+    #[must_use]
+    pub fn last_question(self) -> u64 {
+        self.answers_at.saturating_add(self.turn)
+    }
 }
 
 #[cfg(test)]
@@ -103,6 +122,8 @@ mod tests {
         assert_eq!([999, 1_000, 1_023, 1_024].map(|slot| slots.era(slot)), [0, 1, 1, 2]);
         let times = SlotTimes { secrets_until: 60, answers_at: 600, end: 3_600, turn: 300 };
         assert_eq!(slots.times(0), times);
+        let from_seed = [59, 130, 3_599].map(|known| slots.times_from_seed(0, known).answers_at);
+        assert_eq!(from_seed, [600, 720, 3_000]);
         assert_eq!(Slots::new(100, 0), None);
         assert_eq!(Slots::new(0, 0), None);
     }

@@ -8,16 +8,19 @@ use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;
+use crate::plan::SEATS;
 use crate::valid_ballots::{ValidBallots, ValidVote};
 use crate::{
-    Ballot, BallotEntry, Domain, ListedProvider, Network, OperatorVotes, Outcome, ProviderResult, SlotPlan,
-    Target, Vote,
+    Ballot, BallotEntry, Domain, ListedProvider, Network, OperatorVotes, Outcome, ProviderResult,
+    SPEED_RULES, SlotPlan, Target, Vote,
 };
 
 /// Results other than [`Outcome::Passed`] in a report that one transaction has to apply.
 const MAX_CONSEQUENCES: usize = 400;
 /// The same in a report that can be continued: nodes of the chain relay transactions of up to 128 KiB.
 const MAX_CONTINUED_CONSEQUENCES: usize = 6_000;
+/// Seats of one operator that count for a slash, so that it needs three operators at least.
+const MAX_SEATS_FOR_SLASH: usize = 15;
 
 /// The results of a slot, which the operators sign for `ChallengeManager.report`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -87,10 +90,17 @@ pub(crate) fn count<'a>(
         let outcome = verdict
             .zip(network.provider(*provider))
             .and_then(|(verdict, provider)| verdict.outcome(provider, is_challenged));
-        report.results.extend(outcome.map(|outcome| result(*provider, target, outcome, &majority)));
+        let result = outcome.map(|outcome| result(*provider, target, outcome, &majority));
+        let result = match (result, network.provider(*provider)) {
+            (Some(result), Some(listed)) if plan.rules >= SPEED_RULES => {
+                limit(result, target, listed, &votes)
+            }
+            _ => result,
+        };
+        report.results.extend(result);
     }
-    let limit = if network.has_rules_2() { MAX_CONTINUED_CONSEQUENCES } else { MAX_CONSEQUENCES };
-    drop_excess(&mut report.results, plan.seed, limit);
+    let room = if network.has_rules_2() { MAX_CONTINUED_CONSEQUENCES } else { MAX_CONSEQUENCES };
+    drop_excess(&mut report.results, plan.seed, room);
     report.votes = operators.into_values().collect();
     report
 }
@@ -147,6 +157,32 @@ impl Verdict {
             Self::Excused => None,
         }
     }
+}
+
+/// Limits what a result does from version 3 of the rules on. `None` for one that would cost stake without enough proof:
+/// the contract slashes for every failure of 61 seats.
+fn limit(
+    result: ProviderResult,
+    target: &Target,
+    listed: &ListedProvider,
+    votes: &BTreeMap<u32, ValidVote>,
+) -> Option<ProviderResult> {
+    if result.outcome == Outcome::Verified && listed.standing.suspended && !listed.has_repeated(&result) {
+        return Some(ProviderResult { outcome: Outcome::Passed, ..result });
+    }
+    if result.outcome != Outcome::Failed {
+        return Some(result);
+    }
+    let is_found = |bit: &u8| {
+        let has_found =
+            |vote: &ValidVote| matches!(vote.entry.vote, Vote::Failed { missing } if missing & bit != 0);
+        let seats = |operator: &u32| target.seats.iter().filter(|seat| *seat == operator).count();
+        let counted = votes.iter().filter(|(_, vote)| has_found(vote)).map(|(operator, _)| seats(operator));
+        let most = if target.seats.len() < SEATS[2] { usize::MAX } else { MAX_SEATS_FOR_SLASH };
+        counted.map(|seats| seats.min(most)).sum::<usize>() * 2 > target.seats.len()
+    };
+    let missing = [1, 2, 4, 8].into_iter().filter(is_found).sum();
+    (missing != 0 || target.seats.len() < SEATS[2]).then_some(ProviderResult { missing, ..result })
 }
 
 /// Drops results for which the contract has no room. Chance decides which, so that all have their turn.

@@ -1,6 +1,7 @@
 //! How much of a provider's capacity earns (SP-5, SP-49). Amounts are thousandths of units.
 
 use iono_bindings::{EraRules, ProviderEra};
+use iono_challenge::{ListedProvider, MIN_SPEED, Network, REFERENCE_SPEED, SPEED_RULES};
 use iono_primitives::Resources;
 use iono_primitives::attributes::{Attributes, Compute};
 
@@ -9,9 +10,20 @@ use crate::math::{self, mul_div};
 /// MiB that belong to a unit of capacity.
 const UNIT_MEMORY: u32 = 4_096;
 
-/// The scarcer resource counts, so the parts of a machine never sum to more than the whole.
-pub(crate) fn of(resources: &Resources) -> u32 {
-    resources.cpu.min(mul_div(resources.memory.into(), 1_000, UNIT_MEMORY.into()) as u32)
+/// The scarcer resource counts, so the parts of a machine never sum to more than the whole. Cores count by their speed, so
+/// twice as many of half the speed are the same.
+pub(crate) fn of(resources: &Resources, speed: u32) -> u32 {
+    let cores = mul_div(resources.cpu.into(), speed.into(), REFERENCE_SPEED.into());
+    cores.min(mul_div(resources.memory.into(), 1_000, UNIT_MEMORY.into())) as u32
+}
+
+/// The speed by which a provider's cores count in an era. One that has registered none proves only the lowest.
+pub(crate) fn speed(network: &Network, listed: &ListedProvider, era: u32) -> u32 {
+    if network.rules(era) < SPEED_RULES {
+        REFERENCE_SPEED
+    } else {
+        network.speed(listed, era).unwrap_or(MIN_SPEED)
+    }
 }
 
 /// The attributes with the compute tier that so much proven capacity has.

@@ -5,6 +5,7 @@ use alloy::sol_types::{self, SolEventInterface};
 use iono_bindings::AddressBook;
 use iono_bindings::IArbiter::IArbiterEvents;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents;
+use iono_bindings::IChallengeRules::IChallengeRulesEvents;
 use iono_bindings::IEraManager::IEraManagerEvents;
 use iono_bindings::ILeaseBook::ILeaseBookEvents;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents;
@@ -34,6 +35,7 @@ pub(crate) enum Event {
     Provider(IProviderRegistryEvents),
     License(ISlarkRegistryEvents),
     Challenge(IChallengeManagerEvents),
+    ChallengeRules(IChallengeRulesEvents),
     Rules(IRewardRulesEvents),
     StakeReward(IStakeRewardsEvents),
     LicenseReward(ILicenseRewardsEvents),
@@ -51,6 +53,7 @@ impl Event {
             from if Some(from) == book.era_manager => decode(log)?.map(Self::Era),
             from if Some(from) == book.slark_registry => decode(log)?.map(Self::License),
             from if Some(from) == book.challenge_manager => decode(log)?.map(Self::Challenge),
+            from if Some(from) == book.challenge_rules => decode(log)?.map(Self::ChallengeRules),
             from if Some(from) == book.reward_rules => decode(log)?.map(Self::Rules),
             from if Some(from) == book.stake_rewards => decode(log)?.map(Self::StakeReward),
             from if Some(from) == book.license_rewards => decode(log)?.map(Self::LicenseReward),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, Log, U256};
 use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent, SlotReported};
+use iono_bindings::IChallengeRules::IChallengeRulesEvents as SpeedEvent;
 use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents as LicenseRewardEvent;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents as TokenEvent;
@@ -19,6 +20,7 @@ use iono_challenge::{Network, OperatorVotes, ProviderResult, Slots};
 use iono_primitives::{LeaseId, ProviderId};
 use serde::{Deserialize, Serialize};
 
+use crate::capacity;
 use crate::event::{Event, UndecodableEvent};
 use crate::leases::Leases;
 use crate::licenses::Licenses;
@@ -104,8 +106,15 @@ impl Ledger {
                 self.leases.apply(slots, event);
             }
             Event::Token(TokenEvent::PriceSet(e)) => self.leases.set_price(e.token.saturating_to(), e.price),
-            Event::Provider(ProviderEvent::ProviderRegistered(e)) => self.note_capacity(network, e.provider),
-            Event::Provider(ProviderEvent::RecordChanged(e)) => self.note_capacity(network, e.provider),
+            Event::Provider(ProviderEvent::ProviderRegistered(e)) => {
+                self.note_capacity(slots, network, e.provider)
+            }
+            Event::Provider(ProviderEvent::RecordChanged(e)) => {
+                self.note_capacity(slots, network, e.provider)
+            }
+            Event::ChallengeRules(SpeedEvent::SpeedRegistered(e)) => {
+                self.note_capacity(slots, network, e.provider)
+            }
             Event::Provider(ProviderEvent::VersionAnnounced(e)) => {
                 self.history(e.provider).has_announced[1] = true
             }
@@ -205,14 +214,20 @@ impl Ledger {
         let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
         let mut activity = self.leases.end_slot(&(slots.start(slot)..slots.start(slot + 1)));
         let leased = self.occupancy.leased_before(slots.start(slot));
-        let are_current = network.are_operators_current(slots.era(slot));
+        let era = slots.era(slot);
+        let are_current = network.are_operators_current(era);
         let providers = network.providers().filter_map(|(id, listed)| {
             let activity = activity.remove(&id.0).unwrap_or_default();
             let history = self.providers.entry(id.0).or_default();
             let is_exact = are_current && !history.has_announced.contains(&true);
-            let testable = listed.testable(leased.get(&id.0).copied().unwrap_or(0), is_exact);
+            let leased = leased.get(&id.0).copied().unwrap_or(0);
+            let testable = match network.speed(listed, era) {
+                Some(_) => listed.capacity.beside(leased),
+                None => listed.testable(leased, is_exact),
+            };
             let is_outdated = listed.version < min_version;
-            let facts = SlotFacts { listed, result: results.get(&id), activity, testable, is_outdated };
+            let facts =
+                SlotFacts { listed, result: results.get(&id), activity, testable, is_outdated, slot, era };
             Some((id.0, history.add_slot(network, &facts)?))
         });
         let votes = report.votes.as_chunks().0.iter().map(OperatorVotes::unpack).collect();
@@ -265,9 +280,10 @@ impl Ledger {
         Some(())
     }
 
-    fn note_capacity(&mut self, network: &Network, provider: U256) {
+    fn note_capacity(&mut self, slots: &Slots, network: &Network, provider: U256) {
         if let Some(listed) = network.provider(ProviderId(provider.saturating_to())) {
-            self.history(provider).note_capacity(listed);
+            let speed = capacity::speed(network, listed, slots.era(self.newest_slot + 1));
+            self.history(provider).note_capacity(listed, speed);
         }
     }
 

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use iono_bindings::{EraRules, Harm, ProviderEra, profile_flags};
-use iono_challenge::{ListedProvider, Network, Outcome, ProviderResult};
+use iono_challenge::{ListedProvider, Network, Outcome, ProviderResult, SPEED_RULES};
 use iono_primitives::Resources;
 use iono_primitives::attributes::{Attributes, Connectivity};
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,8 @@ use crate::tiers::{self, NO_RESPONSE, WORST};
 
 /// Leases in a record whose tenants are compensated, so that a transaction has gas for it. The dearest come first.
 const MAX_HARMS: usize = 50;
+/// Slots for which a pass earns: from the start of one era to the end of the next, and half an era of excuses.
+const PASS_SLOTS: u64 = 60;
 
 /// A provider in one slot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -55,6 +57,8 @@ pub(crate) struct ProviderHistory {
     pub(crate) has_announced: [bool; 2],
     /// The latest challenge that it passed, and its capacity then.
     passed: Option<(ProviderResult, u32)>,
+    /// Its slot.
+    passed_in: u64,
     /// The part of that capacity which no lease held, so that it was tested.
     tested: u32,
     was_available: bool,
@@ -89,19 +93,22 @@ pub(crate) struct SlotFacts<'a> {
     pub(crate) testable: Resources,
     /// Its software is older than the network's minimum.
     pub(crate) is_outdated: bool,
+    pub(crate) slot: u64,
+    pub(crate) era: u32,
 }
 
 impl ProviderHistory {
     /// Notes what the provider has registered now.
-    pub(crate) fn note_capacity(&mut self, listed: &ListedProvider) {
-        let now = capacity::of(&listed.capacity);
+    pub(crate) fn note_capacity(&mut self, listed: &ListedProvider, speed: u32) {
+        let now = capacity::of(&listed.capacity, speed);
         self.least_capacity[1] = Some(self.least_capacity[1].map_or(now, |least| least.min(now)));
     }
 
     /// Adds a slot. `None` for a provider that was not checked.
     pub(crate) fn add_slot(&mut self, network: &Network, facts: &SlotFacts<'_>) -> Option<ProviderHour> {
-        let SlotFacts { listed, result, ref activity, testable, is_outdated } = *facts;
-        let now = capacity::of(&listed.capacity);
+        let SlotFacts { listed, result, ref activity, testable, is_outdated, slot, era } = *facts;
+        let (speed, has_rules_3) = (capacity::speed(network, listed, era), network.rules(era) >= SPEED_RULES);
+        let now = capacity::of(&listed.capacity, speed);
         let registered = self.least_capacity.into_iter().flatten().fold(now, u32::min);
         self.least_capacity = [self.least_capacity[1], Some(now)];
         self.has_announced = [self.has_announced[1], false];
@@ -119,7 +126,8 @@ impl ProviderHistory {
         if has_passed {
             self.passed = result.map(|result| (*result, registered));
             // What it has registered since the task was drawn does not count.
-            self.tested = capacity::of(&testable).saturating_sub(now - registered);
+            self.tested = capacity::of(&testable, speed).saturating_sub(now - registered);
+            self.passed_in = slot;
             self.harmed.clear();
         } else if outcome == Some(Outcome::Failed) && !is_down {
             for running in activity.running.iter().filter(|running| !running.on_light_node) {
@@ -132,10 +140,11 @@ impl ProviderHistory {
             has_passed || (is_checked && outcome.is_none() && !standing.suspended && standing.failures == 0);
         let takes_orders = profile.flags & (profile_flags::DRAINING | profile_flags::BARRED) == 0
             && (listed.is_active() || !has_rules_2);
-        self.was_available = is_up && standing.verified && takes_orders && !is_outdated;
+        let has_expired = has_rules_3 && slot > self.passed_in + PASS_SLOTS;
+        self.was_available = is_up && !has_expired && standing.verified && takes_orders && !is_outdated;
         let is_deployed_down = is_down && !activity.running.is_empty();
         let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
-        let capacity = if has_rules_2 { self.tested.min(all) } else { all };
+        let capacity = if has_rules_2 || has_rules_3 { self.tested.min(all) } else { all };
         Some(ProviderHour {
             is_up,
             // The first hour after an interruption earns nothing.

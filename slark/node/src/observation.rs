@@ -114,7 +114,7 @@ mod tests {
     fn target(is_challenged: bool) -> Target {
         let size = Size { cores_tenths: 5, memory_mib: 64, ..Size::default() };
         let task = is_challenged.then_some(Task { asked: [5; 4], size });
-        Target { seats: vec![1], task, failures: 0 }
+        Target { seats: vec![1], task, failures: 0, terms: None }
     }
 
     fn vote(observation: &Observation, is_challenged: bool) -> Option<Vote> {

@@ -128,7 +128,7 @@ impl<'a> Question<'a> {
                 Attempt::Judged(if is_excused { Judgement::Excused } else { Judgement::failed(size) })
             }
             // It cannot begin. That is its own fault if it did not take the secrets that it was sent.
-            ChallengeState::Gathering if status.secrets.len() < target.secrets_needed() => {
+            ChallengeState::Gathering if !target.are_enough_secrets(&status.secrets) => {
                 let is_at_fault = took_secret == Some(false);
                 Attempt::Judged(if is_at_fault { Judgement::failed(size) } else { Judgement::Unclear })
             }

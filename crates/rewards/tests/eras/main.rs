@@ -7,3 +7,4 @@ mod limits;
 mod logs;
 mod market;
 mod records;
+mod speeds;

@@ -88,8 +88,8 @@ impl Assignment {
 
     /// Whether a puzzle may depend on so few secrets.
     #[must_use]
-    pub fn are_enough(&self, secrets: usize) -> bool {
-        secrets >= self.target.secrets_needed()
+    pub fn are_enough(&self, secrets: &BTreeMap<u32, B256>) -> bool {
+        self.target.are_enough_secrets(secrets)
     }
 
     /// The puzzle that depends on these secrets; `None` without a task.
@@ -132,6 +132,7 @@ pub(super) mod tests {
                 seats: vec![1, 2, 2, 3, 4],
                 task: Some(Task { asked: [50; 4], size }),
                 failures: 0,
+                terms: None,
             },
             anchors: [1, 2, 3].map(anchor).into(),
             pin: B256::repeat_byte(2),
@@ -168,16 +169,16 @@ pub(super) mod tests {
         let mut secrets = BTreeMap::new();
         let mut seeds = vec![assignment.puzzle(&secrets).unwrap().seed];
         for operator in [1, 2, 3] {
-            assert!(!assignment.are_enough(secrets.len()));
+            assert!(!assignment.are_enough(&secrets));
             secrets.insert(operator, B256::repeat_byte(9));
             seeds.push(assignment.puzzle(&secrets).unwrap().seed);
         }
-        assert!(assignment.are_enough(secrets.len()));
+        assert!(assignment.are_enough(&secrets));
         seeds.sort_unstable();
         seeds.dedup();
         assert_eq!(seeds.len(), 4);
         assignment.target.seats = vec![2; 5];
-        assert!(assignment.are_enough(1), "one operator has all seats");
+        assert!(assignment.are_enough(&[(2, B256::ZERO)].into()), "one operator has all seats");
         assignment.target.task = None;
         assert_eq!(assignment.puzzle(&secrets), None);
     }

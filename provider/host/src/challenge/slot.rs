@@ -93,7 +93,7 @@ impl ActiveSlot {
         if record.state == ChallengeState::Gathering {
             let count = record.secrets.len();
             let is_complete = is_late || count == self.assignment.secrets_possible();
-            if !is_complete || !self.assignment.are_enough(count) {
+            if !is_complete || !self.assignment.are_enough(&record.secrets) {
                 return None;
             }
         }

@@ -1,0 +1,196 @@
+//! What is demanded of a provider with a registered speed, after its earlier results. It cannot get an easier task by
+//! avoiding one: a challenge without a result, and a failed one, come again in each slot with the largest size.
+
+use std::time::Duration;
+
+use iono_primitives::Resources;
+use serde::{Deserialize, Serialize};
+
+use crate::draw::Draw;
+use crate::plan::{SEATS, is_drawn};
+use crate::task::MAX_PERCENT;
+use crate::{ListedProvider, Outcome, ProviderResult, Slots, Task};
+
+/// Smallest part of a free resource that a task uses, in percent: more than a machine with half of it has.
+const MIN_PERCENT: u64 = 60;
+/// Slots for which leases can excuse a task, and the eras after which it is forgotten.
+const EXCUSED_SLOTS: u8 = 12;
+const EXCUSED_ERAS: u32 = 5;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Demand {
+    /// 0 if it never registered one.
+    speed: u32,
+    /// The last era in which the speed counts, after its removal.
+    speed_until: Option<u32>,
+    /// The latest era whose challenge was drawn.
+    drawn_in: u32,
+    /// It is challenged in each slot until there is a result.
+    is_due: bool,
+    missed: Option<Missed>,
+    /// Failures in a row in which an answer showed that something is missing, at most 2.
+    shortfalls: u8,
+    /// Millicores and MiB of memory that it failed to prove, and has not proven since.
+    unproven: [u32; 2],
+}
+
+/// A task that had no result. It comes again when leases leave room for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Missed {
+    era: u32,
+    /// Millicores and MiB of memory that it had at least.
+    size: [u32; 2],
+    /// Slots without a result since then.
+    slots: u8,
+}
+
+impl Demand {
+    pub(crate) fn speed(&self, era: u32) -> Option<u32> {
+        Some(self.speed).filter(|speed| *speed != 0 && self.speed_until.is_none_or(|last| era <= last))
+    }
+
+    /// A higher speed is tested at once. 0 removes it.
+    pub(crate) fn set_speed(&mut self, speed: u32, era: u32) {
+        if speed == 0 {
+            self.speed_until.get_or_insert(era);
+            return;
+        }
+        if self.speed != 0 && speed > self.speed {
+            self.request();
+        }
+        (self.speed, self.speed_until) = (speed, None);
+    }
+
+    /// Brings the next challenge forward. The one that is drawn for the era stays.
+    pub(crate) fn request(&mut self) {
+        self.is_due = true;
+    }
+
+    /// Capacity that is no longer registered need not be proven.
+    pub(crate) fn note_capacity(&mut self, before: &Resources, now: &Resources) {
+        let removed = [before.cpu.saturating_sub(now.cpu), before.memory.saturating_sub(now.memory)];
+        self.unproven = [0, 1].map(|resource| self.unproven[resource].saturating_sub(removed[resource]));
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.missed.is_some_and(|missed| missed.slots >= EXCUSED_SLOTS)
+    }
+}
+
+impl ListedProvider {
+    /// Its task in a slot, if it is challenged.
+    pub(crate) fn task(
+        &self,
+        slots: &Slots,
+        slot: u64,
+        repeat_bp: u16,
+        time: Duration,
+        draw: &mut Draw,
+    ) -> Option<Task> {
+        let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
+        let has_failed = self.demand.unproven != [0; 2] || self.standing.failures != 0;
+        let is_open = has_failed || self.demand.missed.is_some() || self.is_repeated();
+        if !is_drawn && !is_open {
+            return None;
+        }
+        // A short lease at the start of each slot must not make the repeat smaller.
+        let free = self.capacity.beside(if has_failed { self.room.lasting() } else { self.leased() });
+        let least = if is_open { MAX_PERCENT } else { MIN_PERCENT };
+        let percent = || least + draw.below(MAX_PERCENT - least + 1);
+        let task = Task::of(&self.capacity, &free, percent, |size| size.in_extents_within(time));
+        let earlier = [
+            Some(self.demand.unproven).filter(|size| *size != [0; 2]),
+            self.demand.missed.map(|missed| missed.size),
+        ];
+        let has_room_again = earlier.into_iter().flatten().any(|size| self.covers(task.asked, size));
+        (is_drawn || self.is_repeated() || has_room_again).then_some(task)
+    }
+
+    /// Its seats. Only answers that show a lack lead to those that can take stake.
+    pub(crate) fn seats(&self) -> usize {
+        match (self.standing.failures, self.demand.shortfalls) {
+            (0, _) => SEATS[0],
+            (1 | 2, 0 | 1) => SEATS[1],
+            _ => SEATS[2],
+        }
+    }
+
+    /// Whether a result is about as much as it had failed to prove.
+    pub(crate) fn has_repeated(&self, result: &ProviderResult) -> bool {
+        self.covers(result.asked, self.demand.unproven)
+    }
+
+    /// Applies the report of a slot, before its standing changes. `draw` is the plan's, if it has a speed.
+    pub(crate) fn add_demand(
+        &mut self,
+        slots: &Slots,
+        slot: u64,
+        draw: Option<Draw>,
+        result: Option<&ProviderResult>,
+    ) {
+        let (era, free) = (slots.era(slot), self.capacity.beside(self.room.note_report(self.leased())));
+        let is_timed = draw.is_some();
+        let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
+        if has_lot {
+            self.demand.drawn_in = era;
+        }
+        self.demand.missed.take_if(|missed| !is_timed || missed.era + EXCUSED_ERAS < era);
+        let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
+            let task = |percent: u64| [0, 1].map(|resource| part_of(&free, resource, percent as u8));
+            let fits = |missed: Missed| {
+                task(MAX_PERCENT).into_iter().zip(missed.size).all(|(now, then)| now >= then)
+            };
+            self.demand.is_due =
+                is_timed && (has_lot || self.is_repeated() || self.demand.missed.is_some_and(fits));
+            if self.demand.is_due {
+                let missed =
+                    self.demand.missed.get_or_insert(Missed { era, size: task(MIN_PERCENT), slots: 0 });
+                missed.slots = missed.slots.saturating_add(1);
+            }
+            return;
+        };
+        self.demand.is_due = false;
+        if result.outcome != Outcome::Failed {
+            self.demand.shortfalls = 0;
+            if self.has_repeated(result) {
+                self.demand.unproven = [0; 2];
+            }
+            self.demand.missed = self.demand.missed.filter(|missed| !self.covers(result.asked, missed.size));
+        } else if result.missing != 0 {
+            let Demand { shortfalls, unproven, .. } = &mut self.demand;
+            let counts = SEATS[..2]
+                .get(usize::from(*shortfalls))
+                .is_some_and(|seats| usize::from(result.seats) >= *seats);
+            *shortfalls += u8::from(counts);
+            for resource in
+                [0, 1].into_iter().filter(|resource| is_timed && result.missing & 1 << resource != 0)
+            {
+                // Percentages are rounded up.
+                let failed = part_of(&self.capacity, resource, result.asked[resource].saturating_sub(1));
+                unproven[resource] = unproven[resource].max(failed);
+            }
+        }
+    }
+
+    /// Whether the slot is the one that is drawn for its era.
+    fn has_lot(&self, slots: &Slots, slot: u64, draw: &mut Draw) -> bool {
+        is_drawn(self, slots, slot, draw) && self.demand.drawn_in < slots.era(slot)
+    }
+
+    /// Whether it is challenged in each slot.
+    fn is_repeated(&self) -> bool {
+        self.last_result.is_none()
+            || self.standing.failures != 0
+            || self.standing.suspended
+            || self.demand.is_due
+    }
+
+    fn covers(&self, asked: [u8; 4], size: [u32; 2]) -> bool {
+        (0..2).all(|resource| part_of(&self.capacity, resource, asked[resource]) >= size[resource])
+    }
+}
+
+/// A percentage of the millicores (0) or the memory (1).
+fn part_of(capacity: &Resources, resource: usize, percent: u8) -> u32 {
+    (u64::from([capacity.cpu, capacity.memory][resource]) * u64::from(percent) / 100) as u32
+}

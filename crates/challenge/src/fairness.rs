@@ -1,0 +1,184 @@
+//! What the third rules do about single faults and cheats.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::U256;
+use iono_bindings::IChallengeRules::ChallengeRequested;
+use iono_primitives::ProviderId;
+
+use crate::fixture::{Fixture, result};
+use crate::{Outcome, Standing, Target, Vote};
+
+const ID: ProviderId = ProviderId(1);
+const NOT_READY: Vote = Vote::Failed { missing: 0 };
+const LACKS_MEMORY: Vote = Vote::Failed { missing: 2 };
+/// All that the fixture's provider has.
+const EVERYTHING: u32 = 16 * 60;
+
+/// A verified provider with a speed. Each report comes before the next plan.
+struct Market {
+    fixture: Fixture,
+    slot: u64,
+    is_slashed: bool,
+}
+
+impl Market {
+    fn with(licenses: &[[u32; 6]]) -> Self {
+        let mut fixture = Fixture::new(licenses, 1);
+        fixture.schedule_rules_3(1, 0);
+        fixture.register_speed(1, 4_500);
+        fixture.report(1_023, &result(Outcome::Verified, 5));
+        Self { fixture, slot: 1_024, is_slashed: false }
+    }
+
+    fn new() -> Self {
+        Self::with(&[[1; 6]; 7])
+    }
+
+    fn target(&self) -> Target {
+        self.fixture.plan(self.slot, self.slot).targets[&ID].clone()
+    }
+
+    /// Ends the slot; `vote` is each operator's if there is a task.
+    fn end_slot(&mut self, vote: impl Fn(u32) -> Vote) {
+        let plan = self.fixture.plan(self.slot, self.slot);
+        let is_challenged = plan.targets[&ID].task.is_some();
+        let report =
+            self.fixture.count(&plan, |operator| if is_challenged { vote(operator) } else { Vote::Passed });
+        self.is_slashed |= self.fixture.report_with_consequences(self.slot, &report);
+        self.slot += 1;
+    }
+
+    fn until_challenged(&mut self) -> Target {
+        while self.target().task.is_none() {
+            self.end_slot(|_| Vote::Passed);
+        }
+        self.target()
+    }
+
+    fn challenges(&mut self, votes: &[Vote]) {
+        for vote in votes {
+            self.until_challenged();
+            self.end_slot(|_| *vote);
+        }
+    }
+
+    fn standing(&self) -> Standing {
+        self.fixture.network.provider(ID).unwrap().standing
+    }
+
+    fn vote_without_proof(&self, target: &Target, first_block: u64) -> Vote {
+        target.vote_without_proof(2, self.fixture.network.provider(ID).unwrap(), first_block)
+    }
+}
+
+#[test]
+fn not_being_ready_suspends_but_never_costs_stake() {
+    let mut market = Market::new();
+    market.challenges(&[NOT_READY; 2]);
+    assert!(market.standing().suspended);
+    market.challenges(&[NOT_READY, LACKS_MEMORY, NOT_READY, LACKS_MEMORY]);
+    market.challenges(&[NOT_READY; 30]);
+    assert!(!market.is_slashed);
+    market.challenges(&[LACKS_MEMORY]);
+    assert!(market.is_slashed, "the third answer that shows a lack");
+    market.challenges(&[Vote::Passed]);
+    assert_eq!(market.standing(), Standing { verified: true, ..Standing::default() });
+}
+
+#[test]
+fn a_minority_cannot_turn_not_ready_into_a_lack() {
+    let mut market = Market::new();
+    for _ in 0..30 {
+        market.until_challenged();
+        market.end_slot(|operator| if operator == 1 { LACKS_MEMORY } else { NOT_READY });
+    }
+    assert!(!market.is_slashed);
+}
+
+#[test]
+fn a_slash_needs_three_operators() {
+    for (operators, is_slashed) in [(1, false), (2, false), (3, true)] {
+        let mut market = Market::with(&vec![[1; 6]; operators]);
+        market.challenges(&[LACKS_MEMORY; 6]);
+        assert_eq!((market.standing().suspended, market.is_slashed), (true, is_slashed), "{operators}");
+    }
+}
+
+#[test]
+fn the_only_holder_of_a_high_license_does_not_get_all_seats() {
+    let low = [1, 0, 0, 0, 0, 0];
+    let mut market = Market::with(&[[0, 0, 0, 0, 0, 1], [0, 0, 1, 0, 0, 0], [0, 1, 0, 0, 0, 0], low, low]);
+    market.fixture.set_profile(1, |profile| profile.trust_tier = 1);
+    let members = (0..50).flat_map(|seed| market.fixture.plan(1_024, seed).targets[&ID].members());
+    assert_eq!(members.collect::<BTreeSet<_>>(), [1, 2, 3].into());
+    market.challenges(&[LACKS_MEMORY; 2]);
+    assert_eq!(market.target().members().len(), 5);
+}
+
+#[test]
+fn the_peak_of_the_slot_excuses() {
+    let mut market = Market::new();
+    let target = market.until_challenged();
+    market.fixture.block = 20;
+    market.fixture.set_leased(1, 1);
+    assert_eq!(market.vote_without_proof(&target, 20), LACKS_MEMORY, "both fit");
+    market.fixture.set_leased(1, EVERYTHING / 2);
+    assert_eq!(market.vote_without_proof(&target, 20), Vote::Excused);
+    market.fixture.block = 21;
+    market.fixture.set_leased(1, 0);
+    assert_eq!(market.vote_without_proof(&target, 20), Vote::Excused, "it ended before the question");
+    assert_eq!(market.vote_without_proof(&target, 22), LACKS_MEMORY, "it ended before the slot");
+}
+
+/// As for a provider that shows each operator something else, or leases everything to itself.
+#[test]
+fn a_challenge_without_a_result_comes_again_until_nothing_excuses_it() {
+    let mut market = Market::new();
+    market.challenges(&[Vote::Excused]);
+    for _ in 1..12 {
+        let target = market.target();
+        assert_eq!((target.task.unwrap().asked[1], target.terms.unwrap().is_overdue), (91, false));
+        market.end_slot(|_| Vote::Excused);
+    }
+    let target = market.target();
+    market.fixture.set_leased(1, EVERYTHING);
+    assert_eq!(market.vote_without_proof(&target, 0), NOT_READY);
+}
+
+#[test]
+fn the_failed_size_is_repeated_until_it_is_proven() {
+    let mut market = Market::new();
+    let failed = market.until_challenged().task.unwrap().size.memory_mib;
+    market.end_slot(|_| LACKS_MEMORY);
+    market.fixture.set_leased(1, EVERYTHING);
+    assert!(market.target().task.unwrap().size.memory_mib >= failed, "a new lease changes nothing");
+    market.challenges(&[LACKS_MEMORY, Vote::Excused]);
+    // Beside a lasting lease the task is empty, and its pass lifts no suspension.
+    assert_eq!(market.target().task.unwrap().size.memory_mib, 0);
+    market.challenges(&[Vote::Passed]);
+    assert!(market.standing().suspended);
+    market.fixture.set_leased(1, 0);
+    assert!(market.target().task.unwrap().size.memory_mib >= failed);
+    market.challenges(&[Vote::Passed]);
+    assert!(!market.standing().suspended);
+}
+
+#[test]
+fn a_request_and_a_higher_speed_bring_a_challenge_but_do_not_replace_the_drawn_one() {
+    let drawn = {
+        let mut market = Market::new();
+        market.until_challenged();
+        market.slot
+    };
+    assert!(drawn > 1_026, "{drawn}");
+    let mut market = Market::new();
+    market.fixture.emit_rules(&ChallengeRequested { provider: U256::ONE, operator: U256::ONE });
+    assert!(market.target().task.is_some());
+    market.end_slot(|_| Vote::Passed);
+    market.fixture.register_speed(1, 9_000);
+    assert!(market.target().task.is_some());
+    market.end_slot(|_| Vote::Passed);
+    market.until_challenged();
+    assert_eq!(market.slot, drawn);
+}

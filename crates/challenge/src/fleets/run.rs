@@ -1,0 +1,218 @@
+//! One provider among ten operators, slot by slot.
+
+use std::time::Duration;
+
+use alloy::primitives::U256;
+use iono_primitives::ProviderId;
+use iono_puzzle::{MIN_SPEED, Size};
+use rand::rngs::StdRng;
+use rand::{Rng as _, SeedableRng as _};
+
+use super::machines::{Fleet, Lack, Machines};
+use crate::fixture::{Fixture, result};
+use crate::room::fits;
+use crate::{
+    ListedProvider, Outcome, Report, SlotTimes, Target, Terms, Vote, covers, speed_to_register, split,
+};
+
+const ID: ProviderId = ProviderId(1);
+/// Seconds between an operator's attempts, and between changes of leases in a slot without a challenge.
+const STEPS: (u64, u64) = (10, 300);
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Conditions {
+    pub(super) has_leases: bool,
+    pub(super) round_trip_ms: u64,
+    pub(super) block_seconds: u64,
+}
+
+/// What a cheat does about a task that it cannot prove.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Strategy {
+    Answers,
+    NeverReady,
+    /// It leases everything to itself until the questions are over.
+    ArrangesExcuses,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Counts {
+    pub(super) challenges: u64,
+    pub(super) excused: u64,
+    pub(super) failed: u64,
+    pub(super) slashed: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, other: Self) {
+        self.challenges += other.challenges;
+        self.excused += other.excused;
+        self.failed += other.failed;
+        self.slashed += other.slashed;
+    }
+}
+
+pub(super) struct Run {
+    fixture: Fixture,
+    machines: Machines,
+    conditions: Conditions,
+    strategy: Option<Strategy>,
+    is_gateway: bool,
+    rng: StdRng,
+    slot: u64,
+    time: u64,
+    /// When its machines restart today, which takes up to three minutes.
+    restart: std::ops::Range<u64>,
+    /// The report of the last slot, which comes when the next one has begun.
+    pending: Option<Report>,
+    pub(super) counts: Counts,
+}
+
+impl Run {
+    /// A cheat is verified at the start, and has registered the speed of its real cores.
+    pub(super) fn new(
+        fleet: &'static Fleet,
+        conditions: Conditions,
+        cheat: Option<(Lack, Strategy)>,
+        seed: u64,
+    ) -> Self {
+        let mut fixture = Fixture::new(&[[1; 6]; 10], 0);
+        let machines = Machines::new(fleet, None);
+        fixture.add_provider(1, machines.registered);
+        fixture.schedule_rules_3(1, 0);
+        fixture.register_speed(1, MIN_SPEED);
+        // Each run has slots of its own, and so other seeds.
+        let slot = 1_000 + seed * 24 * 1_001;
+        let (time, rng) = (fixture.slots.start(slot), StdRng::seed_from_u64(seed));
+        let (strategy, restart, pending, counts) = (None, 0..0, None, Counts::default());
+        let is_gateway = fleet.is_gateway;
+        let mut run = Self {
+            fixture,
+            machines,
+            conditions,
+            strategy,
+            is_gateway,
+            rng,
+            slot,
+            time,
+            restart,
+            pending,
+            counts,
+        };
+        if let Some((lack, strategy)) = cheat {
+            run.conditions.has_leases = false;
+            (0..24).for_each(|_| run.slot());
+            (run.machines, run.strategy, run.conditions) =
+                (Machines::new(fleet, Some(lack)), Some(strategy), conditions);
+        } else {
+            run.fixture.report(slot - 1, &result(Outcome::Verified, 5));
+        }
+        run
+    }
+
+    pub(super) fn is_suspended(&self) -> bool {
+        self.provider().standing.suspended
+    }
+
+    pub(super) fn slot(&mut self) {
+        let (slots, slot) = (self.fixture.slots, self.slot);
+        if slots.position(slot) == 0 {
+            let start = slots.start(slot) + self.rng.random_range(0..86_400);
+            self.restart = start..start + self.rng.random_range(20..180);
+        }
+        let plan = self.fixture.network.plan(&slots, slot, U256::from(slot).into(), 200);
+        self.fixture.block += 1;
+        if let Some(report) = self.pending.take() {
+            self.counts.slashed += u64::from(self.fixture.report_with_consequences(slot - 1, &report));
+        }
+        let target = &plan.targets[&ID];
+        // A round of drand is on the chain some blocks after the slot's first one.
+        let seed_at = slots.start(slot) + 3 + 6 * self.conditions.block_seconds;
+        let vote = target.task.map_or(Vote::Passed, |task| {
+            self.counts.challenges += 1;
+            self.challenge(target, task.size, slots.times_from_seed(slot, seed_at), seed_at)
+        });
+        self.counts.excused += u64::from(vote == Vote::Excused);
+        self.counts.failed += u64::from(matches!(vote, Vote::Failed { .. }));
+        self.pending = Some(self.fixture.count(&plan, |_| vote));
+        self.slot += 1;
+        while self.time < slots.start(self.slot) {
+            self.pass(STEPS.1.min(slots.start(self.slot) - self.time));
+        }
+    }
+
+    fn challenge(&mut self, target: &Target, task: Size, times: SlotTimes, seed_at: u64) -> Vote {
+        let (terms, first_block) = (target.terms.unwrap(), self.fixture.block);
+        let (mut held, mut answers, mut missing) = (None, 0, 0);
+        self.pass(seed_at - self.time);
+        while self.time < times.last_question() && answers < iono_puzzle::QUESTIONS {
+            let free = self.machines.free(self.time, false);
+            let has_room =
+                |(machine, part): &(usize, Size)| fits(&Size { cores_tenths: 0, ..*part }, &free[*machine]);
+            held.take_if(|(parts, _): &mut (Vec<_>, u64)| !parts.iter().all(has_room));
+            if self.restart.contains(&self.time) {
+                held = None;
+            } else if held.is_none() {
+                held = split(task, &free, terms.max_parts).ok().map(|parts| {
+                    let ready_at = self.time + self.machines.fill_seconds(&parts, self.time);
+                    (parts, ready_at)
+                });
+            }
+            if let Some((parts, _)) =
+                held.as_ref().filter(|(_, ready_at)| self.time >= times.answers_at.max(*ready_at))
+            {
+                (answers, missing) = (answers + 1, self.round(task, parts, terms));
+                if missing == 0 {
+                    return Vote::Passed;
+                }
+                self.pass(STEPS.0);
+            }
+            self.pass(STEPS.0);
+        }
+        match self.strategy {
+            Some(Strategy::NeverReady) => missing = 0,
+            Some(Strategy::ArrangesExcuses) => {
+                self.fixture.set_leased(1, self.machines.registered.units() * 60)
+            }
+            Some(Strategy::Answers) | None => {}
+        }
+        target.vote_without_proof(missing, self.provider(), first_block)
+    }
+
+    /// What an answer lacks. A cheat is beside the operators, and works for all the time that they allow.
+    fn round(&mut self, task: Size, parts: &[(usize, Size)], terms: Terms) -> u8 {
+        let sizes: Vec<Size> = parts.iter().map(|(_, part)| *part).collect();
+        assert!(covers(task, &sizes, terms.max_parts));
+        let delay_ms = 2 * self.conditions.round_trip_ms
+            + self.rng.random_range(100..if self.is_gateway { 1_200 } else { 600 });
+        let (work, response) = match self.strategy {
+            Some(_) => (terms.pace.work() + Duration::from_secs(1), terms.pace.work()),
+            None => (terms.pace.work(), terms.pace.work() + Duration::from_millis(delay_ms)),
+        };
+        let (done, busy) =
+            self.machines.work(parts, (self.time, terms.pace, work.as_secs_f64()), &mut self.rng);
+        let tasks: u64 = done.iter().map(|(_, done)| done.tasks).sum();
+        let load = busy / work.as_secs_f64() * 1_000.0 / f64::from(self.machines.registered.cpu);
+        let missing = terms.pace.missing(task, &done, response);
+        if let Some(speed) = speed_to_register(terms.pace.speed, tasks as f64 / busy, load)
+            && self.strategy.is_none()
+            && (missing == 0 || speed < terms.pace.speed)
+        {
+            self.fixture.register_speed(1, speed);
+        }
+        missing
+    }
+
+    fn pass(&mut self, seconds: u64) {
+        self.time += seconds;
+        let has_leases = self.conditions.has_leases && !self.is_suspended();
+        self.machines.pass(self.time, seconds, has_leases, &mut self.rng);
+        if self.machines.leased() != self.provider().leased() {
+            self.fixture.set_leased(1, self.machines.leased());
+        }
+    }
+
+    fn provider(&self) -> &ListedProvider {
+        self.fixture.network.provider(ID).unwrap()
+    }
+}

@@ -1,0 +1,166 @@
+//! A task in parts, each on one machine: a cluster's pods, a gateway's light nodes. The provider chooses them before it
+//! knows the nonces, and all work at the same time.
+
+use alloy::primitives::{B256, keccak256};
+use iono_puzzle::{EXTENT_MIB, Puzzle, ROUNDS_VERSION, Size, resource};
+
+/// The puzzle of a part. `seed` is the task's [`puzzle_seed`](crate::puzzle_seed).
+#[must_use]
+pub fn part_puzzle(seed: B256, part: usize, size: Size) -> Puzzle {
+    let seed = keccak256([b"part".as_slice(), seed.as_slice(), &(part as u64).to_be_bytes()].concat());
+    Puzzle { version: ROUNDS_VERSION, seed: seed.0, size }
+}
+
+/// Whether parts hold all memory and disk space of a task. Its cores are proven by their work alone.
+#[must_use]
+pub fn covers(task: Size, parts: &[Size], max_parts: u32) -> bool {
+    let sum = |amount: fn(&Size) -> u32| parts.iter().map(|part| u64::from(amount(part))).sum::<u64>();
+    let is_valid = |part: &Size| {
+        part.gpus == 0
+            && part.disk_mib.is_multiple_of(EXTENT_MIB)
+            && part.cores_tenths >= cores_for(task, part.memory_mib)
+    };
+    (1..=max_parts as usize).contains(&parts.len())
+        && parts.iter().all(is_valid)
+        && sum(|part| part.memory_mib) >= task.memory_mib.into()
+        && sum(|part| part.disk_mib) >= task.disk_mib.into()
+}
+
+/// Tenths of a core that a part with so much memory has at least: half of its share, up to one core. With less it could walk
+/// so slowly that a disk passes as memory.
+fn cores_for(task: Size, memory_mib: u32) -> u32 {
+    let share = u64::from(task.cores_tenths) * u64::from(memory_mib) / u64::from(task.memory_mib.max(1));
+    (share / 2).clamp(1, 10) as u32
+}
+
+/// Splits a task by what is free on each machine. Returns each part with the index of its machine.
+///
+/// # Errors
+/// The resources of which too little is free, as bits of [`resource`].
+pub fn split(task: Size, machines: &[Size], max_parts: u32) -> Result<Vec<(usize, Size)>, u8> {
+    // A quarter more cores than asked, if they are free: so a busy moment does not fail the task.
+    let wanted = Size { cores_tenths: task.cores_tenths + task.cores_tenths.div_ceil(4), ..task };
+    let mut order: Vec<(usize, Size)> = machines.iter().copied().map(without_overhead).enumerate().collect();
+    order.sort_by_key(|(_, free)| std::cmp::Reverse((share_of(task, *free), free.cores_tenths)));
+    order.truncate(max_parts as usize);
+    let mut free = Size::default();
+    let mut used = order.iter().position(|(_, more)| {
+        free = sum(free, *more);
+        lacking(wanted, free) == 0
+    });
+    if used.is_none() && lacking(task, free) != 0 {
+        // The solvers' own memory comes from the owners' reserves then.
+        order.iter_mut().for_each(|(machine, free)| free.memory_mib = machines[*machine].memory_mib);
+        free = order.iter().fold(Size::default(), |all, (_, more)| sum(all, *more));
+    }
+    match lacking(task, free) {
+        0 if !order.is_empty() => order.truncate(*used.get_or_insert(order.len()) + 1),
+        lacking => return Err(lacking.max(resource::CPU)),
+    }
+    let share = |all: u32, own: u32, free: u32| {
+        (u64::from(all.min(free)) * u64::from(own)).div_ceil(u64::from(free.max(1))) as u32
+    };
+    let mut disk_left = task.disk_mib;
+    let part = |(machine, own): (usize, Size)| {
+        let memory_mib = share(task.memory_mib, own.memory_mib, free.memory_mib);
+        let cores_tenths = share(wanted.cores_tenths, own.cores_tenths, free.cores_tenths);
+        let disk_mib = disk_left.min(own.disk_mib);
+        disk_left -= disk_mib;
+        (
+            machine,
+            Size {
+                cores_tenths: cores_tenths.max(cores_for(task, memory_mib)),
+                memory_mib,
+                disk_mib,
+                gpus: 0,
+            },
+        )
+    };
+    Ok(order.into_iter().map(part).collect())
+}
+
+/// What a part can have of what is free.
+fn without_overhead(free: Size) -> Size {
+    let overhead = Puzzle { version: ROUNDS_VERSION, seed: [0; 32], size: free }.overhead_mib();
+    let disk_mib = free.disk_mib / EXTENT_MIB * EXTENT_MIB;
+    Size { memory_mib: free.memory_mib.saturating_sub(overhead), disk_mib, ..free }
+}
+
+/// Thousandths of the task's cores and of its memory that fit, added.
+fn share_of(task: Size, free: Size) -> u64 {
+    let share = |own: u32, all: u32| (u64::from(own) * 1_000 / u64::from(all.max(1))).min(1_000);
+    share(free.cores_tenths, task.cores_tenths) + share(free.memory_mib, task.memory_mib)
+}
+
+fn sum(one: Size, other: Size) -> Size {
+    Size {
+        cores_tenths: one.cores_tenths.saturating_add(other.cores_tenths),
+        memory_mib: one.memory_mib.saturating_add(other.memory_mib),
+        disk_mib: one.disk_mib.saturating_add(other.disk_mib),
+        gpus: 0,
+    }
+}
+
+fn lacking(task: Size, free: Size) -> u8 {
+    let short = Size {
+        cores_tenths: task.cores_tenths.saturating_sub(free.cores_tenths),
+        memory_mib: task.memory_mib.saturating_sub(free.memory_mib),
+        disk_mib: task.disk_mib.saturating_sub(free.disk_mib),
+        gpus: 0,
+    };
+    short.resources()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn size(cores_tenths: u32, memory_mib: u32, disk_mib: u32) -> Size {
+        Size { cores_tenths, memory_mib, disk_mib, gpus: 0 }
+    }
+
+    proptest! {
+        #[test]
+        fn a_task_that_fits_in_total_is_split(
+            machines in prop::collection::vec((0_u32..1_280, 0_u32..1 << 20, 0_u32..100), 1..60),
+            percents in [0_u64..=100, 0..=100, 0..=100],
+        ) {
+            let machines: Vec<Size> = machines.iter().map(|free| size(free.0, free.1, free.2 * EXTENT_MIB)).collect();
+            let all = machines.iter().fold(Size::default(), |all, more| sum(all, *more));
+            let part = |all: u32, index: usize| (u64::from(all) * percents[index] / 100) as u32;
+            let disk_mib = part(all.disk_mib / EXTENT_MIB, 2) * EXTENT_MIB;
+            let task = size(part(all.cores_tenths, 0), part(all.memory_mib, 1), disk_mib);
+            let (places, parts): (Vec<usize>, Vec<Size>) = split(task, &machines, 60).unwrap().into_iter().unzip();
+            prop_assert!(covers(task, &parts, 60));
+            let mut cores = 0;
+            for (part, free) in parts.iter().zip(places.iter().map(|place| machines[*place])) {
+                prop_assert!(part.memory_mib <= free.memory_mib && part.disk_mib <= free.disk_mib);
+                cores += part.cores_tenths.min(free.cores_tenths);
+            }
+            prop_assert!(cores >= task.cores_tenths);
+        }
+    }
+
+    #[test]
+    fn one_machine_is_used_if_it_is_enough() {
+        let machines = [size(20, 4_096, 0), size(80, 32_768, 4_096)];
+        assert_eq!(split(size(40, 16_384, 64), &machines, 10), Ok(vec![(1, size(50, 16_384, 64))]));
+        assert_eq!(split(size(90, 33_000, 64), &machines, 10).unwrap().len(), 2);
+        assert_eq!(split(size(90, 33_000, 64), &machines, 1), Err(resource::CPU | resource::MEMORY));
+        assert_eq!(split(size(10, 40_000, 0), &machines, 10), Err(resource::MEMORY));
+        assert_eq!(split(Size::default(), &[], 1), Err(resource::CPU));
+    }
+
+    #[test]
+    fn parts_that_hold_less_or_walk_too_slowly_do_not_cover_a_task() {
+        let task = size(160, 16_384, 64);
+        assert!(covers(task, &[size(10, 8_192, 64), size(150, 8_192, 0)], 2));
+        assert!(!covers(task, &[size(10, 8_192, 64), size(150, 8_192, 0)], 1));
+        assert!(!covers(task, &[size(10, 8_191, 64), size(150, 8_192, 0)], 2));
+        assert!(!covers(task, &[size(10, 8_192, 32), size(150, 8_192, 0)], 2));
+        assert!(!covers(task, &[size(1, 8_192, 64), size(159, 8_192, 0)], 2));
+        assert_ne!(part_puzzle(B256::ZERO, 0, task), part_puzzle(B256::ZERO, 1, task));
+    }
+}

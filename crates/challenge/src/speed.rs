@@ -1,0 +1,37 @@
+//! The speed that a provider registers after a round.
+
+use iono_puzzle::MIN_SPEED;
+
+/// As in `ChallengeRules.sol`.
+const MAX_SPEED: u32 = 1_000_000;
+/// The part of the measured speed that is registered. The rest is for busy moments.
+const MARGIN: f64 = 0.75;
+/// What a thread does while all others work as well, compared with when it has its core alone (SMT).
+const SHARED: f64 = 0.6;
+/// A smaller change is not worth a transaction.
+const STEP: f64 = 1.1;
+
+/// The speed to register in place of `present`, if any. `measured` is in tasks per second of processor time, and `load` the
+/// part of the registered cores that worked.
+#[must_use]
+pub fn speed_to_register(present: u32, measured: f64, load: f64) -> Option<u32> {
+    let most = measured * MARGIN;
+    let safe = most * (SHARED + (1.0 - SHARED) * load.clamp(0.0, 1.0));
+    let differs = safe > f64::from(present) * STEP || most * STEP < f64::from(present);
+    Some((safe as u32).clamp(MIN_SPEED, MAX_SPEED)).filter(|speed| differs && *speed != present)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_speed_follows_the_machine_with_a_margin() {
+        assert_eq!(speed_to_register(MIN_SPEED, 6_000.0, 1.0), Some(4_500));
+        assert_eq!(speed_to_register(MIN_SPEED, 6_000.0, 0.0), Some(2_700), "its threads may share cores");
+        assert_eq!(speed_to_register(4_500, 6_300.0, 1.0), None);
+        assert_eq!(speed_to_register(4_500, 6_000.0, 0.0), None);
+        assert_eq!(speed_to_register(4_500, 4_000.0, 1.0), Some(3_000));
+        assert_eq!(speed_to_register(MIN_SPEED, 100.0, 1.0), None);
+    }
+}

@@ -1,0 +1,67 @@
+//! What a challenged provider has to prove (SP-41): a part of what is certainly free, since a lease may hold less than its
+//! units, but never more. A slow machine must be able to work on it within the given time.
+
+use std::time::Duration;
+
+use iono_primitives::Resources;
+use iono_puzzle::Size;
+use serde::{Deserialize, Serialize};
+
+use crate::ListedProvider;
+use crate::draw::Draw;
+
+/// Largest part of a resource that a task uses, in percent.
+pub(crate) const MAX_PERCENT: u64 = 90;
+/// Smallest task, if that much is free.
+const MIN_MEMORY_MIB: u32 = 64;
+/// MiB; more would wear disks out.
+const MAX_DISK_MIB: u32 = 4_096;
+
+/// What a challenged provider has to prove.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Task {
+    /// Percentage of its registered CPU, memory, disk and GPUs, rounded up.
+    pub asked: [u8; 4],
+    /// The same in cores and MiB. All are zero when leases use everything.
+    pub size: Size,
+}
+
+impl Task {
+    /// The task of a provider without a speed.
+    pub(crate) fn draw(
+        provider: &ListedProvider,
+        are_current: bool,
+        time: Duration,
+        draw: &mut Draw,
+    ) -> Self {
+        let free = provider.testable(provider.leased(), are_current);
+        Self::of(&provider.capacity, &free, || draw.below(MAX_PERCENT + 1), |size| size.within(time))
+    }
+
+    /// Asks for a percentage of each free resource, and for no more than `limit` leaves of that.
+    pub(crate) fn of(
+        capacity: &Resources,
+        free: &Resources,
+        mut percent: impl FnMut() -> u64,
+        limit: impl Fn(Size) -> Size,
+    ) -> Self {
+        let mut part = |free: u32| (u64::from(free) * percent()).div_ceil(100) as u32;
+        let (tenths, memory) = (free.cpu / 100, free.memory);
+        let size = limit(Size {
+            cores_tenths: part(tenths).max(1).min(tenths),
+            memory_mib: part(memory),
+            disk_mib: part(free.storage).min(MAX_DISK_MIB),
+            gpus: 0,
+        });
+        let size = Size { memory_mib: size.memory_mib.max(MIN_MEMORY_MIB).min(memory), ..size };
+        let percent = |part: u32, all: u32| (u64::from(part) * 100).div_ceil(u64::from(all.max(1))) as u8;
+        let asked = [
+            percent(size.cores_tenths * 100, capacity.cpu),
+            percent(size.memory_mib, capacity.memory),
+            percent(size.disk_mib, capacity.storage),
+            0,
+        ];
+        Self { asked, size }
+    }
+}
