@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::protocol::{Reply, Request};
@@ -45,6 +46,17 @@ pub struct RemoteCard<S> {
     pub info: CardInfo,
     /// What it works on.
     pub puzzle: Puzzle,
+}
+
+/// A card with its speeds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MeasuredCard {
+    /// What its driver says.
+    #[serde(flatten)]
+    pub info: CardInfo,
+    /// What it has proven.
+    #[serde(flatten)]
+    pub speed: Speed,
 }
 
 /// Which card of a check a connection is about.
@@ -118,18 +130,19 @@ impl<S: AsyncBufRead + AsyncWrite + Unpin> RemoteCard<S> {
 pub async fn measure<S: AsyncBufRead + AsyncWrite + Unpin>(
     cards: &mut [RemoteCard<S>],
     time: Duration,
-) -> Result<Vec<Speed>, RunnerError> {
+) -> Result<Vec<MeasuredCard>, RunnerError> {
     let products = work_together(cards, Phase::Products, time).await?;
     let walks = work_together(cards, Phase::Walks, time).await?;
-    let mut speeds = Vec::new();
+    let mut measured = Vec::new();
     for ((card, products), walks) in cards.iter_mut().zip(products).zip(walks) {
         let (puzzle, nonce) = (card.puzzle, rand::random());
         let opening = card.open(nonce).await?;
         let verified =
             tokio::task::spawn_blocking(move || verify(&puzzle, &products, &walks, nonce, &opening));
-        speeds.push(verified.await.expect("verifying does not panic")?);
+        let speed = verified.await.expect("verifying does not panic")?;
+        measured.push(MeasuredCard { info: card.info.clone(), speed });
     }
-    Ok(speeds)
+    Ok(measured)
 }
 
 /// The time of each card is that until the last one has answered.

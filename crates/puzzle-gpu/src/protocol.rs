@@ -10,7 +10,6 @@ pub const RUNNER_PORT: u16 = 7_401;
 
 /// A card as its driver describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
 pub struct CardInfo {
     /// The driver's name for it.
     pub name: String,

@@ -1,5 +1,6 @@
 //! Verifies a card's work, and derives its speeds.
 
+use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -25,11 +26,12 @@ pub struct TimedWork {
 
 /// Proven work in a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
 pub struct Speed {
     /// Products of two 8-bit numbers.
+    #[serde(rename = "products_per_second")]
     pub products: u64,
     /// Steps of walks, each of which reads 64 bytes at a random place.
+    #[serde(rename = "steps_per_second")]
     pub steps: u64,
 }
 
@@ -57,6 +59,17 @@ impl Speed {
             steps: one.steps.min(other.steps),
         };
         cards.into_iter().reduce(lower).unwrap_or_default()
+    }
+}
+
+impl fmt::Display for Speed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let scaled = |value: u64| {
+            let power = value.max(1).ilog10() / 3;
+            let prefix = ["", " k", " M", " G", " T", " P", " E"][power as usize];
+            format!("{:.1}{prefix}", value as f64 / 1_000_f64.powf(power.into()))
+        };
+        write!(f, "{} products/s, {} steps/s", scaled(self.products), scaled(self.steps))
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::io::{self, BufReader};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{env, fs, process, thread};
@@ -38,6 +39,9 @@ struct Cli {
     /// Serve requests from standard input in place of a port, until it ends.
     #[arg(long, conflicts_with = "listen")]
     stdin: bool,
+    /// Remove this folder at the end, such as the one in which this program was copied for a test.
+    #[arg(long, value_name = "FOLDER", requires = "stdin")]
+    remove: Option<PathBuf>,
 }
 
 fn main() -> Result<()> {
@@ -53,6 +57,8 @@ fn main() -> Result<()> {
     if cli.stdin {
         // Whoever asked may have gone: then there is nobody who could be told.
         let _ = serve(io::stdin().lock(), io::stdout());
+        // The folder itself stays, empty, where the one above it belongs to somebody else.
+        let _ = cli.remove.map(fs::remove_dir_all);
         return Ok(());
     }
     let listener =

@@ -27,7 +27,11 @@ async fn cards_are_measured_together_until_one_crashes() {
         tokio::join!(start("libpocl.so.2", 0), start("libpocl.so.2", 1));
     let mut cards = [one.unwrap(), other.unwrap()];
     let speeds = measure(&mut cards, Duration::from_millis(50)).await.unwrap();
-    assert_eq!(speeds.iter().filter(|speed| speed.products > 0 && speed.steps > 0).count(), 2, "{speeds:?}");
+    assert_eq!(
+        speeds.iter().filter(|card| card.speed.products > 0 && card.speed.steps > 0).count(),
+        2,
+        "{speeds:?}"
+    );
 
     second.kill().await.unwrap();
     let error = measure(&mut cards, Duration::ZERO).await.unwrap_err();

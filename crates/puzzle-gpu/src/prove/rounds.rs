@@ -11,6 +11,8 @@ use crate::{Commitment, Digest, Phase, Puzzle};
 
 /// Rounds grow until they take so long. Shorter ones leave the card idle, longer ones make openings slow.
 const ROUND_TIME: Duration = Duration::from_millis(20);
+/// Rounds never grow beyond it, since a card with a screen ends kernels that run for seconds.
+const MAX_ROUND_TIME: Duration = Duration::from_millis(400);
 /// Words of a digest.
 const DIGEST_WORDS: usize = 8;
 
@@ -50,11 +52,15 @@ impl<W: Work> Rounds<W> {
         let mut rounds = Self { phase, work, size: MIN_SIZE, nodes, done: None };
         let key = Key::default();
         rounds.work.begin(device, &key)?;
-        // A driver may compile a kernel when it first runs at a size, so the second run counts.
-        while rounds.time(device, &key)?.min(rounds.time(device, &key)?) < ROUND_TIME
-            && rounds.size < phase.max_size()
-        {
-            rounds.size *= 2;
+        let mut before = Duration::MAX;
+        while rounds.size < phase.max_size() {
+            // A driver may compile a kernel when it first runs at a size, so the faster of two runs counts.
+            let time = rounds.time(device, &key)?.min(rounds.time(device, &key)?);
+            // A time that hardly grows with the size is that of a busy processor, not of the card.
+            if time >= MAX_ROUND_TIME || (time >= ROUND_TIME && time * 2 / 3 >= before) {
+                break;
+            }
+            (before, rounds.size) = (time, 2 * rounds.size);
         }
         Ok(rounds)
     }

@@ -1,0 +1,81 @@
+//! Counts the operators' votes. Every figure is a median, so a minority cannot move it beyond what others measured.
+
+use std::collections::BTreeMap;
+
+use iono_primitives::ProviderId;
+use iono_puzzle_gpu::Speed;
+use iono_quorum::OperatorSet;
+
+use crate::{GpuEntry, GpuOutcome, GpuTarget, Report, ResponseEntry};
+
+/// The report that follows from the votes of verified ballots, by operator.
+#[must_use]
+pub fn tally(
+    targets: &BTreeMap<ProviderId, GpuTarget>,
+    set: &OperatorSet,
+    votes: &BTreeMap<u32, Report>,
+) -> Report {
+    let (mut gpus, mut responses) = (BTreeMap::new(), BTreeMap::new());
+    for (voter, votes) in votes {
+        gpus.extend(votes.gpus.iter().map(|vote| ((*voter, vote.provider), vote)));
+        responses.extend(votes.responses.iter().map(|vote| ((*voter, vote.operator), vote.millis)));
+    }
+    let gpus = targets.iter().filter_map(|(provider, target)| {
+        let votes = target.seats.iter().filter_map(|seat| gpus.get(&(*seat, *provider)).copied());
+        count_seats(*provider, target, &votes.collect::<Vec<_>>())
+    });
+    let mut operators: Vec<u32> = set.members.iter().map(|member| member.operator).collect();
+    operators.sort_unstable();
+    let responses = operators.into_iter().filter_map(|operator| count_weights(operator, set, &responses));
+    Report { gpus: gpus.collect(), responses: responses.collect() }
+}
+
+/// An outcome needs more than half of all seats. There is no entry unless so many have voted at all.
+fn count_seats(provider: ProviderId, target: &GpuTarget, votes: &[&GpuEntry]) -> Option<GpuEntry> {
+    let is_majority = |count: usize| 2 * count > target.seats.len();
+    let seats = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
+    let mut groups: BTreeMap<(GpuOutcome, u8), Vec<&GpuEntry>> = BTreeMap::new();
+    for vote in votes.iter().filter(|vote| vote.outcome != GpuOutcome::Unknown) {
+        groups.entry((vote.outcome, vote.version)).or_default().push(vote);
+    }
+    let unknown = GpuEntry::unknown(provider, target.model);
+    let Some(((outcome, version), group)) = groups.into_iter().find(|(_, group)| is_majority(group.len()))
+    else {
+        let agreeing = votes.iter().filter(|vote| vote.outcome == GpuOutcome::Unknown).count();
+        return is_majority(votes.len()).then_some(GpuEntry { seats: seats(agreeing), ..unknown });
+    };
+    let entry = GpuEntry { outcome, version, seats: seats(group.len()), ..unknown };
+    if outcome != GpuOutcome::Measured {
+        return Some(entry);
+    }
+    let speed = Speed {
+        products: median(group.iter().map(|vote| (vote.speed.products, 1)))?,
+        steps: median(group.iter().map(|vote| (vote.speed.steps, 1)))?,
+    };
+    Some(GpuEntry { cards: median(group.iter().map(|vote| (vote.cards, 1)))?, speed, ..entry })
+}
+
+/// An operator has a response time if others with more than half of their weight have measured it.
+fn count_weights(
+    operator: u32,
+    set: &OperatorSet,
+    times: &BTreeMap<(u32, u32), u16>,
+) -> Option<ResponseEntry> {
+    let others = || set.members.iter().filter(|member| member.operator != operator);
+    let measured =
+        || others().filter_map(|other| Some((*times.get(&(other.operator, operator))?, other.weight)));
+    let voted: u128 = measured().map(|(_, weight)| weight).sum();
+    let millis = median(measured()).filter(|_| 2 * voted > others().map(|other| other.weight).sum())?;
+    Some(ResponseEntry { operator, millis })
+}
+
+/// The lowest value that, with those below it, has half of the weight.
+pub(crate) fn median<T: Ord>(values: impl Iterator<Item = (T, u128)>) -> Option<T> {
+    let mut values: Vec<(T, u128)> = values.collect();
+    values.sort_unstable();
+    let (all, mut below) = (values.iter().map(|(_, weight)| weight).sum::<u128>(), 0);
+    values.into_iter().find_map(|(value, weight)| {
+        below += weight;
+        (2 * below >= all).then_some(value)
+    })
+}
