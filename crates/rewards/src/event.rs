@@ -9,6 +9,7 @@ use iono_bindings::IChallengeRules::IChallengeRulesEvents;
 use iono_bindings::IEraManager::IEraManagerEvents;
 use iono_bindings::ILeaseBook::ILeaseBookEvents;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents;
+use iono_bindings::IMeasurements::IMeasurementsEvents;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents;
 use iono_bindings::IPenalties::IPenaltiesEvents;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
@@ -41,6 +42,7 @@ pub(crate) enum Event {
     LicenseReward(ILicenseRewardsEvents),
     Arbiter(IArbiterEvents),
     Penalty(IPenaltiesEvents),
+    Measurement(IMeasurementsEvents),
 }
 
 impl Event {
@@ -59,6 +61,7 @@ impl Event {
             from if Some(from) == book.license_rewards => decode(log)?.map(Self::LicenseReward),
             from if Some(from) == book.arbiter => decode(log)?.map(Self::Arbiter),
             from if Some(from) == book.penalties => decode(log)?.map(Self::Penalty),
+            from if Some(from) == book.measurements => decode(log)?.map(Self::Measurement),
             _ => None,
         })
     }

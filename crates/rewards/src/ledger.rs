@@ -9,6 +9,7 @@ use iono_bindings::IChallengeManager::{IChallengeManagerEvents as ChallengeEvent
 use iono_bindings::IChallengeRules::IChallengeRulesEvents as SpeedEvent;
 use iono_bindings::IEraManager::IEraManagerEvents as EraEvent;
 use iono_bindings::ILicenseRewards::ILicenseRewardsEvents as LicenseRewardEvent;
+use iono_bindings::IMeasurements::IMeasurementsEvents as MeasurementEvent;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents as TokenEvent;
 use iono_bindings::IPenalties::IPenaltiesEvents as PenaltyEvent;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents as ProviderEvent;
@@ -27,6 +28,7 @@ use crate::licenses::Licenses;
 use crate::occupancy::Occupancy;
 use crate::provider_hours::{self, ProviderHistory, ProviderHour, Slash, SlotFacts};
 use crate::records::EraRecords;
+use crate::response_times::ResponseTimes;
 use crate::seizures::Seizures;
 
 /// Eras by which one can be closed late.
@@ -74,15 +76,16 @@ pub struct Ledger {
     leases: Leases,
     occupancy: Occupancy,
     licenses: Licenses,
+    response_times: ResponseTimes,
 }
 
 impl Ledger {
-    /// The contracts whose logs it needs besides `LeaseBook`'s and those of a [`Network`]; none in a market without rewards.
+    /// The contracts whose logs it needs besides `LeaseBook`'s and those of a [`Network`].
     pub fn contracts(book: &AddressBook) -> impl Iterator<Item = Address> {
         let prices = book.era_manager.map(|_| book.payment_tokens);
         [prices, book.era_manager, book.reward_rules, book.stake_rewards, book.license_rewards]
             .into_iter()
-            .chain([book.penalties, book.penalties.and(book.arbiter)])
+            .chain([book.penalties, book.penalties.and(book.arbiter), book.measurements])
             .flatten()
     }
 
@@ -122,6 +125,9 @@ impl Ledger {
             Event::Penalty(PenaltyEvent::ClaimsFiled(claims)) => self.seizures.file(claims),
             Event::Challenge(ChallengeEvent::ReportContinued(_)) => self.is_continued = true,
             Event::License(event) => self.licenses.apply(&event),
+            Event::Measurement(MeasurementEvent::Measured(e)) => {
+                self.response_times.apply(slots, network, self.newest_slot, &e);
+            }
             Event::Challenge(ChallengeEvent::SlotReported(e)) => self.add_report(slots, network, &e),
             Event::Challenge(ChallengeEvent::ProviderPunished(e)) if !e.slashed.is_zero() => {
                 self.add_slash(e.provider, e.slashed);
@@ -188,6 +194,12 @@ impl Ledger {
             .sum()
     }
 
+    /// Whether response times of operators were published for an era.
+    #[must_use]
+    pub fn has_response_times(&self, era: u32) -> bool {
+        self.response_times.has(era)
+    }
+
     fn records(&self, slots: &Slots, era: u32, last_slot: u64) -> Option<EraRecords> {
         let hours = self.hours.range(slots.first_of_era(era)..).take_while(|(slot, _)| **slot <= last_slot);
         let hours: Vec<&Hour> = hours.map(|(_, hour)| &**hour).collect();
@@ -198,7 +210,8 @@ impl Ledger {
         let (_, rules) = self.rules.range(..=era).next_back()?;
         let providers =
             by_provider.iter().filter_map(|(id, own)| provider_hours::record(rules, *id, own, hours.len()));
-        let licenses = self.licenses.records(era, hours.iter().flat_map(|hour| &hour.votes));
+        let max_accuracy = |operator| self.response_times.max_accuracy(rules, era, last_slot, operator);
+        let licenses = self.licenses.records(era, hours.iter().flat_map(|hour| &hour.votes), max_accuracy);
         Some(EraRecords::new(era, last_slot, rules, providers.collect(), licenses))
     }
 

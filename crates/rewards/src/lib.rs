@@ -12,6 +12,7 @@ pub mod math;
 mod occupancy;
 mod provider_hours;
 mod records;
+mod response_times;
 mod seizures;
 pub mod tiers;
 
@@ -19,4 +20,5 @@ pub use budget::{Budget, Class, Funds};
 pub use event::UndecodableEvent;
 pub use ledger::{ClosedEra, Ledger};
 pub use records::{EraRecords, Proven, totals};
+pub use response_times::LICENSE_RESPONSE_MS;
 pub use seizures::Seizures;

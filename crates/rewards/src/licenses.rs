@@ -60,11 +60,12 @@ impl Licenses {
         }
     }
 
-    /// Records of the licenses whose operators had seats in an era.
+    /// Records of the licenses whose operators had seats in an era. `max_accuracy` has the limit of a slow operator.
     pub(crate) fn records<'a>(
         &self,
         era: u32,
         votes: impl Iterator<Item = &'a OperatorVotes>,
+        max_accuracy: impl Fn(u32) -> Option<u16>,
     ) -> Vec<LicenseEra> {
         #[derive(Default)]
         struct Sums {
@@ -84,10 +85,11 @@ impl Licenses {
         let record = |(license, used): (u32, Use)| {
             let sums = operators.get(&used.operator)?;
             let work = mul_div(sums.agreeing * WORK_PER_SEAT, used.weight(), sums.weight) as u64;
+            let accuracy = mul_div(BP, sums.agreeing, sums.seats) as u16;
             Some(LicenseEra {
                 license,
                 owner: used.owner,
-                accuracy: mul_div(BP, sums.agreeing, sums.seats) as u16,
+                accuracy: max_accuracy(used.operator).map_or(accuracy, |most| accuracy.min(most)),
                 work,
             })
         };

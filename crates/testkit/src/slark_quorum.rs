@@ -107,6 +107,21 @@ impl<'a> SlarkQuorum<'a> {
         self.net.send(&self.net.admin(), manager, call).await.map(drop)
     }
 
+    /// Publishes measurements of the slot that has just ended.
+    ///
+    /// # Errors
+    /// When they are refused.
+    pub async fn publish(&self, report: &iono_measurements::Report) -> Result<()> {
+        let (slot, book) = (self.slots.at(self.net.anvil.now().await?) - 1, &self.net.book);
+        let contract = book.measurements.context(NO_SLARK)?;
+        let digest =
+            iono_measurements::Domain { chain_id: book.chain_id, contract }.report_digest(slot, report);
+        let ((gpus, responses), quorum) = (report.pack(), self.sign(self.slots.era(slot), digest).await?);
+        let call =
+            iono_bindings::IMeasurements::reportCall { slot: U256::from(slot), gpus, responses, quorum };
+        self.net.send(&self.net.admin(), contract, call).await.map(drop)
+    }
+
     /// Closes an era that has just ended and applies its records, as a keeper does.
     ///
     /// # Errors

@@ -6,5 +6,6 @@ mod arithmetic;
 mod limits;
 mod logs;
 mod market;
+mod measurements;
 mod records;
 mod speeds;

@@ -10,7 +10,7 @@ use crate::market::{market, rules};
 use crate::records::report;
 
 /// The quorum of an era with the third rules.
-async fn with_rules_3(net: &Devnet) -> SlarkQuorum<'_> {
+pub(crate) async fn with_rules_3(net: &Devnet) -> SlarkQuorum<'_> {
     let era = ISlarkRegistry::new(net.book.slark_registry.unwrap(), net.anvil.provider())
         .currentEra()
         .call()

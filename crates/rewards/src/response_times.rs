@@ -1,0 +1,60 @@
+//! Operators' response times, which limit the tiers of the licenses that they use (SP-46). `EraManager` knows only the
+//! accuracy of a license, so a slow operator's records get at most the accuracy that the missed tier does not accept.
+
+use std::collections::BTreeMap;
+
+use iono_bindings::EraRules;
+use iono_bindings::IMeasurements::Measured;
+use iono_challenge::{Network, SPEED_RULES, Slots};
+use iono_measurements::Report;
+use serde::{Deserialize, Serialize};
+
+/// Milliseconds that an operator must stay below for license tiers 1 to 6.
+pub const LICENSE_RESPONSE_MS: [u16; 6] = [350, 300, 250, 200, 150, 100];
+/// Eras that are kept; more than those by which one can be closed late.
+const KEPT_ERAS: u32 = 16;
+
+/// The published response times by era, in the chain's order.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct ResponseTimes(BTreeMap<u32, Vec<Published>>);
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Published {
+    /// The newest slot that had a report before. Records up to that slot may be signed already, and must not change.
+    after_slot: u64,
+    /// Milliseconds by operator; none under earlier rules.
+    millis: BTreeMap<u32, u16>,
+}
+
+impl ResponseTimes {
+    pub(crate) fn apply(&mut self, slots: &Slots, network: &Network, newest_slot: u64, event: &Measured) {
+        let (era, times) =
+            (slots.era(event.slot.saturating_to()), Report::unpack(&[], &event.responses).responses);
+        if !times.is_empty() {
+            let counted = times.iter().filter(|_| network.rules(era) >= SPEED_RULES);
+            self.add(era, newest_slot, counted.map(|time| (time.operator, time.millis)).collect());
+        }
+    }
+
+    pub(crate) fn has(&self, era: u32) -> bool {
+        self.0.contains_key(&era)
+    }
+
+    /// The highest accuracy in an operator's records of an era that ends with `last_slot`.
+    pub(crate) fn max_accuracy(
+        &self,
+        rules: &EraRules,
+        era: u32,
+        last_slot: u64,
+        operator: u32,
+    ) -> Option<u16> {
+        let mut counted = self.0.get(&era)?.iter().rev().filter(|published| published.after_slot < last_slot);
+        let millis = counted.find_map(|published| published.millis.get(&operator))?;
+        Some(rules.accuracy[LICENSE_RESPONSE_MS.iter().position(|bound| millis >= bound)?])
+    }
+
+    fn add(&mut self, era: u32, after_slot: u64, millis: BTreeMap<u32, u16>) {
+        self.0.entry(era).or_default().push(Published { after_slot, millis });
+        self.0.retain(|kept, _| kept.saturating_add(KEPT_ERAS) > era);
+    }
+}
