@@ -47,3 +47,9 @@ export function short(address: string): string {
 export function spon(text: string): string {
   return Number(text).toLocaleString("en", { maximumFractionDigits: 4 });
 }
+
+/** A large number with the prefix of its unit: `41.2 T`. */
+export function scaled(value: number): string {
+  const power = Math.floor(Math.log10(Math.max(value, 1)) / 3);
+  return `${(value / 1_000 ** power).toFixed(1)}${["", " k", " M", " G", " T", " P", " E"][power]}`;
+}

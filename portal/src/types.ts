@@ -14,6 +14,8 @@ export type Balances = { address: string, ether: string, wei: string, tokens: Ar
 
 export type CommissionChange = { from_era: number, bp: number };
 
+export type CpuSpeed = { tasks_per_second: number, percent: number };
+
 export type CrashWarning = { crashes: number, limit: number, message: string };
 
 export type Diagnostic = { line: number, column: number, severity: Severity, message: string };
@@ -37,6 +39,10 @@ export type FreeCapacity = { cpu_millicores: number, memory_mib: number, storage
 export type FreeGpus = { model: string, region: string, free: number };
 
 export type Funds = { account: Balances, wallets: Array<EscrowWallet> };
+
+export type GpuCheck = { result: "measured" | "wrong" | "unknown", age_seconds: number, speed: GpuSpeed | null };
+
+export type GpuSpeed = { cards: number, products_per_second: number, steps_per_second: number, products_percent: number | null, steps_percent: number | null, age_seconds: number };
 
 export type HourlyRate = string;
 
@@ -72,7 +78,7 @@ export type ListPrices = { core: number, memory_gib: number, storage_gib: number
 
 export type ListedRange = { low: number, median: number, high: number };
 
-export type Listing = { offer: OfferSummary | null, offer_error: string | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
+export type Listing = { offer: OfferSummary | null, offer_error: string | null, cpu_speed: CpuSpeed | null, gpu_check: GpuCheck | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
 
 export type LogLine = { at_ms: number, service: string, replica: number, output: OutputKind, text: string };
 

@@ -167,7 +167,7 @@ pub(crate) struct Shell {
 ///
 /// Copies the program `slark-runner` into the service, which solves a puzzle with it, and removes it again. A
 /// provider cannot tell such a lease from others before. The service keeps running, but should be idle: what it uses
-/// itself seems to be missing.
+/// itself seems to be missing. If it has GPUs, `slark-gpu-runner` measures their speeds too.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono check 12\n  iono check 12 --service web --percent 80 --json")]
 pub(crate) struct Check {

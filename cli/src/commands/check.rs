@@ -16,8 +16,13 @@ pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
     drop(progress);
 
     let (service, asked) = (&checked.service, checked.asked());
+    if let Some(why) = &checked.gpu_error {
+        context.output.note(&format!("the GPUs were not measured: {why}"));
+    }
+    let gpus =
+        checked.gpus.as_ref().map(|gpus| format!("\nGPUs: {}", gpus.speed.describe())).unwrap_or_default();
     if checked.missing.is_empty() {
-        let text = format!("`{service}` of lease {} has proven {asked}", args.lease);
+        let text = format!("`{service}` of lease {} has proven {asked}{gpus}", args.lease);
         return Ok(Report::new(&checked, text));
     }
     let lacks = format!(
@@ -30,5 +35,5 @@ pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
         args.lease
     ));
     context.output.report_failure(&problem);
-    Ok(Report { status: problem.kind as u8, ..Report::new(&checked, format!("asked for {asked}")) })
+    Ok(Report { status: problem.kind as u8, ..Report::new(&checked, format!("asked for {asked}{gpus}")) })
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use iono_client::Result;
 use iono_client::market::{Listing, MarketQuery, PriceRange, format_dollars};
+use iono_client::measurements::GpuCheck;
 use iono_client::offers::ListPrices;
 use iono_client::providers::format_rating;
 
@@ -31,6 +32,7 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
             .map(|gpus| vec![gpus.model.clone(), gpus.region.clone(), gpus.free.to_string()]);
         text.push(table(&["GPU", "REGION", "FREE"], rows));
     }
+    text.extend(speeds_table(&market.providers));
     text.push(prices_table(&market.prices, args.blocks));
     Ok(Report::new(&market, text.join("\n\n")))
 }
@@ -65,6 +67,21 @@ fn providers_table(listings: &[Listing]) -> String {
         "$/GPU",
     ];
     table(&head, rows)
+}
+
+/// `None` when no provider has a registered or measured speed.
+fn speeds_table(listings: &[Listing]) -> Option<String> {
+    let known = listings.iter().filter(|listing| listing.cpu_speed.is_some() || listing.gpu_check.is_some());
+    let rows: Vec<_> = known
+        .map(|Listing { registered, cpu_speed, gpu_check, .. }| {
+            vec![
+                registered.provider.to_string(),
+                cpu_speed.map_or_else(|| "–".to_owned(), |speed| format!("{}%", speed.percent)),
+                gpu_check.as_ref().map_or_else(|| "–".to_owned(), GpuCheck::describe),
+            ]
+        })
+        .collect();
+    (!rows.is_empty()).then(|| table(&["PROVIDER", "CORE SPEED", "GPU SPEED"], rows))
 }
 
 fn prices_table(classes: &BTreeMap<String, PriceRange>, blocks: u64) -> String {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
-use iono_client::chain::CallContext;
+use iono_client::chain::{CallContext, Chain};
+use iono_client::cpu_speeds::CpuSpeed;
+use iono_client::measurements::{GpuCheck, Measurements};
 use iono_client::offers::{self, ListPrices, OfferSummary, ProviderOffer};
 use iono_client::providers::{self, Provider, ProviderSummary, format_rating};
 use iono_client::token::Tokens;
@@ -46,6 +48,8 @@ struct ProviderDetails<'a> {
     #[serde(flatten)]
     summary: ProviderSummary,
     challenges: Option<ChallengeSummary>,
+    #[serde(flatten)]
+    speeds: &'a Speeds,
     owner: Address,
     account: Address,
     payout: Address,
@@ -55,6 +59,30 @@ struct ProviderDetails<'a> {
     to_cash_out: &'a BTreeMap<String, String>,
     offer: Option<OfferSummary>,
     offer_error: Option<&'a String>,
+}
+
+#[derive(Serialize)]
+struct Speeds {
+    cpu_speed: Option<CpuSpeed>,
+    gpu_check: Option<GpuCheck>,
+}
+
+impl Speeds {
+    async fn load(chain: &Chain, provider: &Provider) -> Result<Self> {
+        let gpu_check = match provider.gpus() {
+            0 => None,
+            _ => Measurements::recent(chain).await?.gpu_check(provider),
+        };
+        Ok(Self { cpu_speed: CpuSpeed::of(chain, provider.id).await?, gpu_check })
+    }
+
+    /// Lines for people.
+    fn pairs(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let core = self.cpu_speed.map(|CpuSpeed { tasks_per_second, percent, .. }| {
+            ("core speed", format!("{tasks_per_second} tasks a second, {percent}% of the reference core"))
+        });
+        core.into_iter().chain(self.gpu_check.as_ref().map(|check| ("GPU speed", check.describe())))
+    }
 }
 
 pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
@@ -83,9 +111,11 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
         context.output.note(&format!("it does not say its prices: {why}"));
     }
     let challenges = ProviderChallenges::load(&chain, id).await?;
+    let speeds = Speeds::load(&chain, &provider).await?;
     let result = ProviderDetails {
         summary: provider.summary(),
         challenges: challenges.as_ref().map(ProviderChallenges::summary),
+        speeds: &speeds,
         owner,
         account,
         payout,
@@ -126,6 +156,7 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
         ),
     ];
     pairs.extend(challenges.iter().flat_map(ProviderChallenges::pairs));
+    pairs.extend(speeds.pairs());
     if let Some(Ok(offer)) = &offer {
         pairs.push(("GPUs", offer.format_gpus()));
         if let Some([core, memory, disk, gpus]) = offer.prices.as_ref().map(ListPrices::columns) {

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy::primitives::{Address, B256, U256, keccak256};
 use iono_client::chain::CallContext;
 use iono_client::licenses::{License, format_ranges};
-use iono_client::{Result, slark};
+use iono_client::measurements::{Measurements, ResponseTime};
+use iono_client::{Result, slark, time};
+use iono_rewards::LICENSE_RESPONSE_MS;
 use serde::Serialize;
 
 use crate::challenge_reports::{self, RECENT_ERAS, SlotReport};
@@ -68,6 +70,7 @@ struct OperatorSummary<'a> {
     weight_next: u128,
     seats: u64,
     agreeing: u64,
+    response: Option<ResponseTime>,
     endpoint: &'a str,
     ejected: bool,
 }
@@ -85,11 +88,13 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
     let (licenses, reports) =
         tokio::try_join!(License::all(&sets.chain), challenge_reports::recent(&sets.chain))?;
     let [now, next] = [era, era + 1].map(|era| roster.set_at(era));
+    let measured = Measurements::recent(&sets.chain).await?;
     let (mut rows, mut operators) = (Vec::new(), Vec::new());
     for (number, operator) in roster.operators() {
         let [weight, weight_next] = [&now, &next].map(|set| weight_in(set.as_ref(), number));
         let used = licenses.iter().filter(|one| one.operator == Some(number)).count();
         let seats = Seats::count(&reports, number);
+        let response = measured.response_time(number);
         rows.push(vec![
             number.to_string(),
             used.to_string(),
@@ -97,6 +102,7 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
             weight_next.to_string(),
             seats.seats.to_string(),
             seats.agreed(),
+            response.map_or_else(|| "–".to_owned(), |time| format!("{} ms", time.millis)),
             if operator.ejected { "ejected".to_owned() } else { operator.endpoint.clone() },
         ]);
         operators.push(OperatorSummary {
@@ -106,6 +112,7 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
             weight_next,
             seats: seats.seats,
             agreeing: seats.agreeing,
+            response,
             endpoint: &operator.endpoint,
             ejected: operator.ejected,
         });
@@ -117,7 +124,7 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
         return Ok(Report::new(&result, ""));
     }
     let (now, next) = (format!("ERA {era}"), format!("ERA {}", era + 1));
-    let head = ["ID", "LICENSES", &now, &next, "SEATS", "AGREED", "ENDPOINT"];
+    let head = ["ID", "LICENSES", &now, &next, "SEATS", "AGREED", "RESPONSE", "ENDPOINT"];
     let text = format!("weights by era, and seats of the last {RECENT_ERAS} eras\n{}", table(&head, rows));
     Ok(Report::new(&result, text))
 }
@@ -136,6 +143,7 @@ struct OperatorStatus<'a> {
     licenses: BTreeSet<u32>,
     offered: BTreeSet<u32>,
     secrets_from_era: Option<u32>,
+    response: Option<ResponseTime>,
     eras: Vec<EraSeats>,
 }
 
@@ -166,6 +174,7 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
     let (used, offered) = (ids(|one| one.operator), ids(|one| one.offered_to));
     let key_hash = keccak256(operator.key.to_bytes());
     let or_none = |text: String| if text.is_empty() { "none".to_owned() } else { text };
+    let response = Measurements::recent(chain).await?.response_time(number);
     let pairs = [
         ("operator", number.to_string()),
         ("owner", owner.to_string()),
@@ -176,6 +185,7 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
         ("licenses", or_none(format_ranges(&used))),
         ("offered", or_none(format_ranges(&offered))),
         ("secrets", secrets),
+        ("response", response.map_or_else(|| "not measured yet".to_owned(), describe_response)),
     ];
     let eras = Seats::by_era(&reports, number);
     let result = OperatorStatus {
@@ -191,6 +201,7 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
         licenses: used,
         offered,
         secrets_from_era: (!anchor.tip.is_zero()).then(|| anchor.fromEra.saturating_to()),
+        response,
         eras: eras.iter().map(|(era, seats)| seats.in_era(*era)).collect(),
     };
     let mut text = format_pairs(&pairs);
@@ -201,4 +212,12 @@ pub(super) async fn operator(context: &Context, number: u32) -> Result<Report> {
         text = format!("{text}\n\n{}", table(&["ERA", "SLOTS", "SEATS", "AGREED"], rows));
     }
     Ok(Report::new(&result, text))
+}
+
+fn describe_response(response: ResponseTime) -> String {
+    let tiers = match LICENSE_RESPONSE_MS.iter().take_while(|bound| response.millis < **bound).count() {
+        0 => "too slow for any tier".to_owned(),
+        tier => format!("fast enough for tier {tier}"),
+    };
+    format!("{} ms, {} ago: {tiers}", response.millis, time::format_span(response.age_seconds))
 }

@@ -28,6 +28,7 @@ mod rewards;
 mod seizures;
 mod shared_client;
 mod slark;
+mod speeds;
 mod test_provider;
 mod tokens;
 mod wallets;

@@ -102,6 +102,8 @@ pub enum Event {
     CopyingRunner,
     /// The service solves the puzzle of a check.
     Filling { asked: String },
+    /// The cards of a service are measured in a check.
+    MeasuringGpus,
     /// A followed stream has lost its provider.
     Reconnecting,
     /// A followed log ends with its lease.
@@ -147,6 +149,7 @@ impl Event {
             | Self::SendingManifest
             | Self::CopyingRunner
             | Self::Filling { .. }
+            | Self::MeasuringGpus
             | Self::Starting { .. } => Level::Waiting,
             Self::Ordered { .. }
             | Self::Matched { .. }
@@ -187,6 +190,7 @@ impl fmt::Display for Event {
             Self::NoEligibleProvider => write!(f, "no registered provider can take this order now"),
             Self::CopyingRunner => write!(f, "copying the program"),
             Self::Filling { asked } => write!(f, "filling {asked}"),
+            Self::MeasuringGpus => write!(f, "measuring the GPUs"),
             Self::AskingPrices => write!(f, "asking the providers for their prices"),
             Self::AskingReasons => write!(f, "asking the providers that did not bid"),
             Self::AskingStatus => write!(f, "asking the providers"),

@@ -26,7 +26,7 @@ pub use iono_lease_api::{
 };
 use serde::Serialize;
 
-pub use self::check::{CheckOptions, Checked};
+pub use self::check::{CheckOptions, Checked, CheckedGpus};
 pub use self::copy::{Downloaded, Uploaded};
 pub use self::endpoints::PublicPort;
 pub use self::list::{LeaseList, LeaseSummary, ServiceSummary};

@@ -16,9 +16,12 @@ use ts_rs::TS;
 pub use self::check::{ManifestCheck, ManifestCost, ManifestSummary, ServiceImage};
 pub use self::eligibility::{Eligibility, TierEligibility};
 pub use self::quote::{ListedRange, PriceLists, Quote, QuoteOptions, RecentBids};
+use crate::chain::Chain;
 use crate::client::Client;
+use crate::cpu_speeds::CpuSpeed;
 use crate::error::Result;
 use crate::event::Event;
+use crate::measurements::{GpuCheck, Measurements};
 use crate::offers::{self, OfferSummary, Offers, ProviderOffer};
 use crate::prices::{BidPrices, gpu_label};
 pub use crate::prices::{PricePeriod, PriceRange, format_dollars};
@@ -26,6 +29,8 @@ use crate::providers::{Provider, ProviderSummary};
 
 /// Number of past blocks whose bids count as recent, unless an option sets it.
 const RECENT_BLOCKS: u64 = 50_000;
+/// For the speeds of GPUs, whose logs of a week take long on an RPC with short ranges.
+const MEASUREMENTS_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Which part of the market to read.
 #[derive(Debug, Clone)]
@@ -73,6 +78,10 @@ pub struct Listing {
     pub offer: Option<OfferSummary>,
     /// Why it gave no answer.
     pub offer_error: Option<String>,
+    /// The speed that it has registered for its processors.
+    pub cpu_speed: Option<CpuSpeed>,
+    /// The latest check of its GPUs.
+    pub gpu_check: Option<GpuCheck>,
     /// Free and total GPUs by model, such as `2/4 h100-sxm-80gi`.
     #[serde(skip)]
     pub gpu_counts: String,
@@ -117,8 +126,12 @@ impl Client {
         // Some nodes lack old blocks. All else is shown without them.
         let history = prices.history(chain).await.unwrap_or_default();
         let gpus = free_gpus(&shown, &offers, query.gpu.as_ref());
+        let speeds = CpuSpeed::all(chain, all.len() as u32).await?;
+        let measured = measurements(chain, &shown).await.unwrap_or_default();
+        let listing =
+            |provider: &&Provider| listing(provider, &offers, speeds.get(&provider.id).copied(), &measured);
         Ok(Market {
-            providers: shown.iter().map(|provider| listing(provider, &offers)).collect(),
+            providers: shown.iter().map(listing).collect(),
             regions: regions(&shown),
             gpus: gpus.into_iter().map(|((model, region), free)| FreeGpus { model, region, free }).collect(),
             prices: prices.classes(),
@@ -126,6 +139,12 @@ impl Client {
             unit: "1 CPU, 4 GiB memory, 64 GiB storage",
         })
     }
+}
+
+/// `None` when no provider has GPUs, or the RPC does not give the logs.
+async fn measurements(chain: &Chain, shown: &[&Provider]) -> Option<Measurements> {
+    shown.iter().find(|provider| provider.gpus() > 0)?;
+    tokio::time::timeout(MEASUREMENTS_TIMEOUT, Measurements::recent(chain)).await.ok()?.ok()
 }
 
 /// Whether a provider may match the filters, by the registry's data.
@@ -181,13 +200,20 @@ fn regions(shown: &[&Provider]) -> Vec<RegionCapacity> {
     regions.into_iter().map(capacity).collect()
 }
 
-fn listing(provider: &Provider, offers: &Offers) -> Listing {
+fn listing(
+    provider: &Provider,
+    offers: &Offers,
+    cpu_speed: Option<CpuSpeed>,
+    measured: &Measurements,
+) -> Listing {
     let answer = offers.get(&provider.id);
     let offer = answer.and_then(|answer| answer.as_ref().ok());
     Listing {
         registered: provider.summary(),
         offer: offer.map(ProviderOffer::summary),
         offer_error: answer.and_then(|answer| answer.as_ref().err()).cloned(),
+        cpu_speed,
+        gpu_check: measured.gpu_check(provider),
         gpu_counts: offer.map_or_else(|| provider.format_gpus(), ProviderOffer::format_gpus),
     }
 }

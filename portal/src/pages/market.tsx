@@ -1,8 +1,8 @@
 // Who offers what, and at which price.
 import { PriceChart } from "../chart";
-import { dollars } from "../format";
+import { dollars, scaled, span } from "../format";
 import { useLoaded } from "../load";
-import type { Listing, Market } from "../types";
+import type { GpuCheck, Listing, Market } from "../types";
 import { Problem, Table } from "../ui";
 
 export function MarketPage() {
@@ -31,6 +31,7 @@ export function MarketPage() {
           "Provider",
           "Region",
           "Free units",
+          "Core speed",
           "Free GPUs",
           "Trust tier",
           "Rating",
@@ -57,11 +58,30 @@ function ProviderRow({ provider }: { provider: Listing }) {
         <meter value={provider.free_units} max={provider.total_units} aria-label="free units" />{" "}
         {provider.free_units}/{provider.total_units}
       </td>
-      <td>{gpus || "–"}</td>
+      <td title="In percent of the reference core">
+        {provider.cpu_speed ? `${provider.cpu_speed.percent}%` : "–"}
+      </td>
+      <td>
+        {gpus || "–"}
+        {provider.gpu_check && <div class="quiet">{describeCheck(provider.gpu_check)}</div>}
+      </td>
       <td>{provider.trust_tier}</td>
       <td>{provider.rating?.toFixed(2) ?? "–"}</td>
       <td>{prices ? dollars(prices.core) : "–"}</td>
       <td>{prices ? dollars(prices.memory_gib) : "–"}</td>
     </tr>
   );
+}
+
+/** What Slark operators have measured of the slowest card. */
+function describeCheck({ result, age_seconds, speed }: GpuCheck): string {
+  if (!speed) {
+    return `${result === "wrong" ? "Wrong cards or proofs" : "Not measured"} ${span(age_seconds)} ago`;
+  }
+  const compared =
+    speed.products_percent === null
+      ? "the model has no median yet"
+      : `${speed.products_percent}% and ${speed.steps_percent}% of the model's median`;
+  const speeds = `${scaled(speed.products_per_second)} products/s, ${scaled(speed.steps_per_second)} steps/s`;
+  return `${speeds} (${compared}), ${span(speed.age_seconds)} ago`;
 }

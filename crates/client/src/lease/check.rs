@@ -1,6 +1,7 @@
 //! Has a service solve a puzzle that needs the resources of its lease, as Slark operators ask providers (SB-3). An
 //! ordinary lease shows whether a provider serves its tenants as it serves the operators.
 
+mod gpus;
 mod runner;
 
 use std::time::{Duration, Instant};
@@ -11,12 +12,15 @@ use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
 use iono_puzzle_client::{Proof, RunnerError, ask_until_proven, solve};
 use serde::Serialize;
 
-use self::runner::Runner;
+pub use self::gpus::CheckedGpus;
+use self::gpus::LeasedCards;
+use self::runner::{CopiedProgram, Runner};
 use super::Lease;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::existing_lease;
 
+const PROGRAM: &str = "slark-runner";
 /// Time for solving the puzzle. Its size fits to it.
 const TIME: Duration = Duration::from_secs(120);
 /// MiB of disk at most, as in the challenges of providers.
@@ -65,6 +69,10 @@ pub struct Checked {
     pub answered_ms: u128,
     /// What the answer proves.
     pub findings: Findings,
+    /// The speeds of its GPUs, if it has some.
+    pub gpus: Option<CheckedGpus>,
+    /// Why its GPUs were not measured.
+    pub gpu_error: Option<String>,
 }
 
 impl Checked {
@@ -76,7 +84,7 @@ impl Checked {
 
 impl Lease {
     /// Copies the program `slark-runner` from the folder of this program into a service, and has it solve a puzzle.
-    /// The service should be idle: what it uses itself seems to be missing.
+    /// The service should be idle: what it uses itself seems to be missing. Then `slark-gpu-runner` measures its GPUs.
     pub async fn check(&self, options: &CheckOptions) -> Result<Checked> {
         let CheckOptions { service, replica, percent } = options.clone();
         if !(1..=MAX_PERCENT).contains(&percent) {
@@ -89,14 +97,19 @@ impl Lease {
             None => self.only_service().await?,
         };
         let manifest = self.provider_manifest().await?;
-        let size = size_of(find(&manifest, &service)?, percent)?;
+        let resources = find(&manifest, &service)?;
+        let size = size_of(resources, percent)?;
 
         self.client.emit(Event::CopyingRunner);
-        let mut runner = Runner::start(self, &service, replica).await?;
+        let program = CopiedProgram::copy(self, &service, replica, PROGRAM, |_| Ok(Vec::new())).await?;
+        let mut runner = program.start(self, &["--disk", &program.folder]).await?;
         self.client.emit(Event::Filling { asked: describe(size) });
         let proven = prove(&mut runner, size).await;
         let said = runner.finish().await;
         let Proof { findings, missing, response } = proven.map_err(|error| failure(&error, &said))?;
+        let gpus = LeasedCards { lease: self, provider, service: &service, replica }
+            .measure(resources, percent)
+            .await;
         Ok(Checked {
             lease: self.id,
             service,
@@ -107,6 +120,8 @@ impl Lease {
             missing: resource::names(missing),
             answered_ms: response.as_millis(),
             findings,
+            gpu_error: gpus.as_ref().err().map(ToString::to_string),
+            gpus: gpus.ok().flatten(),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The program `slark-runner` in a service: copied there with its libraries, so that any image will do.
+//! A program in a service: copied there with its libraries, so that any image will do.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,7 +12,6 @@ use tokio::task::JoinHandle;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::lease::Lease;
 
-const PROGRAM: &str = "slark-runner";
 /// MiB that the program and its libraries need at most.
 pub(super) const MAX_PROGRAM_MIB: u32 = 64;
 /// Where it gets a folder of its own, in which it tests the disk as well.
@@ -32,27 +31,50 @@ pub(super) struct Runner {
     errors: JoinHandle<String>,
 }
 
-impl Runner {
-    /// Copies and starts the program.
-    pub(super) async fn start(lease: &Lease, service: &str, replica: u32) -> Result<Self> {
-        let program = find()?;
+/// A program that is in a service.
+pub(super) struct CopiedProgram {
+    /// Its folder there.
+    pub(super) folder: String,
+    /// What starts it.
+    request: ShellRequest,
+}
+
+impl CopiedProgram {
+    /// Copies a program from the folder of this one. `loaded` finds the libraries that it loads at run time.
+    pub(super) async fn copy(
+        lease: &Lease,
+        service: &str,
+        replica: u32,
+        name: &str,
+        loaded: fn(&Path) -> std::io::Result<Vec<PathBuf>>,
+    ) -> Result<Self> {
+        let program = find(name)?;
         let folder = tempfile::tempdir().or_fail(ErrorKind::Failed, "cannot create a temporary folder")?;
-        let libraries = gather(&program, folder.path())
+        let libraries = loaded(&program)
+            .and_then(|loaded| gather(&program, loaded, folder.path()))
             .or_fail(ErrorKind::Failed, format_args!("cannot copy {}", program.display()))?;
         let path = format!("{FOLDER}/ionosphere-check-{:08x}", rand::random::<u32>());
         let to = FilePath { service: service.to_owned(), replica: Some(replica), path };
         lease.upload(folder.path(), &to).await?;
-        let command = command(&to.path, &libraries);
-        let request =
-            ShellRequest { service: service.to_owned(), replica: Some(replica), command, tty: None };
+        let command = command(&to.path, name, &libraries);
+        let request = ShellRequest { service: to.service, replica: Some(replica), command, tty: None };
+        Ok(Self { folder: to.path, request })
+    }
+
+    /// Starts it with further arguments.
+    pub(super) async fn start(&self, lease: &Lease, arguments: &[&str]) -> Result<Runner> {
+        let mut request = self.request.clone();
+        request.command.extend(arguments.iter().map(|argument| (*argument).to_owned()));
         let session = lease.shell(&request).await.map_err(|error| Error {
             message: error.message.replacen("the shell", "the copied program", 1),
             ..error
         })?;
         let (near, far) = tokio::io::duplex(PIPE_SIZE);
-        Ok(Self { stream: BufReader::new(near), errors: tokio::spawn(forward(session, far)) })
+        Ok(Runner { stream: BufReader::new(near), errors: tokio::spawn(forward(session, far)) })
     }
+}
 
+impl Runner {
     /// Ends the program, which removes its files, and returns its error output.
     pub(super) async fn finish(mut self) -> String {
         // If it has ended already, there is nothing to close.
@@ -63,9 +85,9 @@ impl Runner {
 }
 
 /// The program beside this one, as packages install it.
-fn find() -> Result<PathBuf> {
+fn find(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe().or_fail(ErrorKind::Failed, "cannot find this program's folder")?;
-    let program = own.with_file_name(PROGRAM);
+    let program = own.with_file_name(name);
     if program.is_file() {
         return Ok(program);
     }
@@ -74,10 +96,10 @@ fn find() -> Result<PathBuf> {
 }
 
 /// Copies a program and its libraries to a folder, and returns the libraries' names.
-fn gather(program: &Path, folder: &Path) -> std::io::Result<Vec<String>> {
-    std::fs::copy(program, folder.join(PROGRAM))?;
+fn gather(program: &Path, loaded: Vec<PathBuf>, folder: &Path) -> std::io::Result<Vec<String>> {
+    std::fs::copy(program, folder.join(program.file_name().unwrap_or_default()))?;
     let mut names = Vec::new();
-    for library in iono_files::shared_libraries(program)? {
+    for library in iono_files::shared_libraries(program)?.into_iter().chain(loaded) {
         let name = library.file_name().unwrap_or_default();
         std::fs::copy(&library, folder.join(name))?;
         names.push(name.to_string_lossy().into_owned());
@@ -86,12 +108,12 @@ fn gather(program: &Path, folder: &Path) -> std::io::Result<Vec<String>> {
 }
 
 /// Starts the program with its own loader, since the image may have none or another one.
-fn command(folder: &str, libraries: &[String]) -> Vec<String> {
+fn command(folder: &str, name: &str, libraries: &[String]) -> Vec<String> {
     let loader = libraries.iter().find(|name| name.starts_with("ld-"));
     let loader =
         loader.map(|loader| [&format!("{folder}/{loader}"), "--library-path", folder].map(str::to_owned));
-    let program = format!("{folder}/{PROGRAM}");
-    let program = [&program, "--disk", folder, "--stdin", "--remove", folder].map(str::to_owned);
+    let program = format!("{folder}/{name}");
+    let program = [&program, "--stdin", "--remove", folder].map(str::to_owned);
     loader.into_iter().flatten().chain(program).collect()
 }
 
@@ -141,11 +163,11 @@ mod tests {
     #[test]
     fn the_program_brings_its_loader_along() {
         let libraries = ["libc.so.6", "ld-linux-x86-64.so.2"].map(str::to_owned);
-        let with_loader = command("/tmp/x", &libraries).join(" ");
+        let with_loader = command("/tmp/x", "slark-runner", &libraries).join(" ");
         assert_eq!(
             with_loader,
-            "/tmp/x/ld-linux-x86-64.so.2 --library-path /tmp/x /tmp/x/slark-runner --disk /tmp/x --stdin --remove /tmp/x"
+            "/tmp/x/ld-linux-x86-64.so.2 --library-path /tmp/x /tmp/x/slark-runner --stdin --remove /tmp/x"
         );
-        assert_eq!(command("/tmp/x", &[])[0], "/tmp/x/slark-runner");
+        assert_eq!(command("/tmp/x", "slark-runner", &[])[0], "/tmp/x/slark-runner");
     }
 }
