@@ -11,6 +11,7 @@ mod figure;
 mod first_start;
 mod gas;
 mod gas_snapshot;
+mod gpu;
 mod matching;
 mod memory;
 mod page;
@@ -72,6 +73,8 @@ enum Part {
     Portal,
     /// Checks of providers: work for a proof and for its verification, gas of reports, an idle Slark node.
     Slark,
+    /// Checks of GPUs: the speeds of an OpenCL device, and what it shows when it answers for four cards.
+    Gpu,
     /// A simulated year of rewards, with its curves in docs/rewards; gas of claims, slashes and eras.
     Economy,
     /// Requests, CPU time and memory of a lease on a cluster, with 50 and with 200 leases.
@@ -105,6 +108,7 @@ impl Part {
             Self::Memory => memory::measure().await,
             Self::Portal => portal::measure().await,
             Self::Slark => slark::measure().await,
+            Self::Gpu => gpu::measure().await,
             Self::Economy => economy::measure().await,
             Self::Cluster => cluster::measure().await,
             Self::Tunnel => tunnel::lines().await,
