@@ -53,6 +53,10 @@ pub struct Runtime {
     /// out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub challenge_runner: Option<PathBuf>,
+    /// An image with `slark-gpu-runner` and the OpenCL driver of the cards, in which they are measured. NVIDIA's cards
+    /// need none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gpu_check_image: Option<String>,
     /// Settings of the Kubernetes engine.
     pub kubernetes: Kubernetes,
 }
@@ -145,6 +149,7 @@ impl Default for Runtime {
             storage_path: "/var/lib/docker".into(),
             disk_floor: Mebibytes(2_048),
             challenge_runner: None,
+            gpu_check_image: None,
             engine: Engine::Docker,
             kubernetes: Kubernetes::default(),
         }
