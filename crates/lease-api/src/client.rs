@@ -5,6 +5,7 @@ mod challenge;
 mod connect;
 mod error;
 mod shell;
+mod speed;
 mod stream;
 
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use axum::body::Body;
 use backon::{ExponentialBuilder, Retryable as _};
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
-use http::{Method, Request, Response, header};
+use http::{Method, Request, Response, Uri, header};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use iono_identity::{ClientIdentity, Pin, client_config};
 use iono_primitives::{LeaseId, LightNodeId, OrderId};
@@ -24,6 +25,7 @@ use url::Url;
 
 use self::connect::{Connector, connector};
 pub use self::error::ClientError;
+pub use self::speed::{Direction, Speed, SpeedTest};
 use crate::light::light_node_name;
 use crate::query;
 use crate::types::*;
@@ -44,6 +46,8 @@ pub struct Client {
     http: hyper_util::client::legacy::Client<Connector, Body>,
     /// For WebSockets.
     connector: Connector,
+    /// Where connections go, and how they are secured.
+    target: (Uri, Arc<rustls::ClientConfig>),
     /// Base URL, with the host name of the provider or light node.
     base: Url,
     endpoint: String,
@@ -95,11 +99,17 @@ impl Client {
         }
         let mut tls = client_config(pins, identity)?;
         tls.alpn_protocols = vec![b"http/1.1".to_vec()];
-        let connector = connector(&to, Arc::new(tls));
-        let http = hyper_util::client::legacy::Client::builder(TokioExecutor::new())
-            .pool_timer(TokioTimer::new())
-            .build(connector.clone());
-        Ok(Self { http, connector, base, endpoint: endpoint.to_owned(), retries: RETRIES })
+        let tls = Arc::new(tls);
+        let connector = connector(&to, tls.clone(), false);
+        let (http, endpoint) = (pool(&connector), endpoint.to_owned());
+        Ok(Self { http, connector, target: (to, tls), base, endpoint, retries: RETRIES })
+    }
+
+    /// Refuses to connect to private, loopback and link-local addresses, also behind a name.
+    #[must_use]
+    pub fn public_only(self) -> Self {
+        let connector = connector(&self.target.0, self.target.1.clone(), true);
+        Self { http: pool(&connector), connector, ..self }
     }
 
     /// Disables retries, for callers that query many providers and need errors soon.
@@ -280,4 +290,10 @@ impl Client {
     fn unreachable(&self, why: &str) -> ClientError {
         ClientError::Unreachable { endpoint: self.endpoint.clone(), why: why.to_owned() }
     }
+}
+
+fn pool(connector: &Connector) -> hyper_util::client::legacy::Client<Connector, Body> {
+    hyper_util::client::legacy::Client::builder(TokioExecutor::new())
+        .pool_timer(TokioTimer::new())
+        .build(connector.clone())
 }

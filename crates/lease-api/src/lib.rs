@@ -25,12 +25,13 @@ pub mod server;
 pub mod service;
 pub mod shell;
 mod shell_socket;
+mod transfer_budget;
 mod transfer_data;
 pub mod types;
 
 pub use audit::{AccessRecord, Action, Audit, LogAudit, Outcome};
 pub use challenge::ChallengeService;
-pub use client::{Client, ClientError};
+pub use client::{Client, ClientError, Direction, Speed, SpeedTest};
 pub use error::{ApiError, ErrorBody};
 pub use light::{LightNodes, light_node_name};
 pub use limits::Limits;

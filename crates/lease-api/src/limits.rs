@@ -14,6 +14,7 @@ use iono_net::{Counts, Permit};
 use iono_primitives::WalletId;
 
 use crate::ApiError;
+use crate::transfer_budget::TransferBudget;
 
 /// Limits of one server.
 #[derive(Debug, Clone)]
@@ -72,6 +73,7 @@ pub(crate) struct Limiter {
     wallets: Keyed<WalletId>,
     addresses: Keyed<IpAddr>,
     challenges: Keyed<IpAddr>,
+    pub(crate) transfers: TransferBudget,
     streams: Counts<WalletId>,
     streams_per_wallet: usize,
 }
@@ -83,6 +85,7 @@ impl Limiter {
             wallets: RateLimiter::keyed(quota(limits.wallet_rate, limits.wallet_burst)),
             addresses: RateLimiter::keyed(quota(limits.address_rate, limits.address_burst)),
             challenges: RateLimiter::keyed(quota(limits.challenge_rate, limits.challenge_burst)),
+            transfers: TransferBudget::default(),
             streams: Counts::default(),
             streams_per_wallet: limits.streams_per_wallet,
         }

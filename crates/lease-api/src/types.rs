@@ -9,8 +9,9 @@ mod status;
 mod stream;
 
 pub use challenge::{
-    AnswerRequest, ChallengeState, ChallengeStatus, Heartbeat, HeartbeatRequest, LEASE_FIRST, MAX_TRANSFER,
-    SecretReceipt, SecretRequest, SignedAnswer, TransferQuery, TransferReceipt,
+    AnswerRequest, ChallengeState, ChallengeStatus, Heartbeat, HeartbeatRequest, LEASE_FIRST,
+    MAX_SEAT_TRANSFER, MAX_TRANSFER, SecretReceipt, SecretRequest, SignedAnswer, TransferQuery,
+    TransferReceipt,
 };
 pub use manifest::{ManifestReceipt, SALT_HEADER, SaltedManifest};
 pub use provider::{BidAnswer, BidDecision, Capacity, GpuCount, NoBidReason, PriceList, ProviderInfo};

@@ -9,6 +9,7 @@ use futures::FutureExt as _;
 use http::Uri;
 use hyper_rustls::{HttpsConnector, MaybeHttpsStream};
 use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
@@ -38,11 +39,13 @@ struct ProxyFailed {
 
 /// A connector that always connects to `endpoint` (`https://host:port/`). The requested URI only sets the server
 /// name for TLS.
-pub(super) fn connector(endpoint: &Uri, tls: Arc<rustls::ClientConfig>) -> Connector {
+pub(super) fn connector(endpoint: &Uri, tls: Arc<rustls::ClientConfig>, is_public_only: bool) -> Connector {
     let endpoint = endpoint.clone();
-    let tcp = match proxy_for(&endpoint) {
-        Some(proxy) => connect_through(&proxy),
-        None => BoxCloneSyncService::new(http_connector().map_err(Into::into)),
+    let tcp = match (proxy_for(&endpoint), is_public_only) {
+        (Some(proxy), false) => connect_through(&proxy),
+        (Some(proxy), true) => refuse_private(connect_through(&proxy), true),
+        (None, false) => BoxCloneSyncService::new(http_connector().map_err(Into::into)),
+        (None, true) => refuse_private(public_connector(), false),
     };
     let secure = HttpsConnector::from((tcp.map_request(move |_: Uri| endpoint.clone()), tls));
     BoxCloneSyncService::new(service_fn(move |server: Uri| {
@@ -52,6 +55,27 @@ pub(super) fn connector(endpoint: &Uri, tls: Arc<rustls::ClientConfig>) -> Conne
                 Ok(connected) => connected,
                 Err(_) => Err(format!("no connection within {} seconds", CONNECT_TIMEOUT.as_secs()).into()),
             }
+        }
+    }))
+}
+
+/// Connects only to the public addresses of a name.
+fn public_connector() -> Tcp {
+    let resolver = service_fn(|name: Name| {
+        async move { iono_net::resolve_public(name.as_str()).await.map(Vec::into_iter) }.boxed()
+    });
+    BoxCloneSyncService::new(
+        with_happy_eyeballs(HttpConnector::new_with_resolver(resolver)).map_err(Into::into),
+    )
+}
+
+/// Checks the hosts that no resolver of this process sees.
+fn refuse_private(tcp: Tcp, is_proxied: bool) -> Tcp {
+    BoxCloneSyncService::new(service_fn(move |to: Uri| {
+        let connecting = tcp.clone().oneshot(to.clone()).boxed();
+        async move {
+            iono_net::refuse_private(to.host().unwrap_or_default(), is_proxied).await?;
+            connecting.await
         }
     }))
 }
@@ -131,7 +155,6 @@ where
 mod tests {
     use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-    use hyper_util::client::legacy::connect::dns::Name;
     use tokio::net::{TcpListener, TcpSocket};
 
     use super::*;

@@ -65,6 +65,7 @@ pub(crate) async fn put_secret(
     let service = admit(&shared, &peer, 0)?;
     let SecretRequest { secret } = json(body).await?;
     let receipt = service.put_secret(slot, operator, secret).await?;
+    shared.limiter.transfers.note_secret(slot, operator, peer.address().ip());
     Ok((StatusCode::ACCEPTED, Json(receipt)))
 }
 
@@ -109,6 +110,7 @@ pub(crate) async fn upload(
 ) -> Reply<Json<TransferReceipt>> {
     let bytes = body.size_hint().upper().unwrap_or(MAX_TRANSFER).min(MAX_TRANSFER);
     admit(&shared, &peer, bytes)?.check_seat(slot, operator).await?;
+    shared.limiter.transfers.spend(slot, operator, peer.address().ip(), bytes)?;
     let hash = limit_size(body, MAX_TRANSFER).try_fold(Keccak256::new(), async |mut hash, piece| {
         hash.update(&piece);
         Ok(hash)
@@ -129,6 +131,7 @@ pub(crate) async fn download(
 ) -> Reply<Response> {
     let TransferQuery { bytes, nonce } = query::transfer(text.as_deref())?;
     admit(&shared, &peer, bytes)?.check_seat(slot, operator).await?;
+    shared.limiter.transfers.spend(slot, operator, peer.address().ip(), bytes)?;
     let pieces = futures::stream::iter(TransferData::new(nonce, bytes)).map(Ok::<_, ApiError>);
     let headers =
         [(header::CONTENT_TYPE, BYTES_MEDIA_TYPE.to_owned()), (header::CONTENT_LENGTH, bytes.to_string())];

@@ -12,6 +12,8 @@ use crate::ErrorBody;
 
 /// Largest amount of data in one transfer, in bytes.
 pub const MAX_TRANSFER: u64 = 16 << 20;
+/// Most bytes that an operator may transfer in each direction in a slot.
+pub const MAX_SEAT_TRANSFER: u64 = 128 << 20;
 /// Code of [`ChallengeStatus::reason`] when the challenge ended because a lease needed its resources.
 pub const LEASE_FIRST: &str = "lease_first";
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use async_trait::async_trait;
@@ -107,6 +108,35 @@ async fn transfers_are_limited_in_size_and_by_address() {
     // It counts more than the largest burst.
     assert_eq!(refusal(MAX_TRANSFER).await.as_deref(), Some("too_many_requests"));
     assert_eq!(client.provider().await.unwrap().api, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_measurement_keeps_to_its_bytes_and_survives_the_providers_limits() {
+    let (one, time) = (NonZeroU32::MIN, Duration::from_secs(600));
+    // The second server takes a few pieces and refuses the rest.
+    let strict = Limits { challenge_rate: one, challenge_burst: one.saturating_add(9), ..Limits::default() };
+    for direction in [Direction::Upload, Direction::Download] {
+        let test = |operator, bytes| SpeedTest { slot: SLOT, operator, direction, time, bytes };
+        let world = World::with(Limits::default(), Some(Arc::new(Challenged::default())));
+        assert_eq!(client(&world).measure(test(OPERATOR, 1 << 20), B256::ZERO).await.unwrap().bytes, 1 << 20);
+        let refused = client(&world).measure(test(4, 1 << 20), B256::ZERO).await.unwrap_err();
+        assert_eq!(refused.code(), Some("no_seat"));
+        let world = World::with(strict.clone(), Some(Arc::new(Challenged::default())));
+        let speed = client(&world).measure(test(OPERATOR, u64::MAX), B256::ZERO).await.unwrap();
+        assert!(speed.bytes < MAX_SEAT_TRANSFER, "{speed:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_for_public_addresses_does_not_connect_to_this_machine() {
+    let world = World::start();
+    let port = world.endpoint.rsplit(':').next().unwrap();
+    for host in ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]"] {
+        let client = Client::new(&format!("{host}:{port}"), vec![world.pin], None).unwrap().once();
+        let error = client.public_only().provider().await.unwrap_err().to_string();
+        assert!(error.contains("is no public address"), "{error}");
+    }
+    assert_eq!(client(&world).provider().await.unwrap().api, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,0 +1,79 @@
+//! Limits the bytes that measurements of the network take in a slot. Anybody can name an operator in a request, so the
+//! address that has sent the operator's secret has a budget of its own, which others cannot use up.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+
+use http::StatusCode;
+use parking_lot::Mutex;
+
+use crate::{ApiError, MAX_SEAT_TRANSFER};
+
+/// For both directions.
+const BUDGET: u64 = 2 * MAX_SEAT_TRANSFER;
+
+/// The budgets of the latest slot. Callers must have checked that the operator has a seat in the present slot.
+#[derive(Default)]
+pub(crate) struct TransferBudget(Mutex<(u64, HashMap<u32, Seat>)>);
+
+#[derive(Default)]
+struct Seat {
+    address: Option<IpAddr>,
+    /// Bytes of that address, and of all others together.
+    own: u64,
+    others: u64,
+}
+
+impl TransferBudget {
+    /// Notes who has sent an operator's secret. Only the first counts, since the secret is public afterwards.
+    pub(crate) fn note_secret(&self, slot: u64, operator: u32, address: IpAddr) {
+        self.with_seat(slot, operator, |seat| _ = seat.address.get_or_insert(address));
+    }
+
+    /// Counts a transfer, unless it exceeds the budget.
+    pub(crate) fn spend(
+        &self,
+        slot: u64,
+        operator: u32,
+        address: IpAddr,
+        bytes: u64,
+    ) -> Result<(), ApiError> {
+        self.with_seat(slot, operator, |seat| {
+            let used = if seat.address == Some(address) { &mut seat.own } else { &mut seat.others };
+            if *used + bytes > BUDGET {
+                let message = format!("operator {operator} may transfer {} MiB in a slot", BUDGET >> 20);
+                let hint = "measure again in another slot";
+                return Err(ApiError::new(StatusCode::TOO_MANY_REQUESTS, "transfer_limit", message, hint));
+            }
+            *used += bytes;
+            Ok(())
+        })
+    }
+
+    fn with_seat<T>(&self, slot: u64, operator: u32, work: impl FnOnce(&mut Seat) -> T) -> T {
+        let (latest, seats) = &mut *self.0.lock();
+        if std::mem::replace(latest, slot) != slot {
+            seats.clear();
+        }
+        work(seats.entry(operator).or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn strangers_cannot_use_up_the_budget_of_an_operator() {
+        let budget = TransferBudget::default();
+        let [operator, stranger, other] = [1, 2, 3].map(|last| IpAddr::from([127, 0, 0, last]));
+        budget.note_secret(7, 1, operator);
+        budget.note_secret(7, 1, stranger);
+        assert!(budget.spend(7, 1, stranger, BUDGET).is_ok());
+        assert!(budget.spend(7, 1, other, 1).is_err());
+        assert!(budget.spend(7, 1, operator, BUDGET).is_ok());
+        assert!(budget.spend(7, 1, operator, 1).is_err());
+        assert!(budget.spend(7, 2, other, BUDGET).is_ok());
+        assert!(budget.spend(8, 1, other, BUDGET).is_ok());
+    }
+}
