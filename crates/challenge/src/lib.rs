@@ -2,6 +2,8 @@
 //! contracts' logs, a slot's seed and the operators' ballots. No I/O.
 
 mod ballot;
+mod ballot_list;
+mod compact_ballot;
 mod demand;
 mod draw;
 #[cfg(test)]
@@ -19,6 +21,7 @@ mod parts;
 mod plan;
 mod presence;
 mod provider;
+mod request_signature;
 mod result;
 mod room;
 mod rules;
@@ -34,6 +37,7 @@ mod task;
 mod valid_ballots;
 
 pub use ballot::{Ballot, BallotEntry, BallotError, MAX_BALLOT_ENTRIES, MAX_ENTRY_BYTES, Receipt, Vote};
+pub use ballot_list::{BallotList, BallotName};
 pub use heartbeats::{HEARTBEATS, heartbeat_times};
 pub use iono_puzzle::{MIN_SPEED, REFERENCE_SPEED};
 pub use message::{Domain, keep_alive_digest};
@@ -42,6 +46,7 @@ pub use parts::{covers, part_puzzle, split};
 pub use plan::{SlotPlan, Target, Terms};
 pub use presence::Presence;
 pub use provider::{ListedProvider, Standing};
+pub use request_signature::{RequestSignature, Route};
 pub use result::{OperatorVotes, Outcome, ProviderResult};
 pub use rules::{LATEST_RULES, SPEED_RULES};
 pub use secrets::{SecretChain, Step, heartbeat_nonce, is_secret, nonces, puzzle_seed};

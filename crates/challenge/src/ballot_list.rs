@@ -1,0 +1,84 @@
+//! Which ballots a report counts, and whether they are enough. From rules 3 on a proposal only names them, and each
+//! operator fetches those that it lacks.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::{B256, keccak256};
+use iono_quorum::{Member, OperatorSet};
+use serde::{Deserialize, Serialize};
+
+use crate::{Ballot, Network};
+
+/// The ballots that the submitter of a turn counts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct BallotList {
+    /// Number of the submitter's turn.
+    pub turn: u64,
+    /// Sorted by operator.
+    pub ballots: Vec<BallotName>,
+}
+
+/// Names one ballot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct BallotName {
+    /// Its operator.
+    pub operator: u32,
+    /// Hash of its signature. A key has one signature for each content.
+    pub hash: B256,
+}
+
+impl Ballot {
+    /// The name of a valid ballot.
+    #[must_use]
+    pub fn name(&self) -> BallotName {
+        BallotName { operator: self.operator, hash: keccak256(&self.signature) }
+    }
+}
+
+impl Network {
+    /// Whether the operators with valid ballots have more than two thirds of the weight that can vote. Otherwise a
+    /// submitter that nobody reaches would have a report without votes signed.
+    ///
+    /// A member without secrets counts only if it has voted, since earlier releases send no ballot then. An ejected one
+    /// never counts.
+    #[must_use]
+    pub fn has_enough_ballots(&self, set: &OperatorSet, voters: &BTreeSet<u32>) -> bool {
+        let weight = |counts: &dyn Fn(u32) -> bool| -> u128 {
+            let is_counted = |Member { operator, .. }: &&Member| {
+                counts(*operator) && self.operators.operator(*operator).is_some_and(|known| !known.ejected)
+            };
+            set.members.iter().filter(is_counted).map(|member| member.weight).sum()
+        };
+        let voted = weight(&|operator| voters.contains(&operator));
+        let missing =
+            weight(&|operator| !voters.contains(&operator) && self.anchor(operator, set.era).is_some());
+        voted > 2 * missing
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy::primitives::{Address, U256};
+    use iono_bindings::ISlarkRegistry;
+
+    use crate::fixture::{Fixture, bls_key};
+
+    #[test]
+    fn ballots_of_more_than_two_thirds_of_those_with_secrets_are_enough() {
+        let one = [1, 0, 0, 0, 0, 0];
+        let mut fixture = Fixture::new(&[one; 3], 0);
+        // Operator 4 has not committed to secrets.
+        let key = bls_key(4).public_key().to_bytes().into();
+        let registered =
+            ISlarkRegistry::OperatorRegistered { operator: U256::from(4), owner: Address::ZERO, key };
+        fixture.emit_operator(&registered);
+        fixture.set_licenses(4, 1, [2, 0, 0, 0, 0, 0]);
+        let set = fixture.network.operators.set_at(1).unwrap();
+        let is_enough =
+            |voters: &[u32]| fixture.network.has_enough_ballots(&set, &voters.iter().copied().collect());
+        assert!(is_enough(&[1, 2, 3]) && is_enough(&[1, 2, 4]));
+        assert!(!is_enough(&[]) && !is_enough(&[4]) && !is_enough(&[1, 4]) && !is_enough(&[1, 2, 9]));
+    }
+}
