@@ -68,6 +68,7 @@ impl Network {
                  [chain.sender]\nlock_dir = \"{dir}/locks\"\n\
                  [keys]\nhot_key = \"{dir}/hot-key.json\"\npassphrase_file = \"{dir}/hot-key.passphrase\"\n\
                  [operator]\nkey = \"{key}\"\npassphrase_file = \"{passphrase}\"\nlisten = \"{listen}\"\n\
+                 [challenges]\ntransfer_mib = 16\n\
                  [telemetry]\nlisten = \"{metrics}\"\n",
                 dir = path(&dir)?,
                 rpc = self.rpc,

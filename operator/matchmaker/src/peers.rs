@@ -39,7 +39,7 @@ pub(crate) async fn send_share(
                 tracing::warn!(aggregator, %status, error, "refused our share");
                 return;
             }
-            Err(error) => error.to_string(),
+            Err(error) => format!("{error:#}"),
         };
         tracing::debug!(aggregator, reason, "our share was not taken yet");
         tokio::time::sleep(delay).await;

@@ -9,6 +9,7 @@ use iono_operator_node::peers::{Answer, is_temporary};
 
 use crate::node::Node;
 use crate::observation::load_observations;
+use crate::peer_request::PeerRequest;
 use crate::provider_check::SlotSecrets;
 use crate::slot::ActiveSlot;
 
@@ -16,12 +17,13 @@ use crate::slot::ActiveSlot;
 const NEVER_ALL_DOWN: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Makes the ballot from what was stored during the slot.
+/// Makes the ballot from what was stored during the slot. Without secrets it is empty, which still shows that the
+/// submitter can be reached.
 pub(crate) async fn own_ballot(
     node: &Node,
     plan: &SlotPlan,
     operator: u32,
-    secrets: SlotSecrets,
+    secrets: Option<SlotSecrets>,
 ) -> Result<Ballot> {
     let observations = load_observations(&node.store, plan.slot, plan.seed).await?;
     let is_online = observations.len() < NEVER_ALL_DOWN || observations.values().any(|seen| seen.answered);
@@ -35,7 +37,7 @@ pub(crate) async fn own_ballot(
         .seats_of(operator)
         .filter_map(|(provider, target)| observations.get(&provider)?.entry(provider, target, is_online))
         .collect();
-    let (slot, seed, secret) = (plan.slot, plan.seed, Some(secrets.questions));
+    let (slot, seed, secret) = (plan.slot, plan.seed, secrets.map(|secrets| secrets.questions));
     let mut ballot = Ballot { slot, seed, operator, secret, entries, signature: Bytes::new() };
     ballot.sign(&node.deployment.domain, &node.key);
     Ok(ballot)
@@ -44,11 +46,13 @@ pub(crate) async fn own_ballot(
 /// Sends the ballot to the submitter of a turn until it takes it.
 pub(crate) async fn send_ballot(node: &Node, slot: &ActiveSlot, turn: u64, ballot: &Ballot) {
     let submitter = slot.submitter(turn);
-    let Some(endpoint) = node.endpoint_of(submitter) else {
-        return tracing::debug!(submitter, "it has no endpoint: its turn passes");
+    let request = if slot.has_rules_3() {
+        PeerRequest::post("/v2/ballots", ballot.to_compact())
+    } else {
+        PeerRequest::post_json("/v1/ballots", ballot)
     };
     loop {
-        match node.peers.post(&endpoint, "/v1/ballots", ballot).await {
+        match request.send(node, slot, submitter).await {
             Ok(Answer::Taken(_)) => {
                 metrics::counter!("iono_slark_ballots_sent_total").increment(1);
                 return slot.set_delivered(turn);
@@ -57,7 +61,7 @@ pub(crate) async fn send_ballot(node: &Node, slot: &ActiveSlot, turn: u64, ballo
                 return tracing::info!(submitter, %status, error, "did not take our ballot");
             }
             Ok(Answer::Refused { error, .. }) => tracing::debug!(submitter, error, "not yet"),
-            Err(error) => tracing::debug!(submitter, %error, "cannot be reached"),
+            Err(error) => tracing::debug!(submitter, error = format!("{error:#}"), "cannot be reached"),
         }
         tokio::time::sleep(RETRY_DELAY).await;
     }

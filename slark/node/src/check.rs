@@ -14,6 +14,7 @@ use iono_operator_node::settings::Settings as _;
 use iono_slots::{Deployment, now};
 
 use crate::config::{Config, DRAND_SETTING};
+use crate::endpoint_check;
 
 /// Largest difference between this machine's clock and a new block, in seconds. Blocks may be that old on chains where
 /// they are rare.
@@ -36,8 +37,14 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
     findings.record("seeds", seeds, Clone::clone);
     let secret = config.open_operator_key().await;
     let secret = findings.record("operator key", secret, |secret| format!("{:?}", secret.public_key()));
-    if let Some(secret) = secret {
-        findings.record("operator", check_operator(&secret, &rpc, &deployment).await, Clone::clone);
+    let Some(secret) = secret else { return };
+    let operator = check_operator(&secret, &rpc, &deployment).await;
+    if let Some((number, _)) = findings.record("operator", operator, |(_, text)| text.clone()) {
+        findings.record(
+            "endpoint",
+            endpoint_check::check(config, &rpc, &deployment, number).await,
+            Clone::clone,
+        );
     }
 }
 
@@ -64,8 +71,8 @@ fn humantime(seconds: u64) -> String {
     format!("{:?}", Duration::from_secs(seconds))
 }
 
-/// Checks that the key's operator is in the set of this era or the next, can be reached, and has secrets.
-async fn check_operator(secret: &SecretKey, rpc: &Rpc, deployment: &Deployment) -> Result<String> {
+/// Checks that the key's operator is in the set of this era or the next; returns its number and a description.
+async fn check_operator(secret: &SecretKey, rpc: &Rpc, deployment: &Deployment) -> Result<(u32, String)> {
     let registry = ISlarkRegistry::new(deployment.registry, rpc.provider());
     let number = registry.operatorOf(keccak256(secret.public_key().to_bytes())).call().await?;
     ensure!(!number.is_zero(), "the key is not registered: iono slark register");
@@ -79,7 +86,7 @@ async fn check_operator(secret: &SecretKey, rpc: &Rpc, deployment: &Deployment) 
         "operator {number} is not in the set: use licenses (iono slark offer), then iono slark enter {number}"
     );
     let since = if now.is_zero() { " from the next era on" } else { "" };
-    Ok(format!("number {number}, weight {}{since}", now.max(next)))
+    Ok((number.saturating_to(), format!("number {number}, weight {}{since}", now.max(next))))
 }
 
 #[cfg(test)]

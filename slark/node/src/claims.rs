@@ -7,6 +7,7 @@ use futures::stream::{self, StreamExt as _};
 use iono_bindings::{ILicenseRewards, IStakeRewards};
 use iono_rewards::math::SPON;
 use iono_telemetry::fail_point;
+use rand::seq::SliceRandom as _;
 
 use crate::node::Node;
 
@@ -16,10 +17,13 @@ const CONCURRENT: usize = 8;
 /// Claims all that is worth more than nothing and at least `min_claim` SPON. One that fails does not stop the others.
 pub(crate) async fn claim_for_all(node: &Node, min_claim: u32) -> Result<()> {
     let least = U256::from((u128::from(min_claim) * SPON).max(1));
-    let (stakers, owners) = {
+    let (mut stakers, mut owners) = {
         let ledger = &node.state.borrow().ledger;
-        (ledger.claiming_stakers.clone(), ledger.claiming_owners.clone())
+        (Vec::from_iter(ledger.claiming_stakers.clone()), Vec::from_iter(ledger.claiming_owners.clone()))
     };
+    // Two keepers that claim at the same time then seldom send the same.
+    stakers.shuffle(&mut rand::rng());
+    owners.shuffle(&mut rand::rng());
     let stakers = stream::iter(stakers).map(|(provider, staker)| for_staker(node, provider, staker, least));
     let owners = stream::iter(owners).map(|owner| for_owner(node, owner, least));
     let results = stakers.buffer_unordered(CONCURRENT).chain(owners.buffer_unordered(CONCURRENT));

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use alloy::providers::{DynProvider, Provider as _};
 use anyhow::Result;
 use iono_bls::SecretKey;
 use iono_operator_node::{daemon_settings, keys};
@@ -40,6 +41,10 @@ pub(crate) struct OperatorConfig {
     /// must lead here.
     #[serde(default = "OperatorConfig::default_listen")]
     pub(crate) listen: SocketAddr,
+    /// Whether it connects to providers and operators on private, loopback and link-local addresses; by default only on
+    /// a devnet.
+    #[serde(default)]
+    pub(crate) private_addresses: Option<bool>,
 }
 
 impl OperatorConfig {
@@ -56,11 +61,13 @@ pub(crate) struct ChallengesConfig {
     pub(crate) drand: Option<String>,
     /// Whether to settle the leases of providers that were down, so that their tenants get the money back.
     pub(crate) settle_leases: bool,
+    /// MiB that it sends and receives in a slot to measure the networks of providers.
+    pub(crate) transfer_mib: u32,
 }
 
 impl Default for ChallengesConfig {
     fn default() -> Self {
-        Self { drand: None, settle_leases: true }
+        Self { drand: None, settle_leases: true, transfer_mib: 4_096 }
     }
 }
 
@@ -81,6 +88,14 @@ impl Default for ErasConfig {
 }
 
 impl Config {
+    /// Whether endpoints may have private addresses: as configured, or else if the chain is Anvil.
+    pub(crate) async fn allows_private(&self, chain: &DynProvider) -> bool {
+        match self.operator.private_addresses {
+            Some(allows) => allows,
+            None => chain.get_client_version().await.is_ok_and(|version| version.starts_with("anvil/")),
+        }
+    }
+
     /// Opens the BLS key.
     pub(crate) async fn open_operator_key(&self) -> Result<SecretKey> {
         keys::open_operator_key(&self.operator.key, self.operator.passphrase_file.as_deref()).await
@@ -89,6 +104,8 @@ impl Config {
 
 #[cfg(test)]
 mod tests {
+    use alloy::providers::ProviderBuilder;
+    use alloy::providers::mock::Asserter;
     use iono_operator_node::settings::Settings as _;
 
     use super::*;
@@ -112,9 +129,26 @@ mod tests {
         assert!(load(TEMPLATE, &[], &["challenges.setle_leases=false"]).is_err());
     }
 
+    #[tokio::test]
+    async fn private_addresses_are_for_devnets_unless_they_are_configured() {
+        let cases = [
+            ("anvil/v1", None, true),
+            ("Geth/v1", None, false),
+            ("Geth/v1", Some(true), true),
+            ("anvil/v1", Some(false), false),
+        ];
+        for (software, configured, expected) in cases {
+            let (mut config, answers) = (load(TEMPLATE, &[], &[]).unwrap(), Asserter::new());
+            config.operator.private_addresses = configured;
+            answers.push_success(&software);
+            let chain = ProviderBuilder::new().connect_mocked_client(answers).erased();
+            assert_eq!(config.allows_private(&chain).await, expected, "{software} {configured:?}");
+        }
+    }
+
     #[test]
     fn the_installed_file_is_valid_and_shows_the_defaults() {
-        let examples = ["store", "ws", "lock_dir", "drand"];
+        let examples = ["store", "ws", "lock_dir", "drand", "private_addresses"];
         let with = |wanted: fn(&str, &[&str]) -> bool| {
             let lines = TEMPLATE.lines().map(|line| match line.strip_prefix("# ") {
                 Some(setting) if setting.contains(" = ") && wanted(setting, &examples) => setting,

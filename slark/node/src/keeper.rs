@@ -1,29 +1,34 @@
 //! Closes eras, applies their records, and claims for those who asked. What is left to do follows from the chain, so any
-//! keeper continues where another one stopped. Each waits a turn longer than the one before it; nodes outside the set of
-//! operators come last.
+//! keeper continues where another one stopped. Each waits a turn longer than the one before it, and while another is at
+//! work; nodes outside the set of operators come last.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256, keccak256};
-use alloy::sol_types::SolCall;
+use alloy::sol_types::{SolCall, SolEvent as _};
 use anyhow::{Context as _, Result};
-use iono_bindings::IEraManager::{applyLicensesCall, applyProvidersCall, closeCall};
+use iono_bindings::IEraManager::{
+    LicenseEraApplied, ProviderEraApplied, applyLicensesCall, applyProvidersCall, closeCall,
+};
+use iono_chain::{MinedTransaction, SendError};
+use iono_challenge::SLOTS_PER_ERA;
 use iono_rewards::Proven;
 use iono_slots::now;
+use iono_store::LogQuery;
 use iono_telemetry::fail_point;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::batch::{self, MAX_RECORDS};
 use crate::claims;
 use crate::eras::Due;
+use crate::keeper_wait::{Progress, Wait};
 use crate::node::{Node, PEER_TIMEOUT};
 use crate::signatures::{SignatureRequest, collect};
 
 const POLL: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
-/// Records in a transaction; one with harmed tenants is sent alone, since it pays each of them.
-const BATCH: usize = 12;
 
 /// The task that sends.
 pub(crate) struct Keeper {
@@ -42,32 +47,52 @@ impl Keeper {
 
     /// Runs until the token is cancelled.
     pub(crate) async fn run(mut self, token: CancellationToken) {
-        let mut waiting_since = now();
+        let era_seconds = self.node.deployment.slots.length() * SLOTS_PER_ERA;
+        let mut wait = Wait::new(now(), self.progress());
         let keep = async {
             loop {
                 sleep(POLL).await;
                 if !self.has_work() {
-                    waiting_since = now();
-                } else if now().saturating_sub(waiting_since) >= self.delay() {
-                    // Each step is tried, so that one that keeps failing does not stop the others.
-                    let results = [self.apply().await, self.claim().await, self.close().await];
-                    for error in results.into_iter().filter_map(Result::err) {
-                        metrics::counter!("iono_slark_keeper_failures_total").increment(1);
-                        tracing::warn!(error = format!("{error:#}"), "trying again");
-                        sleep(RETRY_DELAY).await;
-                    }
+                    wait = Wait::new(now(), self.progress());
+                    continue;
+                }
+                wait.note_others(now(), self.progress(), era_seconds);
+                if wait.is_over(now(), self.delay()) {
+                    self.work(&mut wait).await;
                 }
             }
         };
         token.run_until_cancelled(keep).await;
     }
 
+    async fn work(&mut self, wait: &mut Wait) {
+        // Each step is tried, so that one that keeps failing does not stop the others.
+        let results = [self.apply(wait).await, self.claim().await, self.close().await];
+        wait.note_own(self.progress());
+        for error in results.into_iter().filter_map(Result::err) {
+            metrics::counter!("iono_slark_keeper_failures_total").increment(1);
+            tracing::warn!(error = format!("{error:#}"), "trying again");
+            sleep(RETRY_DELAY).await;
+        }
+    }
+
+    fn progress(&self) -> Progress {
+        self.node.state.borrow().ledger.closed.as_ref().map_or_else(Progress::default, |closed| Progress {
+            era: closed.summary.era,
+            applied: (closed.providers.len() + closed.licenses.len()) as u64,
+            records: closed.summary.records.into(),
+        })
+    }
+
+    fn has_records_left(&self) -> bool {
+        let Progress { era, applied, records } = self.progress();
+        applied < records && self.closed_era() == Some(era)
+    }
+
     fn has_work(&self) -> bool {
         let is_current = self.node.state.borrow().is_current;
         is_current
-            && (self.due().is_some()
-                || self.claimed_after != self.closed_era()
-                || self.next_batch().is_some())
+            && (self.due().is_some() || self.claimed_after != self.closed_era() || self.has_records_left())
     }
 
     /// The latest closed era whose records are derived.
@@ -118,44 +143,79 @@ impl Keeper {
             _ = state.wait_for(|state| state.ledger.closed.as_ref().is_some_and(|closed| closed.summary.era >= era)) => return Ok(()),
         };
         fail_point("slark.before_close");
-        self.send(closeCall { summary, quorum }.abi_encode()).await.with_context(cannot)?;
+        match self.send(closeCall { summary, quorum }.abi_encode()).await {
+            Err(error)
+                if error.downcast_ref().and_then(SendError::revert_code) == Some("EraManager_Closed") =>
+            {
+                return Ok(());
+            }
+            sent => sent.with_context(cannot)?,
+        };
         fail_point("slark.after_close");
         metrics::counter!("iono_slark_eras_closed_total").increment(1);
         tracing::info!(era, records = due.records.summary.records, "closed the era");
         Ok(())
     }
 
-    async fn apply(&self) -> Result<()> {
-        while let Some(call) = self.next_batch() {
-            self.send(call).await.context("records cannot be applied")?;
+    /// Applies batches until none is left, or another keeper has applied most of one first.
+    async fn apply(&self, wait: &mut Wait) -> Result<()> {
+        while let Some((count, call)) = self.next_batch().await? {
+            let mined = self.send(call).await.context("records cannot be applied")?;
             fail_point("slark.after_apply");
+            let applied = self.applied_by(mined).await?;
+            metrics::counter!("iono_slark_records_applied_total").increment(applied as u64);
+            if applied * 2 < count {
+                tracing::info!("another keeper applies the records");
+                *wait = Wait::giving_way(now(), self.progress(), self.era_and_turn().1);
+                break;
+            }
         }
         Ok(())
     }
 
-    /// The call for some records of the closed era that are not applied yet.
-    fn next_batch(&self) -> Option<Vec<u8>> {
-        let closed = self.node.eras.borrow().closed.clone()?;
-        let (all, state) = (&closed.records, self.node.state.borrow());
-        let applied = state.ledger.closed.as_ref().filter(|applied| applied.summary == all.summary)?;
-        if applied.providers.len() < all.providers.len() {
-            let left = all.providers.iter().filter(|one| !applied.providers.contains(&one.record.provider));
-            let (records, proofs) = match left.clone().find(|one| !one.record.harms.is_empty()) {
-                Some(large) => batch([large]),
-                None => batch(left),
-            };
-            return Some(applyProvidersCall { records, proofs }.abi_encode());
+    /// The call for as many records as fit of those that are not applied yet, and their number.
+    async fn next_batch(&self) -> Result<Option<(usize, Vec<u8>)>> {
+        let Some(closed) = self.node.eras.borrow().closed.clone() else { return Ok(None) };
+        let (all, applied) = (&closed.records, self.node.state.borrow().ledger.closed.clone());
+        let Some(applied) = applied.filter(|applied| applied.summary == all.summary) else { return Ok(None) };
+        let providers = all.providers.iter().filter(|one| !applied.providers.contains(&one.record.provider));
+        let call = |(records, proofs)| applyProvidersCall { records, proofs }.abi_encode();
+        if let Some(batch) = self.fill(providers.take(MAX_RECORDS).collect(), call).await? {
+            return Ok(Some(batch));
         }
-        (applied.licenses.len() < all.licenses.len()).then(|| {
-            let (records, proofs) =
-                batch(all.licenses.iter().filter(|one| !applied.licenses.contains_key(&one.record.license)));
-            applyLicensesCall { records, proofs }.abi_encode()
-        })
+        let licenses = all.licenses.iter().filter(|one| !applied.licenses.contains_key(&one.record.license));
+        let call = |(records, proofs)| applyLicensesCall { records, proofs }.abi_encode();
+        self.fill(licenses.take(MAX_RECORDS).collect(), call).await
+    }
+
+    async fn fill<T: Clone>(
+        &self,
+        left: Vec<&Proven<T>>,
+        encode: impl Fn((Vec<T>, Vec<Vec<B256>>)) -> Vec<u8>,
+    ) -> Result<Option<(usize, Vec<u8>)>> {
+        if left.is_empty() {
+            return Ok(None);
+        }
+        let call = |count: usize| {
+            encode(left[..count].iter().map(|one| (one.record.clone(), one.proof.clone())).unzip())
+        };
+        let count = batch::largest(&self.node, self.manager, left.len(), &call).await?;
+        Ok(Some((count, call(count))))
+    }
+
+    /// Number of records that a transaction has applied.
+    async fn applied_by(&self, mined: MinedTransaction) -> Result<usize> {
+        let events = [ProviderEraApplied::SIGNATURE_HASH, LicenseEraApplied::SIGNATURE_HASH];
+        let logs = self.node.store.logs(&LogQuery::blocks(mined.block..=mined.block)).await?;
+        let own = logs.iter().filter(|stored| stored.transaction == mined.transaction);
+        Ok(own
+            .filter(|stored| stored.log.topics().first().is_some_and(|event| events.contains(event)))
+            .count())
     }
 
     async fn claim(&mut self) -> Result<()> {
         let era = self.closed_era();
-        if self.claimed_after != era && self.next_batch().is_none() {
+        if self.claimed_after != era && !self.has_records_left() {
             claims::claim_for_all(&self.node, self.min_claim).await.context("rewards cannot be claimed")?;
             self.claimed_after = era;
         }
@@ -163,17 +223,10 @@ impl Keeper {
     }
 
     /// Sends a call to `EraManager`, and waits until the state includes it.
-    async fn send(&self, call: Vec<u8>) -> Result<()> {
+    async fn send(&self, call: Vec<u8>) -> Result<MinedTransaction> {
         let key = format!("era:{}", keccak256(&call));
-        let mined = match self.node.sender.submit_again(&key, self.manager, call.into()).await {
-            Err(error) if error.revert_code() == Some("EraManager_Closed") => return Ok(()),
-            sent => sent?,
-        };
+        let mined = self.node.sender.submit_again(&key, self.manager, call.into()).await?;
         self.node.state.clone().wait_for(|state| state.includes(mined.block)).await?;
-        Ok(())
+        Ok(mined)
     }
-}
-
-fn batch<'a, T: Clone + 'a>(left: impl IntoIterator<Item = &'a Proven<T>>) -> (Vec<T>, Vec<Vec<B256>>) {
-    left.into_iter().take(BATCH).map(|one| (one.record.clone(), one.proof.clone())).unzip()
 }

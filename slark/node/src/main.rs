@@ -1,26 +1,33 @@
 //! `slark`: checks that providers have the hardware that they registered, and that they are online. Each hour the
 //! operators challenge a part of the providers, count their votes, and report the results to `ChallengeManager`. After
-//! each era they sign its records, from which rewards and tiers follow. See docs/slark.md.
+//! each era they sign its records, from which rewards and tiers follow. See docs/slark-node.md.
 
+mod admission;
 mod anchor;
 mod api;
 mod args;
 mod ballot;
+mod batch;
 mod chain_state;
 mod check;
 mod claims;
 mod config;
+mod endpoint_check;
 mod eras;
+mod fetch;
 mod follow;
 mod init;
 mod journal;
 mod judgement;
 mod keeper;
+mod keeper_wait;
 mod node;
 mod observation;
+mod peer_request;
 mod proposal;
 mod provider_check;
 mod question;
+mod refusal;
 mod report;
 mod run;
 mod secrets;
@@ -33,6 +40,7 @@ mod slot_work;
 mod status;
 mod transfer;
 mod upkeep;
+mod voting;
 
 use std::process::ExitCode;
 

@@ -13,6 +13,7 @@ use iono_slots::Deployment;
 use iono_store::SharedStore;
 use tokio::sync::{Semaphore, watch};
 
+use crate::admission::UnsignedBodies;
 use crate::chain_state::ChainState;
 use crate::eras::Eras;
 use crate::secrets::Secrets;
@@ -22,8 +23,10 @@ use crate::slot::ActiveSlots;
 const REQUESTS: usize = 2_048;
 /// Transfers at the same time, which share this machine's bandwidth.
 const TRANSFERS: usize = 4;
-/// For a request to another operator, which may have to count all ballots.
+/// For a request to another operator.
 pub(crate) const PEER_TIMEOUT: Duration = Duration::from_secs(30);
+/// For a proposal, whose receiver has to fetch and count all ballots.
+pub(crate) const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The operator with its keys, its view of the chain, and its limits.
 pub(crate) struct Node {
@@ -34,6 +37,8 @@ pub(crate) struct Node {
     pub(crate) provider: DynProvider,
     pub(crate) sender: Sender,
     pub(crate) peers: Peers,
+    /// Whether providers may have private addresses.
+    pub(crate) allows_private: bool,
     /// The newest state of the contracts.
     pub(crate) state: watch::Receiver<ChainState>,
     /// The records that follow from it.
@@ -44,21 +49,26 @@ pub(crate) struct Node {
     pub(crate) signing: tokio::sync::Mutex<()>,
 }
 
-/// What is done at the same time.
+/// What is done at the same time, and in a slot.
 pub(crate) struct Limits {
     pub(crate) requests: Semaphore,
     pub(crate) transfers: Semaphore,
     /// Proofs that are verified; one for each processor core.
     pub(crate) verifications: Semaphore,
+    pub(crate) unsigned_bodies: UnsignedBodies,
+    /// Bytes for measuring the networks of all providers in a slot.
+    pub(crate) transfer_bytes: u64,
 }
 
-impl Default for Limits {
-    fn default() -> Self {
+impl Limits {
+    pub(crate) fn new(transfer_mib: u32) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
             requests: Semaphore::new(REQUESTS),
             transfers: Semaphore::new(TRANSFERS),
             verifications: Semaphore::new(cores),
+            unsigned_bodies: UnsignedBodies::default(),
+            transfer_bytes: u64::from(transfer_mib) << 20,
         }
     }
 }

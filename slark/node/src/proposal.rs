@@ -1,5 +1,5 @@
-//! A report that the operator whose turn it is proposes to the others. It has all ballots, so that everybody counts
-//! them, and it is signed, so that nobody else can use up the others' signatures of the turn.
+//! A report that the operator whose turn it is proposes to the others before rules 3. It has all ballots, so that
+//! everybody counts them, and it is signed, so that nobody else can use up the others' signatures of the turn.
 
 use alloy::primitives::{B256, Bytes, keccak256};
 use iono_bls::{PublicKey, SecretKey, Signature};

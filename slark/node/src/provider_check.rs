@@ -89,7 +89,8 @@ impl ProviderCheck {
             (listed.endpoint.clone(), listed.pins().map(Pin).collect())
         });
         drop(state);
-        Ok(Client::new(&endpoint, pins, None)?.once())
+        let client = Client::new(&endpoint, pins, None)?.once();
+        Ok(if self.node.allows_private { client } else { client.public_only() })
     }
 
     /// Sends a small request, and notes when the provider answers at all.

@@ -7,14 +7,15 @@ use std::time::Duration;
 use alloy::primitives::U256;
 use alloy::sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
-use axum::body::Bytes;
 use iono_bindings::{IChallengeManager, Quorum};
+use iono_challenge::{Ballot, BallotList};
 use iono_slots::now;
 use iono_telemetry::fail_point;
 
-use crate::node::Node;
+use crate::node::{Node, PROPOSAL_TIMEOUT};
+use crate::peer_request::PeerRequest;
 use crate::proposal::Proposal;
-use crate::signatures::{SignatureRequest, collect};
+use crate::signatures::collect_with;
 use crate::signing::{SignedReport, sign_report};
 use crate::slot::ActiveSlot;
 
@@ -28,20 +29,32 @@ pub(crate) async fn make_report(node: &Node, slot: &Arc<ActiveSlot>, operator: u
     while now() < latest && !slot.has_all_ballots() {
         tokio::time::sleep(POLL).await;
     }
+    if !slot.has_enough_ballots() {
+        metrics::counter!("iono_slark_turns_without_ballots_total").increment(1);
+        let advice = "can other operators reach this one? `slark check` tests its endpoint";
+        tracing::warn!(slot = slot.plan.slot, turn, "too few ballots have come: {advice}");
+        while !slot.has_enough_ballots() {
+            tokio::time::sleep(POLL).await;
+        }
+    }
     let ballots = slot.count_ballots(turn);
     let count = ballots.len();
     let signed = sign_report(node, slot, turn, ballots.clone()).await?;
-    let id = (slot.plan.slot, slot.plan.seed, turn);
-    let proposal = Proposal::signed(id, ballots, &node.deployment.domain, &node.key);
-    // All operators get the same bytes.
-    let proposal = Bytes::from(serde_json::to_vec(&proposal)?);
-    let request = SignatureRequest {
-        path: "/v1/reports",
-        body: proposal,
-        digest: signed.digest,
-        turn: slot.times.turn,
+    let request = if slot.has_rules_3() {
+        PeerRequest::post_json(
+            "/v2/reports",
+            &BallotList { turn, ballots: ballots.iter().map(Ballot::name).collect() },
+        )
+    } else {
+        let id = (slot.plan.slot, slot.plan.seed, turn);
+        PeerRequest::post_json(
+            "/v1/reports",
+            &Proposal::signed(id, ballots, &node.deployment.domain, &node.key),
+        )
     };
-    let quorum = collect(node, &slot.set, Some((operator, signed.signature)), &request).await?;
+    let request = request.within(PROPOSAL_TIMEOUT);
+    let (own, ask) = (Some((operator, signed.signature)), |other| request.send(node, slot, other));
+    let quorum = collect_with(node, &slot.set, own, signed.digest, slot.times.turn, ask).await?;
     tracing::info!(slot = slot.plan.slot, turn, ballots = count, "the report has a quorum");
     submit(node, slot, &signed, quorum).await
 }

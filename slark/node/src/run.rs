@@ -40,11 +40,12 @@ pub(crate) async fn run(config: Config) -> Result<()> {
 
     let mut contracts =
         vec![deployment.domain.manager, deployment.registry, book.provider_registry, deployment.lease_book];
-    contracts.extend(Ledger::contracts(book));
+    contracts.extend(Ledger::contracts(book).chain(book.challenge_rules).chain(book.measurements));
     let history = History::new(store.clone(), deployment.clone());
     let state = history.before(store.cursor().await?.map_or(0, |cursor| cursor.number + 1)).await?;
     let (state, state_receiver) = watch::channel(state);
     let eras = eras::start(deployment.clone(), state_receiver.clone(), shutdown);
+    let allows_private = config.allows_private(rpc.provider()).await;
     let node = Arc::new(Node {
         deployment,
         key,
@@ -52,11 +53,12 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         store: store.clone(),
         provider: rpc.provider().clone(),
         sender: sender.clone(),
-        peers: Peers::new(PEER_TIMEOUT)?,
+        peers: Peers::with_addresses(PEER_TIMEOUT, allows_private)?,
+        allows_private,
         state: state_receiver,
         eras,
         slots: ActiveSlots::default(),
-        limits: Limits::default(),
+        limits: Limits::new(config.challenges.transfer_mib),
         signing: tokio::sync::Mutex::default(),
     });
     api::serve(config.operator.listen, node.clone(), shutdown)?;
@@ -76,7 +78,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         Some(_) => {}
         None => tracing::info!("this market has no rewards, so no eras are closed"),
     }
-    tracing::info!(account = %node.sender.address(), operator = node.number(), "slark running");
+    tracing::info!(account = %node.sender.address(), operator = node.number(), allows_private, "slark running");
     fail_point("slark.started");
 
     let seeds = Seeds { node: node.clone(), drand, submission: JoinSet::new() };

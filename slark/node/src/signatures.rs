@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use axum::body::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use iono_bindings::Quorum;
@@ -36,14 +36,30 @@ pub(crate) async fn collect(
     own: Option<(u32, Signature)>,
     request: &SignatureRequest,
 ) -> Result<Quorum> {
+    let send = |operator| async move {
+        let endpoint = node.endpoint_of(operator).context("it has no endpoint")?;
+        node.peers.post_json(&endpoint, request.path, request.body.clone()).await
+    };
+    collect_with(node, set, own, request.digest, request.turn, send).await
+}
+
+/// [`collect`] with a function that sends the request to an operator. `turn` is in seconds.
+pub(crate) async fn collect_with<F: Future<Output = Result<Answer>>>(
+    node: &Node,
+    set: &OperatorSet,
+    own: Option<(u32, Signature)>,
+    digest: B256,
+    turn: u64,
+    send: impl Fn(u32) -> F,
+) -> Result<Quorum> {
     let members: Vec<u32> = set.members.iter().map(|member| member.operator).collect();
     let ejected = members.iter().copied().filter(|member| is_excluded(node, *member, set.era)).collect();
-    let mut pool = SharePool::new(request.digest, set.clone(), ejected);
+    let mut pool = SharePool::new(digest, set.clone(), ejected);
     if let Some((operator, signature)) = own {
         pool.add_own(operator, signature);
     }
     let others = members.into_iter().filter(|other| own.is_none_or(|(operator, _)| operator != *other));
-    let mut answers: FuturesUnordered<_> = others.map(|other| ask(node, other, request)).collect();
+    let mut answers: FuturesUnordered<_> = others.map(|other| ask(other, &send)).collect();
     while !pool.check_quorum() {
         match answers.next().await {
             Some(Some((other, signature))) => _ = pool.add(other, signature),
@@ -57,7 +73,7 @@ pub(crate) async fn collect(
         }
     };
     // An error means that some are too slow.
-    let _ = tokio::time::timeout(Duration::from_secs((request.turn / 10).max(1)), rest).await;
+    let _ = tokio::time::timeout(Duration::from_secs((turn / 10).max(1)), rest).await;
     pool.check_quorum();
     Ok(pool.quorum()?)
 }
@@ -70,10 +86,12 @@ fn is_excluded(node: &Node, operator: u32, era: u32) -> bool {
 }
 
 /// Asks an operator to sign; `None` when it does not.
-async fn ask(node: &Node, operator: u32, request: &SignatureRequest) -> Option<(u32, Signature)> {
-    let endpoint = node.endpoint_of(operator)?;
+async fn ask<F: Future<Output = Result<Answer>>>(
+    operator: u32,
+    send: &impl Fn(u32) -> F,
+) -> Option<(u32, Signature)> {
     loop {
-        match node.peers.post_json(&endpoint, request.path, request.body.clone()).await {
+        match send(operator).await {
             Ok(Answer::Taken(body)) => {
                 let share: ReportShare = serde_json::from_slice(&body).ok()?;
                 return Some((operator, Signature::from_bytes(&share.signature).ok()?));
@@ -81,11 +99,11 @@ async fn ask(node: &Node, operator: u32, request: &SignatureRequest) -> Option<(
             // It may not have the newest block yet.
             Ok(Answer::Refused { status, .. }) if is_temporary(status) => {}
             Ok(Answer::Refused { status, error }) => {
-                tracing::info!(operator, %status, error, path = request.path, "did not sign");
+                tracing::info!(operator, %status, error, "did not sign");
                 return None;
             }
             Err(error) => {
-                tracing::debug!(operator, %error, "cannot be reached");
+                tracing::debug!(operator, error = format!("{error:#}"), "cannot be reached");
                 return None;
             }
         }

@@ -1,16 +1,41 @@
 //! A slot whose providers are checked, or whose report is made.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use alloy::primitives::B256;
-use iono_challenge::{Ballot, MAX_ENTRY_BYTES, Network, SlotPlan, SlotTimes, Slots};
+use anyhow::{Context as _, Result, ensure};
+use iono_challenge::{Ballot, Domain, MAX_ENTRY_BYTES, Network, SlotPlan, SlotTimes, Slots};
 use iono_quorum::{OperatorSet, aggregators};
 use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
+use crate::refusal::Refusal;
+
 /// JSON of a ballot without its entries, and of an entry.
 const BALLOT_BYTES: (usize, usize) = (2_048, MAX_ENTRY_BYTES);
+/// Bodies that an operator may send in a turn.
+const UPLOADS: u8 = 4;
+/// Times that an operator gets each ballot; it needs it again after a restart.
+const DOWNLOADS: u8 = 2;
+
+/// What another operator may have this one do only a few times.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Use {
+    /// Read a ballot or a proposal.
+    Upload { turn: Option<u64> },
+    /// Send a ballot.
+    Download { author: u32 },
+}
+
+/// The providers at which an operator has seats, and those of them that are challenged.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Duties {
+    pub(crate) providers: usize,
+    pub(crate) challenged: usize,
+}
 
 /// One slot with one seed.
 pub(crate) struct ActiveSlot {
@@ -24,7 +49,10 @@ pub(crate) struct ActiveSlot {
     pub(crate) set: OperatorSet,
     /// Its members in the sequence in which they may submit the report.
     turns: Vec<u32>,
-    /// Valid ballots by operator.
+    duties: BTreeMap<u32, Duties>,
+    /// How often each operator has asked for something.
+    uses: Mutex<BTreeMap<(u32, Use), u8>>,
+    /// The first valid ballot of each operator.
     ballots: Mutex<BTreeMap<u32, Ballot>>,
     /// Turns in which an operator has taken this operator's ballot, so that its report must count it.
     delivered_in: Mutex<BTreeSet<u64>>,
@@ -64,7 +92,17 @@ impl ActiveSlot {
         if plan.targets.is_empty() {
             return None;
         }
+        let mut duties: BTreeMap<u32, Duties> = BTreeMap::new();
+        for target in plan.targets.values() {
+            for operator in target.members() {
+                let own = duties.entry(operator).or_default();
+                own.providers += 1;
+                own.challenged += usize::from(target.task.is_some());
+            }
+        }
         Some(Self {
+            duties,
+            uses: Mutex::default(),
             first_block,
             times: slots.times(plan.slot),
             turns: aggregators(&set, plan.seed),
@@ -83,6 +121,31 @@ impl ActiveSlot {
         Some(time.checked_sub(self.times.end)? / self.times.turn)
     }
 
+    /// Whether all operators run a release that signs its requests and knows compact ballots.
+    pub(crate) fn has_rules_3(&self) -> bool {
+        self.plan.rules >= 3
+    }
+
+    pub(crate) fn duties(&self, operator: u32) -> Duties {
+        self.duties.get(&operator).copied().unwrap_or_default()
+    }
+
+    /// Counts what an operator asks for; false when that is too often.
+    pub(crate) fn spend(&self, operator: u32, what: Use) -> bool {
+        let limit = if matches!(what, Use::Upload { .. }) { UPLOADS } else { DOWNLOADS };
+        let mut uses = self.uses.lock();
+        let count = uses.entry((operator, what)).or_default();
+        *count = count.saturating_add(1);
+        *count <= limit
+    }
+
+    /// The turns that another operator may take for the present one, since clocks differ a little; `None` while the
+    /// slot lasts.
+    pub(crate) fn present_turns(&self, now: u64) -> Option<RangeInclusive<u64>> {
+        let tolerance = self.times.turn / 4 + 1;
+        Some(self.turn_at(now.saturating_sub(tolerance)).unwrap_or(0)..=self.turn_at(now + tolerance)?)
+    }
+
     /// End of a turn in unix seconds.
     pub(crate) fn end_of(&self, turn: u64) -> u64 {
         self.times.end + (turn + 1) * self.times.turn
@@ -93,11 +156,26 @@ impl ActiveSlot {
         self.turns[(turn % self.turns.len() as u64) as usize]
     }
 
-    /// Keeps a valid ballot. Returns whether a report of this operator in this turn will count it.
+    /// Returns the ballot if a member has signed it for this slot.
+    pub(crate) async fn verify(&self, domain: Domain, ballot: Ballot) -> Result<Ballot> {
+        ensure!(
+            (ballot.slot, ballot.seed) == (self.plan.slot, self.plan.seed),
+            "the ballot is for another slot"
+        );
+        let key = self.set.member(ballot.operator).context("the ballot is not by a member")?.key;
+        Ok(tokio::task::spawn_blocking(move || ballot.verify(&domain, &key).map(|()| ballot)).await??)
+    }
+
+    pub(crate) fn ballot(&self, operator: u32) -> Option<Ballot> {
+        self.ballots.lock().get(&operator).cloned()
+    }
+
+    /// Keeps a valid ballot, unless its operator has one here: that may be proposed already. Returns
+    /// whether a report of this operator in this turn will count it.
     pub(crate) fn add_ballot(&self, ballot: Ballot, turn: Option<u64>) -> bool {
         // Both are locked, so that no ballot is added while they are counted.
         let (counted_in, mut ballots) = (self.counted_in.lock(), self.ballots.lock());
-        ballots.insert(ballot.operator, ballot);
+        ballots.entry(ballot.operator).or_insert(ballot);
         turn.is_none() || *counted_in != turn
     }
 
@@ -113,6 +191,11 @@ impl ActiveSlot {
         self.ballots.lock().len() >= self.set.members.len()
     }
 
+    /// Whether the others would sign a report of the ballots that are here.
+    pub(crate) fn has_enough_ballots(&self) -> bool {
+        self.network.has_enough_ballots(&self.set, &self.ballots.lock().keys().copied().collect())
+    }
+
     /// Remembers that the submitter of this turn has taken this operator's ballot.
     pub(crate) fn set_delivered(&self, turn: u64) {
         self.delivered_in.lock().insert(turn);
@@ -123,11 +206,20 @@ impl ActiveSlot {
         self.delivered_in.lock().contains(&turn)
     }
 
-    /// Longest possible JSON of one ballot, and of all together.
-    fn ballot_bytes(&self) -> (usize, usize) {
-        let (empty, entry) = BALLOT_BYTES;
-        let votes: usize = self.plan.targets.values().map(|target| target.members().len()).sum();
-        (empty + entry * self.plan.targets.len(), empty * (self.set.members.len() + 1) + entry * votes)
+    /// Longest possible JSON of an operator's ballot.
+    pub(crate) fn ballot_bytes(&self, operator: u32) -> usize {
+        BALLOT_BYTES.0 + BALLOT_BYTES.1 * self.duties(operator).providers
+    }
+
+    /// Longest possible JSON of any ballot.
+    pub(crate) fn largest_ballot_bytes(&self) -> usize {
+        self.set.members.iter().map(|member| self.ballot_bytes(member.operator)).max().unwrap_or(0)
+    }
+
+    /// Longest possible JSON of a proposal with all ballots.
+    pub(crate) fn proposal_bytes(&self) -> usize {
+        BALLOT_BYTES.0
+            + self.set.members.iter().map(|member| self.ballot_bytes(member.operator)).sum::<usize>()
     }
 
     pub(crate) fn status(&self, now: u64) -> SlotStatus {
@@ -146,14 +238,23 @@ impl ActiveSlot {
 
 /// The slots that are under way, by number; cheap to read.
 #[derive(Default)]
-pub(crate) struct ActiveSlots(RwLock<BTreeMap<u64, std::sync::Arc<ActiveSlot>>>);
+pub(crate) struct ActiveSlots(RwLock<BTreeMap<u64, Arc<ActiveSlot>>>);
 
 impl ActiveSlots {
-    pub(crate) fn get(&self, slot: u64) -> Option<std::sync::Arc<ActiveSlot>> {
+    pub(crate) fn get(&self, slot: u64) -> Option<Arc<ActiveSlot>> {
         self.0.read().get(&slot).cloned()
     }
 
-    pub(crate) fn insert(&self, slot: std::sync::Arc<ActiveSlot>) {
+    /// The slot, if it has the same seed here.
+    pub(crate) fn find(&self, slot: u64, seed: B256) -> Result<Arc<ActiveSlot>, Refusal> {
+        self.get(slot).filter(|slot| slot.plan.seed == seed).ok_or_else(Refusal::unknown_slot)
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<ActiveSlot>> {
+        self.0.read().values().cloned().collect()
+    }
+
+    pub(crate) fn insert(&self, slot: Arc<ActiveSlot>) {
         self.0.write().insert(slot.plan.slot, slot);
     }
 
@@ -166,12 +267,5 @@ impl ActiveSlots {
             }
             keeps
         });
-    }
-
-    /// Longest body that can be a ballot, and a proposed report with all ballots.
-    pub(crate) fn body_limits(&self) -> (usize, usize) {
-        let limits = self.0.read().values().map(|slot| slot.ballot_bytes()).collect::<Vec<_>>();
-        let largest = |limit: fn(&(usize, usize)) -> usize| limits.iter().map(limit).max().unwrap_or(0);
-        (largest(|limits| limits.0), largest(|limits| limits.1))
     }
 }

@@ -36,11 +36,7 @@ async fn work(node: &Arc<Node>, slot: &Arc<ActiveSlot>) {
         None => tracing::warn!(slot = number, "no secrets for this slot: this operator challenges nobody"),
     }
     sleep_until(slot.times.end).await;
-    let ballot = match secrets {
-        Some(secrets) => own_ballot(node, &slot.plan, operator, secrets).await.map(Some),
-        None => Ok(None),
-    };
-    let ballot = ballot.unwrap_or_else(|error| {
+    let ballot = own_ballot(node, &slot.plan, operator, secrets).await.map(Some).unwrap_or_else(|error| {
         tracing::error!(slot = number, error = format!("{error:#}"), "cannot make the ballot");
         None
     });

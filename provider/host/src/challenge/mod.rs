@@ -128,8 +128,9 @@ impl Challenges {
     async fn open_follower(self: &Arc<Self>, rpc: &Rpc) -> Result<ChainFollower> {
         let book = self.node.reader.address_book().clone();
         let deployment = Arc::new(Deployment::read(book, rpc.provider()).await?);
-        let contracts =
+        let mut contracts =
             vec![deployment.domain.manager, deployment.registry, deployment.book.provider_registry];
+        contracts.extend(deployment.book.challenge_rules);
         let (chain, start) = (self.node.config().chain.clone(), deployment.book.start_block);
         let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.secondary();
         let priority = BackfillPriority::new(rpc, deployment.registry);

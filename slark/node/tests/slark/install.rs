@@ -5,9 +5,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Output;
 
+use alloy::primitives::U256;
+use iono_bindings::IOperatorSets;
 use iono_identity::{Passphrase, bls_keystore, keystore};
-use iono_testkit::Devnet;
 use iono_testkit::installed_unit::{self, InstalledUnit};
+use iono_testkit::{Devnet, free_port};
 
 fn install(root: &Path) -> Output {
     installed_unit::install("slark", Path::new(env!("CARGO_BIN_EXE_slark")), root).unwrap()
@@ -48,12 +50,16 @@ async fn the_units_user_can_read_all_that_it_needs() {
     install(root);
     let etc = root.join("etc/ionosphere");
     let config = std::fs::read_to_string(etc.join("slark.toml")).unwrap();
+    let listen = format!("127.0.0.1:{}", free_port().unwrap());
+    let config = config.replace("# listen = \"0.0.0.0:7400\"", &format!("listen = \"{listen}\""));
     std::fs::write(etc.join("slark.toml"), config.replace("http://127.0.0.1:8545", &net.anvil.url()))
         .unwrap();
     std::fs::copy(net.book_path(), etc.join("addresses.json")).unwrap();
     let passphrase = std::fs::read_to_string(etc.join("slark-bls.passphrase")).unwrap();
     let secret = bls_keystore::open(&etc.join("slark-bls.json"), &Passphrase::new(passphrase.trim())).await;
     net.slark_operator(&net.anvil.key(6), &secret.unwrap()).await.unwrap();
+    let announce = IOperatorSets::announceCall { operator: U256::ONE, url: format!("http://{listen}") };
+    net.send(&net.anvil.key(6), net.book.slark_registry.unwrap(), announce).await.unwrap();
     let hot_key = keystore::address(&etc.join("slark-key.json")).unwrap().unwrap();
     net.anvil.fund(hot_key, 10_u128.pow(18)).await.unwrap();
 

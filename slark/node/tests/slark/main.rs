@@ -4,7 +4,9 @@
 
 mod drand;
 mod install;
+mod keepers;
 mod kills;
 mod slots;
 mod support;
 mod upkeep;
+mod voting;

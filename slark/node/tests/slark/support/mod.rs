@@ -1,5 +1,6 @@
 //! A market whose clock the test sets, and Slark nodes as real processes.
 
+pub(crate) mod peer;
 pub(crate) mod provider;
 pub(crate) mod slot;
 
@@ -20,6 +21,7 @@ use iono_challenge::{Network, Outcome, ProviderResult, SlotPlan};
 use iono_identity::{Passphrase, bls_keystore, keystore};
 use iono_primitives::ProviderId;
 use iono_slots::{Deployment, first_block_since, read_seed};
+use iono_store::SharedStore;
 use iono_testkit::{Daemon, Devnet, SlotClock, events, eventually, free_port, http};
 use serde_json::Value;
 
@@ -208,13 +210,30 @@ impl Node {
     /// Starts the daemon without waiting; it is killed at the fail-point, if one is given.
     pub(crate) fn start(&self, failpoint: Option<&str>) -> Daemon {
         let launch = Daemon::launch(env!("CARGO_BIN_EXE_slark")).arg("--config").arg(&self.config).arg("run");
-        let launch = launch.env(SlotClock::VARIABLE, &self.clock);
+        let launch =
+            launch.env(SlotClock::VARIABLE, &self.clock).env("IONO_SLARK__CHALLENGES__TRANSFER_MIB", "2");
         match failpoint {
             Some(name) => launch.failpoint(name),
             None => launch,
         }
         .start()
         .unwrap()
+    }
+
+    /// Replaces a text in its configuration.
+    pub(crate) fn edit_config(&self, old: &str, new: &str) {
+        let text = std::fs::read_to_string(&self.config).unwrap();
+        std::fs::write(&self.config, text.replace(old, new)).unwrap();
+    }
+
+    pub(crate) async fn store(&self) -> SharedStore {
+        let url = format!("sqlite:{}", self.config.with_file_name("slark.db").display());
+        iono_store::connect(&url, "slark").await.unwrap()
+    }
+
+    /// The last block that it has read.
+    pub(crate) async fn cursor(&self) -> u64 {
+        self.store().await.cursor().await.unwrap().map_or(0, |cursor| cursor.number)
     }
 
     /// Runs a command with `--json` and parses its output.

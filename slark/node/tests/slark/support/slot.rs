@@ -51,8 +51,7 @@ impl<'a> Slot<'a> {
     /// Waits until something is true of each challenged provider at each node that checks it.
     async fn until_seen(&self, what: &str, daemons: &[Daemon], holds: impl Fn(&Observation) -> bool) {
         for node in self.nodes {
-            let url = format!("sqlite:{}", node.config.with_file_name("slark.db").display());
-            let store = iono_store::connect(&url, "slark").await.unwrap();
+            let store = node.store().await;
             for (provider, _) in self.plan.seats_of(node.number).filter(|(_, target)| target.task.is_some()) {
                 let key = format!("{}:{provider}", self.plan.slot);
                 let is_seen = async || {

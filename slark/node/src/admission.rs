@@ -1,0 +1,121 @@
+//! Decides how much of a request's body is read. A long one needs an operator's signature in the request's head. Nodes
+//! of earlier releases send none, so while they may run, a few long bodies without one are read as well.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::{B256, keccak256};
+use axum::body::{Bytes, HttpBody as _};
+use axum::extract::{ConnectInfo, Request};
+use axum::http::StatusCode;
+use iono_challenge::{RequestSignature, Route};
+use iono_net::Counts;
+use iono_slots::now;
+
+use crate::node::Node;
+use crate::refusal::Refusal;
+use crate::slot::{ActiveSlot, Use};
+
+/// Longest body that anybody may send.
+const SHORT_BODY: usize = 64 << 10;
+/// Longer bodies without a signature that are read at the same time: from one address, and from all.
+const UNSIGNED_BODIES: (usize, usize) = (2, 4);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Long bodies without a signature that are being read, by address and under `None` in total.
+pub(crate) type UnsignedBodies = Counts<Option<IpAddr>>;
+
+/// A member of a slot's set that has signed a request.
+pub(crate) struct Caller {
+    pub(crate) operator: u32,
+    pub(crate) slot: Arc<ActiveSlot>,
+    /// Hash of the body that it has signed.
+    body: B256,
+}
+
+impl Caller {
+    /// Checks the head of a request; `None` if it has no signature.
+    pub(crate) fn of(node: &Node, request: &Request) -> Result<Option<Self>, Refusal> {
+        let Some(header) = request.headers().get(RequestSignature::HEADER) else { return Ok(None) };
+        let signed = header.to_str().ok().and_then(RequestSignature::parse);
+        let signed =
+            signed.ok_or_else(|| unauthorised("the signature in the request's head is malformed"))?;
+        let slot = node.slots.find(signed.slot, signed.seed)?;
+        let member = slot.set.member(signed.sender).ok_or_else(Refusal::not_member)?;
+        let receiver = node.number().ok_or_else(Refusal::unknown_slot)?;
+        let route = Route { domain: &node.deployment.domain, receiver, path: request.uri().path() };
+        if !signed.is_valid(&member.key, route) {
+            return Err(unauthorised("the request is not signed by its sender for this operator"));
+        }
+        Ok(Some(Self { operator: signed.sender, slot, body: signed.body }))
+    }
+
+    /// [`Caller::of`] for routes that need the signature.
+    pub(crate) fn required(node: &Node, request: &Request) -> Result<Self, Refusal> {
+        Self::of(node, request)?.ok_or_else(|| unauthorised("only operators may ask this: sign the request"))
+    }
+
+    /// Counts something that it may do only a few times.
+    pub(crate) fn spend(&self, what: Use) -> Result<(), Refusal> {
+        if self.slot.spend(self.operator, what) {
+            return Ok(());
+        }
+        Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "this operator has asked that too often"))
+    }
+
+    /// Reads the body that it has signed.
+    pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, Refusal> {
+        self.spend(Use::Upload { turn: self.slot.turn_at(now()) })?;
+        let body = read(request, limit).await?;
+        if keccak256(&body) == self.body { Ok(body) } else { Err(unauthorised("another body was signed")) }
+    }
+}
+
+/// Reads a body without a signature. `needs` is the longest one that makes sense for a slot.
+pub(crate) async fn read_unsigned(
+    node: &Node,
+    request: Request,
+    needs: fn(&ActiveSlot) -> usize,
+) -> Result<Bytes, Refusal> {
+    if request.body().size_hint().upper().is_some_and(|length| length <= SHORT_BODY as u64) {
+        return read(request, SHORT_BODY).await;
+    }
+    let is_reported = |slot: &ActiveSlot| node.state.borrow().reports.contains_key(&slot.plan.slot);
+    let mut open = node.slots.all();
+    open.retain(|slot| slot.present_turns(now()).is_some() && !is_reported(slot));
+    if open.is_empty() {
+        return Err(Refusal::unknown_slot());
+    }
+    let limit = open.iter().filter(|slot| !slot.has_rules_3()).map(|slot| needs(slot)).max();
+    let limit = limit.ok_or_else(|| unauthorised("a long body needs an operator's signature in the head"))?;
+    let address = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0.ip());
+    let (bodies, (each, all)) = (&node.limits.unsigned_bodies, UNSIGNED_BODIES);
+    let _permits = bodies.acquire(address, each).zip(bodies.acquire(None, all)).ok_or_else(|| {
+        Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "other long bodies are being read; try again")
+    })?;
+    read(request, limit).await
+}
+
+/// Reads a body of at most `limit` bytes; nothing of one that says that it is longer.
+pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, Refusal> {
+    let too_long = || {
+        Refusal::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            "too_long",
+            "longer than the present slots need, or broken off",
+        )
+    };
+    let body = request.into_body();
+    if body.size_hint().lower() > limit as u64 {
+        return Err(too_long());
+    }
+    let read = tokio::time::timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit)).await;
+    let body =
+        read.map_err(|_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "too_slow", "the body came too slowly"))?;
+    body.map_err(|_| too_long())
+}
+
+fn unauthorised(message: &str) -> Refusal {
+    Refusal::new(StatusCode::UNAUTHORIZED, "not_signed_by_operator", message)
+}

@@ -1,0 +1,69 @@
+//! The part of `slark check` that tests whether the operator's registered endpoint leads to this node.
+
+use std::time::Duration;
+
+use alloy::primitives::U256;
+use alloy::providers::Provider as _;
+use alloy::rpc::types::Filter;
+use alloy::sol_types::SolEvent as _;
+use anyhow::{Context as _, Result, bail, ensure};
+use axum::routing::get;
+use axum::{Json, Router};
+use iono_bindings::IOperatorSets::EndpointChanged;
+use iono_chain::Rpc;
+use iono_operator_node::peers::{Answer, MAX_ANSWER_BYTES, Peers};
+use iono_slots::Deployment;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use crate::config::Config;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Asks the endpoint for its operator, as other nodes would reach it. While the daemon does not run, this process
+/// answers in its place.
+pub(crate) async fn check(
+    config: &Config,
+    rpc: &Rpc,
+    deployment: &Deployment,
+    number: u32,
+) -> Result<String> {
+    let endpoint = registered(rpc, deployment, number).await?;
+    ensure!(
+        !endpoint.is_empty(),
+        "operator {number} has none, so it gets no ballots: iono slark announce {number} URL"
+    );
+    let (listen, mut server) = (config.operator.listen, JoinSet::new());
+    if let Ok(listener) = tokio::net::TcpListener::bind(listen).await {
+        let routes =
+            Router::new().route("/v1/status", get(async move || Json(json!({ "operator": number }))));
+        server.spawn(axum::serve(listener, routes).into_future());
+    }
+    let peers = Peers::with_addresses(TIMEOUT, config.allows_private(rpc.provider()).await)?;
+    let answer = peers.send(&endpoint, "/v1/status", MAX_ANSWER_BYTES, |client, url| client.get(url)).await;
+    let advice = format!(
+        "it must lead to {listen} (operator.listen) from the internet; open the port, or announce another"
+    );
+    let status = match answer.with_context(|| format!("{endpoint} cannot be reached from here: {advice}"))? {
+        Answer::Taken(body) => serde_json::from_slice::<Value>(&body).unwrap_or_default(),
+        Answer::Refused { status, .. } => bail!("{endpoint} answers {status}: {advice}"),
+    };
+    ensure!(
+        status["operator"] == number,
+        "{endpoint} does not answer as operator {number}: {advice}, or wait until the node has read the chain"
+    );
+    Ok(endpoint)
+}
+
+/// The latest endpoint that the operator has announced; empty for none.
+async fn registered(rpc: &Rpc, deployment: &Deployment, number: u32) -> Result<String> {
+    let filter = Filter::new().address(deployment.registry).event_signature(EndpointChanged::SIGNATURE_HASH);
+    let (filter, head) = (filter.topic1(U256::from(number)), rpc.provider().get_block_number().await?);
+    let mut latest = None;
+    let search = rpc.logs().search_back(&filter, deployment.book.start_block, head, |logs| {
+        latest = logs.last().and_then(|log| EndpointChanged::decode_log(&log.inner).ok());
+        latest.is_some()
+    });
+    search.await.context("cannot read the operator's endpoint")?;
+    Ok(latest.map(|event| event.data.url).unwrap_or_default())
+}

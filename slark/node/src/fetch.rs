@@ -1,0 +1,70 @@
+//! Gets the ballots that a proposal names. Each comes from its author, so that all operators share the sending, and
+//! only otherwise from the submitter.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use iono_challenge::{Ballot, BallotName};
+use iono_operator_node::peers::Answer;
+
+use crate::node::{Node, PEER_TIMEOUT};
+use crate::peer_request::PeerRequest;
+use crate::slot::ActiveSlot;
+
+/// Ballots that are fetched at the same time.
+const CONCURRENT: usize = 64;
+/// The shortest and the longest wait for an author, in seconds.
+const AUTHOR_TIMEOUT: (u64, u64) = (1, 10);
+
+/// The valid ballots with these names, in any order.
+pub(crate) async fn fetch_ballots(
+    node: &Node,
+    slot: &Arc<ActiveSlot>,
+    submitter: u32,
+    names: &[BallotName],
+) -> Result<Vec<Ballot>> {
+    let ballots = stream::iter(names.to_vec()).map(|name| fetch(node, slot, submitter, name));
+    ballots.buffer_unordered(CONCURRENT).try_collect().await
+}
+
+async fn fetch(node: &Node, slot: &Arc<ActiveSlot>, submitter: u32, name: BallotName) -> Result<Ballot> {
+    if let Some(known) = slot.ballot(name.operator).filter(|known| known.name() == name) {
+        return Ok(known);
+    }
+    let author = name.operator;
+    if author != submitter && Some(author) != node.number() {
+        let timeout = Duration::from_secs((slot.times.turn / 10).clamp(AUTHOR_TIMEOUT.0, AUTHOR_TIMEOUT.1));
+        match fetch_from(node, slot, author, name, timeout).await {
+            Ok(ballot) => return Ok(ballot),
+            Err(error) => {
+                tracing::debug!(author, error = format!("{error:#}"), "asking the submitter instead")
+            }
+        }
+    }
+    let fetched = fetch_from(node, slot, submitter, name, PEER_TIMEOUT).await;
+    fetched.with_context(|| format!("the submitter did not send the ballot of operator {author}"))
+}
+
+async fn fetch_from(
+    node: &Node,
+    slot: &Arc<ActiveSlot>,
+    source: u32,
+    name: BallotName,
+    timeout: Duration,
+) -> Result<Ballot> {
+    let limit = Ballot::max_compact_bytes(slot.duties(name.operator).providers);
+    let request = PeerRequest::get(format!("/v2/ballots/{}", name.operator), limit).within(timeout);
+    let bytes = match request.send(node, slot, source).await? {
+        Answer::Taken(bytes) => bytes,
+        Answer::Refused { error, .. } => bail!("it answers {error}"),
+    };
+    let ballot = Ballot::from_compact(&bytes).context("its answer is no ballot")?;
+    ensure!(ballot.name() == name, "it has another ballot");
+    let ballot = slot.verify(node.deployment.domain, ballot).await?;
+    let from = if source == name.operator { "author" } else { "submitter" };
+    metrics::counter!("iono_slark_ballots_fetched_total", "from" => from).increment(1);
+    slot.add_ballot(ballot.clone(), None);
+    Ok(ballot)
+}

@@ -1,0 +1,43 @@
+//! Why a request to this operator is refused.
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use iono_operator_node::server::refuse;
+use serde::de::DeserializeOwned;
+
+/// A status, a code for programs and a message for people.
+pub(crate) struct Refusal {
+    status: StatusCode,
+    error: &'static str,
+    message: String,
+}
+
+impl Refusal {
+    pub(crate) fn new(status: StatusCode, error: &'static str, message: impl Into<String>) -> Self {
+        Self { status, error, message: message.into() }
+    }
+
+    pub(crate) fn unknown_slot() -> Self {
+        Self::new(StatusCode::NOT_FOUND, "unknown_slot", "this slot, or its seed, is not known here (yet)")
+    }
+
+    pub(crate) fn not_member() -> Self {
+        Self::new(StatusCode::FORBIDDEN, "not_member", "this operator is not in the slot's set")
+    }
+
+    pub(crate) fn bad_body(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "bad_body", message)
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        metrics::counter!("iono_slark_refusals_total", "error" => self.error).increment(1);
+        refuse(self.status, self.error, &self.message)
+    }
+}
+
+/// Parses a body of JSON.
+pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
+    serde_json::from_slice(body).map_err(|error| Refusal::bad_body(error.to_string()))
+}

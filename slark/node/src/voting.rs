@@ -1,0 +1,155 @@
+//! Routes by which operators exchange ballots and ask for signatures of reports. Those of `/v1` carry whole ballots in
+//! JSON. Those of `/v2`, which all use from rules 3 on, carry compact ballots, and proposals that only name them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::extract::{Path, Request, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use iono_challenge::{Ballot, BallotList};
+use iono_slots::now;
+use serde_json::json;
+
+use crate::admission::{Caller, read_unsigned};
+use crate::fetch::fetch_ballots;
+use crate::node::Node;
+use crate::proposal::{Proposal, ReportShare};
+use crate::refusal::{Refusal, parse};
+use crate::signing::sign_report;
+use crate::slot::{ActiveSlot, Use};
+
+/// JSON of a list of ballots for each member of the set: twice what one needs.
+const NAME_BYTES: usize = 256;
+
+type Reply<T = Response> = Result<T, Refusal>;
+
+pub(crate) fn routes() -> Router<Arc<Node>> {
+    Router::new()
+        .route("/v1/ballots", post(receive_ballot))
+        .route("/v1/reports", post(receive_proposal))
+        .route("/v2/ballots", post(receive_compact_ballot))
+        .route("/v2/ballots/{operator}", get(send_compact_ballot))
+        .route("/v2/reports", post(receive_list))
+}
+
+async fn receive_ballot(State(node): State<Arc<Node>>, request: Request) -> Reply {
+    let body = match Caller::of(&node, &request)? {
+        Some(caller) => caller.read(request, caller.slot.ballot_bytes(caller.operator)).await?,
+        None => read_unsigned(&node, request, ActiveSlot::largest_ballot_bytes).await?,
+    };
+    take_ballot(&node, parse(&body)?).await
+}
+
+async fn receive_compact_ballot(State(node): State<Arc<Node>>, request: Request) -> Reply {
+    let caller = Caller::required(&node, &request)?;
+    let limit = Ballot::max_compact_bytes(caller.slot.duties(caller.operator).providers);
+    let ballot = Ballot::from_compact(&caller.read(request, limit).await?);
+    take_ballot(&node, ballot.ok_or_else(|| Refusal::bad_body("it is no compact ballot"))?).await
+}
+
+async fn take_ballot(node: &Node, ballot: Ballot) -> Reply {
+    let slot = node.slots.find(ballot.slot, ballot.seed)?;
+    slot.set.member(ballot.operator).ok_or_else(Refusal::not_member)?;
+    // Other operators would not read it from this one.
+    if ballot.entries.len() > slot.duties(ballot.operator).providers {
+        return Err(Refusal::bad_body("the ballot has more entries than its operator has providers"));
+    }
+    let ballot = slot.verify(node.deployment.domain, ballot).await;
+    let ballot =
+        ballot.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+    tracing::debug!(slot = slot.plan.slot, operator = ballot.operator, "has voted");
+    if slot.add_ballot(ballot, slot.turn_at(now())) {
+        return Ok((StatusCode::ACCEPTED, Json(json!({ "state": "taken" }))).into_response());
+    }
+    let message = "the ballots of this turn are counted; the next one counts it";
+    Err(Refusal::new(StatusCode::CONFLICT, "too_late", message))
+}
+
+async fn send_compact_ballot(
+    State(node): State<Arc<Node>>,
+    Path(author): Path<u32>,
+    request: Request,
+) -> Reply<Vec<u8>> {
+    let caller = Caller::required(&node, &request)?;
+    let unknown = || Refusal::new(StatusCode::NOT_FOUND, "unknown_ballot", "this ballot is not here");
+    let ballot = caller.slot.ballot(author).ok_or_else(unknown)?;
+    caller.spend(Use::Download { author })?;
+    let bytes = ballot.to_compact();
+    metrics::counter!("iono_slark_peer_bytes_sent_total").increment(bytes.len() as u64);
+    Ok(bytes)
+}
+
+async fn receive_proposal(State(node): State<Arc<Node>>, request: Request) -> Reply<Json<ReportShare>> {
+    let body = match Caller::of(&node, &request)? {
+        Some(caller) => {
+            let mut turns = caller.slot.present_turns(now()).ok_or_else(not_your_turn)?;
+            turns.find(|turn| caller.slot.submitter(*turn) == caller.operator).ok_or_else(not_your_turn)?;
+            caller.read(request, caller.slot.proposal_bytes()).await?
+        }
+        None => read_unsigned(&node, request, ActiveSlot::proposal_bytes).await?,
+    };
+    let proposal: Proposal = parse(&body)?;
+    let (slot, domain) = (node.slots.find(proposal.slot, proposal.seed)?, node.deployment.domain);
+    let submitter = slot.set.member(present_submitter(&slot, proposal.turn)?);
+    submitter.filter(|member| proposal.is_signed_by(&domain, &member.key)).ok_or_else(not_your_turn)?;
+    let mut valid = Vec::new();
+    for ballot in proposal.ballots {
+        valid.extend(slot.verify(domain, ballot).await.ok());
+    }
+    sign(&node, &slot, proposal.turn, valid).await
+}
+
+async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<Json<ReportShare>> {
+    let caller = Caller::required(&node, &request)?;
+    let slot = &caller.slot;
+    let list: BallotList = parse(&caller.read(request, NAME_BYTES * slot.set.members.len()).await?)?;
+    if present_submitter(slot, list.turn)? != caller.operator {
+        return Err(not_your_turn());
+    }
+    let are_members = list.ballots.iter().all(|name| slot.set.member(name.operator).is_some());
+    if !are_members || !list.ballots.is_sorted_by(|name, next| name.operator < next.operator) {
+        return Err(Refusal::bad_body("the ballots must be of members, one of each, sorted by operator"));
+    }
+    let ballots = fetch_ballots(&node, slot, caller.operator, &list.ballots).await.map_err(|error| {
+        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))
+    })?;
+    sign(&node, slot, list.turn, ballots).await
+}
+
+/// The submitter of a turn that is the present one.
+fn present_submitter(slot: &ActiveSlot, turn: u64) -> Reply<u32> {
+    let is_present = slot.present_turns(now()).is_some_and(|turns| turns.contains(&turn));
+    is_present.then(|| slot.submitter(turn)).ok_or_else(not_your_turn)
+}
+
+/// Signs the report of valid ballots, unless they leave out this operator's.
+async fn sign(
+    node: &Node,
+    slot: &Arc<ActiveSlot>,
+    turn: u64,
+    ballots: Vec<Ballot>,
+) -> Reply<Json<ReportShare>> {
+    let voters: BTreeSet<u32> = ballots.iter().map(|ballot| ballot.operator).collect();
+    if slot.was_delivered(turn) && node.number().is_none_or(|own| !voters.contains(&own)) {
+        let message = "you took our ballot, but do not count it";
+        return Err(Refusal::new(StatusCode::CONFLICT, "ballot_missing", message));
+    }
+    if !slot.network.has_enough_ballots(&slot.set, &voters) {
+        let message =
+            "a report needs ballots of more than two thirds of the weight; can others reach your endpoint?";
+        return Err(Refusal::new(StatusCode::CONFLICT, "too_few_ballots", message));
+    }
+    let signed = sign_report(node, slot, turn, ballots).await.map_err(|error| {
+        let error = format!("{error:#}");
+        tracing::warn!(slot = slot.plan.slot, turn, error, "not signed");
+        Refusal::new(StatusCode::CONFLICT, "not_signed", error)
+    })?;
+    Ok(Json(ReportShare { signature: signed.signature.to_bytes().into() }))
+}
+
+fn not_your_turn() -> Refusal {
+    Refusal::new(StatusCode::FORBIDDEN, "not_your_turn", "another operator may submit the report now")
+}
