@@ -5,6 +5,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod backfill;
+mod ballots;
 mod cluster;
 mod economy;
 mod figure;
@@ -14,16 +15,19 @@ mod gas_snapshot;
 mod gpu;
 mod matching;
 mod memory;
+mod network_test;
 mod page;
 mod portal;
 mod quorum_gas;
 mod quorum_market;
 mod refusals;
+mod restart;
 mod results;
 mod router;
 mod scale;
 mod shares;
 mod slark;
+mod slark_market;
 mod stats;
 mod tenant;
 mod tls;
@@ -73,6 +77,12 @@ enum Part {
     Portal,
     /// Checks of providers: work for a proof and for its verification, gas of reports, an idle Slark node.
     Slark,
+    /// Bytes and verification of a slot's ballots with 10,000 providers and 100 operators.
+    Ballots,
+    /// A Slark node's restart after 300 eras against one after 30.
+    Restart,
+    /// The speed that operators measure of a distant provider's network.
+    NetworkTest,
     /// Checks of GPUs: the speeds of an OpenCL device, and what it shows when it answers for four cards.
     Gpu,
     /// A simulated year of rewards, with its curves in docs/rewards; gas of claims, slashes and eras.
@@ -109,6 +119,9 @@ impl Part {
             Self::Portal => portal::measure().await,
             Self::Slark => slark::measure().await,
             Self::Gpu => gpu::measure().await,
+            Self::Ballots => ballots::measure().await,
+            Self::Restart => restart::measure().await,
+            Self::NetworkTest => network_test::measure().await,
             Self::Economy => economy::measure().await,
             Self::Cluster => cluster::measure().await,
             Self::Tunnel => tunnel::lines().await,

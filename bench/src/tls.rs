@@ -2,7 +2,7 @@
 //! HTTP without checks. Client and server share the machine, and both variants alternate.
 
 #[path = "../../crates/lease-api/tests/fake/mod.rs"]
-mod fake;
+pub(crate) mod fake;
 
 use std::net::TcpListener;
 use std::num::NonZeroU32;

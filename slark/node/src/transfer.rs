@@ -11,7 +11,7 @@ use iono_slots::sleep_until;
 use crate::provider_check::ProviderCheck;
 
 /// Longest window of one operator at a provider in seconds. Each direction takes two fifths of it.
-const WINDOW: u64 = 10;
+const WINDOW: u64 = 20;
 /// Bytes in each direction that all operators together transfer with a provider in a slot.
 const PROVIDER_BYTES: u64 = 5 * MAX_SEAT_TRANSFER;
 
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn the_operators_at_a_provider_have_separate_windows() {
-        for (between, operators, length) in [(900..3_300, 61, 10), (25..55, 5, 6), (25..55, 21, 1)] {
+        for (between, operators, length) in [(900..3_300, 61, 20), (25..55, 5, 6), (25..55, 21, 1)] {
             let mut windows: Vec<_> =
                 (0..operators).map(|place| window(between.clone(), operators, 238 + place)).collect();
             windows.sort_by_key(|window| window.start);

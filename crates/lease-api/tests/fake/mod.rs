@@ -6,7 +6,7 @@
 mod memory_access;
 
 use std::collections::{BTreeMap, HashMap};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
@@ -59,6 +59,10 @@ impl World {
     }
 
     pub fn with(limits: Limits, challenges: Option<Arc<dyn ChallengeService>>) -> Self {
+        Self::at(([127, 0, 0, 1], 0).into(), limits, challenges)
+    }
+
+    pub fn at(address: SocketAddr, limits: Limits, challenges: Option<Arc<dyn ChallengeService>>) -> Self {
         let access = Arc::new(MemoryAccess::default());
         let owner = PrivateKeySigner::random();
         access.transfer(WALLET, owner.address());
@@ -76,7 +80,7 @@ impl World {
             limits,
             light_nodes: None,
         };
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let listener = TcpListener::bind(address).unwrap();
         let server = Server::start(listener, &identity, api).unwrap();
         let endpoint = server.address().to_string();
         let pin = identity.pin();
