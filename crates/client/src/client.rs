@@ -46,6 +46,7 @@ struct Settings {
     wallet: Option<u64>,
     receipt_timeout: Duration,
     dry_run: bool,
+    public_only: bool,
 }
 
 impl ClientBuilder {
@@ -101,6 +102,14 @@ impl ClientBuilder {
         self
     }
 
+    /// For services that rent from strangers: placing an order and using a lease then connect to no private, loopback or
+    /// link-local address. Providers are not asked before an order, so it cannot lease addresses, and `wait` does not try
+    /// the workload's URLs. Lists of prices, bids and leases still ask providers at any address.
+    pub fn public_only(mut self, public_only: bool) -> Self {
+        self.settings.public_only = public_only;
+        self
+    }
+
     /// Connects to the chain.
     pub async fn connect(self) -> Result<Client> {
         let chain = Chain::connect(&self.rpc, self.book).await?;
@@ -119,6 +128,7 @@ impl Client {
             wallet: None,
             receipt_timeout: RECEIPT_TIMEOUT,
             dry_run: false,
+            public_only: false,
         };
         ClientBuilder { rpc: rpc.into_iter().collect(), book, settings }
     }
@@ -180,6 +190,10 @@ impl Client {
     /// allowance and permit nonce, and each would open a wallet.
     pub(crate) async fn lock_funds(&self) -> MutexGuard<'_, ()> {
         self.funds.lock().await
+    }
+
+    pub(crate) fn is_public_only(&self) -> bool {
+        self.settings.public_only
     }
 
     pub(crate) fn default_token(&self) -> Option<&str> {

@@ -46,6 +46,7 @@ impl RemoteLease {
             0 => provider_client(chain, &provider, Some(&identity)).await?,
             fizz => light_node_client(chain, &provider, fizz, &identity).await?,
         };
+        let api = if client.is_public_only() { api.public_only() } else { api };
         Ok(Self { api, lease: LeaseId(lease), words, provider })
     }
 }

@@ -30,6 +30,9 @@ pub trait Settings: DeserializeOwned + Sync {
     /// The `[telemetry]` table.
     fn telemetry(&self) -> &TelemetryConfig;
 
+    /// Folder for the daemon's files.
+    fn data_dir(&self) -> &Path;
+
     /// URL of the store.
     fn store_url(&self) -> String;
 
@@ -104,6 +107,10 @@ macro_rules! daemon_settings {
 
             fn telemetry(&self) -> &$crate::settings::TelemetryConfig {
                 &self.telemetry
+            }
+
+            fn data_dir(&self) -> &std::path::Path {
+                &self.data_dir
             }
 
             fn store_url(&self) -> String {

@@ -97,6 +97,24 @@ impl SlarkNode {
         Ok(())
     }
 
+    /// Adds `[spot_checks]` with these settings to its configuration; `key` pays.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub async fn configure_spot_checks(
+        &self,
+        network: &Network,
+        key: &PrivateKeySigner,
+        settings: &str,
+    ) -> Result<()> {
+        let dir = network.dir().join(&self.name);
+        keystore(&dir, "spot", key).await?;
+        let (config, dir) = (dir.join("slark.toml"), path(&dir)?);
+        let table =
+            format!("[spot_checks]\nkey = '{dir}/spot.json'\npassphrase_file = '{dir}/spot.passphrase'\n");
+        Ok(std::fs::write(&config, std::fs::read_to_string(&config)? + &table + settings)?)
+    }
+
     /// Its BLS key.
     pub(crate) async fn key(&self, network: &Network) -> Result<SecretKey> {
         let file = network.dir().join(&self.name).join("bls.json");

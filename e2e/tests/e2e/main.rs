@@ -18,4 +18,5 @@ mod provider_guide;
 mod quorum;
 mod released;
 mod reorgs;
+mod spot_checks;
 mod tenant_guide;

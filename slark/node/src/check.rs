@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{U256, keccak256};
+use alloy::primitives::{Address, U256, keccak256};
 use alloy::providers::Provider as _;
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::ISlarkRegistry;
@@ -14,7 +14,7 @@ use iono_operator_node::settings::Settings as _;
 use iono_slots::{Deployment, now};
 
 use crate::config::{Config, DRAND_SETTING};
-use crate::endpoint_check;
+use crate::{endpoint_check, spot_check};
 
 /// Largest difference between this machine's clock and a new block, in seconds. Blocks may be that old on chains where
 /// they are rare.
@@ -26,7 +26,7 @@ const MAX_LEAD: u64 = 3;
 pub(crate) async fn run(config: &Config, findings: &mut Findings) {
     let Some(Connected { key, book, rpc }) = findings.connect(config).await else { return };
     findings.record("clock", check_clock(&rpc).await, Clone::clone);
-    if let Some(key) = key {
+    if let Some(key) = &key {
         findings.check_gas_money(&rpc, key.address(), config.chain().sender.low_balance_gwei).await;
     }
     let deployment = Deployment::read(book, rpc.provider()).await;
@@ -35,6 +35,11 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
     let relay = config.challenges.drand.as_deref();
     let seeds = drand::check_source(rpc.provider(), deployment.randomness, relay, DRAND_SETTING).await;
     findings.record("seeds", seeds, Clone::clone);
+    if let Some(found) =
+        check_spot_checks(config, key.map(|key| key.address()), &deployment).await.transpose()
+    {
+        findings.record("spot checks", found, Clone::clone);
+    }
     let secret = config.open_operator_key().await;
     let secret = findings.record("operator key", secret, |secret| format!("{:?}", secret.public_key()));
     let Some(secret) = secret else { return };
@@ -46,6 +51,20 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
             Clone::clone,
         );
     }
+}
+
+/// Checks the settings of spot checks; `None` when they are off.
+async fn check_spot_checks(
+    config: &Config,
+    hot_key: Option<Address>,
+    deployment: &Deployment,
+) -> Result<Option<String>> {
+    let Some(settings) = spot_check::Settings::open(config, hot_key).await? else { return Ok(None) };
+    let client = settings.connect(deployment.book.clone(), false).await?;
+    let ((token, budget), account) = (settings.budget(&client).await?, client.address().await?);
+    let gas = client.chain().rpc.get_balance(account).await?;
+    ensure!(!gas.is_zero(), "{account} cannot pay for gas: send it ether, and {}", token.symbol);
+    Ok(Some(format!("at most {} a day from {account}", token.show(budget))))
 }
 
 /// Compares this machine's clock with the newest block.

@@ -9,6 +9,8 @@ use iono_bls::SecretKey;
 use iono_operator_node::{daemon_settings, keys};
 use serde::Deserialize;
 
+use crate::spot_check::SpotCheckConfig;
+
 /// Name of the setting with the URL of a drand relay, for messages.
 pub(crate) const DRAND_SETTING: &str = "challenges.drand";
 
@@ -25,6 +27,9 @@ daemon_settings! {
         /// What it does after an era.
         #[serde(default)]
         pub(crate) eras: ErasConfig,
+        /// Checks of providers through ordinary leases.
+        #[serde(default)]
+        pub(crate) spot_checks: SpotCheckConfig,
     }
 }
 
@@ -148,7 +153,18 @@ mod tests {
 
     #[test]
     fn the_installed_file_is_valid_and_shows_the_defaults() {
-        let examples = ["store", "ws", "lock_dir", "drand", "private_addresses"];
+        let examples = [
+            "store",
+            "ws",
+            "lock_dir",
+            "drand",
+            "private_addresses",
+            "daily_budget",
+            "token",
+            "manifest",
+            "key",
+            "passphrase_file",
+        ];
         let with = |wanted: fn(&str, &[&str]) -> bool| {
             let lines = TEMPLATE.lines().map(|line| match line.strip_prefix("# ") {
                 Some(setting) if setting.contains(" = ") && wanted(setting, &examples) => setting,

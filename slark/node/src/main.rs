@@ -37,6 +37,7 @@ mod signatures;
 mod signing;
 mod slot;
 mod slot_work;
+mod spot_check;
 mod status;
 mod transfer;
 mod upkeep;

@@ -24,7 +24,7 @@ use crate::secrets::Secrets;
 use crate::seeds::Seeds;
 use crate::slot::ActiveSlots;
 use crate::upkeep::Upkeep;
-use crate::{FAIL_POINTS, api, eras, settlement};
+use crate::{FAIL_POINTS, api, eras, settlement, spot_check};
 
 /// Wait before the deployment's rules are read again.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -34,6 +34,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let daemon = Daemon::start(&config, FAIL_POINTS).await?;
     let Daemon { book, store, rpc, sender, health, shutdown, .. } = &daemon;
     let (key, secrets_check) = (config.open_operator_key().await?, health.check("secrets"));
+    let spot_checks = spot_check::Settings::open(&config, Some(sender.address())).await?;
     let Some(deployment) = read_deployment(&daemon).await? else { return daemon.drain().await };
     let relay = config.challenges.drand.as_deref();
     let drand = Drand::configured(rpc.provider(), deployment.randomness, relay, DRAND_SETTING).await?;
@@ -66,6 +67,9 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     shutdown.spawn("secrets", anchors.run(shutdown.token()));
     if config.challenges.settle_leases {
         shutdown.spawn("settlement", settlement::run(node.clone(), shutdown.token()));
+    }
+    if let Some(settings) = spot_checks {
+        shutdown.spawn("spot checks", spot_check::run(node.clone(), settings, shutdown.token()));
     }
     shutdown.spawn("upkeep", Upkeep::new(node.clone(), config.eras.keeper).run(shutdown.token()));
     match book.era_manager {

@@ -22,8 +22,9 @@ enum Availability {
     Unknown,
 }
 
-/// Refuses an order that no provider can take. An empty market is accepted, because a provider may join.
-pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft) -> Result<()> {
+/// Refuses an order that no provider can take. An empty market is accepted, because a provider may join. Without
+/// `may_ask` only the chain is read.
+pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft, may_ask: bool) -> Result<()> {
     let ids: Vec<u32> = match &draft.provider_filter {
         ProviderFilter::Allowed(ids) => ids.clone(),
         _ => {
@@ -33,8 +34,9 @@ pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft) -> Resul
             (0..count).map(|place| (first + place) % count + 1).collect()
         }
     };
-    let mut checks =
-        stream::iter(ids).map(|id| check_provider(chain, draft, id)).buffer_unordered(CONCURRENT_READS);
+    let mut checks = stream::iter(ids)
+        .map(|id| check_provider(chain, draft, id, may_ask))
+        .buffer_unordered(CONCURRENT_READS);
     let mut reasons = Vec::new();
     let mut all_known = true;
     while let Some(availability) = checks.next().await {
@@ -57,7 +59,7 @@ pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft) -> Resul
     .hint("nothing was sent and nothing is paid; `iono market` shows who offers what"))
 }
 
-async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32) -> Result<Availability> {
+async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: bool) -> Result<Availability> {
     let provider = Provider::load(chain, id).await?;
     let unavailable = |why: String| Ok(Availability::Unavailable(format!("provider {id}: {why}")));
     if let Some(why) = why_not_any(&draft.order_words(), draft.provider_filter.ids(), &provider.profile) {
@@ -68,7 +70,7 @@ async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32) -> Result<Av
         return unavailable(format!("it has no {}", resources.gpu_model.as_str()));
     }
     // Only gateways know the free capacity of their light nodes.
-    if draft.flags & order_flags::FIZZ != 0 {
+    if !may_ask || draft.flags & order_flags::FIZZ != 0 {
         return Ok(Availability::Available);
     }
     match offers::fetch(chain, [&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {

@@ -64,6 +64,17 @@ impl Default for OrderOptions {
 impl Client {
     /// Orders a manifest's resources, and deposits what the wallet lacks. Returns when the order is in a block.
     pub async fn place_order(&self, manifest: &Manifest, options: &OrderOptions) -> Result<PendingOrder> {
+        self.place_order_within(manifest, options, U256::MAX).await
+    }
+
+    /// [`Client::place_order`] that sends nothing if the order could cost more than `limit` with its fees, in the
+    /// token's smallest unit.
+    pub async fn place_order_within(
+        &self,
+        manifest: &Manifest,
+        options: &OrderOptions,
+        limit: U256,
+    ) -> Result<PendingOrder> {
         let (chain, tokens) = (self.chain(), self.tokens().await?);
         let account = self.account().await?.address();
         let mut deployment = manifest.deployable(self)?;
@@ -72,6 +83,10 @@ impl Client {
             ProviderFilter::Anyone => ProviderFilter::from_names(chain, &deployment.providers).await?,
             listed => listed.clone(),
         };
+        if self.is_public_only() && !deployment.endpoints.is_empty() {
+            return Err(Error::new(ErrorKind::Usage, "a client with `public_only` cannot lease addresses")
+                .hint("leave `endpoints` out of the manifest"));
+        }
         let filter = filter_providers(chain, &deployment, filter).await?;
         let draft = OrderDraft::new(
             &deployment,
@@ -88,10 +103,10 @@ impl Client {
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
-        require_provider(chain, &draft).await?;
+        require_provider(chain, &draft, !self.is_public_only()).await?;
         let _funds = self.lock_funds().await;
         let mut order = PendingOrder::new(self, record, options.timeout);
-        order.place(&draft, options.wallet).await?;
+        order.place(&draft, options.wallet, limit).await?;
         Ok(order)
     }
 }
@@ -118,8 +133,14 @@ struct Progress {
 
 impl PendingOrder {
     /// Places the order and waits until it is in a block.
-    async fn place(&mut self, draft: &OrderDraft, wallet: Option<u64>) -> Result<()> {
+    async fn place(&mut self, draft: &OrderDraft, wallet: Option<u64>, limit: U256) -> Result<()> {
         let cost = draft.cost(self.client.chain()).await?;
+        if cost.reserve > limit {
+            let (most, limit) = (draft.token.show(cost.reserve), draft.token.show(limit));
+            let why =
+                format!("the order could cost {most}, and {limit} are allowed: lower its price or duration");
+            return Err(Error::new(ErrorKind::Usage, why));
+        }
         let mut progress = Progress::default();
         let placed = self.send_until_placed(draft, &cost, wallet, &mut progress).await;
         // A refused order cannot be resumed. One that was sent may be mined later, also after a revert and a re-org.

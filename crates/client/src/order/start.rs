@@ -46,7 +46,10 @@ impl PendingOrder {
                     return Err(failure);
                 }
                 let endpoints = WorkloadEndpoints::from_services(&status.services);
-                if !answered && let Some(url) = endpoints.urls.first().and_then(|url| url.parse::<Url>().ok())
+                let may_probe = !self.client.is_public_only();
+                if may_probe
+                    && !answered
+                    && let Some(url) = endpoints.urls.first().and_then(|url| url.parse::<Url>().ok())
                 {
                     answered = self.probe_first_url(&url, started).await?;
                     if answered {
@@ -54,8 +57,9 @@ impl PendingOrder {
                     }
                 }
                 if is_ready(&status)
-                    && (answered || endpoints.urls.is_empty())
-                    && self.probe_other_urls(&endpoints).await?
+                    && (!may_probe
+                        || ((answered || endpoints.urls.is_empty())
+                            && self.probe_other_urls(&endpoints).await?))
                 {
                     self.seconds.ready = self.elapsed_seconds();
                     self.client.emit(Event::Ready { url: endpoints.urls.first().cloned() });

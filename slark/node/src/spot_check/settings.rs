@@ -1,0 +1,108 @@
+//! The settings of spot checks, with their key and manifest.
+
+use std::num::NonZeroU8;
+use std::path::PathBuf;
+
+use alloy::primitives::{Address, U256};
+use anyhow::{Context as _, Result, ensure};
+use iono_client::store::DirectoryStore;
+use iono_client::token::Token;
+use iono_client::{AddressBook, Client, Manifest, PrivateKeySigner};
+use iono_identity::{PassphraseSource, keystore};
+use iono_operator_node::settings::Settings as _;
+use serde::Deserialize;
+use url::Url;
+
+use crate::config::Config;
+
+/// The `[spot_checks]` table.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct SpotCheckConfig {
+    /// Whole tokens that it may spend in a day, such as "2.5". Without it there are no spot checks.
+    daily_budget: Option<String>,
+    /// Symbol, number or address of the payment token; by default the market's only one besides SPON.
+    token: Option<String>,
+    /// Checks in a day, which share the budget equally.
+    per_day: NonZeroU8,
+    /// What it orders: one service that stays idle.
+    manifest: Option<PathBuf>,
+    /// Share of the service's memory and disk that the test uses.
+    percent: u8,
+    /// Keystore of the account that pays, and the file with its passphrase.
+    key: Option<PathBuf>,
+    passphrase_file: Option<PathBuf>,
+}
+
+impl Default for SpotCheckConfig {
+    fn default() -> Self {
+        let per_day = NonZeroU8::new(4).expect("not zero");
+        Self {
+            daily_budget: None,
+            token: None,
+            per_day,
+            manifest: None,
+            percent: 80,
+            key: None,
+            passphrase_file: None,
+        }
+    }
+}
+
+/// Everything that spot checks need. It has the key, so it cannot be shown.
+pub(crate) struct Settings {
+    pub(super) manifest: Manifest,
+    pub(super) per_day: NonZeroU8,
+    pub(super) percent: u8,
+    daily_budget: String,
+    token: Option<String>,
+    key: PrivateKeySigner,
+    rpc: Vec<Url>,
+    /// The client's records of its orders.
+    folder: PathBuf,
+}
+
+impl Settings {
+    /// Opens key and manifest; `None` without a budget. `hot_key` is the node's public account.
+    pub(crate) async fn open(config: &Config, hot_key: Option<Address>) -> Result<Option<Self>> {
+        let SpotCheckConfig { daily_budget, token, per_day, manifest, percent, key, passphrase_file } =
+            config.spot_checks.clone();
+        let Some(daily_budget) = daily_budget else { return Ok(None) };
+        let needed =
+            |name| format!("spot checks need spot_checks.{name}: set it, or remove spot_checks.daily_budget");
+        ensure!((1..=95).contains(&percent), "spot_checks.percent is {percent}; it must be from 1 to 95");
+        let manifest = Manifest::from_file(manifest.with_context(|| needed("manifest"))?)?;
+        let deployment = manifest.parse()?;
+        ensure!(
+            deployment.services.len() == 1 && deployment.endpoints.is_empty(),
+            "spot_checks.manifest must have exactly one service, and lease no addresses"
+        );
+        let passphrase =
+            PassphraseSource::File(passphrase_file.with_context(|| needed("passphrase_file"))?).read()?;
+        let key = keystore::open(&key.with_context(|| needed("key"))?, &passphrase).await?;
+        ensure!(
+            Some(key.address()) != hot_key,
+            "spot_checks.key is the hot key, which providers know: use another"
+        );
+        let runner = std::env::current_exe()?.with_file_name("slark-runner");
+        ensure!(runner.is_file(), "spot checks need {}: install ionosphere-slark-runner", runner.display());
+        let (rpc, folder) = (config.chain().rpc.clone(), config.data_dir().join("spot-checks"));
+        Ok(Some(Self { manifest, per_day, percent, daily_budget, token, key, rpc, folder }))
+    }
+
+    pub(crate) async fn connect(
+        &self,
+        book: AddressBook,
+        allows_private: bool,
+    ) -> iono_client::Result<Client> {
+        let builder = Client::builder(self.rpc.clone(), book).signer(self.key.clone());
+        builder.store(DirectoryStore::new(&self.folder)).public_only(!allows_private).connect().await
+    }
+
+    /// The payment token, and the budget of a day in its smallest unit.
+    pub(crate) async fn budget(&self, client: &Client) -> Result<(Token, U256)> {
+        let tokens = client.tokens().await?;
+        let token = client.pick_token(&tokens, self.token.as_deref()).context("spot_checks.token")?;
+        Ok((token.clone(), token.parse(&self.daily_budget).context("spot_checks.daily_budget")?))
+    }
+}
