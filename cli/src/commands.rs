@@ -1,6 +1,7 @@
 //! One file per group of commands; each function takes the context and its arguments and returns a report.
 
 mod admin;
+mod admin_challenges;
 mod admin_deploy;
 mod admin_foundation;
 mod admin_governance;

@@ -45,6 +45,8 @@ pub struct Network {
     pub finality_depth: u64,
     /// Polling interval for new blocks in milliseconds, for daemons that are configured from now on.
     pub poll_ms: u64,
+    /// The clock by which providers and Slark nodes count slots; this machine's without one.
+    pub slot_clock: Option<PathBuf>,
     dir: TempDir,
     next_key: usize,
 }
@@ -116,6 +118,7 @@ impl Network {
             engine: Engine::default(),
             finality_depth: FINALITY_DEPTH,
             poll_ms: POLL_MS,
+            slot_clock: None,
             dir,
             next_key: 1,
         }

@@ -7,7 +7,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::IERC20;
-use iono_testkit::{Daemon, binary, free_port, free_port_range};
+use iono_testkit::{Daemon, SlotClock, binary, free_port, free_port_range};
 use tokio::process::Command;
 
 use crate::Network;
@@ -72,6 +72,7 @@ pub struct TestProvider {
     /// Label selector of all its objects in the engine.
     pub label: String,
     dir: PathBuf,
+    slot_clock: Option<PathBuf>,
     daemon: Option<Daemon>,
 }
 
@@ -112,6 +113,7 @@ impl Network {
             dir,
             plan,
             daemon: None,
+            slot_clock: self.slot_clock.clone(),
         };
         provider.write_config(self, https_port, &format!("{first}-{}", first + 99))?;
         Ok(provider)
@@ -276,6 +278,8 @@ nvme = {storage_price}
     /// When the binary does not start.
     pub fn start(&mut self) -> Result<()> {
         let launch = Daemon::launch(binary("provider")?).args(["--config", path(&self.config)?, "run"]);
+        let launch =
+            self.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
         self.daemon = Some(launch.start()?);
         Ok(())
     }

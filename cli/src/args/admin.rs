@@ -71,6 +71,9 @@ pub(crate) enum Admin {
         #[arg(value_name = "VERSION")]
         minimum: Option<u32>,
     },
+    /// Version of the rules by which Slark nodes check providers
+    #[command(subcommand)]
+    ChallengeRules(ChallengeRules),
     /// Give the votes of staked SPON all rights of the administrator
     #[command(after_help = "Examples:\n  iono admin hand-over\n  iono admin hand-over --renounce")]
     HandOver {
@@ -361,4 +364,28 @@ pub(crate) struct Weights {
     /// Stake beyond which more counts nothing, in whole SPON
     #[arg(long)]
     pub(crate) stake_cap: u32,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ChallengeRules {
+    /// Show the present version, and what is scheduled
+    #[command(after_help = "Example:\n  iono admin challenge-rules show")]
+    Show,
+    /// Let a version count from an era on; Slark nodes have to be upgraded before
+    #[command(after_help = "Example:\n  iono admin challenge-rules schedule 3 --from-era 420")]
+    Schedule {
+        /// The version; the present one cancels a change
+        #[arg(value_name = "VERSION")]
+        rules: u32,
+        /// Its first era
+        #[arg(long, value_name = "ERA")]
+        from_era: u32,
+    },
+    /// End the earlier puzzles: providers without a registered speed count as not ready
+    #[command(after_help = "Example:\n  iono admin challenge-rules require-speed --from-era 450")]
+    RequireSpeed {
+        /// The first era; 0 cancels it
+        #[arg(long, value_name = "ERA")]
+        from_era: u32,
+    },
 }

@@ -16,8 +16,8 @@ use serde::Serialize;
 
 use super::sent::send_only;
 use super::{
-    admin_foundation, admin_governance, admin_judge, admin_limits, admin_rewards, admin_slark, admin_terms,
-    cash_out,
+    admin_challenges, admin_foundation, admin_governance, admin_judge, admin_limits, admin_rewards,
+    admin_slark, admin_terms, cash_out,
 };
 use crate::args::admin::{Admin, Policy, Provider, Terms, Token as Args, Weights as WeightArgs};
 use crate::context::Context;
@@ -44,6 +44,7 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Guardian(args) => admin_governance::guardian(context, args).await,
         Admin::MintLimit { amount } => admin_limits::mint_limit(context, amount.as_deref()).await,
         Admin::MinVersion { minimum } => admin_limits::min_version(context, minimum).await,
+        Admin::ChallengeRules(args) => admin_challenges::run(context, args).await,
         Admin::HandOver { renounce, keep_proposals } => {
             admin_governance::hand_over(context, renounce, keep_proposals).await
         }

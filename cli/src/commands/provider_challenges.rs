@@ -105,6 +105,7 @@ fn describe(result: &ProviderResult) -> String {
         Outcome::Passed | Outcome::Verified => {
             format!("passed; it sends {} Mbit/s and receives {}", result.download, result.upload)
         }
+        Outcome::Failed if result.missing == 0 => "was not ready".to_owned(),
         Outcome::Failed => format!("failed, without the registered {}", missing(result).join(", ")),
         Outcome::Down => "did not answer".to_owned(),
     }

@@ -121,12 +121,18 @@ async fn voters_read_what_would_be_executed() {
         ("admin judge freeze 0x1111111111111111111111111111111111111111", "freeze the judge"),
         ("admin mint-limit 900000", "limit minting to 900000 SPON"),
         ("admin min-version 3", "older than version 3"),
+        ("admin challenge-rules schedule 4 --from-era 9000", "version 4 of the rules from era 9000"),
+        ("admin challenge-rules require-speed --from-era 9001", "without a speed from era 9001"),
     ];
     let proposal = ann.json(&propose("All at once", &table.map(|row| row.0)));
     for (index, (_, words)) in table.into_iter().enumerate() {
         assert!(proposal["changes"][index].as_str().unwrap().contains(words), "{words}: {proposal}");
     }
     pass(&devnet, &ann, "1").await;
+    assert_eq!(
+        ann.json(&["admin", "challenge-rules", "show"]),
+        json!({ "present": 3, "next": 4, "from_era": 9_000, "speed_required_from_era": 9_001 })
+    );
     assert_eq!(ann.json(&["admin", "rules", "show"])["compute"], json!([1, 2, 3]));
     assert_eq!(
         ann.json(&["admin", "emission", "show"])["steps"][1],

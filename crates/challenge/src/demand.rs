@@ -25,6 +25,8 @@ pub(crate) struct Demand {
     speed_until: Option<u32>,
     /// The latest era whose challenge was drawn.
     drawn_in: u32,
+    /// The latest era in which it proved more than half of its cores and of its memory.
+    most_proven_in: u32,
     /// It is challenged in each slot until there is a result.
     is_due: bool,
     missed: Option<Missed>,
@@ -90,20 +92,23 @@ impl ListedProvider {
         let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
         let has_failed = self.demand.unproven != [0; 2] || self.standing.failures != 0;
         let is_open = has_failed || self.demand.missed.is_some() || self.is_repeated();
-        if !is_drawn && !is_open {
+        // Beside leases a pass shows little, so the rest is tested when they end.
+        let is_untested = self.demand.most_proven_in + 1 < slots.era(slot);
+        if !is_drawn && !is_open && !is_untested {
             return None;
         }
         // A short lease at the start of each slot must not make the repeat smaller.
         let free = self.capacity.beside(if has_failed { self.room.lasting() } else { self.leased() });
-        let least = if is_open { MAX_PERCENT } else { MIN_PERCENT };
+        let least = if is_open || !is_drawn { MAX_PERCENT } else { MIN_PERCENT };
         let percent = || least + draw.below(MAX_PERCENT - least + 1);
-        let task = Task::of(&self.capacity, &free, percent, |size| size.in_extents_within(time));
+        let task = Task::of(&self.capacity, &free, percent, |size| size.in_rounds_within(time));
         let earlier = [
             Some(self.demand.unproven).filter(|size| *size != [0; 2]),
             self.demand.missed.map(|missed| missed.size),
         ];
         let has_room_again = earlier.into_iter().flatten().any(|size| self.covers(task.asked, size));
-        (is_drawn || self.is_repeated() || has_room_again).then_some(task)
+        (is_drawn || self.is_repeated() || has_room_again || (is_untested && is_most(task.asked)))
+            .then_some(task)
     }
 
     /// Its seats. Only answers that show a lack lead to those that can take stake.
@@ -152,6 +157,9 @@ impl ListedProvider {
         self.demand.is_due = false;
         if result.outcome != Outcome::Failed {
             self.demand.shortfalls = 0;
+            if is_most(result.asked) {
+                self.demand.most_proven_in = era;
+            }
             if self.has_repeated(result) {
                 self.demand.unproven = [0; 2];
             }
@@ -188,6 +196,10 @@ impl ListedProvider {
     fn covers(&self, asked: [u8; 4], size: [u32; 2]) -> bool {
         (0..2).all(|resource| part_of(&self.capacity, resource, asked[resource]) >= size[resource])
     }
+}
+
+fn is_most([cpu, memory, ..]: [u8; 4]) -> bool {
+    u64::from(cpu.min(memory)) >= MIN_PERCENT
 }
 
 /// A percentage of the millicores (0) or the memory (1).

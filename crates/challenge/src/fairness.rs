@@ -123,6 +123,11 @@ fn the_peak_of_the_slot_excuses() {
     market.fixture.block = 20;
     market.fixture.set_leased(1, 1);
     assert_eq!(market.vote_without_proof(&target, 20), LACKS_MEMORY, "both fit");
+    let provider = market.fixture.network.provider(ID).unwrap();
+    assert_eq!(
+        [20, 21].map(|first| target.vote_without_proof(0, provider, first)),
+        [Vote::Excused, NOT_READY]
+    );
     market.fixture.set_leased(1, EVERYTHING / 2);
     assert_eq!(market.vote_without_proof(&target, 20), Vote::Excused);
     market.fixture.block = 21;

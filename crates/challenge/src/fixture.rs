@@ -271,7 +271,7 @@ pub(crate) fn result(outcome: Outcome, seats: u8) -> Report {
         missing: 0,
         seats,
         agreeing: seats,
-        asked: [1; 4],
+        asked: [90; 4],
         response_ms: 1,
         download: 1,
         upload: 1,

@@ -4,6 +4,9 @@
 use alloy::primitives::{B256, keccak256};
 use iono_puzzle::{EXTENT_MIB, Puzzle, ROUNDS_VERSION, Size, resource};
 
+/// Memory that a tenth of a core fills in good time.
+const MIB_PER_TENTH: u32 = 1_024;
+
 /// The puzzle of a part. `seed` is the task's [`puzzle_seed`](crate::puzzle_seed).
 #[must_use]
 pub fn part_puzzle(seed: B256, part: usize, size: Size) -> Puzzle {
@@ -60,16 +63,24 @@ pub fn split(task: Size, machines: &[Size], max_parts: u32) -> Result<Vec<(usize
     let share = |all: u32, own: u32, free: u32| {
         (u64::from(all.min(free)) * u64::from(own)).div_ceil(u64::from(free.max(1))) as u32
     };
+    // Memory beside free cores comes first. The rest is filled with the processor time that leases leave.
+    let beside_cores = |own: &Size| own.memory_mib.min(own.cores_tenths.saturating_mul(MIB_PER_TENTH));
+    let quick = order.iter().map(|(_, own)| beside_cores(own)).fold(0, u32::saturating_add);
     let mut disk_left = task.disk_mib;
     let part = |(machine, own): (usize, Size)| {
-        let memory_mib = share(task.memory_mib, own.memory_mib, free.memory_mib);
+        let memory_mib = share(task.memory_mib, beside_cores(&own), quick)
+            + share(
+                task.memory_mib.saturating_sub(quick),
+                own.memory_mib - beside_cores(&own),
+                free.memory_mib - quick,
+            );
         let cores_tenths = share(wanted.cores_tenths, own.cores_tenths, free.cores_tenths);
         let disk_mib = disk_left.min(own.disk_mib);
         disk_left -= disk_mib;
         (
             machine,
             Size {
-                cores_tenths: cores_tenths.max(cores_for(task, memory_mib)),
+                cores_tenths: cores_tenths.max(cores_for(task, memory_mib)).max(memory_mib / MIB_PER_TENTH),
                 memory_mib,
                 disk_mib,
                 gpus: 0,

@@ -96,7 +96,9 @@ impl Target {
     /// the provider at present, and `first_block` the slot's.
     #[must_use]
     pub fn vote_without_proof(&self, missing: u8, now: &ListedProvider, first_block: u64) -> Vote {
-        let had_room = self.task.is_none_or(|task| now.had_room(&task.size, first_block));
+        // A lease can take the machine of one part although the whole task fits, and the parts are solved again.
+        let was_interrupted = missing == 0 && self.terms.is_some() && now.room.has_grown(first_block);
+        let had_room = !was_interrupted && self.task.is_none_or(|task| now.had_room(&task.size, first_block));
         match (had_room, self.terms.is_some_and(|terms| terms.is_overdue)) {
             (true, _) => Vote::Failed { missing },
             (false, true) => Vote::Failed { missing: 0 },

@@ -117,8 +117,9 @@ impl ListedProvider {
 
     pub(crate) fn set_profile(&mut self, profile: ProfileWord, block: u64) {
         self.room.note_end(block, self.free());
+        let before = self.leased();
         self.profile = profile;
-        self.room.note_leased(self.leased());
+        self.room.note_leased(block, before, self.leased());
         self.standing.suspended &= profile.flags & profile_flags::SUSPENDED != 0;
     }
 
@@ -147,8 +148,7 @@ impl ListedProvider {
     }
 
     /// Whether a task fits beside its leases now, and did so at all times since a block began.
-    #[must_use]
-    pub fn had_room(&self, size: &Size, since: u64) -> bool {
+    pub(crate) fn had_room(&self, size: &Size, since: u64) -> bool {
         self.room.since(since).chain([size_of(&self.free())]).all(|free| fits(size, &free))
     }
 

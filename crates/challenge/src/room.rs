@@ -11,6 +11,8 @@ const KEPT: usize = 16;
 pub(crate) struct RoomHistory {
     /// What was free until a block, the oldest first. An amount is dropped when a later one is no larger.
     earlier: Vec<(u64, Size)>,
+    /// The latest block in which a lease began or grew.
+    grown_in: u64,
     /// Fewest leased sixtieths before and since the last report.
     least_leased: [u32; 2],
 }
@@ -26,7 +28,10 @@ impl RoomHistory {
         }
     }
 
-    pub(crate) fn note_leased(&mut self, leased: u32) {
+    pub(crate) fn note_leased(&mut self, block: u64, before: u32, leased: u32) {
+        if leased > before {
+            self.grown_in = block;
+        }
         self.least_leased[1] = self.least_leased[1].min(leased);
     }
 
@@ -40,6 +45,10 @@ impl RoomHistory {
     /// The smallest amounts that were free after a block began, without the present one.
     pub(crate) fn since(&self, block: u64) -> impl Iterator<Item = Size> {
         self.earlier.iter().filter(move |(until, _)| *until >= block).map(|(_, free)| *free)
+    }
+
+    pub(crate) fn has_grown(&self, since: u64) -> bool {
+        self.grown_in >= since
     }
 
     /// Sixtieths that leases have held without a break for more than a slot.

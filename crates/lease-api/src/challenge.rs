@@ -4,7 +4,9 @@
 use alloy::primitives::B256;
 use async_trait::async_trait;
 
-use crate::{ApiError, ChallengeStatus, Heartbeat, HeartbeatRequest, SecretReceipt, SignedAnswer};
+use crate::{
+    ApiError, ChallengeStatus, Heartbeat, HeartbeatRequest, OpenRound, PartProof, SecretReceipt, SignedAnswer,
+};
 
 /// Answers challenges. All methods fail with 404 for another slot than the present one, and with 403 for an
 /// operator without a seat at this provider.
@@ -39,4 +41,66 @@ pub trait ChallengeService: Send + Sync + 'static {
     /// # Errors
     /// See the trait.
     async fn check_seat(&self, slot: u64, operator: u32) -> Result<(), ApiError>;
+
+    /// Checks the operator's BLS signature of `iono_challenge::Domain::seat_digest`, before a request's body is read.
+    /// Nodes of earlier releases send none.
+    ///
+    /// # Errors
+    /// 403 for a wrong signature, and for a missing one where the era's rules ask for it.
+    async fn authenticate(
+        &self,
+        _slot: u64,
+        _operator: u32,
+        _signature: Option<&[u8]>,
+    ) -> Result<(), ApiError> {
+        Ok(())
+    }
+
+    /// Waits until a round opens.
+    ///
+    /// # Errors
+    /// 409 while there is no solution, and when the operator has had its rounds.
+    async fn join_round(&self, _slot: u64, _operator: u32) -> Result<OpenRound, ApiError> {
+        Err(no_rounds())
+    }
+
+    /// Adds a nonce to a round, and signs the claims about the short walks.
+    ///
+    /// # Errors
+    /// 409 when the round has begun without it, or was broken off.
+    async fn ask_round(
+        &self,
+        _slot: u64,
+        _operator: u32,
+        _round: u32,
+        _nonce: B256,
+    ) -> Result<SignedAnswer, ApiError> {
+        Err(no_rounds())
+    }
+
+    /// Waits for the end of a round, and signs the claims about the whole work.
+    ///
+    /// # Errors
+    /// As [`ask_round`](Self::ask_round).
+    async fn round_work(&self, _slot: u64, _operator: u32, _round: u32) -> Result<SignedAnswer, ApiError> {
+        Err(no_rounds())
+    }
+
+    /// The proofs of a part in one of the last rounds.
+    ///
+    /// # Errors
+    /// As [`ask_round`](Self::ask_round).
+    async fn part_proof(
+        &self,
+        _slot: u64,
+        _operator: u32,
+        _round: u32,
+        _part: usize,
+    ) -> Result<PartProof, ApiError> {
+        Err(no_rounds())
+    }
+}
+
+fn no_rounds() -> ApiError {
+    ApiError::not_found("this server answers no rounds", "ask with the path of answers")
 }

@@ -4,6 +4,7 @@
 mod challenge;
 mod connect;
 mod error;
+mod round;
 mod shell;
 mod speed;
 mod stream;
@@ -52,6 +53,8 @@ pub struct Client {
     base: Url,
     endpoint: String,
     retries: usize,
+    /// The header by which a Slark operator shows who it is.
+    seat: Option<String>,
 }
 
 impl Client {
@@ -102,7 +105,7 @@ impl Client {
         let tls = Arc::new(tls);
         let connector = connector(&to, tls.clone(), false);
         let (http, endpoint) = (pool(&connector), endpoint.to_owned());
-        Ok(Self { http, connector, target: (to, tls), base, endpoint, retries: RETRIES })
+        Ok(Self { http, connector, target: (to, tls), base, endpoint, retries: RETRIES, seat: None })
     }
 
     /// Refuses to connect to private, loopback and link-local addresses, also behind a name.
@@ -116,6 +119,12 @@ impl Client {
     #[must_use]
     pub fn once(self) -> Self {
         Self { retries: 0, ..self }
+    }
+
+    /// For a Slark operator, with its BLS signature of `iono_challenge::Domain::seat_digest`.
+    #[must_use]
+    pub fn with_seat(self, signature: &[u8]) -> Self {
+        Self { seat: Some(format!("Bearer {}", alloy::hex::encode_prefixed(signature))), ..self }
     }
 
     fn retry_policy(&self) -> ExponentialBuilder {
@@ -232,7 +241,8 @@ impl Client {
 
     fn request(&self, method: Method, path: &str) -> http::request::Builder {
         let url = self.base.join(path).expect("paths of this interface are relative and valid");
-        Request::builder().method(method).uri(url.as_str())
+        let request = Request::builder().method(method).uri(url.as_str());
+        self.seat.iter().fold(request, |request, seat| request.header(http::header::AUTHORIZATION, seat))
     }
 
     fn post(&self, path: &str, body: &impl Serialize) -> RequestResult {

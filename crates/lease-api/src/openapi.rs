@@ -21,7 +21,7 @@ mod tests {
     use utoipa::OpenApi as _;
 
     use crate::ErrorBody;
-    use crate::handlers::{self, challenge};
+    use crate::handlers::{self, challenge, round};
 
     /// The document as the handlers and types describe it.
     #[derive(utoipa::OpenApi)]
@@ -38,7 +38,8 @@ mod tests {
             handlers::provider, handlers::bid, handlers::put_manifest, handlers::get_manifest, handlers::status,
             handlers::logs, handlers::events, handlers::shell, handlers::quote, handlers::restart, handlers::copy_in,
             handlers::copy_out, challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
-            challenge::upload, challenge::download,
+            challenge::upload, challenge::download, round::join_round, round::ask_round, round::round_work,
+            round::part_proof,
         ),
         tags(
             (name = "public", description = "For everybody"),

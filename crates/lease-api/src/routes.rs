@@ -10,7 +10,7 @@ use axum::routing::{get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::challenge;
+use crate::handlers::{challenge, round};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -30,6 +30,12 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/v1/challenges/{slot}", get(challenge::challenge))
         .route("/v1/challenges/{slot}/secrets/{operator}", put(challenge::put_secret))
         .route("/v1/challenges/{slot}/answers/{operator}", post(challenge::answer))
+        .route("/v1/challenges/{slot}/rounds/{operator}", post(round::join_round))
+        .route(
+            "/v1/challenges/{slot}/rounds/{operator}/{round}",
+            post(round::ask_round).get(round::round_work),
+        )
+        .route("/v1/challenges/{slot}/rounds/{operator}/{round}/{part}", get(round::part_proof))
         .route("/v1/challenges/{slot}/transfer/{operator}", put(challenge::upload).get(challenge::download))
         .layer(from_fn_with_state(Arc::clone(&shared), limit_time));
     let without_timeout = Router::new()

@@ -5,6 +5,7 @@ mod challenge;
 mod manifest;
 mod provider;
 mod quote;
+mod round;
 mod status;
 mod stream;
 
@@ -16,6 +17,7 @@ pub use challenge::{
 pub use manifest::{ManifestReceipt, SALT_HEADER, SaltedManifest};
 pub use provider::{BidAnswer, BidDecision, Capacity, GpuCount, NoBidReason, PriceList, ProviderInfo};
 pub use quote::{QuoteRequest, RestartRequest, SignedQuote};
+pub use round::{OpenRound, PartProof};
 pub use status::{
     CrashWarning, LastExit, LeaseStatus, MoneyWarning, PausedReason, PortStatus, Problem, ReplicaState,
     ReplicaStatus, ServiceStatus,

@@ -82,11 +82,15 @@ fn solve(size: Size, held_mib: u32, rest: MissingPart) -> Result<Solver> {
     Ok(Solver::hold_part(&puzzle, held_mib, rest, &std::env::temp_dir(), DEADLINE)?)
 }
 
+fn round(number: u8, pace: Pace) -> Round {
+    Round { nonces: vec![[number; 32]], pace, is_short_walk: false }
+}
+
 /// Three quarters of what a core does, as a provider registers it.
 fn registered_pace() -> Result<Pace> {
     let size = Size { cores_tenths: 10, memory_mib: 256, ..Size::default() };
     let pace = Pace { speed: u32::MAX, work_ms: WORK_MS };
-    let answer = solve(size, 256, MissingPart::MadeAnew)?.answer_round(&Round { nonces: Vec::new(), pace });
+    let answer = solve(size, 256, MissingPart::MadeAnew)?.answer_round(&round(0, pace));
     let speed = answer.claimed().tasks * 750 / u64::from(answer.busy_ms());
     println!("registered speed: {speed}");
     Ok(Pace { speed: speed as u32, ..pace })
@@ -96,7 +100,7 @@ fn registered_pace() -> Result<Pace> {
 fn test_disk(pace: Pace) -> Result<()> {
     let size = Size { disk_mib: 1_024, ..Size::default() };
     for (rest, expected) in [(MissingPart::MadeAnew, 0), (MissingPart::NoDisk, resource::DISK)] {
-        let done = solve(size, 0, rest)?.answer_round(&Round { nonces: Vec::new(), pace }).claimed();
+        let done = solve(size, 0, rest)?.answer_round(&round(0, pace)).claimed();
         println!("blocks {} a disk: {}", if expected == 0 { "with" } else { "without" }, done.blocks);
         if pace.missing(size, &[(size, done)], pace.work()) != expected {
             return Err("machines with and without a disk are not told apart".into());
@@ -105,7 +109,7 @@ fn test_disk(pace: Pace) -> Result<()> {
     Ok(())
 }
 
-/// Prints a table for `docs/slark.md`.
+/// Prints a table for `docs/challenges.md`.
 fn print(found: &BTreeMap<Machine, Found>, rounds: u32) -> Result<()> {
     println!("of {rounds} rounds show that something is missing:\n");
     println!("| machine | has of what is asked | processors | memory, made anew | memory, on disk |");
@@ -146,7 +150,7 @@ impl Machine {
             let mut found = Found::default();
             for number in 0..rounds {
                 let start = Instant::now();
-                let answer = solver.answer_round(&Round { nonces: vec![[number as u8; 32]], pace });
+                let answer = solver.answer_round(&round(number as u8, pace));
                 let lacks = pace.missing(size, &[(size, answer.claimed())], start.elapsed());
                 found.cores += u32::from(lacks & resource::CPU != 0);
                 found.memory += u32::from(lacks & resource::MEMORY != 0);

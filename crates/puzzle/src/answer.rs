@@ -52,6 +52,12 @@ impl Answer {
         self.busy_ms
     }
 
+    /// Whether its work depends on this nonce.
+    #[must_use]
+    pub fn is_for(&self, nonce: &[u8; 32]) -> bool {
+        self.askers.contains(&hash(&[nonce]))
+    }
+
     /// Without the proof that takes longest to verify.
     #[must_use]
     pub fn without_disk(self) -> Self {

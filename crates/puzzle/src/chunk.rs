@@ -20,7 +20,12 @@ pub(crate) struct ChunkMaker {
 impl ChunkMaker {
     /// Each purpose has chunks of its own.
     pub(crate) fn new(purpose: &str, seed: &Hash) -> Self {
-        let params = Params::new(BLOCKS as u32, 1, 1, None).expect("constants within Argon2's limits");
+        Self::with_passes(purpose, seed, 1)
+    }
+
+    /// Chunks that take so many times as long.
+    pub(crate) fn with_passes(purpose: &str, seed: &Hash, passes: u32) -> Self {
+        let params = Params::new(BLOCKS as u32, passes, 1, None).expect("constants within Argon2's limits");
         let argon2 = Argon2::new(Algorithm::Argon2d, Version::V0x13, params);
         Self { seed: hash(&[purpose.as_bytes(), seed]), argon2, blocks: vec![Block::new(); BLOCKS] }
     }

@@ -11,15 +11,16 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
 use crate::chain::Work;
 use crate::chunk::{CHUNK_WORDS, CHUNKS_PER_MIB, ChunkMaker};
-use crate::hash::{Hash, below, mix, pseudo_random};
-use crate::{PuzzleError, Size};
+use crate::hash::{below, mix, pseudo_random};
+use crate::{Puzzle, PuzzleError};
 
 /// A step reads so often, each time at places that follow from what it has read before.
 const READS: usize = 4;
 /// Words of a read. The machine fetches them at once, so that they take hardly longer than one; but the step has to wait
 /// if only one of them is missing.
 const WORDS: usize = 4;
-const PURPOSE: &str = "memory";
+/// From version 2 on chunks take so many times as long, so that little memory can be filled during a round.
+pub(crate) const PASSES: u32 = 4;
 
 /// Bytes that are read from a disk at once.
 const PAGE: usize = 4_096;
@@ -38,7 +39,7 @@ pub enum MissingPart {
 /// The memory that a puzzle asks for. A chunk that is not held is made anew for each read, unless it is on the disk.
 #[derive(Debug)]
 pub(crate) struct Memory {
-    seed: Hash,
+    puzzle: Puzzle,
     words: Vec<u64>,
     /// What follows after the words.
     rest: Option<File>,
@@ -48,24 +49,24 @@ pub(crate) struct Memory {
 
 impl Memory {
     /// Holds nothing.
-    pub(crate) fn empty(seed: Hash, size: Size) -> Self {
-        let asked = u64::from(size.memory_mib) * CHUNKS_PER_MIB * CHUNK_WORDS as u64;
-        Self { seed, words: Vec::new(), rest: None, asked }
+    pub(crate) fn empty(puzzle: &Puzzle) -> Self {
+        let asked = u64::from(puzzle.size.memory_mib) * CHUNKS_PER_MIB * CHUNK_WORDS as u64;
+        Self { puzzle: *puzzle, words: Vec::new(), rest: None, asked }
     }
 
     /// Fills the first `held_mib` of the memory.
-    pub(crate) fn fill(seed: Hash, size: Size, held_mib: u32, end: Instant) -> Result<Self, PuzzleError> {
-        let mut memory = Self::empty(seed, size);
+    pub(crate) fn fill(puzzle: &Puzzle, held_mib: u32, end: Instant) -> Result<Self, PuzzleError> {
+        let mut memory = Self::empty(puzzle);
         let chunks = held_mib as usize * CHUNKS_PER_MIB as usize;
         let length = chunks * CHUNK_WORDS;
         // The second allocation would end the process if it failed.
         Vec::<u64>::new().try_reserve_exact(length).map_err(|_| PuzzleError::Memory(held_mib))?;
         memory.words = vec![0; length];
-        let part = chunks.div_ceil(size.core_chains().max(1)).max(1);
+        let part = chunks.div_ceil(puzzle.chains().max(1)).max(1);
         let in_time = thread::scope(|scope| {
             let parts = memory.words.chunks_mut(part * CHUNK_WORDS).enumerate();
             let fill = |(number, words): (usize, &mut [u64])| {
-                let mut maker = ChunkMaker::new(PURPOSE, &seed);
+                let mut maker = maker(puzzle);
                 words.chunks_mut(CHUNK_WORDS).zip((number * part) as u64..).all(|(chunk, number)| {
                     maker.make(number, chunk);
                     Instant::now() < end
@@ -79,7 +80,7 @@ impl Memory {
 
     /// Writes what is not held to a file.
     pub(crate) fn keep_rest_on_disk(&mut self, folder: &Path) -> Result<(), PuzzleError> {
-        let (mut maker, mut chunk) = (ChunkMaker::new(PURPOSE, &self.seed), vec![0; CHUNK_WORDS]);
+        let (mut maker, mut chunk) = (maker(&self.puzzle), vec![0; CHUNK_WORDS]);
         let mut file = tempfile::tempfile_in(folder)?;
         for number in (self.words.len() / CHUNK_WORDS) as u64..self.asked / CHUNK_WORDS as u64 {
             maker.make(number, &mut chunk);
@@ -91,6 +92,10 @@ impl Memory {
         self.rest = Some(file);
         Ok(())
     }
+}
+
+fn maker(puzzle: &Puzzle) -> ChunkMaker {
+    ChunkMaker::with_passes("memory", &puzzle.seed, if puzzle.is_in_rounds() { PASSES } else { 1 })
 }
 
 /// Memory into which a disk can write directly.
@@ -107,7 +112,7 @@ pub(crate) struct Walk<'a> {
 
 impl<'a> Walk<'a> {
     pub(crate) fn new(memory: &'a Memory) -> Self {
-        let (maker, chunk) = (ChunkMaker::new(PURPOSE, &memory.seed), vec![0; CHUNK_WORDS]);
+        let (maker, chunk) = (maker(&memory.puzzle), vec![0; CHUNK_WORDS]);
         Self { memory, maker, chunk, page: Box::new(Page([0; PAGE])) }
     }
 

@@ -1,6 +1,9 @@
 //! Rounds: how puzzles of version 2 are asked about and judged. All parts of a task work at the same time on what depends
 //! on the nonces of all who ask. The work is compared with the registered speed and the asker's own clock, so nothing that
 //! the machine says about time counts.
+//!
+//! A round begins with a short walk of all parts, which is answered at once. In the time of the whole round one machine
+//! could load the memory of one part after the other.
 
 use std::time::Duration;
 
@@ -15,9 +18,13 @@ pub const MIN_SPEED: u32 = 1_500;
 pub const REFERENCE_SPEED: u32 = 4_500;
 /// What an answer may take beyond the work: the wait for other nonces, the proofs and the network.
 const ALLOWANCE: Duration = Duration::from_secs(1);
+/// The short walk has the steps of so many seconds, and takes an honest machine a tenth of them.
+pub(crate) const SHORT_WALK: Duration = Duration::from_millis(1_500);
+/// Until then its answer has to be there.
+const SHORT_WALK_RESPONSE: Duration = Duration::from_secs(2);
 const MAX_WORK: Duration = Duration::from_secs(30);
 /// Steps of a walk that a core does in the time of a task at least, and the most that is asked of a core in a second.
-const STEPS: (u32, u32) = (16, 50_000);
+const STEPS: (u32, u32) = (24, 50_000);
 /// Blocks that a slow and busy disk reads in a second at least. A core makes about a quarter as many anew.
 const BLOCKS_PER_SECOND: f64 = 12.0;
 /// Walks and reads end when they have done so many times what is asked, and leave the cores to the tasks.
@@ -42,6 +49,8 @@ pub struct Round {
     pub nonces: Vec<Hash>,
     /// How to work.
     pub pace: Pace,
+    /// Asks for the short walk alone.
+    pub is_short_walk: bool,
 }
 
 /// What one part did in a round.
@@ -76,6 +85,27 @@ impl Pace {
                 | bit((done.blocks as f64) < blocks, resource::DISK)
         };
         parts.iter().map(of_part).fold(bit(is_slow, resource::CPU), |bits, more| bits | more)
+    }
+
+    /// As [`missing`](Self::missing), but `None` if the work is enough and only late: that may be the network's fault, so
+    /// it neither passes nor shows a lack.
+    #[must_use]
+    pub fn judge(self, task: Size, parts: &[(Size, Done)], response: Duration) -> Option<u8> {
+        let lacks = self.missing(task, parts, Duration::ZERO);
+        (lacks != 0 || self.missing(task, parts, response) == 0).then_some(lacks)
+    }
+
+    /// Whether the answer to the short walk shows that all parts had their memory at the same time.
+    #[must_use]
+    pub fn has_walked(self, parts: &[(Size, Done)], response: Duration) -> bool {
+        response <= SHORT_WALK_RESPONSE
+            && parts.iter().all(|(size, done)| done.steps >= self.short_walk(*size))
+    }
+
+    /// Steps of a part's short walk.
+    #[must_use]
+    pub fn short_walk(self, size: Size) -> u64 {
+        (self.rates(size)[0] * SHORT_WALK.as_secs_f64()) as u64
     }
 
     /// After how many steps of its walk, and after how many blocks, a part has done enough.
@@ -115,6 +145,26 @@ mod tests {
         for seconds in [1, 10, 11, 12, 45, 70, 3_600] {
             assert_eq!([1, 4].map(|cores| missing(cores, seconds)), [resource::CPU; 2], "{seconds} s");
         }
+    }
+
+    #[test]
+    fn enough_work_that_is_late_shows_nothing() {
+        let judge = |tasks, seconds| {
+            let done = Done { tasks, steps: u64::MAX, blocks: u64::MAX };
+            PACE.judge(TASK, &[(TASK, done)], Duration::from_secs(seconds))
+        };
+        assert_eq!(
+            [judge(400_000, 12), judge(400_000, 30), judge(300_000, 10)],
+            [Some(0), None, Some(resource::CPU)]
+        );
+    }
+
+    #[test]
+    fn parts_that_are_loaded_one_after_the_other_walk_too_late() {
+        let whole = (TASK, Done { steps: PACE.short_walk(TASK), ..Done::default() });
+        assert!(PACE.has_walked(&[whole; 2], Duration::from_secs(1)));
+        assert!(!PACE.has_walked(&[whole; 2], Duration::from_secs(3)));
+        assert!(!PACE.has_walked(&[whole, (TASK, Done { steps: 6_000, ..whole.1 })], Duration::from_secs(1)));
     }
 
     #[test]

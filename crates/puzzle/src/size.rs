@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::memory::PASSES;
 use crate::{EXTENT_MIB, resource};
 
 /// Resources that a puzzle needs.
@@ -46,12 +47,12 @@ impl Size {
         }
     }
 
-    /// As [`within`](Self::within), for a puzzle whose file consists of extents.
+    /// As [`within`](Self::within), for a puzzle of version 2, whose memory and file take longer to fill.
     #[must_use]
-    pub fn in_extents_within(self, time: Duration) -> Self {
+    pub fn in_rounds_within(self, time: Duration) -> Self {
         let rate = f64::from(self.cores_tenths.clamp(1, 10)) * EXTENT_MIB_PER_TENTH_AND_SECOND;
         let disk_mib = self.disk_mib.min((time.as_secs_f64() / 2.0 * rate) as u32);
-        Self { disk_mib: disk_mib / EXTENT_MIB * EXTENT_MIB, ..self.within(time) }
+        Self { disk_mib: disk_mib / EXTENT_MIB * EXTENT_MIB, ..self.within(time / PASSES) }
     }
 
     /// Memory in MiB that a solver needs at most besides the asked memory. The limit of its container has to include it.

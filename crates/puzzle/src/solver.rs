@@ -14,6 +14,7 @@ use crate::disk::{Disk, Reads};
 use crate::hash::{Hash, hash};
 use crate::memory::{Memory, MissingPart, Walk};
 use crate::proof::Proof;
+use crate::round::SHORT_WALK;
 use crate::{Puzzle, PuzzleError, Round};
 
 /// How long a machine works for an answer.
@@ -62,14 +63,14 @@ impl Solver {
         deadline: Duration,
     ) -> Result<Self, PuzzleError> {
         puzzle.check()?;
-        let Puzzle { seed, size, .. } = *puzzle;
+        let size = puzzle.size;
         let end = Instant::now() + deadline;
         // First the disk: later, little memory is left for the page cache.
         let (disk, write_speed) = match rest {
             MissingPart::NoDisk => (Disk::empty(puzzle), 0),
             MissingPart::MadeAnew | MissingPart::OnDisk => Disk::write(puzzle, folder, end)?,
         };
-        let mut memory = Memory::fill(seed, size, memory_mib.min(size.memory_mib), end)?;
+        let mut memory = Memory::fill(puzzle, memory_mib.min(size.memory_mib), end)?;
         if rest == MissingPart::OnDisk {
             memory.keep_rest_on_disk(folder)?;
         }
@@ -98,7 +99,7 @@ impl Solver {
             thread::park_timeout(GATHER_TIME);
             let _working = self.working.lock();
             let group = self.gathering.lock().take().unwrap_or_default();
-            answer.get_or_init(|| self.work(group.askers, WORK_TIME, [u64::MAX; 2]));
+            answer.get_or_init(|| self.work(group.askers, WORK_TIME, [u64::MAX; 3]));
         }
         answer.wait().clone()
     }
@@ -108,15 +109,21 @@ impl Solver {
     pub fn answer_round(&self, round: &Round) -> Answer {
         let askers = round.nonces.iter().map(|nonce| hash(&[nonce])).collect();
         let _working = self.working.lock();
-        self.work(askers, round.pace.work(), round.pace.enough(self.puzzle.size))
+        let size = self.puzzle.size;
+        if round.is_short_walk {
+            return self.work(askers, SHORT_WALK, [0, round.pace.short_walk(size), 0]);
+        }
+        let [steps, blocks] = round.pace.enough(size);
+        self.work(askers, round.pace.work(), [u64::MAX, steps, blocks])
     }
 
-    fn work(&self, askers: Vec<Hash>, time: Duration, [steps, blocks]: [u64; 2]) -> Answer {
+    /// Each kind of work ends after the time, or after its number of steps.
+    fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> Answer {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;
         let end = Instant::now() + time;
         let [cores, memory, disk] = thread::scope(|scope| {
-            let cores = start(scope, self.puzzle.chains(), salt, (end, u64::MAX), Compute::default);
+            let cores = start(scope, self.puzzle.chains(), salt, (end, tasks), Compute::default);
             let memory = start(scope, usize::from(size.memory_mib > 0), salt, (end, steps), || {
                 Walk::new(&self.memory)
             });

@@ -71,12 +71,12 @@ pub fn verify(
     answer: &Answer,
 ) -> Result<Findings, PuzzleError> {
     puzzle.check()?;
-    if answer.askers.len() > MAX_ASKERS || !answer.askers.contains(&hash(&[&nonce])) {
+    if answer.askers.len() > MAX_ASKERS || !answer.is_for(&nonce) {
         return Err(PuzzleError::Nonce);
     }
-    let Puzzle { seed, size, .. } = *puzzle;
+    let size = puzzle.size;
     let salt = salt(puzzle, &answer.askers);
-    let (memory, disk) = (Memory::empty(seed, size), Disk::empty(puzzle));
+    let (memory, disk) = (Memory::empty(puzzle), Disk::empty(puzzle));
     let tasks =
         answer.cores.as_ref().and_then(|proof| proof.steps(&mut Compute::default(), &salt, puzzle.chains()));
     let steps = answer.memory.as_ref().and_then(|proof| proof.steps(&mut Walk::new(&memory), &salt, 1));
@@ -84,7 +84,7 @@ pub fn verify(
     Ok(Findings {
         size,
         busy_ms: answer.busy_ms,
-        min_busy_ms: min_busy_ms(puzzle),
+        min_busy_ms: puzzle.min_busy_ms(),
         tasks: tasks.unwrap_or(0),
         steps: steps.unwrap_or(0),
         blocks: blocks.unwrap_or(0),

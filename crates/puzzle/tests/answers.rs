@@ -81,7 +81,7 @@ fn a_puzzle_that_asks_for_nothing_is_solved() {
 fn a_round_proves_work_for_all_its_nonces() {
     let puzzle = Puzzle { version: ROUNDS_VERSION, size: Size { disk_mib: 32, ..PUZZLE.size }, ..PUZZLE };
     let pace = Pace { speed: MIN_SPEED, work_ms: 1_000 };
-    let round = Round { nonces: vec![[7; 32], NONCE], pace };
+    let round = Round { nonces: vec![[7; 32], NONCE], pace, is_short_walk: false };
     let solver = solve(&puzzle, Duration::from_secs(600)).unwrap();
     let answer = solver.answer_round(&round);
     assert!(verify(&puzzle, solver.commitment(), [9; 32], &answer).is_err());
@@ -90,6 +90,9 @@ fn a_round_proves_work_for_all_its_nonces() {
     let whole = found.done();
     assert!(whole.tasks > 0 && whole.steps > 0 && whole.blocks > 0, "{whole:?}");
     assert!(whole.blocks <= pace.enough(puzzle.size)[1] + 3, "it ends when it has read enough");
+    let walk = solver.answer_round(&Round { is_short_walk: true, ..round });
+    let found = verify(&puzzle, solver.commitment(), NONCE, &walk).unwrap().done();
+    assert_eq!((found.tasks, found.steps > 0, found.blocks), (0, true, 0));
     let part = Puzzle { size: Size { disk_mib: 33, ..puzzle.size }, ..puzzle };
     assert!(solve(&part, Duration::from_secs(9)).unwrap_err().to_string().contains("multiple of 32"));
 }

@@ -97,6 +97,9 @@ pub struct Service {
     // Left out when false, so that the hash of a service stays the same as in versions without this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub background: bool,
+    /// The machine of a cluster on which it has to run; any without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
     /// How long a replaced replica may finish its requests.
     pub drain: Duration,
     /// How long a new replica may take until its ports accept connections.
@@ -123,6 +126,7 @@ impl Service {
             restart: RestartPolicy::default(),
             read_only_root: false,
             background: false,
+            machine: None,
             drain: Duration::from_secs(10),
             ready_within: Duration::from_secs(60),
         }

@@ -24,9 +24,17 @@ impl SlotClock {
     /// # Errors
     /// When the chain does not answer, or the file cannot be written.
     pub async fn start(net: &Devnet, slots: Slots) -> Result<Self> {
-        let clock = Self { file: net.dir().join("clock"), slots };
-        clock.set(net.anvil.now().await?)?;
-        clock.next_era(&net.anvil).await?;
+        Self::start_in(net.dir(), &net.anvil, slots).await
+    }
+
+    /// As [`SlotClock::start`], with the file in this folder.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn start_in(dir: &Path, anvil: &Anvil, slots: Slots) -> Result<Self> {
+        let clock = Self { file: dir.join("clock"), slots };
+        clock.set(anvil.now().await?)?;
+        clock.next_era(anvil).await?;
         Ok(clock)
     }
 

@@ -48,19 +48,13 @@ impl LightNodeLease {
         tenant: &Iono,
         report: &mut StepReporter<'_>,
     ) -> Result<Self> {
-        let mut node = LightNode::start(network).await?;
+        let (node, fizz) = LightNode::joined(network, gateway, tunnel).await?;
         let dir = node.dir.display().to_string();
         report("light", "start an engine behind a router that lets nothing in", None, &dir);
-        // `fizz pin` needs a configuration, but the light node's id is known only after its registration with the
-        // pin.
-        node.configure(network, tunnel, gateway.id, 1)?;
-        let fizz = join_subnet(network, gateway, &node.pin().await?).await?;
         let note = format!(
             "light node {fizz}: {LEASE_SHARE_PERCENT} % of a lease, {MIN_DELEGATION_SPON} SPON delegated"
         );
         report("light", "register with the subnet", None, &note);
-        node.configure(network, tunnel, gateway.id, fizz)?;
-        node.run().await?;
         ensure!(node.is_ready_from_inside().await, "its own network does not reach the light node");
         ensure!(!node.is_ready_from_outside().await?, "the router lets visitors in");
         report("anyone", "try its port directly", None, "its own network reaches it, nobody else does");

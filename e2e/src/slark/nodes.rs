@@ -4,7 +4,7 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bls::SecretKey;
 use iono_identity::{PassphraseSource, bls_keystore};
-use iono_testkit::{Daemon, binary, free_port};
+use iono_testkit::{Daemon, SlotClock, binary, free_port};
 
 use crate::Network;
 use crate::cli::number;
@@ -90,8 +90,10 @@ impl SlarkNode {
     /// With its log when it does not start.
     pub async fn run(&mut self, network: &Network) -> Result<()> {
         let config = network.dir().join(&self.name).join("slark.toml");
-        let mut daemon =
-            Daemon::launch(binary("slark")?).args(["--config", path(&config)?, "run"]).start()?;
+        let launch = Daemon::launch(binary("slark")?).args(["--config", path(&config)?, "run"]);
+        let launch =
+            network.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
+        let mut daemon = launch.start()?;
         daemon.ready(&format!("{}/healthz", self.metrics), READY_TIMEOUT).await?;
         self.daemon = Some(daemon);
         Ok(())

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod addresses;
+mod challenges;
 mod client;
 mod diagnostics;
 mod eras;

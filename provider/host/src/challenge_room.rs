@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::B256;
+use iono_placement::NodeCapacity;
 use iono_primitives::{Group, Resources};
 use iono_puzzle::Size;
 use tokio::sync::watch;
@@ -21,9 +22,68 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 #[derive(Default)]
 pub struct ChallengeRoom(watch::Sender<Option<Held>>);
 
+/// Checks that a challenge fits.
+type Fits = Arc<dyn Fn(&FreeCapacity) -> Result<(), Reason> + Send + Sync>;
+
+/// What a challenge needs of this host.
+#[derive(Clone)]
+pub(super) struct Needs(Fits);
+
+impl Needs {
+    /// One container of this size.
+    pub(super) fn whole(size: &Size) -> Self {
+        let spec = spec(size);
+        Self(Arc::new(move |free| free.place(&spec).map(drop)))
+    }
+
+    /// Memory and disk of parts, each on its machine of a cluster. They get only the processor time that leases leave.
+    pub(super) fn parts(parts: Vec<(Option<String>, Size)>) -> Self {
+        Self(Arc::new(move |free| {
+            let mut machines = free.machines();
+            for (name, part) in &parts {
+                let lacks =
+                    |dimension, mib| Reason::new(dimension, format!("{mib} MiB of {dimension} are not free"));
+                let found = machines.iter_mut().find(|(machine, _)| machine == name);
+                let (_, free) = found.ok_or_else(|| lacks("memory", part.memory_mib))?;
+                free.memory_mib = free
+                    .memory_mib
+                    .checked_sub(part.memory_mib)
+                    .ok_or_else(|| lacks("memory", part.memory_mib))?;
+                free.disk_mib = free
+                    .disk_mib
+                    .checked_sub(part.disk_mib)
+                    .ok_or_else(|| lacks("storage", part.disk_mib))?;
+            }
+            Ok(())
+        }))
+    }
+}
+
+impl FreeCapacity {
+    /// The largest task of each machine, with its name in a cluster.
+    #[must_use]
+    pub fn machines(&self) -> Vec<(Option<String>, Size)> {
+        if self.nodes.is_empty() {
+            return vec![(None, largest_task(self.cpu, self.memory, self.storage))];
+        }
+        let machine = |NodeCapacity { name, free }: &NodeCapacity| {
+            (Some(name.clone()), largest_task(free.cpu, free.memory, free.storage.values().sum()))
+        };
+        self.nodes.iter().map(machine).collect()
+    }
+}
+
+/// The largest task that fits into so many millicores, and MiB of memory and of disk.
+#[must_use]
+pub fn largest_task(cpu: u64, memory: u64, storage: u64) -> Size {
+    let [cores_tenths, memory_mib, disk_mib] =
+        [cpu / 100, memory, storage].map(|all| u32::try_from(all).unwrap_or(u32::MAX));
+    Size { cores_tenths, memory_mib, disk_mib, gpus: 0 }
+}
+
 #[derive(Clone)]
 struct Held {
-    spec: Arc<LeaseSpec>,
+    fits: Fits,
     needed: CancellationToken,
 }
 
@@ -41,10 +101,10 @@ impl ChallengeRoom {
     pub(super) async fn take(
         self: &Arc<Self>,
         free: &FreeCapacity,
-        size: &Size,
+        needs: &Needs,
     ) -> Result<TakenRoom, Reason> {
         loop {
-            if let Some(room) = self.try_take(free, size)? {
+            if let Some(room) = self.try_take(free, needs)? {
                 return Ok(room);
             }
             self.vacate().await;
@@ -58,11 +118,11 @@ impl ChallengeRoom {
     pub(super) fn try_take(
         self: &Arc<Self>,
         free: &FreeCapacity,
-        size: &Size,
+        Needs(fits): &Needs,
     ) -> Result<Option<TakenRoom>, Reason> {
-        let (spec, needed) = (Arc::new(spec(size)), CancellationToken::new());
-        free.place(&spec)?;
-        let held = Held { spec, needed: needed.clone() };
+        fits(free)?;
+        let needed = CancellationToken::new();
+        let held = Held { fits: Arc::clone(fits), needed: needed.clone() };
         let is_taken = self.0.send_if_modified(|room| {
             let is_free = room.is_none();
             room.get_or_insert(held);
@@ -74,7 +134,7 @@ impl ChallengeRoom {
     /// Ends a challenge that does not fit into `free`. Returns when its container is gone.
     pub async fn give_way(&self, free: impl FnOnce() -> FreeCapacity) {
         let held = self.0.borrow().clone();
-        if held.is_some_and(|held| free().place(&held.spec).is_err()) {
+        if held.is_some_and(|held| (held.fits)(&free()).is_err()) {
             self.vacate().await;
         }
     }
@@ -129,9 +189,9 @@ mod tests {
     #[tokio::test]
     async fn a_lease_that_needs_the_room_ends_the_challenge() {
         let room = Arc::new(ChallengeRoom::default());
-        let short = room.take(&free(900, 1_024), &SIZE).await.err().unwrap();
+        let short = room.take(&free(900, 1_024), &Needs::whole(&SIZE)).await.err().unwrap();
         assert_eq!(short.dimension, "cpu");
-        let taken = room.take(&free(1_000, 1_024), &SIZE).await.unwrap();
+        let taken = room.take(&free(1_000, 1_024), &Needs::whole(&SIZE)).await.unwrap();
         room.give_way(|| free(1_000, 512)).await;
         assert!(!taken.needed.is_cancelled(), "both fit");
 
@@ -143,17 +203,36 @@ mod tests {
         room.give_way(|| panic!("no challenge runs")).await;
     }
 
+    #[test]
+    fn each_part_needs_room_on_its_own_machine() {
+        let cluster = |memory: [u64; 2]| {
+            let node = |(name, memory): (&str, u64)| NodeCapacity {
+                name: name.to_owned(),
+                free: iono_placement::Capacity { memory, ..Default::default() },
+            };
+            FreeCapacity {
+                nodes: ["a", "b"].into_iter().zip(memory).map(node).collect(),
+                ..FreeCapacity::default()
+            }
+        };
+        let part = |name: &str| (Some(name.to_owned()), Size { disk_mib: 0, ..SIZE });
+        let Needs(fits) = Needs::parts(vec![part("a"), part("b")]);
+        assert!(fits(&cluster([512, 512])).is_ok());
+        assert_eq!(fits(&cluster([4_096, 511])).unwrap_err().dimension, "memory");
+    }
+
     #[tokio::test]
     async fn a_challenge_ends_a_trial_but_a_trial_waits() {
         let (room, free) = (Arc::new(ChallengeRoom::default()), free(1_000, 512));
-        let trial = room.try_take(&free, &SIZE).unwrap().unwrap();
+        let trial = room.try_take(&free, &Needs::whole(&SIZE)).unwrap().unwrap();
         let ended = async {
             trial.needed().await;
             drop(trial);
         };
-        let (challenge, ()) = tokio::join!(room.take(&free, &SIZE), ended);
-        assert!(room.try_take(&free, &SIZE).unwrap().is_none());
+        let needs = Needs::whole(&SIZE);
+        let (challenge, ()) = tokio::join!(room.take(&free, &needs), ended);
+        assert!(room.try_take(&free, &Needs::whole(&SIZE)).unwrap().is_none());
         drop(challenge);
-        assert!(room.try_take(&free, &SIZE).unwrap().is_some());
+        assert!(room.try_take(&free, &Needs::whole(&SIZE)).unwrap().is_some());
     }
 }

@@ -25,7 +25,7 @@ pub mod bid_decision;
 pub mod capacity;
 pub mod certificates;
 pub mod challenge;
-mod challenge_room;
+pub mod challenge_room;
 pub mod config;
 pub mod ended_leases;
 pub mod engine;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
 use iono_chain::{Follower, Rpc, Sender};
+use iono_host::challenge::light_nodes::LightNodeSolvers;
 use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::config::Config;
 use iono_host::lease::reconcile::Reconciler;
@@ -26,6 +27,7 @@ use crate::bidding::engine::BidEngine;
 use crate::challenge_engine::BackendForChallenges;
 use crate::control::{self, Control};
 use crate::gateway::{Gateway, LeaseApiRelay};
+use crate::speed::Registration;
 use crate::transactor::HotKeyTransactor;
 use crate::{backend, gas, hot_key, pins, registration, settlement, stake, version};
 
@@ -88,10 +90,15 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         }
         None => None,
     };
-    let challenges = Challenges::open(&node, Arc::clone(&engine), hot_key, shutdown.token()).await?;
+    let light_nodes = gateway.clone().map(|gateway| gateway as Arc<dyn LightNodeSolvers>);
+    let challenges =
+        Challenges::open(&node, Arc::clone(&engine), light_nodes, hot_key, shutdown.token()).await?;
     let (chain, book) = (rpc.provider().clone(), node.reader.address_book().clone());
     shutdown.spawn("version", version::run(chain, book, me, sender.clone(), shutdown.token()));
     if let Some(challenges) = &challenges {
+        let speed =
+            Registration { node: Arc::clone(&node), chain: rpc.provider().clone(), sender: sender.clone() };
+        shutdown.spawn("speed", speed.run(challenges.measured_speed(), shutdown.token()));
         shutdown.spawn("challenges", Arc::clone(challenges).run(rpc));
     }
     let services = Services { sender, gateway, challenges, challenge_engine: engine };

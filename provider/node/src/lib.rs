@@ -27,6 +27,7 @@ pub mod pins;
 pub mod registration;
 pub mod requests;
 pub mod settlement;
+mod speed;
 pub mod stake;
 pub mod transactor;
 pub mod version;

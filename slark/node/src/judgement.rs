@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_challenge::{ListedProvider, Network, SlotPlan, Step, Target, is_secret};
-use iono_puzzle::{Answer, Commitment, Puzzle, PuzzleError, Size, missing, resource, verify};
+use iono_puzzle::{Answer, Commitment, Puzzle, PuzzleError, Size, missing, verify};
 use serde::{Deserialize, Serialize};
 
 /// Result of the questions about a provider's solution.
@@ -14,6 +14,8 @@ pub(crate) enum Judgement {
     Passed,
     /// It lacks these resources.
     Failed { missing: u8 },
+    /// It had no answer in time.
+    NotReady,
     /// A lease took the room after the slot began.
     Excused,
     /// It could not be reached.
@@ -25,19 +27,8 @@ pub(crate) enum Judgement {
 impl Judgement {
     /// It has proven nothing of what was asked.
     pub(crate) fn failed(size: &Size) -> Self {
-        Self::Failed { missing: resources_of(size) }
+        Self::Failed { missing: size.resources() }
     }
-}
-
-/// The resources that a task asks for, as bits of [`resource`].
-pub(crate) fn resources_of(size: &Size) -> u8 {
-    let asked = [
-        (size.cores_tenths != 0, resource::CPU),
-        (size.memory_mib != 0, resource::MEMORY),
-        (size.disk_mib != 0, resource::DISK),
-        (size.gpus != 0, resource::GPU),
-    ];
-    asked.into_iter().filter(|(is_asked, _)| *is_asked).map(|(_, bit)| bit).sum()
 }
 
 /// An answer with the times that it took.
@@ -94,11 +85,12 @@ pub(crate) fn has_room(provider: &ListedProvider, size: &Size) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use iono_puzzle::resource;
+
     use super::*;
 
     #[test]
     fn only_asked_resources_can_be_missing() {
-        assert_eq!(resources_of(&Size::default()), 0);
         let size = Size { cores_tenths: 1, gpus: 2, ..Size::default() };
         assert_eq!(Judgement::failed(&size), Judgement::Failed { missing: resource::CPU | resource::GPU });
     }

@@ -29,6 +29,7 @@ mod provider_check;
 mod question;
 mod refusal;
 mod report;
+mod round;
 mod run;
 mod secrets;
 mod seeds;

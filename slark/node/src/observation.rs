@@ -8,7 +8,7 @@ use iono_primitives::ProviderId;
 use iono_store::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
-use crate::judgement::{Judgement, resources_of};
+use crate::judgement::Judgement;
 
 const NAMESPACE: &str = "seen";
 
@@ -54,9 +54,12 @@ impl Observation {
             (Some(_), Some(Judgement::Excused)) => Vote::Excused,
             // It was there, but not when it was asked.
             (Some(task), Some(Judgement::Unreachable)) if self.answered => {
-                Vote::Failed { missing: resources_of(&task.size) }
+                Vote::Failed { missing: task.size.resources() }
             }
-            (Some(_), Some(Judgement::Unreachable | Judgement::Unclear) | None) => return None,
+            (Some(_), Some(Judgement::NotReady)) if self.answered => Vote::Failed { missing: 0 },
+            (Some(_), Some(Judgement::Unreachable | Judgement::NotReady | Judgement::Unclear) | None) => {
+                return None;
+            }
         };
         // Any receipt proves that the provider was not down.
         let receipt = self.answer.clone().or_else(|| self.heartbeat.clone());
@@ -147,6 +150,7 @@ mod tests {
         assert_eq!(vote(&with(Some(Judgement::Passed)), true), Some(Vote::Passed));
         assert_eq!(vote(&with(Some(Judgement::Failed { missing: 2 })), true), failed(2));
         assert_eq!(vote(&with(Some(Judgement::Unreachable)), true), failed(resource::CPU | resource::MEMORY));
+        assert_eq!(vote(&with(Some(Judgement::NotReady)), true), failed(0));
         assert_eq!(vote(&with(Some(Judgement::Excused)), true), Some(Vote::Excused));
         assert_eq!(vote(&with(Some(Judgement::Unclear)), true), None);
         assert_eq!(vote(&with(None), true), None);

@@ -1,10 +1,10 @@
 //! Requests to one provider in one slot: the operator's secret and its heartbeats. What was seen is stored.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use alloy::primitives::{B256, Bytes, Signature};
-use iono_challenge::{Receipt, Step, Target, heartbeat_nonce, heartbeat_times};
+use iono_challenge::{Receipt, SPEED_RULES, SlotTimes, Step, Target, heartbeat_nonce, heartbeat_times};
 use iono_identity::Pin;
 use iono_lease_api::{Client, ClientError, Heartbeat, HeartbeatRequest};
 use iono_primitives::ProviderId;
@@ -37,6 +37,10 @@ pub(crate) struct ProviderCheck {
     pub(crate) secrets: SlotSecrets,
     pub(crate) provider: ProviderId,
     pub(crate) target: Target,
+    /// When the parts of the challenge begin here.
+    pub(crate) times: SlotTimes,
+    /// Shows the provider that requests are from this operator.
+    seat: OnceLock<Vec<u8>>,
     seen: Mutex<Observation>,
 }
 
@@ -60,7 +64,9 @@ impl ProviderCheck {
         seen: Option<Observation>,
     ) -> Self {
         let seen = seen.unwrap_or_else(|| Observation { seed: slot.plan.seed, ..Observation::default() });
-        Self { node, slot, operator, secrets, provider, target, seen: Mutex::new(seen) }
+        let known = if slot.plan.rules < SPEED_RULES { 0 } else { now() };
+        let (times, seat) = (node.deployment.slots.times_from_seed(slot.plan.slot, known), OnceLock::new());
+        Self { node, slot, operator, secrets, provider, target, times, seat, seen: Mutex::new(seen) }
     }
 
     /// What was seen so far.
@@ -91,6 +97,14 @@ impl ProviderCheck {
         drop(state);
         let client = Client::new(&endpoint, pins, None)?.once();
         Ok(if self.node.allows_private { client } else { client.public_only() })
+    }
+
+    /// A [`client`](Self::client) whose requests are signed.
+    pub(crate) fn client_with_seat(&self) -> Result<Client, ClientError> {
+        let digest =
+            self.node.deployment.domain.seat_digest(self.slot.plan.slot, self.provider, self.operator);
+        let seat = self.seat.get_or_init(|| self.node.key.sign(digest.as_slice()).to_bytes().to_vec());
+        Ok(self.client()?.with_seat(seat))
     }
 
     /// Sends a small request, and notes when the provider answers at all.
@@ -168,7 +182,8 @@ impl ProviderCheck {
 
     /// Sends the secret on which the provider's puzzle depends, until it is taken or too late.
     pub(crate) async fn send_secret(&self) {
-        while now() < self.slot.times.secrets_until {
+        let has_time = self.slot.plan.rules >= SPEED_RULES;
+        while now() < if has_time { self.times.answers_at } else { self.times.secrets_until } {
             let sent = async {
                 let client = self.client()?;
                 self.request(client.put_secret(self.slot.plan.slot, self.operator, self.secrets.puzzle)).await
@@ -179,9 +194,16 @@ impl ProviderCheck {
                 Err(error) => {
                     tracing::debug!(provider = %self.provider, %error, "did not take the secret");
                     self.note(|seen| seen.took_secret = seen.took_secret.or(Some(false))).await;
+                    if error.code() == Some("too_late") {
+                        return;
+                    }
                 }
             }
-            tokio::time::sleep(Duration::from_secs(RETRY_DELAY.0)).await;
+            if now() < self.times.secrets_until {
+                tokio::time::sleep(Duration::from_secs(RETRY_DELAY.0)).await;
+            } else {
+                self.wait_before_retry().await;
+            }
         }
     }
 }

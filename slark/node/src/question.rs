@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, keccak256};
-use iono_challenge::{Task, nonces, puzzle_seed};
+use iono_challenge::{SPEED_RULES, Task, Vote, nonces, puzzle_seed};
 use iono_lease_api::{ChallengeState, ChallengeStatus, Client, ClientError, LEASE_FIRST, SignedAnswer};
 use iono_puzzle::{Commitment, Puzzle, QUESTIONS, VERSION};
 use iono_slots::{now, sleep_until};
@@ -12,6 +12,7 @@ use iono_telemetry::fail_point;
 
 use crate::judgement::{Judgement, TimedAnswer, has_room, is_right_secret, judge};
 use crate::provider_check::ProviderCheck;
+use crate::round::RoundQuestion;
 
 /// Seconds before the question at which the connection is opened and measured.
 const WARM_UP: u64 = 2;
@@ -21,10 +22,10 @@ const MEASURED_REQUESTS: usize = 3;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What an attempt has led to.
-enum Attempt {
+pub(crate) enum Attempt {
     Judged(Judgement),
-    /// The answer proves too little, and another question is left.
-    AskAgain(Judgement),
+    /// The answer proves too little; the next one may prove all.
+    Lacks(u8),
     /// The provider is still at work, or does not know the slot yet.
     NotReady,
     Unreachable,
@@ -34,60 +35,85 @@ enum Attempt {
 pub(crate) struct Question<'a> {
     check: &'a ProviderCheck,
     task: Task,
-    nonces: [B256; QUESTIONS as usize],
-    /// Number of answers that proved too little.
-    answers: usize,
+    /// Those that were not used yet, the next one last.
+    nonces: Vec<B256>,
     /// When the provider was first told the present nonce. Later attempts give it no more time.
     asked: Option<Instant>,
 }
 
 impl<'a> Question<'a> {
     pub(crate) fn new(check: &'a ProviderCheck, task: Task) -> Self {
-        let nonces = nonces(check.secrets.questions, check.provider);
-        Self { check, task, nonces, answers: 0, asked: None }
+        let nonces: [B256; QUESTIONS as usize] = nonces(check.secrets.questions, check.provider);
+        Self { check, task, nonces: nonces.into_iter().rev().collect(), asked: None }
     }
 
     /// Waits until the questions are due, and asks until the provider answers, at most for the length of a turn.
     /// Returns the connection if the provider has passed.
     pub(crate) async fn ask(mut self) -> Option<Client> {
-        let (check, times, deadline) = (self.check, self.check.slot.times, self.deadline());
+        let (check, deadline) = (self.check, self.check.times.last_question());
         if now() >= deadline || check.seen().await.judgement.is_some() {
             return None;
         }
-        sleep_until(times.answers_at.saturating_sub(WARM_UP)).await;
+        sleep_until(check.times.answers_at.saturating_sub(WARM_UP)).await;
         fail_point("slark.before_question");
         // What counts if it does not answer any more.
         let mut earlier = None;
         let (client, judgement) = loop {
-            let client = check.client();
+            let client = check.client_with_seat();
             let attempt = match &client {
                 Ok(client) => self.attempt(client).await,
                 Err(_) => Attempt::Unreachable,
             };
-            match attempt {
+            let without_answer = match attempt {
+                Attempt::Judged(Judgement::NotReady) => {
+                    break (client, earlier.unwrap_or(Judgement::NotReady));
+                }
                 Attempt::Judged(judgement) => break (client, judgement),
-                Attempt::AskAgain(judgement) => earlier = Some(judgement),
-                Attempt::NotReady if now() >= deadline => {
-                    break (client, earlier.unwrap_or_else(|| Judgement::failed(&self.task.size)));
-                }
-                Attempt::Unreachable if now() >= deadline => {
-                    break (client, earlier.unwrap_or(Judgement::Unreachable));
-                }
-                Attempt::NotReady | Attempt::Unreachable => {}
+                Attempt::Lacks(missing) => *earlier.insert(Judgement::Failed { missing }),
+                Attempt::NotReady => Judgement::NotReady,
+                Attempt::Unreachable => Judgement::Unreachable,
+            };
+            if now() >= deadline || self.nonces.is_empty() {
+                break (client, earlier.unwrap_or(without_answer));
             }
             check.wait_before_retry().await;
         };
-        tracing::debug!(provider = %check.provider, slot = check.slot.plan.slot, ?judgement, "judged");
+        let judgement = self.by_rules(judgement);
+        tracing::info!(provider = %check.provider, slot = check.slot.plan.slot, ?judgement, "judged");
         let has_passed = judgement == Judgement::Passed;
         check.note(|seen| seen.judgement = Some(judgement)).await;
         fail_point("slark.after_question");
         client.ok().filter(|_| has_passed)
     }
 
-    /// When a provider has to know the last question.
-    fn deadline(&self) -> u64 {
-        let times = self.check.slot.times;
-        times.answers_at + times.turn
+    /// What a judgement means under the era's rules.
+    fn by_rules(&self, judgement: Judgement) -> Judgement {
+        let ProviderCheck { slot, target, times, .. } = self.check;
+        let missing = match judgement {
+            Judgement::NotReady if !self.has_rules_3() => return Judgement::failed(&self.task.size),
+            Judgement::Failed { missing } if self.has_rules_3() => missing,
+            Judgement::NotReady | Judgement::Unreachable if self.has_rules_3() => 0,
+            judgement => return judgement,
+        };
+        // This node may have been started when the others had asked already.
+        let is_late = times.answers_at > slot.times.last_question();
+        if missing == 0 && is_late && !target.terms.is_some_and(|terms| terms.is_overdue) {
+            return Judgement::Unclear;
+        }
+        let state = self.check.node.state.borrow();
+        match state
+            .network
+            .provider(self.check.provider)
+            .map(|now| target.vote_without_proof(missing, now, slot.first_block))
+        {
+            Some(Vote::Excused) => Judgement::Excused,
+            Some(Vote::Failed { missing: missing @ 1.. }) => Judgement::Failed { missing },
+            _ => Judgement::NotReady,
+        }
+    }
+
+    fn has_rules_3(&self) -> bool {
+        self.check.slot.plan.rules >= SPEED_RULES
     }
 
     async fn attempt(&mut self, client: &Client) -> Attempt {
@@ -101,7 +127,7 @@ impl<'a> Question<'a> {
             }
             round_trip = round_trip.min(started.elapsed());
         }
-        sleep_until(check.slot.times.answers_at).await;
+        sleep_until(check.times.answers_at).await;
         match check.request(client.challenge(check.slot.plan.slot)).await {
             Ok(status) => self.on_status(client, status, round_trip).await,
             Err(ClientError::Refused { .. }) => Attempt::NotReady,
@@ -110,41 +136,78 @@ impl<'a> Question<'a> {
     }
 
     async fn on_status(&mut self, client: &Client, status: ChallengeStatus, round_trip: Duration) -> Attempt {
-        let (slot, target, size) = (&self.check.slot, &self.check.target, &self.task.size);
-        let took_secret = self.check.seen().await.took_secret;
-        let lacks_ours = took_secret == Some(true) && !status.secrets.contains_key(&self.check.operator);
+        let (check, size) = (self.check, self.task.size);
+        let ProviderCheck { slot, target, operator, .. } = check;
+        let took_secret = check.seen().await.took_secret;
+        let has_ours = status.secrets.contains_key(operator);
+        if status.state == ChallengeState::Gathering && !has_ours && self.has_rules_3() {
+            // It was not there until now, or has lost its records. The next attempt shows whether it took it.
+            let _ = check.request(client.put_secret(slot.plan.slot, *operator, check.secrets.puzzle)).await;
+            return Attempt::NotReady;
+        }
         let is_right = |(operator, secret): (&u32, &_)| {
             is_right_secret(&slot.network, &slot.plan, target, *operator, *secret)
         };
-        if lacks_ours || !status.secrets.iter().all(is_right) {
-            return Attempt::Judged(Judgement::failed(size));
+        if (took_secret == Some(true) && !has_ours) || !status.secrets.iter().all(is_right) {
+            return Attempt::Judged(Judgement::NotReady);
         }
         match status.state {
             ChallengeState::Failed => {
-                let is_for_lease = status.reason.is_some_and(|reason| reason.code == LEASE_FIRST);
-                let state = self.check.node.state.borrow();
-                let listed = state.network.provider(self.check.provider);
-                let is_excused = is_for_lease && listed.is_some_and(|listed| !has_room(listed, size));
-                Attempt::Judged(if is_excused { Judgement::Excused } else { Judgement::failed(size) })
+                self.on_failure(status.reason.is_some_and(|reason| reason.code == LEASE_FIRST))
             }
             // It cannot begin. That is its own fault if it did not take the secrets that it was sent.
-            ChallengeState::Gathering if !target.are_enough_secrets(&status.secrets) => {
-                let is_at_fault = took_secret == Some(false);
-                Attempt::Judged(if is_at_fault { Judgement::failed(size) } else { Judgement::Unclear })
+            ChallengeState::Gathering
+                if !target.are_enough_secrets(&status.secrets) && !self.has_rules_3() =>
+            {
+                Attempt::Judged(if took_secret == Some(false) {
+                    Judgement::NotReady
+                } else {
+                    Judgement::Unclear
+                })
+            }
+            ChallengeState::Gathering
+                if !target.are_enough_secrets(&status.secrets) && target.terms.is_none() =>
+            {
+                if now() < check.times.last_question() {
+                    Attempt::NotReady
+                } else {
+                    Attempt::Judged(Judgement::Unclear)
+                }
             }
             ChallengeState::Gathering | ChallengeState::Working => Attempt::NotReady,
             ChallengeState::Ready => {
-                let listed = slot.network.provider(self.check.provider);
-                let (Some(listed), Some(commitment)) = (listed, status.commitment) else {
-                    return Attempt::Judged(Judgement::failed(size));
-                };
-                let seed = puzzle_seed(slot.plan.seed, self.check.provider, listed.pin, &status.secrets);
-                let puzzle = Puzzle { version: VERSION, seed: seed.0, size: *size };
-                self.question(client, puzzle, commitment, round_trip).await
+                let Some(listed) = slot.network.provider(check.provider) else { return Attempt::NotReady };
+                let seed = puzzle_seed(slot.plan.seed, check.provider, listed.pin, &status.secrets);
+                let response_ms = u16::try_from(round_trip.as_millis()).unwrap_or(u16::MAX);
+                check.note(|seen| seen.response_ms = response_ms).await;
+                match (target.terms, status.commitment) {
+                    (Some(terms), _) if target.are_enough_secrets(&status.secrets) => {
+                        RoundQuestion { check, client, terms, task: size, seed }.ask(&mut self.nonces).await
+                    }
+                    (None, Some(commitment)) => {
+                        let puzzle = Puzzle { version: VERSION, seed: seed.0, size };
+                        self.question(client, puzzle, commitment, round_trip).await
+                    }
+                    _ => Attempt::Judged(Judgement::NotReady),
+                }
             }
         }
     }
 
+    /// The provider has given up.
+    fn on_failure(&self, is_for_lease: bool) -> Attempt {
+        if self.has_rules_3() {
+            // This node may see the lease a little later.
+            let waits = is_for_lease && self.by_rules(Judgement::NotReady) == Judgement::NotReady;
+            return if waits { Attempt::NotReady } else { Attempt::Judged(Judgement::NotReady) };
+        }
+        let state = self.check.node.state.borrow();
+        let listed = state.network.provider(self.check.provider);
+        let is_excused = is_for_lease && listed.is_some_and(|listed| !has_room(listed, &self.task.size));
+        Attempt::Judged(if is_excused { Judgement::Excused } else { Judgement::NotReady })
+    }
+
+    /// Asks about a puzzle of version 1.
     async fn question(
         &mut self,
         client: &Client,
@@ -153,34 +216,31 @@ impl<'a> Question<'a> {
         round_trip: Duration,
     ) -> Attempt {
         let check = self.check;
-        let nonce = self.nonces[self.answers];
+        let Some(nonce) = self.nonces.last().copied() else { return Attempt::NotReady };
         let asked = *self.asked.get_or_insert_with(Instant::now);
         let answer = client.challenge_answer(check.slot.plan.slot, check.operator, nonce);
-        let SignedAnswer { answer: text, signature } =
-            match tokio::time::timeout(ANSWER_TIMEOUT, answer).await {
-                Ok(Ok(signed)) => signed,
-                Ok(Err(ClientError::Refused { .. })) => return Attempt::NotReady,
-                Ok(Err(ClientError::Malformed(_))) => {
-                    return Attempt::Judged(Judgement::failed(&puzzle.size));
-                }
-                Ok(Err(_)) | Err(_) => return Attempt::Unreachable,
-            };
+        let answer = tokio::time::timeout(ANSWER_TIMEOUT, answer).await;
         let response = asked.elapsed();
-        // Without the seconds of work on the answer, which are the same for all providers.
-        let response_ms = u16::try_from(round_trip.as_millis()).unwrap_or(u16::MAX);
-        let Some(receipt) = check.receipt(nonce, keccak256(&text), signature) else {
-            return Attempt::Judged(Judgement::failed(&puzzle.size));
+        // The time of a restart must not count as slow work, so the next attempt has another nonce.
+        if matches!(answer, Ok(Ok(_))) || self.has_rules_3() {
+            (_, self.asked) = (self.nonces.pop(), None);
+        }
+        let SignedAnswer { answer: text, signature } = match answer {
+            Ok(Ok(signed)) => signed,
+            Ok(Err(ClientError::Refused { .. })) => return Attempt::NotReady,
+            Ok(Err(ClientError::Malformed(_))) => return Attempt::Judged(Judgement::NotReady),
+            Ok(Err(_)) | Err(_) => return Attempt::Unreachable,
         };
-        check.note(|seen| (seen.response_ms, seen.answer) = (response_ms, Some(receipt))).await;
+        let Some(receipt) = check.receipt(nonce, keccak256(&text), signature) else {
+            return Attempt::Judged(Judgement::NotReady);
+        };
+        check.note(|seen| seen.answer = Some(receipt)).await;
         let answer = TimedAnswer { text, nonce, response, round_trip };
         let _permit = check.node.limits.verifications.acquire().await;
         let judged = tokio::task::spawn_blocking(move || judge(&puzzle, &commitment, answer));
-        let judgement = judged.await.unwrap_or(Judgement::Unclear);
-        let is_last = self.answers + 1 == self.nonces.len() || now() >= self.deadline();
-        if is_last || !matches!(judgement, Judgement::Failed { .. }) {
-            return Attempt::Judged(judgement);
+        match judged.await.unwrap_or(Judgement::Unclear) {
+            Judgement::Failed { missing } => Attempt::Lacks(missing),
+            judgement => Attempt::Judged(judgement),
         }
-        (self.answers, self.asked) = (self.answers + 1, None);
-        Attempt::AskAgain(judgement)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use iono_challenge::Ballot;
+use iono_challenge::{Ballot, LATEST_RULES};
 use iono_slots::{now, sleep_until};
 use iono_telemetry::fail_point;
 use tokio::task::JoinSet;
@@ -26,6 +26,13 @@ async fn work(node: &Arc<Node>, slot: &Arc<ActiveSlot>) {
     let number = slot.plan.slot;
     let is_member = |operator: &u32| slot.set.member(*operator).is_some();
     let Some(operator) = node.number().filter(is_member) else { return };
+    if slot.plan.rules > LATEST_RULES {
+        return tracing::error!(
+            slot = number,
+            rules = slot.plan.rules,
+            "upgrade: this version does not know the era's rules"
+        );
+    }
     let secrets = SlotSecrets::of(node, slot, operator);
     match secrets {
         // What has not ended by then is too late.

@@ -142,14 +142,14 @@ impl Machines {
         }
     }
 
-    /// Seconds until all parts are solved: a core of 6,200 tasks a second fills 500 MiB of memory or 100 of disk in one.
+    /// Seconds until all parts are solved: a core of 6,200 tasks a second fills 120 MiB of memory or 100 of disk in one.
+    /// Over minutes, leases use half of their cores.
     pub(super) fn fill_seconds(&self, parts: &[(usize, Size)], time: u64) -> u64 {
         let free = self.free(time, false);
         let seconds = |(machine, part): &(usize, Size)| {
-            let cores =
-                f64::from(part.cores_tenths.next_multiple_of(10).min(free[*machine].cores_tenths).max(1))
-                    / 10.0;
-            let memory = f64::from(part.memory_mib) / 500.0 / cores;
+            let idle = free[*machine].cores_tenths.midpoint(self.all[*machine].0.cores_tenths);
+            let cores = f64::from(part.cores_tenths.next_multiple_of(10).min(idle).max(1)) / 10.0;
+            let memory = f64::from(part.memory_mib) / 120.0 / cores;
             (memory + f64::from(part.disk_mib) / 100.0 / cores.min(1.0)) * 6_200.0 / self.fleet.speed.0
         };
         15 + parts.iter().map(seconds).fold(0.0, f64::max) as u64

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_primitives::ProviderId;
-use iono_puzzle::{MIN_SPEED, Size};
+use iono_puzzle::{Done, MIN_SPEED, Size};
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 
@@ -161,9 +161,10 @@ impl Run {
             if let Some((parts, _)) =
                 held.as_ref().filter(|(_, ready_at)| self.time >= times.answers_at.max(*ready_at))
             {
-                (answers, missing) = (answers + 1, self.round(task, parts, terms));
-                if missing == 0 {
-                    return Vote::Passed;
+                answers += 1;
+                match self.round(task, parts, terms) {
+                    Some(0) => return Vote::Passed,
+                    lacks => missing = lacks.unwrap_or(missing),
                 }
                 self.pass(STEPS.0);
             }
@@ -179,24 +180,31 @@ impl Run {
         target.vote_without_proof(missing, self.provider(), first_block)
     }
 
-    /// What an answer lacks. A cheat is beside the operators, and works for all the time that they allow.
-    fn round(&mut self, task: Size, parts: &[(usize, Size)], terms: Terms) -> u8 {
+    /// What an answer lacks; `None` if it is late. A cheat is beside the operators, and works for all the time that they allow.
+    fn round(&mut self, task: Size, parts: &[(usize, Size)], terms: Terms) -> Option<u8> {
         let sizes: Vec<Size> = parts.iter().map(|(_, part)| *part).collect();
         assert!(covers(task, &sizes, terms.max_parts));
         let delay_ms = 2 * self.conditions.round_trip_ms
             + self.rng.random_range(100..if self.is_gateway { 1_200 } else { 600 });
+        // One answer of light nodes in thirty is held up by a bad link.
+        let held_up = if self.is_gateway && self.rng.random_ratio(1, 30) { 2_000 } else { 0 };
+        let walked = |part: &Size| (*part, Done { steps: terms.pace.short_walk(*part), ..Done::default() });
+        let walks: Vec<_> = sizes.iter().map(walked).collect();
+        if parts.len() > 1 && !terms.pace.has_walked(&walks, Duration::from_millis(delay_ms + held_up)) {
+            return None;
+        }
         let (work, response) = match self.strategy {
             Some(_) => (terms.pace.work() + Duration::from_secs(1), terms.pace.work()),
-            None => (terms.pace.work(), terms.pace.work() + Duration::from_millis(delay_ms)),
+            None => (terms.pace.work(), terms.pace.work() + Duration::from_millis(delay_ms + 300)),
         };
         let (done, busy) =
             self.machines.work(parts, (self.time, terms.pace, work.as_secs_f64()), &mut self.rng);
         let tasks: u64 = done.iter().map(|(_, done)| done.tasks).sum();
         let load = busy / work.as_secs_f64() * 1_000.0 / f64::from(self.machines.registered.cpu);
-        let missing = terms.pace.missing(task, &done, response);
+        let missing = terms.pace.judge(task, &done, response);
         if let Some(speed) = speed_to_register(terms.pace.speed, tasks as f64 / busy, load)
             && self.strategy.is_none()
-            && (missing == 0 || speed < terms.pace.speed)
+            && (missing.is_none_or(|missing| missing == 0) || speed < terms.pace.speed)
         {
             self.fixture.register_speed(1, speed);
         }

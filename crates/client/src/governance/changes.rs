@@ -8,6 +8,7 @@ use alloy::rpc::types::Log;
 use alloy::sol_types::{SolCall as _, SolInterface as _};
 use iono_bindings::IAccessManager::IAccessManagerCalls as Roles;
 use iono_bindings::IArbiter::IArbiterCalls as Judges;
+use iono_bindings::IChallengeRules::IChallengeRulesCalls as ChallengeRules;
 use iono_bindings::IGuardian::IGuardianCalls as Guardian;
 use iono_bindings::IPaymentTokens::{IPaymentTokensCalls as Payments, TermsSet};
 use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, ProviderProposed};
@@ -79,6 +80,7 @@ impl Changes {
             "paymentTokens" => self.payments(Payments::abi_decode(data).ok()?, block)?,
             "providerRegistry" => self.providers(Providers::abi_decode(data).ok()?)?,
             "rewardRules" => self.rules(Rules::abi_decode(data).ok()?, block)?,
+            "challengeRules" => challenge_rules(&ChallengeRules::abi_decode(data).ok()?)?,
             "slarkLicense" => self.licenses(Licenses::abi_decode(data).ok()?)?,
             "penalties" => punishment(&IPenalties::punishCall::abi_decode(data).ok()?),
             "spon" => {
@@ -212,6 +214,21 @@ impl Changes {
             _ => return None,
         })
     }
+}
+
+fn challenge_rules(call: &ChallengeRules) -> Option<String> {
+    Some(match call {
+        ChallengeRules::schedule(c) => {
+            format!("check providers by version {} of the rules from era {} on", c.version, c.fromEra)
+        }
+        ChallengeRules::requireSpeed(c) if c.fromEra == 0 => {
+            "let providers without a speed keep their puzzles".to_owned()
+        }
+        ChallengeRules::requireSpeed(c) => {
+            format!("suspend providers without a speed from era {} on", c.fromEra)
+        }
+        _ => return None,
+    })
 }
 
 fn punishment(call: &IPenalties::punishCall) -> String {

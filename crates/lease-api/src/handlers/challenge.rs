@@ -10,6 +10,7 @@ use axum::{Extension, Json};
 use futures::{StreamExt as _, TryStreamExt as _};
 use http::{StatusCode, header};
 
+use super::seat::ProvenSeat;
 use super::{Reply, SharedState};
 use crate::guard::Shared;
 use crate::peer::Peer;
@@ -87,12 +88,9 @@ pub(crate) async fn challenge(
     request_body = AnswerRequest,
     responses((status = 200, description = "The signed answer", body = SignedAnswer), Failed)))]
 pub(crate) async fn answer(
-    State(shared): SharedState,
-    Extension(peer): Extension<Peer>,
-    Seat { slot, operator }: Seat,
+    ProvenSeat { slot, operator, service }: ProvenSeat,
     body: Body,
 ) -> Reply<Json<SignedAnswer>> {
-    let service = admit(&shared, &peer, 0)?;
     let AnswerRequest { nonce } = json(body).await?;
     service.answer(slot, operator, nonce).await.map(Json)
 }
@@ -139,7 +137,7 @@ pub(crate) async fn download(
 }
 
 /// Counts a request that transfers `bytes`, and returns the service that answers it.
-fn admit<'a>(shared: &'a Shared, peer: &Peer, bytes: u64) -> Reply<&'a Arc<dyn ChallengeService>> {
+pub(super) fn admit<'a>(shared: &'a Shared, peer: &Peer, bytes: u64) -> Reply<&'a Arc<dyn ChallengeService>> {
     let service = shared.challenges.as_ref().ok_or_else(|| {
         ApiError::not_found("this server answers no challenges", "the provider's operator can enable them")
     })?;

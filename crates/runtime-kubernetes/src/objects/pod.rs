@@ -8,10 +8,11 @@ use iono_runtime::isolation::{CAPABILITIES, VISIBLE_GPUS};
 use iono_runtime::{Protocol, PullPolicy, RestartPolicy, RuntimeError, Service, Vault, Volume, VolumeKind};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{
-    Capabilities, Container, ContainerPort, EmptyDirVolumeSource, EnvFromSource, EnvVar, HostAlias,
-    KeyToPath, LocalObjectReference, PodReadinessGate, PodSecurityContext, PodSpec, PodTemplateSpec, Probe,
-    ResourceRequirements, SeccompProfile, Secret, SecretEnvSource, SecretVolumeSource, SecurityContext,
-    TCPSocketAction, Volume as PodVolume, VolumeMount,
+    Affinity, Capabilities, Container, ContainerPort, EmptyDirVolumeSource, EnvFromSource, EnvVar, HostAlias,
+    KeyToPath, LocalObjectReference, NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm,
+    PodReadinessGate, PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ResourceRequirements,
+    SeccompProfile, Secret, SecretEnvSource, SecretVolumeSource, SecurityContext, TCPSocketAction,
+    Volume as PodVolume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -118,6 +119,7 @@ pub(super) fn template(context: &Context<'_>, service: &Service) -> Result<PodTe
             .as_ref()
             .map(|_| vec![LocalObjectReference { name: login_secret(service) }]),
         node_selector: (!context.config.nodes.is_empty()).then(|| context.config.nodes.clone()),
+        affinity: service.machine.as_deref().map(on_node),
         runtime_class_name: context.config.runtime_class.clone(),
         security_context: Some(PodSecurityContext {
             seccomp_profile: Some(SeccompProfile {
@@ -132,6 +134,18 @@ pub(super) fn template(context: &Context<'_>, service: &Service) -> Result<PodTe
         ..PodSpec::default()
     };
     Ok(PodTemplateSpec { metadata: Some(metadata), spec: Some(spec) })
+}
+
+fn on_node(name: &str) -> Affinity {
+    let (key, operator) = ("metadata.name".to_owned(), "In".to_owned());
+    let is_named = NodeSelectorRequirement { key, operator, values: Some(vec![name.to_owned()]) };
+    let term = NodeSelectorTerm { match_fields: Some(vec![is_named]), ..NodeSelectorTerm::default() };
+    let required = Some(NodeSelector { node_selector_terms: vec![term] });
+    let node = NodeAffinity {
+        required_during_scheduling_ignored_during_execution: required,
+        ..NodeAffinity::default()
+    };
+    Affinity { node_affinity: Some(node), ..Affinity::default() }
 }
 
 /// Host aliases for services whose names cannot be DNS names.
@@ -209,7 +223,12 @@ fn resources(context: &Context<'_>, service: &Service) -> ResourceRequirements {
     if limits.gpus > 0 {
         all.insert(context.config.gpu_resource.clone(), quantity(limits.gpus.to_string()));
     }
-    ResourceRequirements { limits: Some(all.clone()), requests: Some(all), ..ResourceRequirements::default() }
+    let mut requests = all.clone();
+    if service.background {
+        // The request determines its share of busy processors, and would keep other pods off the node.
+        requests.insert("cpu".to_owned(), quantity("0"));
+    }
+    ResourceRequirements { limits: Some(all), requests: Some(requests), ..ResourceRequirements::default() }
 }
 
 /// Lists each port once, even if it is exposed under several numbers: the API accepts no duplicates.

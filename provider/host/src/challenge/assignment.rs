@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::B256;
+use iono_bls::{PublicKey, Signature};
 use iono_challenge::{
-    Anchor, Network, SlotPlan, SlotTimes, Slots, Step, Target, Task, is_secret, puzzle_seed,
+    Anchor, Domain, Network, SPEED_RULES, SlotPlan, SlotTimes, Slots, Step, Target, Task, Terms, is_secret,
+    puzzle_seed,
 };
 use iono_lease_api::ApiError;
 use iono_primitives::ProviderId;
@@ -19,11 +21,15 @@ pub struct Assignment {
     pub slot: u64,
     /// Seed of its first block.
     pub seed: B256,
-    /// When the parts of the slot begin.
-    pub times: SlotTimes,
+    /// The version of the era's rules.
+    pub rules: u32,
+    /// Its registered millicores.
+    pub cpu: u32,
+    slots: Slots,
     target: Target,
     /// Commitments of the operators with seats to their secrets.
     anchors: BTreeMap<u32, Anchor>,
+    keys: BTreeMap<u32, PublicKey>,
     /// The provider's TLS pin before the slot.
     pin: B256,
 }
@@ -34,11 +40,15 @@ impl Assignment {
     pub fn new(slots: &Slots, network: &Network, mut plan: SlotPlan, provider: ProviderId) -> Option<Self> {
         let target = plan.targets.remove(&provider)?;
         let anchor = |operator| Some((operator, network.anchor(operator, plan.era)?));
+        let key = |operator| Some((operator, network.operators.operator(operator)?.key));
         Some(Self {
             provider,
             slot: plan.slot,
             seed: plan.seed,
-            times: slots.times(plan.slot),
+            rules: plan.rules,
+            cpu: network.provider(provider)?.capacity.cpu,
+            slots: *slots,
+            keys: target.members().into_iter().filter_map(key).collect(),
             anchors: target.members().into_iter().filter_map(anchor).collect(),
             target,
             pin: network.provider(provider)?.pin,
@@ -49,6 +59,44 @@ impl Assignment {
     #[must_use]
     pub fn task(&self) -> Option<Task> {
         self.target.task
+    }
+
+    /// How it is judged, if it has a speed.
+    #[must_use]
+    pub fn terms(&self) -> Option<Terms> {
+        self.target.terms
+    }
+
+    /// When the parts of the slot begin, if its plan was known at this unix time.
+    #[must_use]
+    pub fn times(&self, known: u64) -> SlotTimes {
+        self.slots.times_from_seed(self.slot, if self.rules < SPEED_RULES { 0 } else { known })
+    }
+
+    /// Admits requests that an operator with a seat has signed. Under the earlier rules they need no signature.
+    ///
+    /// # Errors
+    /// 403.
+    pub fn check_signature(
+        &self,
+        domain: &Domain,
+        operator: u32,
+        signature: Option<&[u8]>,
+    ) -> Result<(), ApiError> {
+        self.check_seat(operator)?;
+        let is_right = |(signature, key): (&[u8], &PublicKey)| {
+            let digest = domain.seat_digest(self.slot, self.provider, operator);
+            Signature::from_bytes(signature).is_ok_and(|signature| signature.verify(digest.as_slice(), key))
+        };
+        if self.rules < SPEED_RULES || signature.zip(self.keys.get(&operator)).is_some_and(is_right) {
+            return Ok(());
+        }
+        let message = format!("the request has no signature of operator {operator} for slot {}", self.slot);
+        Err(ApiError::forbidden(
+            "wrong_signature",
+            message,
+            "send the signature of the seat as a bearer token",
+        ))
     }
 
     /// Admits operators with a seat.
@@ -98,16 +146,11 @@ impl Assignment {
         let seed = puzzle_seed(self.seed, self.provider, self.pin, secrets);
         Some(Puzzle { version: VERSION, seed: seed.0, size: self.task()?.size })
     }
-
-    /// When the container is removed: all operators have asked by then.
-    #[must_use]
-    pub fn work_ends_at(&self) -> u64 {
-        (self.times.answers_at + 2 * self.times.turn).min(self.times.end)
-    }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
+    use iono_bls::SecretKey;
     use iono_challenge::SecretChain;
     use iono_puzzle::Size;
 
@@ -127,7 +170,10 @@ pub(super) mod tests {
             provider: ProviderId(7),
             slot: SLOT,
             seed: B256::repeat_byte(1),
-            times: Slots::new(24 * 3_600, 0).unwrap().times(SLOT),
+            rules: 1,
+            cpu: 1_000,
+            slots: Slots::new(24 * 3_600, 0).unwrap(),
+            keys: [(1, SecretKey::derive(&[1; 32]).public_key())].into(),
             target: Target {
                 seats: vec![1, 2, 2, 3, 4],
                 task: Some(Task { asked: [50; 4], size }),
@@ -184,15 +230,18 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_container_is_gone_before_the_next_slot() {
-        let mut assignment = assignment();
-        for length in [10, 60, 3_600, 86_400] {
-            assignment.times = Slots::new(24 * length, 0).unwrap().times(SLOT);
-            let (end, times) = (assignment.work_ends_at(), assignment.times);
-            assert!(
-                end <= times.end && (end == times.end || end >= times.answers_at + times.turn),
-                "{length}"
-            );
+    fn from_the_third_rules_on_requests_need_the_operators_signature() {
+        let domain = Domain { chain_id: 1, manager: alloy::primitives::Address::ZERO };
+        let sign = |slot| {
+            SecretKey::derive(&[1; 32]).sign(domain.seat_digest(slot, ProviderId(7), 1).as_slice()).to_bytes()
+        };
+        assignment().check_signature(&domain, 1, None).unwrap();
+        let assignment = Assignment { rules: SPEED_RULES, ..assignment() };
+        assignment.check_signature(&domain, 1, Some(&sign(SLOT))).unwrap();
+        for (operator, signature) in [(1, None), (1, Some(sign(SLOT - 1))), (2, Some(sign(SLOT)))] {
+            let refusal =
+                assignment.check_signature(&domain, operator, signature.as_ref().map(|bytes| &bytes[..]));
+            assert_eq!(refusal.unwrap_err().body.code, "wrong_signature");
         }
     }
 }

@@ -1,18 +1,21 @@
-//! The container of a challenge: the program `slark-runner` with exactly the asked resources, besides what the
+//! The containers of a challenge: the program `slark-runner` with the asked resources, besides what the
 //! program itself needs.
 
+use std::collections::HashMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use alloy::hex;
+use alloy::primitives::keccak256;
 use anyhow::{Context as _, Result};
 use async_trait::async_trait;
 use iono_bindings::AddressBook;
 use iono_primitives::{LeaseId, ProviderId};
-use iono_puzzle::{RUNNER_PORT, Size};
+use iono_puzzle::{Puzzle, RUNNER_PORT};
 use iono_runtime::{
-    EndpointUpdater, Owner, Port, Protocol, PullPolicy, Runtime, RuntimeError, Service, ServiceLimits,
-    Workload,
+    EndpointUpdater, ObservedLease, Owner, Port, Protocol, PullPolicy, Runtime, RuntimeError, Service,
+    ServiceLimits, Workload,
 };
 use parking_lot::Mutex;
 
@@ -70,39 +73,71 @@ impl RunnerSource {
     }
 }
 
-/// Starts the container of a slot, unless it runs already, and returns its address.
-///
-/// # Errors
-/// As [`Runtime::apply`].
-pub(super) async fn start(
+/// As [`start`], for a whole task.
+pub(super) async fn start_one(
     runtime: &dyn Runtime,
     source: &RunnerSource,
     slot: u64,
-    size: &Size,
+    puzzle: Puzzle,
 ) -> Result<IpAddr, RuntimeError> {
+    Ok(start(runtime, source, slot, &[(None, puzzle)]).await?[0])
+}
+
+/// Starts a container for each puzzle of a slot, on its machine of a cluster, unless they run already. Returns their
+/// addresses.
+///
+/// # Errors
+/// As [`Runtime::apply`].
+pub async fn start(
+    runtime: &dyn Runtime,
+    source: &RunnerSource,
+    slot: u64,
+    puzzles: &[(Option<String>, Puzzle)],
+) -> Result<Vec<IpAddr>, RuntimeError> {
     let image = source.image(runtime).await?;
     let pull =
         if matches!(source, RunnerSource::File(_)) { PullPolicy::Never } else { PullPolicy::IfNotPresent };
-    let service = Service {
+    let service = |(number, (machine, puzzle)): (usize, &(Option<String>, Puzzle))| Service {
         command: [PROGRAM, "--disk", SCRATCH].map(str::to_owned).to_vec(),
         pull,
-        limits: ServiceLimits {
-            cpu_millis: size.cores_tenths.max(1).saturating_mul(100),
-            memory_mib: size.memory_mib.saturating_add(size.overhead_mib()),
-            ephemeral_mib: size.disk_mib.saturating_add(OWN_DISK),
-            ..ServiceLimits::default()
-        },
+        limits: limits(puzzle),
         ports: vec![Port::new(RUNNER_PORT, Protocol::Tcp)],
         background: true,
+        machine: machine.clone(),
         drain: Duration::ZERO,
-        ..Service::new("challenge", image)
+        ..Service::new(format!("part-{number}"), image.clone())
     };
-    let workload =
-        Workload { lease: LeaseId(slot), manifest_hash: slot.to_string(), services: vec![service] };
-    let address = LastAddress::default();
-    runtime.apply(&workload, &address).await?;
-    let address = *address.0.lock();
-    address.ok_or_else(|| RuntimeError::Engine("the challenge's container has no address".to_owned()))
+    let services: Vec<Service> = puzzles.iter().enumerate().map(service).collect();
+    let manifest_hash = hex::encode(&keccak256(format!("{puzzles:?}"))[..16]);
+    let workload = Workload { lease: LeaseId(slot), manifest_hash, services };
+    // An update would run the old containers beside the new ones.
+    let is_other =
+        |old: &ObservedLease| old.lease == workload.lease && old.manifest_hash != workload.manifest_hash;
+    if runtime.observe().await?.iter().any(is_other) {
+        runtime.remove(workload.lease).await?;
+    }
+    let addresses = LastAddresses::default();
+    runtime.apply(&workload, &addresses).await?;
+    let addresses = addresses.0.into_inner();
+    let found = workload.services.iter().map(|service| addresses.get(&service.name).copied().flatten());
+    let missing = || RuntimeError::Engine("the challenge's container has no address".to_owned());
+    found.collect::<Option<_>>().ok_or_else(missing)
+}
+
+/// A round is judged by its work, so it may use whole cores while nothing else needs them.
+fn limits(puzzle: &Puzzle) -> ServiceLimits {
+    let Puzzle { size, .. } = puzzle;
+    let cpu_millis = size.cores_tenths.max(1).saturating_mul(100);
+    ServiceLimits {
+        cpu_millis: if puzzle.is_in_rounds() {
+            cpu_millis.div_ceil(1_000).saturating_mul(1_000)
+        } else {
+            cpu_millis
+        },
+        memory_mib: size.memory_mib.saturating_add(puzzle.overhead_mib()),
+        ephemeral_mib: size.disk_mib.saturating_add(OWN_DISK),
+        ..ServiceLimits::default()
+    }
 }
 
 /// Removes the containers of all other slots than `except`, which a killed daemon may have left.
@@ -118,13 +153,13 @@ pub async fn remove_all(runtime: &dyn Runtime, except: Option<u64>) -> Result<()
     Ok(())
 }
 
-/// Remembers the address that the runtime gives the container.
+/// Remembers the address that the runtime gives each container.
 #[derive(Default)]
-struct LastAddress(Mutex<Option<IpAddr>>);
+struct LastAddresses(Mutex<HashMap<String, Option<IpAddr>>>);
 
 #[async_trait]
-impl EndpointUpdater for LastAddress {
-    async fn route(&self, _: LeaseId, _: &str, replicas: &[IpAddr], _: Duration) {
-        *self.0.lock() = replicas.last().copied();
+impl EndpointUpdater for LastAddresses {
+    async fn route(&self, _: LeaseId, service: &str, replicas: &[IpAddr], _: Duration) {
+        self.0.lock().insert(service.to_owned(), replicas.last().copied());
     }
 }

@@ -1,10 +1,10 @@
-//! Solves puzzles for the gateway of a light node, which checks that the machine has what it offers (SP-34). Each
-//! connection is one check: its first request asks to solve a puzzle, the next ones are questions about the solution.
+//! Solves puzzles for the gateway of a light node, which checks that the machine has what it offers (SP-34), or has it
+//! prove a part of its own task. Each connection is one check: its first request asks to solve a puzzle, the next ones are questions about the solution.
 //! The program in the challenge's container answers all of them.
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Error, Result, bail};
+use anyhow::{Context as _, Error, Result, bail, ensure};
 use iono_primitives::LeaseId;
 use iono_puzzle::{Puzzle, RUNNER_PORT, RunnerReply, RunnerRequest};
 use iono_puzzle_client::{Proof, ask_until_proven, solve};
@@ -16,14 +16,15 @@ use tokio::net::TcpStream;
 
 use super::ChallengeEngine;
 use super::container::{self, RunnerSource};
+use crate::challenge_room::Needs;
 use crate::node::HostNode;
 
 /// In place of a slot's number.
 const SLOT: u64 = 0;
 /// Time for solving a puzzle. Its size fits to it.
 pub const SOLVE_TIME: Duration = Duration::from_secs(300);
-/// The container is removed after this time at the latest.
-const MAX_TIME: Duration = Duration::from_secs(600);
+/// The container is removed after the time that the gateway names, within these bounds.
+const MAX_TIME: (Duration, Duration) = (Duration::from_secs(600), Duration::from_secs(3_600));
 /// For the first request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum length of the first request in bytes.
@@ -50,16 +51,23 @@ async fn answer(
     let mut request = Vec::new();
     let mut first = (&mut *gateway).take(MAX_REQUEST);
     tokio::time::timeout(REQUEST_TIMEOUT, first.read_until(b'\n', &mut request)).await??;
-    let Ok(RunnerRequest::Solve { solve: puzzle, .. }) = serde_json::from_slice(&request) else {
+    let Ok(RunnerRequest::Solve { solve: puzzle, seconds }) = serde_json::from_slice(&request) else {
         bail!("the first request has to ask for the solution of a puzzle");
     };
-    let room = node.challenge_room.try_take(&node.free_beside_leases(), &puzzle.size).map_err(Error::msg)?;
+    let needs = if puzzle.is_in_rounds() {
+        let offered = node.offer().cpu.next_multiple_of(1_000);
+        ensure!(u64::from(puzzle.size.cores_tenths) * 100 <= offered, "this machine offers fewer cores");
+        Needs::parts(vec![(None, puzzle.size)])
+    } else {
+        Needs::whole(&puzzle.size)
+    };
+    let room = node.challenge_room.try_take(&node.free_beside_leases(), &needs).map_err(Error::msg)?;
     let room = room.context("another check is not over yet")?;
     let (runtime, source) = (engine.open().await?, RunnerSource::find(&node.config())?);
     // A killed daemon may have left one.
     container::remove_all(&*runtime, None).await?;
     let solve = async {
-        let address = container::start(&*runtime, &source, SLOT, &puzzle.size).await?;
+        let address = container::start_one(&*runtime, &source, SLOT, puzzle).await?;
         let mut runner = TcpStream::connect((address, RUNNER_PORT)).await?;
         runner.write_all(&request).await?;
         copy_bidirectional(gateway, &mut runner).await?;
@@ -68,7 +76,7 @@ async fn answer(
     let solved = tokio::select! {
         solved = solve => solved,
         () = room.needed() => Err(Error::msg("a lease needs the resources")),
-        () = tokio::time::sleep(MAX_TIME) => Err(Error::msg("the gateway took too long")),
+        () = tokio::time::sleep(Duration::from_secs(seconds.into()).clamp(MAX_TIME.0, MAX_TIME.1)) => Err(Error::msg("the gateway took too long")),
     };
     runtime.remove(LeaseId(SLOT)).await?;
     solved

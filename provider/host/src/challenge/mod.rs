@@ -8,6 +8,7 @@
 //! 2. `service` accepts the secrets of operators with a seat, and stores them (`slot`, [`record`]).
 //! 3. `work` takes the asked room from what is free ([`HostNode::challenge_room`]), starts a [`container`] of that
 //!    size, and has the program in it solve the puzzle. A lease that needs the room ends the challenge.
+//!    A provider with a speed splits its task among its machines and [`light_nodes`] (`parts`, `round`).
 //! 4. The operators ask about the solution. The hot key signs each answer.
 //!
 //! [`trial`] runs a challenge without operators, and [`gateway_check`] one for the gateway of a light node.
@@ -17,7 +18,11 @@ mod backfill;
 pub mod container;
 mod follow;
 pub mod gateway_check;
+pub mod light_nodes;
+mod part_checks;
+mod parts;
 pub mod record;
+mod round;
 mod service;
 mod slot;
 pub mod trial;
@@ -36,11 +41,13 @@ use iono_runtime::Runtime;
 use iono_slots::{Deployment, now};
 use iono_store::SharedStore;
 use parking_lot::RwLock;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::HostNode;
 use backfill::BackfillPriority;
 use follow::ChainFollower;
+use light_nodes::LightNodeSolvers;
 use record::{ChallengeReport, latest};
 use slot::ActiveSlot;
 
@@ -63,6 +70,9 @@ pub trait ChallengeEngine: Send + Sync {
 pub struct Challenges {
     node: Arc<HostNode>,
     engine: Arc<dyn ChallengeEngine>,
+    light_nodes: Option<Arc<dyn LightNodeSolvers>>,
+    /// The speed that the last round suggests to register.
+    speed: watch::Sender<Option<u32>>,
     /// Signs the answers.
     hot_key: PrivateKeySigner,
     /// What the chain says about challenges, and this provider's records of them. It can be lost.
@@ -82,6 +92,7 @@ impl Challenges {
     pub async fn open(
         node: &Arc<HostNode>,
         engine: Arc<dyn ChallengeEngine>,
+        light_nodes: Option<Arc<dyn LightNodeSolvers>>,
         hot_key: PrivateKeySigner,
         token: CancellationToken,
     ) -> Result<Option<Arc<Self>>> {
@@ -94,6 +105,8 @@ impl Challenges {
         Ok(Some(Arc::new(Self {
             node: Arc::clone(node),
             engine,
+            light_nodes,
+            speed: watch::Sender::default(),
             hot_key,
             store,
             deployment: OnceLock::new(),
@@ -145,6 +158,12 @@ impl Challenges {
     pub async fn latest(&self) -> Result<Vec<ChallengeReport>> {
         let Some(deployment) = self.deployment.get() else { return Ok(Vec::new()) };
         Ok(latest(&self.store, &deployment.slots).await?)
+    }
+
+    /// Changes whenever a round shows that another speed should be registered.
+    #[must_use]
+    pub fn measured_speed(&self) -> watch::Receiver<Option<u32>> {
+        self.speed.subscribe()
     }
 
     fn current(&self) -> Option<Arc<ActiveSlot>> {

@@ -29,6 +29,9 @@ pub(super) struct Record {
     pub(super) commitment: Option<Commitment>,
     /// Number of answers to operators.
     pub(super) answers: u32,
+    /// Unix time at which the plan was first known.
+    #[serde(default)]
+    pub(super) planned_at: u64,
 }
 
 impl Record {
@@ -55,6 +58,7 @@ impl Record {
                 reason: None,
                 commitment: None,
                 answers: 0,
+                planned_at: iono_slots::now(),
             },
         })
     }

@@ -6,8 +6,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use alloy::primitives::{B256, Bytes, keccak256};
 use async_trait::async_trait;
 use iono_lease_api::{
-    ApiError, ChallengeService, ChallengeStatus, Heartbeat, HeartbeatRequest, SecretReceipt, SignedAnswer,
+    ApiError, ChallengeService, ChallengeStatus, Heartbeat, HeartbeatRequest, OpenRound, PartProof,
+    SecretReceipt, SignedAnswer,
 };
+use iono_puzzle_client::{Progress, RoundAnswer, RoundError};
 use iono_slots::{Deployment, now};
 
 use super::Challenges;
@@ -46,6 +48,17 @@ impl Challenges {
         let signed = self.sign(self.deployment()?, slot, operator, nonce, content);
         signed.map_err(|error| ApiError::internal(&error))
     }
+
+    fn signed(
+        &self,
+        slot: u64,
+        operator: u32,
+        nonce: B256,
+        answer: &RoundAnswer,
+    ) -> Result<SignedAnswer, ApiError> {
+        let signature = self.receipt(slot, operator, nonce, keccak256(&answer.claims))?;
+        Ok(SignedAnswer { answer: answer.claims.clone(), signature })
+    }
 }
 
 #[async_trait]
@@ -79,7 +92,7 @@ impl ChallengeService for Challenges {
     async fn answer(&self, slot: u64, operator: u32, nonce: B256) -> Result<SignedAnswer, ApiError> {
         let current = self.planned_slot(slot)?;
         current.assignment.check_seat(operator)?;
-        let solver = current.solver().await?;
+        let (solver, _permit) = (current.solver().await?, current.admit_question(operator)?);
         let answer = async {
             iono_puzzle_client::answer(&mut iono_puzzle_client::connect(solver).await?, nonce.0).await
         };
@@ -93,4 +106,60 @@ impl ChallengeService for Challenges {
     async fn check_seat(&self, slot: u64, operator: u32) -> Result<(), ApiError> {
         self.planned_slot(slot)?.assignment.check_seat(operator)
     }
+
+    async fn authenticate(&self, slot: u64, operator: u32, signature: Option<&[u8]>) -> Result<(), ApiError> {
+        let (current, domain) = (self.planned_slot(slot)?, self.deployment()?.domain);
+        let signature = signature.map(<[u8]>::to_vec);
+        let check = move || current.assignment.check_signature(&domain, operator, signature.as_deref());
+        tokio::task::spawn_blocking(check).await.map_err(|error| ApiError::internal(&error))?
+    }
+
+    async fn join_round(&self, slot: u64, operator: u32) -> Result<OpenRound, ApiError> {
+        let current = self.planned_slot(slot)?;
+        current
+            .assignment
+            .terms()
+            .ok_or_else(|| ApiError::not_found("this task has no rounds", "ask for answers"))?;
+        current.check_ready().await?;
+        let (round, parts) = current.rounds.join(operator).await.map_err(refusal)?;
+        Ok(OpenRound { round, parts })
+    }
+
+    async fn ask_round(
+        &self,
+        slot: u64,
+        operator: u32,
+        round: u32,
+        nonce: B256,
+    ) -> Result<SignedAnswer, ApiError> {
+        let walks = self.planned_slot(slot)?.rounds.ask(round, operator, nonce.0).await.map_err(refusal)?;
+        self.signed(slot, operator, nonce, &walks)
+    }
+
+    async fn round_work(&self, slot: u64, operator: u32, round: u32) -> Result<SignedAnswer, ApiError> {
+        let current = self.planned_slot(slot)?;
+        let Progress { nonces, work, .. } =
+            current.rounds.finished(round, operator).await.map_err(refusal)?;
+        let (nonce, work) = nonces.get(&operator).zip(work).ok_or(refusal(RoundError::Missed))?;
+        current.answered().await;
+        self.signed(slot, operator, nonce.into(), &work)
+    }
+
+    async fn part_proof(
+        &self,
+        slot: u64,
+        operator: u32,
+        round: u32,
+        part: usize,
+    ) -> Result<PartProof, ApiError> {
+        let current = self.planned_slot(slot)?;
+        let progress = current.rounds.finished(round, operator).await.map_err(refusal)?;
+        let solution = current.solution.read().clone().ok_or(refusal(RoundError::Missed))?;
+        solution.checked_proofs(round, &progress, part).await.ok_or(refusal(RoundError::Missed))
+    }
+}
+
+fn refusal(error: RoundError) -> ApiError {
+    let code = if error == RoundError::TooMany { "too_many_rounds" } else { "missed_round" };
+    ApiError::conflict(code, error.to_string(), "join the next round, and send the nonce as soon as it opens")
 }

@@ -1,10 +1,14 @@
 //! The present slot: accepted secrets, and progress of the challenge.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use alloy::primitives::B256;
+use iono_challenge::SlotTimes;
 use iono_lease_api::{ApiError, ChallengeState, ChallengeStatus, ErrorBody};
+use iono_net::{Counts, Permit};
 use iono_puzzle::{Commitment, Puzzle};
+use iono_puzzle_client::Rounds;
 use iono_slots::{now, sleep_until};
 use iono_store::{SharedStore, StoreError};
 use iono_telemetry::fail_point;
@@ -13,11 +17,19 @@ use tokio::sync::{Mutex, Notify};
 use tokio_util::sync::CancellationToken;
 
 use super::assignment::Assignment;
+use super::part_checks::PartChecks;
 use super::record::Record;
+
+/// Questions of one operator at the same time. With 61 operators they are fewer than the container's connections.
+const OPEN_QUESTIONS: usize = 3;
 
 /// A slot in which this provider is checked.
 pub(super) struct ActiveSlot {
     pub(super) assignment: Assignment,
+    pub(super) times: SlotTimes,
+    pub(super) rounds: Rounds,
+    /// The parts in which its task is solved at present.
+    pub(super) solution: RwLock<Option<Arc<PartChecks>>>,
     /// Cancelled when the next slot begins, or when a re-org changes the plan.
     pub(super) token: CancellationToken,
     store: SharedStore,
@@ -26,6 +38,8 @@ pub(super) struct ActiveSlot {
     secret_came: Notify,
     /// Address of the container that has the solution.
     solver: RwLock<Option<IpAddr>>,
+    /// Questions of each operator that the container works on.
+    questions: Counts<u32>,
 }
 
 impl ActiveSlot {
@@ -40,6 +54,10 @@ impl ActiveSlot {
             None => None,
         };
         Ok(Self {
+            times: assignment.times(record.as_ref().map_or(0, |record| record.planned_at)),
+            rounds: Rounds::default(),
+            solution: RwLock::default(),
+            questions: Counts::default(),
             assignment,
             token,
             store,
@@ -81,7 +99,7 @@ impl ActiveSlot {
             }
             tokio::select! {
                 () = self.secret_came.notified() => {}
-                () = sleep_until(self.assignment.times.secrets_until), if !is_late => is_late = true,
+                () = sleep_until(self.times.secrets_until), if !is_late => is_late = true,
             }
         }
     }
@@ -117,6 +135,30 @@ impl ActiveSlot {
         self.change(|record| (record.state, record.reason) = (ChallengeState::Failed, Some(reason))).await;
     }
 
+    /// Notes that all parts are solved.
+    pub(super) async fn solved_in_parts(&self, solution: Arc<PartChecks>) {
+        *self.solution.write() = Some(solution);
+        self.change(|record| (record.state, record.reason) = (ChallengeState::Ready, None)).await;
+    }
+
+    /// Notes why the task has to be split again.
+    pub(super) async fn interrupted(&self, reason: ErrorBody) {
+        self.change(|record| (record.state, record.reason) = (ChallengeState::Working, Some(reason))).await;
+    }
+
+    /// When the containers are removed: all operators have asked by then.
+    pub(super) fn work_ends_at(&self) -> u64 {
+        (self.times.last_question() + self.times.turn).min(self.times.end)
+    }
+
+    /// Counts a question of an operator until the permit is dropped, so that nobody can use up the container's connections.
+    pub(super) fn admit_question(&self, operator: u32) -> Result<Permit<u32>, ApiError> {
+        let busy = || {
+            ApiError::unavailable("too_many_questions", "this operator's last questions are still open", 5)
+        };
+        self.questions.acquire(operator, OPEN_QUESTIONS).ok_or_else(busy)
+    }
+
     /// Counts an answer to an operator.
     pub(super) async fn answered(&self) {
         self.change(|record| record.answers += 1).await;
@@ -140,15 +182,24 @@ impl ActiveSlot {
     /// # Errors
     /// 409 with the reason when there is none.
     pub(super) async fn solver(&self) -> Result<IpAddr, ApiError> {
-        if let Some(reason) = self.record.lock().await.as_ref().and_then(|record| record.reason.clone()) {
+        self.check_ready().await?;
+        self.solver.read().ok_or_else(unsolved)
+    }
+
+    /// Checks that questions can be answered now.
+    ///
+    /// # Errors
+    /// 409 with the reason.
+    pub(super) async fn check_ready(&self) -> Result<(), ApiError> {
+        let ChallengeStatus { state, reason, .. } = self.status().await?;
+        if let Some(reason) = reason {
             return Err(ApiError::because(reason));
         }
-        if now() >= self.assignment.work_ends_at() {
+        if now() >= self.work_ends_at() {
             let message = format!("the time for questions in slot {} is over", self.assignment.slot);
             return Err(ApiError::conflict("too_late", message, "ask earlier in the next slot"));
         }
-        let unsolved = || ApiError::conflict("not_solved", "the puzzle is not solved yet", "ask again later");
-        self.solver.read().ok_or_else(unsolved)
+        if state == ChallengeState::Ready { Ok(()) } else { Err(unsolved()) }
     }
 
     /// The challenge as operators see it.
@@ -162,6 +213,10 @@ impl ActiveSlot {
         let message = format!("this provider is not challenged in slot {}", self.assignment.slot);
         ApiError::not_found(message, "it answers heartbeats")
     }
+}
+
+fn unsolved() -> ApiError {
+    ApiError::conflict("not_solved", "the puzzle is not solved yet", "ask again later")
 }
 
 #[cfg(test)]
@@ -203,6 +258,14 @@ mod tests {
         again.put_secret(1, secret(1)).await.unwrap();
         assert_eq!(again.status().await.unwrap().state, ChallengeState::Working);
         assert_eq!(again.puzzle().await, puzzle);
+    }
+
+    #[tokio::test]
+    async fn nobody_can_use_up_the_questions_of_other_seats() {
+        let slot = open(&store().await).await;
+        let open: Vec<_> = (0..9).filter_map(|_| slot.admit_question(1).ok()).collect();
+        assert_eq!(open.len(), OPEN_QUESTIONS);
+        assert!(slot.admit_question(2).is_ok());
     }
 
     #[tokio::test]

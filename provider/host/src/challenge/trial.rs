@@ -1,19 +1,23 @@
 //! A challenge without operators and without consequences, by which a provider's owner sees what the machine
 //! proves.
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result, ensure};
+use futures::future::try_join_all;
+use iono_challenge::{part_puzzle, split};
 use iono_primitives::LeaseId;
-use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
-use iono_puzzle_client::{Proof, ask_until_proven, connect};
+use iono_puzzle::{Commitment, Findings, MIN_SPEED, Pace, Puzzle, QUESTIONS, Round, Size, resource, verify};
+use iono_puzzle_client::{answer_round, connect};
 use iono_runtime::Runtime;
 use serde::{Deserialize, Serialize};
 
 use super::ChallengeEngine;
 use super::container::{self, RunnerSource};
 use crate::capacity::FreeCapacity;
+use crate::challenge_room::Needs;
 use crate::config::Config;
 use crate::node::HostNode;
 
@@ -21,6 +25,8 @@ use crate::node::HostNode;
 const SLOT: u64 = 0;
 /// Time for solving the puzzle.
 const TIME: Duration = Duration::from_secs(300);
+/// Milliseconds of work for an answer.
+const WORK_MS: u32 = 3_000;
 /// MiB of disk at most, as in real challenges.
 const MAX_DISK: u64 = 4_096;
 
@@ -39,8 +45,14 @@ pub struct TrialReport {
     pub solved_ms: u64,
     /// Milliseconds until the last question was answered.
     pub answered_ms: u64,
-    /// How much the machine did for the answer.
+    /// How much the machines did for the answer.
     pub findings: Findings,
+    /// Number of containers among which the task was split.
+    #[serde(default)]
+    pub parts: usize,
+    /// Tasks in a second of processor time.
+    #[serde(default)]
+    pub measured_speed: u32,
 }
 
 /// Runs a trial of a part of what leases leave free. A lease or a challenge that needs the room ends it.
@@ -53,24 +65,33 @@ pub async fn run_beside_leases(
     percent: u8,
 ) -> Result<TrialReport> {
     let free = node.free_beside_leases();
-    let size = part_of(&free, percent);
-    let room = node.challenge_room.try_take(&free, &size).map_err(anyhow::Error::msg)?;
+    let size = part_of(&free, percent).in_rounds_within(TIME);
+    let parts = parts_of(size, &free.machines())?;
+    let needs = Needs::parts(parts.iter().map(|(machine, puzzle)| (machine.clone(), puzzle.size)).collect());
+    let room = node.challenge_room.try_take(&free, &needs).map_err(anyhow::Error::msg)?;
     let room = room.context("this provider works on a challenge at present; try again later")?;
     let (runtime, config) = (engine.open().await?, node.config());
     let shown = tokio::select! {
-        shown = solve(&config, &*runtime, size) => shown,
+        shown = solve(&config, &*runtime, size, &parts) => shown,
         () = room.needed() => Err(anyhow::anyhow!("a lease or a challenge needs the resources; try again later")),
     };
     runtime.remove(LeaseId(SLOT)).await?;
     shown
 }
 
-/// Runs a trial without regard for leases, for a provider whose daemon does not run.
+/// Runs a trial without regard for leases, for a provider whose daemon does not run. `machines` is what is free on
+/// each.
 ///
 /// # Errors
 /// What failed, and what to do.
-pub async fn run(config: &Config, runtime: &dyn Runtime, size: Size) -> Result<TrialReport> {
-    let shown = solve(config, runtime, size).await;
+pub async fn run(
+    config: &Config,
+    runtime: &dyn Runtime,
+    size: Size,
+    machines: &[(Option<String>, Size)],
+) -> Result<TrialReport> {
+    let size = size.in_rounds_within(TIME);
+    let shown = solve(config, runtime, size, &parts_of(size, machines)?).await;
     runtime.remove(LeaseId(SLOT)).await?;
     shown
 }
@@ -88,19 +109,57 @@ pub fn part_of(free: &FreeCapacity, percent: u8) -> Size {
     size.within(TIME)
 }
 
-async fn solve(config: &Config, runtime: &dyn Runtime, size: Size) -> Result<TrialReport> {
+fn parts_of(size: Size, machines: &[(Option<String>, Size)]) -> Result<Vec<(Option<String>, Puzzle)>> {
     ensure!(size.memory_mib > 0, "no memory is free: leases use all that is offered");
-    let source = RunnerSource::find(config)?;
-    let started = Instant::now();
-    let address = container::start(runtime, &source, SLOT, &size).await?;
-    let started_ms = millis(started.elapsed());
-    let puzzle = Puzzle { version: VERSION, seed: B256::random().0, size };
-    let solving = Instant::now();
-    let mut runner = connect(address).await?;
-    let commitment = iono_puzzle_client::solve(&mut runner, puzzle, TIME).await?;
+    let free: Vec<Size> = machines.iter().map(|(_, free)| *free).collect();
+    let too_little =
+        |lacking| anyhow::anyhow!("too little is free of: {}", resource::names(lacking).join(", "));
+    let (parts, seed) = (split(size, &free, u32::MAX).map_err(too_little)?, B256::random());
+    let puzzle = |(part, (machine, size)): (usize, (usize, Size))| {
+        (machines[machine].0.clone(), part_puzzle(seed, part, size))
+    };
+    Ok(parts.into_iter().enumerate().map(puzzle).collect())
+}
+
+async fn solve(
+    config: &Config,
+    runtime: &dyn Runtime,
+    size: Size,
+    parts: &[(Option<String>, Puzzle)],
+) -> Result<TrialReport> {
+    let (source, started) = (RunnerSource::find(config)?, Instant::now());
+    let addresses = container::start(runtime, &source, SLOT, parts).await?;
+    let (started_ms, solving) = (millis(started.elapsed()), Instant::now());
+    let solve = async |address, puzzle| {
+        let commitment = iono_puzzle_client::solve(&mut connect(address).await?, puzzle, TIME).await?;
+        anyhow::Ok((address, puzzle, commitment))
+    };
+    let solved: Vec<_> =
+        addresses.into_iter().zip(parts).map(|(address, (_, puzzle))| solve(address, *puzzle)).collect();
+    let solved = try_join_all(solved).await?;
     let solved_ms = millis(solving.elapsed());
-    let Proof { findings, missing, response } =
-        ask_until_proven(&mut runner, puzzle, &commitment, Duration::ZERO).await?;
+    let pace = Pace { speed: config.runtime.challenge_speed.unwrap_or(MIN_SPEED), work_ms: WORK_MS };
+    let mut questions = 0;
+    let (found, missing, response) = loop {
+        let (found, response) = ask(&solved, pace).await?;
+        let done: Vec<_> = found.iter().map(|part| (part.size, part.done())).collect();
+        let missing = pace.missing(size, &done, response);
+        questions += 1;
+        if missing == 0 || questions == QUESTIONS {
+            break (found, missing, response);
+        }
+    };
+    let sum = |of: fn(&Findings) -> u64| found.iter().map(of).sum::<u64>();
+    let (tasks, busy_ms) = (sum(|part| part.tasks), sum(|part| part.busy_ms.into()));
+    let findings = Findings {
+        size,
+        busy_ms: busy_ms as u32,
+        min_busy_ms: 0,
+        tasks,
+        steps: sum(|part| part.steps),
+        blocks: sum(|part| part.blocks),
+        write_speed: found.iter().map(|part| part.write_speed).max().unwrap_or(0),
+    };
     let names = |bits| resource::names(bits).into_iter().map(str::to_owned).collect();
     Ok(TrialReport {
         size,
@@ -110,7 +169,28 @@ async fn solve(config: &Config, runtime: &dyn Runtime, size: Size) -> Result<Tri
         solved_ms,
         answered_ms: millis(response),
         findings,
+        parts: parts.len(),
+        measured_speed: (tasks * 1_000 / busy_ms.max(1)) as u32,
     })
+}
+
+/// Asks all parts together. Returns what each has proven, and the time until the last answer.
+async fn ask(solved: &[(IpAddr, Puzzle, Commitment)], pace: Pace) -> Result<(Vec<Findings>, Duration)> {
+    let (nonce, asked) = (B256::random().0, Instant::now());
+    let answer = async |address| {
+        answer_round(&mut connect(address).await?, Round { nonces: vec![nonce], pace, is_short_walk: false })
+            .await
+    };
+    let answers: Vec<_> = solved.iter().map(|(address, ..)| answer(*address)).collect();
+    let answers = try_join_all(answers).await?;
+    let (response, solved) = (asked.elapsed(), solved.to_vec());
+    let verify_all = move || {
+        let parts = solved.iter().zip(&answers);
+        parts
+            .map(|((_, puzzle, commitment), answer)| verify(puzzle, commitment, nonce, answer))
+            .collect::<Result<_, _>>()
+    };
+    Ok((tokio::task::spawn_blocking(verify_all).await??, response))
 }
 
 fn millis(time: Duration) -> u64 {

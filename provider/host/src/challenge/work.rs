@@ -14,6 +14,7 @@ use iono_telemetry::fail_point;
 use super::Challenges;
 use super::container::{self, RunnerSource};
 use super::slot::ActiveSlot;
+use crate::challenge_room::Needs;
 
 /// Wait before the offered capacity is looked at again.
 const CAPACITY_RETRY: Duration = Duration::from_secs(1);
@@ -24,9 +25,12 @@ impl Challenges {
     /// Works on the challenge of a slot until all operators have asked about the solution. When the daemon ends
     /// meanwhile, the container stays, and the next start continues with it.
     pub(super) async fn work(self: Arc<Self>, slot: Arc<ActiveSlot>) {
-        let (number, end) = (slot.assignment.slot, slot.assignment.work_ends_at());
+        let (number, end) = (slot.assignment.slot, slot.work_ends_at());
         if now() >= end {
             return self.remove_leftovers(None).await;
+        }
+        if let Some(terms) = slot.assignment.terms() {
+            return self.work_in_parts(&slot, terms).await;
         }
         let prepare = async {
             let puzzle = slot.puzzle().await;
@@ -35,7 +39,7 @@ impl Challenges {
                 tokio::time::sleep(CAPACITY_RETRY).await;
             }
             let free = self.node.free_beside_leases();
-            (puzzle, self.node.challenge_room.take(&free, &puzzle.size).await)
+            (puzzle, self.node.challenge_room.take(&free, &Needs::whole(&puzzle.size)).await)
         };
         let (puzzle, room) = tokio::select! {
             prepared = prepare => prepared,
@@ -71,12 +75,12 @@ impl Challenges {
             Ok(source) => source,
             Err(error) => return fail(slot, "no_runner", format!("{error:#}")).await,
         };
-        let address = match container::start(runtime, &source, number, &puzzle.size).await {
+        let address = match container::start_one(runtime, &source, number, puzzle).await {
             Ok(address) => address,
             Err(error) => return fail(slot, "engine", error.to_string()).await,
         };
         fail_point("host.challenge.started");
-        let left = slot.assignment.work_ends_at().saturating_sub(now());
+        let left = slot.work_ends_at().saturating_sub(now());
         let solved = async { solve(&mut connect(address).await?, puzzle, Duration::from_secs(left)).await };
         match solved.await {
             Ok(commitment) => slot.solved(address, commitment).await,
@@ -101,14 +105,14 @@ impl Challenges {
     }
 }
 
-async fn fail(slot: &ActiveSlot, code: &'static str, message: String) {
+pub(super) async fn fail(slot: &ActiveSlot, code: &'static str, message: String) {
     metrics::counter!("iono_host_challenges_total", "result" => code).increment(1);
     tracing::warn!(slot = slot.assignment.slot, code, message, "there is no solution for a challenge");
     slot.failed(ErrorBody { code: code.into(), message, hint: String::new() }).await;
 }
 
 /// Removes the container of a slot, however often that fails.
-async fn remove(runtime: &dyn Runtime, slot: u64) {
+pub(super) async fn remove(runtime: &dyn Runtime, slot: u64) {
     fail_point("host.challenge.before_removal");
     while let Err(error) = runtime.remove(LeaseId(slot)).await {
         tracing::warn!(slot, %error, "the challenge's container cannot be removed yet; trying again");

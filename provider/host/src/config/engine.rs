@@ -57,6 +57,9 @@ pub struct Runtime {
     /// need none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gpu_check_image: Option<String>,
+    /// Tasks a second and core to register as this provider's speed; without it, the speed follows its challenges.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub challenge_speed: Option<u32>,
     /// Settings of the Kubernetes engine.
     pub kubernetes: Kubernetes,
 }
@@ -150,6 +153,7 @@ impl Default for Runtime {
             disk_floor: Mebibytes(2_048),
             challenge_runner: None,
             gpu_check_image: None,
+            challenge_speed: None,
             engine: Engine::Docker,
             kubernetes: Kubernetes::default(),
         }

@@ -36,7 +36,7 @@ async fn run_without_daemon(config: &Config, percent: u8) -> Result<TrialReport>
     let stopped = stopped.ok_or_else(|| anyhow::anyhow!("the daemon is starting; try again"))?;
     let offer = machine::inspect_capacity(config).await?.offer;
     let free = free_beside_leases(&offer, &stopped.book, HostId::provider(stopped.me));
-    trial::run(config, &*stopped.challenges, trial::part_of(&free, percent)).await
+    trial::run(config, &*stopped.challenges, trial::part_of(&free, percent), &free.machines()).await
 }
 
 fn as_text(report: &TrialReport) -> String {
@@ -46,7 +46,8 @@ fn as_text(report: &TrialReport) -> String {
     format!(
         "asked for {cores} cores, {} MiB of memory and {} MiB of disk\nproven: {}\n\
          started in {:.1} s, solved in {:.1} s, answered in {:.1} s\n\
-         work for the answer: {} tasks, {} reads of memory, {} reads of the disk, which writes {} MiB/s",
+         work for the answer: {} tasks, {} reads of memory, {} reads of the disk, which writes {} MiB/s\n\
+         speed: {} tasks a second and core, in {} containers",
         size.memory_mib,
         size.disk_mib,
         proven.join(", "),
@@ -57,5 +58,7 @@ fn as_text(report: &TrialReport) -> String {
         findings.steps,
         findings.blocks,
         findings.write_speed,
+        report.measured_speed,
+        report.parts,
     )
 }

@@ -1,20 +1,26 @@
 //! Checks that light nodes have what they offer (SP-34). Each solves puzzles like those of Slark operators: soon after it
-//! has connected for the first time, and then again and again. The ranking prefers those that pass.
+//! has connected for the first time, and then again and again. The ranking prefers those that pass. They also
+//! prove their part of this provider's challenges.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use async_trait::async_trait;
 use iono_host::capacity::FreeCapacity;
 use iono_host::challenge::gateway_check::{self, SOLVE_TIME};
+use iono_host::challenge::light_nodes::LightNodeSolvers;
 use iono_host::challenge::trial::part_of;
+use iono_host::challenge_room::largest_task;
 use iono_host::subnet::{CHECKS, LightNodeOffer};
 use iono_identity::Pin;
 use iono_primitives::LightNodeId;
 use iono_puzzle::{Puzzle, Size, VERSION, resource};
 use iono_tunnel::wire::{Open, Purpose};
+use tokio::io::DuplexStream;
 
 use super::Gateway;
+use super::member::Member;
 
 /// How often light nodes that are due are looked for.
 const POLL: Duration = Duration::from_millis(500);
@@ -76,11 +82,37 @@ impl Gateway {
     }
 
     async fn missing(&self, pin: Pin, size: Size) -> Result<u8> {
-        let session = self.tunnel.session(pin).context("it has disconnected")?;
-        let visitor = self.tunnel.address();
-        let open = Open { purpose: Purpose::Tcp, service: CHECKS.to_owned(), visitor };
         let puzzle = Puzzle { version: VERSION, seed: rand::random(), size };
-        Ok(gateway_check::check(session.connect(&open).await?, puzzle).await?.missing)
+        Ok(gateway_check::check(self.connect_to_checks(pin).await?, puzzle).await?.missing)
+    }
+
+    async fn connect_to_checks(&self, pin: Pin) -> Result<DuplexStream> {
+        let session = self.tunnel.session(pin).context("it has disconnected")?;
+        let open = Open { purpose: Purpose::Tcp, service: CHECKS.to_owned(), visitor: self.tunnel.address() };
+        Ok(session.connect(&open).await?)
+    }
+}
+
+#[async_trait]
+impl LightNodeSolvers for Gateway {
+    fn free(&self) -> Vec<(LightNodeId, Size)> {
+        let free = |(light_node, member): (&LightNodeId, &Member)| {
+            let LightNodeOffer { cpu, memory, storage, ref unavailable, .. } = member.offer;
+            let is_usable = member.lost_since.is_none() && unavailable.is_none();
+            is_usable.then(|| (*light_node, largest_task(cpu, memory, storage)))
+        };
+        let mut free: Vec<_> = self.members().iter().filter_map(free).collect();
+        free.sort_by_key(|(light_node, _)| *light_node);
+        free
+    }
+
+    async fn connect(&self, light_node: LightNodeId) -> Result<DuplexStream> {
+        let pin = self.members().get(&light_node).map(|member| member.pin);
+        self.connect_to_checks(pin.context("it has disconnected")?).await
+    }
+
+    fn note_failure(&self, light_node: LightNodeId) {
+        self.update_member(light_node, |member| member.history.failed += 1);
     }
 }
 

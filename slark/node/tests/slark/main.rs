@@ -6,6 +6,7 @@ mod drand;
 mod install;
 mod keepers;
 mod kills;
+mod rounds;
 mod slots;
 mod support;
 mod upkeep;

@@ -2,6 +2,7 @@
 
 pub(crate) mod peer;
 pub(crate) mod provider;
+pub(crate) mod rounds;
 pub(crate) mod slot;
 
 use std::collections::BTreeSet;
@@ -197,7 +198,8 @@ pub(crate) async fn plan(net: &Devnet, deployment: &Deployment, slot: u64) -> Op
     let head = chain.get_block_number().await.ok()?;
     let first = first_block_since(chain, slots.start(slot), 0, head).await.ok()??;
     let seed = read_seed(chain, deployment.randomness, first).await.ok()?;
-    let contracts = vec![deployment.registry, deployment.domain.manager, net.book.provider_registry];
+    let contracts = [deployment.registry, deployment.domain.manager, net.book.provider_registry];
+    let contracts: Vec<_> = contracts.into_iter().chain(net.book.challenge_rules).collect();
     let filter = Filter::new().address(contracts).from_block(0).to_block(first - 1);
     let mut network = Network::default();
     for log in chain.get_logs(&filter).await.ok()? {

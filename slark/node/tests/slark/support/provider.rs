@@ -11,13 +11,16 @@ use alloy::primitives::{B256, Bytes, keccak256};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 use async_trait::async_trait;
-use iono_challenge::{Domain, SlotPlan, Target, Task, puzzle_seed};
+use iono_bindings::IChallengeRules;
+use iono_challenge::{Domain, MIN_SPEED, SlotPlan, Target, Task, puzzle_seed};
 use iono_lease_api::*;
 use iono_primitives::{ProviderId, Resources};
 use iono_puzzle::{Puzzle, Solver, VERSION};
+use iono_puzzle_client::RoundError;
 use iono_testkit::{ProviderSetup, free_port};
 use tokio::sync::Mutex;
 
+use super::rounds::{Conduct, RoundSolver};
 use super::{Market, plan};
 
 /// What a provider does.
@@ -29,6 +32,8 @@ pub(crate) enum Behaviour {
     Failing,
     /// Nothing listens at its endpoint.
     Silent,
+    /// It has a speed, and answers rounds.
+    InRounds(Conduct),
 }
 
 /// A registered provider.
@@ -53,6 +58,7 @@ struct Slot {
     pin: B256,
     secrets: BTreeMap<u32, B256>,
     solver: Arc<OnceLock<Solver>>,
+    rounds: Option<Arc<RoundSolver>>,
 }
 
 impl TestProvider {
@@ -74,7 +80,14 @@ impl TestProvider {
             // The busiest machine can prove that it has a tenth of a core.
             setup.capacity = Resources { cpu: 100, memory: 64, storage: 64, ..Resources::default() };
         }
+        if let Behaviour::InRounds(conduct) = behaviour {
+            setup.capacity.cpu = conduct.millicores();
+        }
         let id = market.net.provider(&setup).await.unwrap();
+        if let Behaviour::InRounds(_) = behaviour {
+            let call = IChallengeRules::registerSpeedCall { provider: id.into(), speed: MIN_SPEED };
+            market.net.send(&hot, market.net.book.challenge_rules.unwrap(), call).await.unwrap();
+        }
         challenged.id.set(id).unwrap();
         Self { id, hot, _server: server }
     }
@@ -96,11 +109,15 @@ impl Challenged {
         if slot.as_ref().is_none_or(|slot| slot.plan.slot != number) {
             let (plan, network) = plan(&market.net, &market.deployment, number).await.ok_or_else(unknown)?;
             let pin = network.provider(*id).ok_or_else(unknown)?.pin;
-            *slot = Some(Slot { plan, pin, secrets: BTreeMap::new(), solver: Arc::default() });
+            *slot = Some(Slot { plan, pin, secrets: BTreeMap::new(), solver: Arc::default(), rounds: None });
         }
         let slot = slot.as_mut().unwrap();
         let target = slot.plan.targets.get(id).ok_or_else(unknown)?.clone();
         act(slot, &target)
+    }
+
+    async fn rounds(&self, slot: u64) -> Result<Arc<RoundSolver>, ApiError> {
+        self.with(slot, |slot, _| slot.rounds.clone().ok_or(missed(RoundError::Missed))).await
     }
 
     fn sign(&self, slot: u64, operator: u32, nonce: B256, content: B256) -> Bytes {
@@ -145,6 +162,12 @@ impl ChallengeService for Challenged {
             {
                 slot.solve(*self.id.get().unwrap(), task);
             }
+            if let Behaviour::InRounds(conduct) = self.behaviour
+                && let Some((task, terms)) = target.task.zip(target.terms).filter(|_| is_new)
+            {
+                let seed = puzzle_seed(slot.plan.seed, *self.id.get().unwrap(), slot.pin, &slot.secrets);
+                slot.rounds = Some(RoundSolver::start(conduct, seed, task.size, terms));
+            }
             Ok(SecretReceipt { accepted: true })
         })
         .await
@@ -155,6 +178,7 @@ impl ChallengeService for Challenged {
             let commitment = slot.solver.get().map(|solver| solver.commitment().clone());
             let state = match (self.behaviour, &commitment) {
                 (Behaviour::Failing, _) => ChallengeState::Failed,
+                (Behaviour::InRounds(_), _) => ChallengeState::Ready,
                 (_, Some(_)) => ChallengeState::Ready,
                 (_, None) => ChallengeState::Working,
             };
@@ -177,4 +201,53 @@ impl ChallengeService for Challenged {
     async fn check_seat(&self, slot: u64, _: u32) -> Result<(), ApiError> {
         self.with(slot, |_, _| Ok(())).await
     }
+
+    async fn authenticate(&self, slot: u64, operator: u32, signature: Option<&[u8]>) -> Result<(), ApiError> {
+        let (_, network) = plan(&self.market.net, &self.market.deployment, slot).await.unwrap();
+        let digest = self.market.deployment.domain.seat_digest(slot, *self.id.get().unwrap(), operator);
+        let signature = iono_bls::Signature::from_bytes(signature.unwrap()).unwrap();
+        assert!(signature.verify(digest.as_slice(), &network.operators.operator(operator).unwrap().key));
+        Ok(())
+    }
+
+    async fn join_round(&self, slot: u64, operator: u32) -> Result<OpenRound, ApiError> {
+        let (round, parts) = self.rounds(slot).await?.rounds.join(operator).await.map_err(missed)?;
+        Ok(OpenRound { round, parts })
+    }
+
+    async fn ask_round(
+        &self,
+        slot: u64,
+        operator: u32,
+        round: u32,
+        nonce: B256,
+    ) -> Result<SignedAnswer, ApiError> {
+        let walks = self.rounds(slot).await?.rounds.ask(round, operator, nonce.0).await.map_err(missed)?;
+        Ok(SignedAnswer { answer: walks.claims.clone(), signature: Bytes::new() })
+    }
+
+    async fn round_work(&self, slot: u64, operator: u32, round: u32) -> Result<SignedAnswer, ApiError> {
+        let progress = self.rounds(slot).await?.rounds.finished(round, operator).await.map_err(missed)?;
+        let answer = progress.work.unwrap().claims.clone();
+        Ok(SignedAnswer {
+            signature: self.sign(slot, operator, progress.nonces[&operator].into(), keccak256(&answer)),
+            answer,
+        })
+    }
+
+    async fn part_proof(
+        &self,
+        slot: u64,
+        operator: u32,
+        round: u32,
+        part: usize,
+    ) -> Result<PartProof, ApiError> {
+        let progress = self.rounds(slot).await?.rounds.finished(round, operator).await.map_err(missed)?;
+        let [walk, work] = [progress.walks, progress.work].map(|answer| answer.unwrap().proofs[part].clone());
+        Ok(PartProof { walk, work })
+    }
+}
+
+fn missed(error: RoundError) -> ApiError {
+    ApiError::conflict("missed_round", error.to_string(), "")
 }

@@ -1,0 +1,65 @@
+//! Routes of rounds. The operator's signature is checked before a body is read.
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::Path;
+use axum::extract::rejection::PathRejection;
+
+use super::Reply;
+use super::seat::ProvenSeat;
+use crate::ApiError;
+use crate::request::json;
+#[cfg(test)]
+use crate::schemas::Failed;
+use crate::types::*;
+
+/// Waits until a round opens. The operator sends its nonce at once afterwards.
+#[cfg_attr(test, utoipa::path(post, path = "/v1/challenges/{slot}/rounds/{operator}", tag = "challenge",
+    params(("slot" = u64, Path), ("operator" = u32, Path)),
+    responses((status = 200, description = "The round, and the parts of the task", body = OpenRound), Failed)))]
+pub(crate) async fn join_round(seat: ProvenSeat) -> Reply<Json<OpenRound>> {
+    seat.service.join_round(seat.slot, seat.operator).await.map(Json)
+}
+
+/// Adds the operator's nonce to a round, and answers when all parts have done their short walk.
+#[cfg_attr(test, utoipa::path(post, path = "/v1/challenges/{slot}/rounds/{operator}/{round}", tag = "challenge",
+    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path)),
+    request_body = AnswerRequest,
+    responses((status = 200, description = "The signed claims of all parts", body = SignedAnswer), Failed)))]
+pub(crate) async fn ask_round(
+    seat: ProvenSeat,
+    path: Result<Path<(u64, u32, u32)>, PathRejection>,
+    body: Body,
+) -> Reply<Json<SignedAnswer>> {
+    let Path((slot, operator, round)) = path.map_err(|_| no_number())?;
+    let AnswerRequest { nonce } = json(body).await?;
+    seat.service.ask_round(slot, operator, round, nonce).await.map(Json)
+}
+
+/// Answers when all parts have done the whole work of a round.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}/rounds/{operator}/{round}", tag = "challenge",
+    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path)),
+    responses((status = 200, description = "The signed claims of all parts", body = SignedAnswer), Failed)))]
+pub(crate) async fn round_work(
+    seat: ProvenSeat,
+    path: Result<Path<(u64, u32, u32)>, PathRejection>,
+) -> Reply<Json<SignedAnswer>> {
+    let Path((slot, operator, round)) = path.map_err(|_| no_number())?;
+    seat.service.round_work(slot, operator, round).await.map(Json)
+}
+
+/// The proofs of one part in a round.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/challenges/{slot}/rounds/{operator}/{round}/{part}", tag = "challenge",
+    params(("slot" = u64, Path), ("operator" = u32, Path), ("round" = u32, Path), ("part" = u32, Path)),
+    responses((status = 200, description = "The proof", body = PartProof), Failed)))]
+pub(crate) async fn part_proof(
+    seat: ProvenSeat,
+    path: Result<Path<(u64, u32, u32, usize)>, PathRejection>,
+) -> Reply<Json<PartProof>> {
+    let Path((slot, operator, round, part)) = path.map_err(|_| no_number())?;
+    seat.service.part_proof(slot, operator, round, part).await.map(Json)
+}
+
+fn no_number() -> ApiError {
+    ApiError::bad_request("the round or the part in the path is no number")
+}

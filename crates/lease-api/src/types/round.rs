@@ -1,0 +1,25 @@
+//! Rounds, in which a provider with a registered speed proves its task (SP-41).
+
+use iono_puzzle::Size;
+use serde::{Deserialize, Serialize};
+
+/// A round that waits for the operator's nonce.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct OpenRound {
+    /// Its number in this slot.
+    pub round: u32,
+    /// The parts into which the provider has split its task.
+    #[cfg_attr(test, schema(value_type = Vec<Object>))]
+    pub parts: Vec<Size>,
+}
+
+/// The proofs of one part in a round.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct PartProof {
+    /// Of its short walk: an `iono_puzzle::Answer` as JSON text.
+    pub walk: String,
+    /// The same of its whole work.
+    pub work: String,
+}

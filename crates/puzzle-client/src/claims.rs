@@ -1,0 +1,125 @@
+//! The answer to a round. Only what each part claims is timed, with the hash of its proof. The proofs are long, so each asker
+//! fetches some afterwards, which it draws secretly.
+
+use std::collections::BTreeMap;
+
+use iono_puzzle::{Answer, Commitment, Done, Puzzle, Size, verify};
+use rand::distr::weighted::WeightedIndex;
+use rand::prelude::Distribution as _;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+/// Parts that are drawn by their tasks, and as many by their memory. An asker misses a made-up quarter one time in ten.
+const DRAWS: usize = 8;
+
+/// What a part claims.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Claim {
+    /// Its work.
+    pub done: Done,
+    /// SHA-256 of its proof, in hexadecimal.
+    proof: String,
+}
+
+/// The answers of all parts.
+#[derive(Debug)]
+pub struct RoundAnswer {
+    /// A [`Claim`] of each, as JSON.
+    pub claims: String,
+    /// The [`Answer`] of each, as JSON.
+    pub proofs: Vec<String>,
+}
+
+impl RoundAnswer {
+    /// The claims and proofs of these answers.
+    #[must_use]
+    pub fn new(answers: &[Answer]) -> Self {
+        let proofs: Vec<String> = answers.iter().map(to_json).collect();
+        let claim =
+            |(answer, proof): (&Answer, &String)| Claim { done: answer.claimed(), proof: digest(proof) };
+        Self { claims: to_json(&answers.iter().zip(&proofs).map(claim).collect::<Vec<_>>()), proofs }
+    }
+}
+
+impl Claim {
+    /// Whether `proof` is the one that was claimed, and proves it for this nonce. With the disk it takes about a second of a
+    /// processor core, without it a fifth.
+    #[must_use]
+    pub fn is_proven(&self, puzzle: &Puzzle, nonce: [u8; 32], proof: &str, with_disk: bool) -> bool {
+        let Ok(answer) = serde_json::from_str::<Answer>(proof) else { return false };
+        let is_claimed = digest(proof) == self.proof && answer.claimed() == self.done;
+        is_claimed && is_right(puzzle, &[nonce], &if with_disk { answer } else { answer.without_disk() })
+    }
+}
+
+/// Whether an answer proves all that it claims, for each of these nonces.
+#[must_use]
+pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &Answer) -> bool {
+    let is_proven = |nonce: &[u8; 32]| {
+        verify(puzzle, &Commitment { write_speed: 0 }, *nonce, answer)
+            .is_ok_and(|found| found.done() == answer.claimed())
+    };
+    nonces.iter().all(|nonce| answer.is_for(nonce)) && nonces.first().is_some_and(is_proven)
+}
+
+/// Draws the parts whose proofs are verified, each with whether that includes its disk.
+#[must_use]
+pub fn parts_to_verify(parts: &[(Size, Done)]) -> BTreeMap<usize, bool> {
+    let draw = |weight: fn(&(Size, Done)) -> f64, draws| {
+        let weights = WeightedIndex::new(parts.iter().map(weight)).into_iter();
+        weights.flat_map(move |weights| weights.sample_iter(rand::rng()).take(draws))
+    };
+    let by_tasks = draw(|(_, done)| done.tasks as f64, DRAWS);
+    let by_memory = draw(|(size, _)| size.memory_mib.into(), DRAWS);
+    let mut drawn: BTreeMap<usize, bool> = by_tasks.chain(by_memory).map(|part| (part, false)).collect();
+    drawn.extend(draw(|(size, _)| size.disk_mib.into(), 1).map(|part| (part, true)));
+    drawn
+}
+
+fn digest(proof: &str) -> String {
+    format!("{:x}", Sha256::digest(proof))
+}
+
+fn to_json(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("plain data always becomes JSON")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use iono_puzzle::{MIN_SPEED, Pace, ROUNDS_VERSION, Round, Solver};
+
+    use super::*;
+
+    #[test]
+    fn a_claim_needs_its_own_proof() {
+        let size = Size { cores_tenths: 1, memory_mib: 1, ..Size::default() };
+        let puzzle = Puzzle { version: ROUNDS_VERSION, seed: [1; 32], size };
+        let solver = Solver::solve(&puzzle, &std::env::temp_dir(), Duration::from_secs(600)).unwrap();
+        let round = Round {
+            nonces: vec![[2; 32]],
+            pace: Pace { speed: MIN_SPEED, work_ms: 300 },
+            is_short_walk: false,
+        };
+        let answer = RoundAnswer::new(&[solver.answer_round(&round)]);
+        let [claim]: [Claim; 1] = serde_json::from_str(&answer.claims).unwrap();
+        let proof = &answer.proofs[0];
+        assert!(claim.is_proven(&puzzle, [2; 32], proof, true));
+        assert!(!claim.is_proven(&puzzle, [3; 32], proof, true));
+        assert!(!claim.is_proven(&puzzle, [2; 32], &format!("{proof} "), true));
+        let more = Claim { done: Done { tasks: claim.done.tasks + 8, ..claim.done }, ..claim.clone() };
+        assert!(!more.is_proven(&puzzle, [2; 32], proof, true));
+    }
+
+    #[test]
+    fn parts_are_drawn_by_what_they_claim() {
+        let part = |tasks, memory_mib, disk_mib| {
+            (Size { memory_mib, disk_mib, ..Size::default() }, Done { tasks, ..Done::default() })
+        };
+        let parts = [part(u64::MAX, 0, 0), part(0, 0, 0), part(0, 9, 0), part(0, 0, 32)];
+        assert_eq!(parts_to_verify(&parts), [(0, false), (2, false), (3, true)].into());
+        assert_eq!(parts_to_verify(&parts[1..2]), BTreeMap::new());
+    }
+}

@@ -1,0 +1,235 @@
+//! Brings those who ask a provider together in rounds. They join first, and send their nonces only when the round opens. So
+//! nobody's clock runs while the machines still work for others, and nobody can keep them busy alone.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use iono_puzzle::Size;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::time::{Instant, timeout_at};
+
+use crate::RoundAnswer;
+
+/// The first who joins waits so long for others.
+const JOIN_TIME: Duration = Duration::from_millis(500);
+/// Wait for the first nonce, and for the others after it.
+const NONCE_TIMES: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(600));
+/// Rounds that one asker can open.
+const MAX_ROUNDS: u32 = 6;
+/// Rounds whose proofs are kept.
+const KEPT: usize = 8;
+
+/// Why somebody takes no part in a round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum RoundError {
+    /// It has had its rounds.
+    #[error("this operator has had its {MAX_ROUNDS} rounds")]
+    TooMany,
+    /// The round went on without it, or has no answer.
+    #[error("the round has begun without this nonce, or was broken off")]
+    Missed,
+}
+
+/// A round with its answers so far.
+#[derive(Debug, Clone, Default)]
+pub struct Progress {
+    /// By asker.
+    pub nonces: BTreeMap<u32, [u8; 32]>,
+    /// To the short walk.
+    pub walks: Option<Arc<RoundAnswer>>,
+    /// To the whole work.
+    pub work: Option<Arc<RoundAnswer>>,
+}
+
+/// The rounds of one challenge.
+#[derive(Default)]
+pub struct Rounds {
+    state: Mutex<State>,
+    joined: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    waiting: BTreeMap<u32, oneshot::Sender<(u32, Vec<Size>)>>,
+    /// The number of the newest round.
+    newest: u32,
+    /// Where each asker of that round sends its nonce.
+    open: BTreeMap<u32, mpsc::UnboundedSender<(u32, [u8; 32])>>,
+    opened_by: BTreeMap<u32, u32>,
+    progress: VecDeque<(u32, watch::Receiver<Progress>)>,
+}
+
+/// A round that waits for its answers. Dropping it tells the askers that there are no more.
+pub struct Asked(watch::Sender<Progress>);
+
+impl Asked {
+    /// One of each asker.
+    #[must_use]
+    pub fn nonces(&self) -> Vec<[u8; 32]> {
+        self.0.borrow().nonces.values().copied().collect()
+    }
+
+    /// Publishes the answer to the short walk.
+    pub fn walked(&self, answer: RoundAnswer) {
+        self.0.send_modify(|progress| progress.walks = Some(Arc::new(answer)));
+    }
+
+    /// Publishes the answer to the whole work.
+    pub fn finish(self, answer: RoundAnswer) {
+        self.0.send_modify(|progress| progress.work = Some(Arc::new(answer)));
+    }
+}
+
+impl Rounds {
+    /// Waits until a round opens. Returns its number and the parts of the task.
+    ///
+    /// # Errors
+    /// [`RoundError`]; also when the same asker joins again.
+    pub async fn join(&self, asker: u32) -> Result<(u32, Vec<Size>), RoundError> {
+        let (sender, opened) = oneshot::channel();
+        {
+            let mut state = self.state.lock();
+            if state.opened_by.get(&asker) >= Some(&MAX_ROUNDS) {
+                return Err(RoundError::TooMany);
+            }
+            state.waiting.insert(asker, sender);
+        }
+        self.joined.notify_one();
+        opened.await.map_err(|_| RoundError::Missed)
+    }
+
+    /// Adds the asker's nonce to the round that it joined, and waits for the answer to the short walk.
+    ///
+    /// # Errors
+    /// [`RoundError::Missed`].
+    pub async fn ask(&self, round: u32, asker: u32, nonce: [u8; 32]) -> Result<Arc<RoundAnswer>, RoundError> {
+        {
+            let mut state = self.state.lock();
+            let is_open = state.newest == round;
+            let nonces = is_open.then(|| state.open.remove(&asker)).flatten().ok_or(RoundError::Missed)?;
+            nonces.send((asker, nonce)).map_err(|_| RoundError::Missed)?;
+        }
+        let progress = self.until(round, asker, |progress| progress.walks.is_some()).await?;
+        progress.walks.ok_or(RoundError::Missed)
+    }
+
+    /// Waits until one of the last rounds, in which the asker took part, has all its answers.
+    ///
+    /// # Errors
+    /// [`RoundError::Missed`].
+    pub async fn finished(&self, round: u32, asker: u32) -> Result<Progress, RoundError> {
+        self.until(round, asker, |progress| progress.work.is_some()).await
+    }
+
+    async fn until(
+        &self,
+        round: u32,
+        asker: u32,
+        is_there: fn(&Progress) -> bool,
+    ) -> Result<Progress, RoundError> {
+        let found = self.state.lock().progress.iter().find(|(number, _)| *number == round).cloned();
+        let (_, mut progress) = found.ok_or(RoundError::Missed)?;
+        let progress = progress.wait_for(is_there).await.map_err(|_| RoundError::Missed)?;
+        progress.nonces.contains_key(&asker).then(|| progress.clone()).ok_or(RoundError::Missed)
+    }
+
+    /// Waits until somebody has joined. Can be cancelled.
+    pub async fn wait_for_askers(&self) {
+        while self.state.lock().waiting.is_empty() {
+            self.joined.notified().await;
+        }
+    }
+
+    /// Opens a round for all who have joined, and collects their nonces; `None` if none comes.
+    pub async fn open(&self, parts: &[Size]) -> Option<Asked> {
+        tokio::time::sleep(JOIN_TIME).await;
+        let (sender, mut nonces) = mpsc::unbounded_channel();
+        let (asked, progress) = watch::channel(Progress::default());
+        {
+            let state = &mut *self.state.lock();
+            state.newest += 1;
+            state.open.clear();
+            for (asker, opened) in std::mem::take(&mut state.waiting) {
+                if opened.send((state.newest, parts.to_vec())).is_ok() {
+                    state.open.insert(asker, sender.clone());
+                    *state.opened_by.entry(asker).or_default() += 1;
+                }
+            }
+            state.progress.push_front((state.newest, progress));
+            state.progress.truncate(KEPT);
+        }
+        drop(sender);
+        let mut end = Instant::now() + NONCE_TIMES.0;
+        while let Ok(Some((asker, nonce))) = timeout_at(end, nonces.recv()).await {
+            end = end.min(Instant::now() + NONCE_TIMES.1);
+            asked.send_modify(|progress| _ = progress.nonces.insert(asker, nonce));
+        }
+        Some(Asked(asked)).filter(|asked| !asked.nonces().is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    const WORK: Duration = Duration::from_secs(10);
+
+    /// Rounds whose machines work for ten seconds, and the nonces of each.
+    fn serve() -> (Arc<Rounds>, mpsc::UnboundedReceiver<usize>) {
+        let (rounds, (sender, counts)) = (Arc::new(Rounds::default()), mpsc::unbounded_channel());
+        let served = Arc::clone(&rounds);
+        tokio::spawn(async move {
+            loop {
+                served.wait_for_askers().await;
+                let Some(asked) = served.open(&[]).await else { continue };
+                sender.send(asked.nonces().len()).unwrap();
+                asked.walked(RoundAnswer::new(&[]));
+                sleep(WORK).await;
+                asked.finish(RoundAnswer::new(&[]));
+            }
+        });
+        (rounds, counts)
+    }
+
+    /// The time from the nonce to the answer.
+    async fn ask(
+        rounds: &Rounds,
+        asker: u32,
+        joins_after: u64,
+        asks_after: u64,
+    ) -> Result<Duration, RoundError> {
+        sleep(Duration::from_millis(joins_after)).await;
+        let (round, _) = rounds.join(asker).await?;
+        sleep(Duration::from_millis(asks_after)).await;
+        let sent = Instant::now();
+        rounds.ask(round, asker, [0; 32]).await?;
+        rounds.finished(round, asker).await.map(|_| sent.elapsed())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn nobody_is_timed_while_the_machines_work_for_others() {
+        let (rounds, mut counts) = serve();
+        let times =
+            tokio::join!(ask(&rounds, 1, 0, 0), ask(&rounds, 2, 3_000, 0), ask(&rounds, 3, 9_000, 250));
+        assert_eq!(times, (Ok(WORK), Ok(WORK + Duration::from_millis(250)), Ok(WORK)));
+        assert_eq!((counts.recv().await, counts.recv().await), (Some(1), Some(2)));
+        assert!(rounds.finished(1, 1).await.is_ok() && rounds.finished(1, 2).await.is_err());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_withheld_nonce_costs_the_others_little_and_each_asker_has_few_rounds() {
+        let (rounds, _counts) = serve();
+        let times = tokio::join!(ask(&rounds, 1, 0, 0), ask(&rounds, 2, 0, 4_000));
+        assert_eq!(times, (Ok(WORK + NONCE_TIMES.1), Err(RoundError::Missed)));
+        assert_eq!(rounds.ask(1, 7, [0; 32]).await.err(), Some(RoundError::Missed), "it has not joined");
+        for _ in 1..MAX_ROUNDS {
+            ask(&rounds, 1, 0, 0).await.unwrap();
+        }
+        assert_eq!(ask(&rounds, 1, 0, 0).await, Err(RoundError::TooMany));
+        assert_eq!(ask(&rounds, 2, 0, 0).await, Ok(WORK));
+    }
+}

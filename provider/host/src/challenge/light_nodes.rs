@@ -1,0 +1,23 @@
+//! The light nodes of a gateway, which prove their part of its task.
+
+use anyhow::Result;
+use async_trait::async_trait;
+use iono_primitives::LightNodeId;
+use iono_puzzle::Size;
+use tokio::io::DuplexStream;
+
+/// Reaches the light nodes of this provider.
+#[async_trait]
+pub trait LightNodeSolvers: Send + Sync {
+    /// The largest task of each one that takes leases at present.
+    fn free(&self) -> Vec<(LightNodeId, Size)>;
+
+    /// A connection to its [`serve`](super::gateway_check::serve).
+    ///
+    /// # Errors
+    /// When it is out of reach.
+    async fn connect(&self, light_node: LightNodeId) -> Result<DuplexStream>;
+
+    /// It has proven less than it offers.
+    fn note_failure(&self, light_node: LightNodeId);
+}

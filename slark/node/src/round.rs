@@ -1,0 +1,106 @@
+//! One round with a provider that has a registered speed. Only this node's clock counts: it runs from the nonce to the claims.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::{B256, keccak256};
+use iono_challenge::{Terms, covers, part_puzzle};
+use iono_lease_api::{Client, ClientError, OpenRound, SignedAnswer};
+use iono_puzzle::{Done, Size};
+use iono_puzzle_client::{Claim, parts_to_verify};
+
+use crate::judgement::Judgement;
+use crate::provider_check::ProviderCheck;
+use crate::question::Attempt;
+
+/// A provider that is ready, and what it has to prove.
+pub(crate) struct RoundQuestion<'a> {
+    pub(crate) check: &'a ProviderCheck,
+    pub(crate) client: &'a Client,
+    pub(crate) terms: Terms,
+    pub(crate) task: Size,
+    /// Of the task's puzzle.
+    pub(crate) seed: B256,
+}
+
+/// The claims of all parts, and when they came after the nonce.
+struct TimedClaims {
+    claims: Vec<Claim>,
+    response: Duration,
+}
+
+impl RoundQuestion<'_> {
+    /// Uses up the last of the nonces once the provider knows it.
+    pub(crate) async fn ask(&self, nonces: &mut Vec<B256>) -> Attempt {
+        self.try_ask(nonces).await.unwrap_or_else(|error| {
+            tracing::debug!(provider = %self.check.provider, %error, "a round has no answer");
+            if matches!(error, ClientError::Unreachable { .. }) {
+                Attempt::Unreachable
+            } else {
+                Attempt::NotReady
+            }
+        })
+    }
+
+    async fn try_ask(&self, nonces: &mut Vec<B256>) -> Result<Attempt, ClientError> {
+        let Self { check, client, terms, task, seed } = *self;
+        let (slot, operator) = (check.slot.plan.slot, check.operator);
+        let OpenRound { round, parts } = client.join_round(slot, operator).await?;
+        let Some(nonce) = nonces.pop().filter(|_| covers(task, &parts, terms.max_parts)) else {
+            return Ok(Attempt::Judged(Judgement::NotReady));
+        };
+        let sent = Instant::now();
+        let walks = client.ask_round(slot, operator, round, nonce).await?;
+        let walks = TimedClaims::read(&walks, sent.elapsed(), &parts)?;
+        let signed = client.round_work(slot, operator, round).await?;
+        let work = TimedClaims::read(&signed, sent.elapsed(), &parts)?;
+        let receipt = check.receipt(nonce, keccak256(&signed.answer), signed.signature);
+        let receipt =
+            receipt.ok_or_else(|| ClientError::Malformed("its hot key has not signed it".to_owned()))?;
+        check.note(|seen| seen.answer = Some(receipt)).await;
+
+        let (done, is_split) = (work.of(&parts), parts.len() > 1);
+        let missing = terms.pace.judge(task, &done, work.response);
+        if missing != Some(0) {
+            tracing::debug!(provider = %check.provider, ?missing, response = ?work.response, "a round shows too little");
+            return Ok(missing.map_or(Attempt::NotReady, Attempt::Lacks));
+        }
+        if is_split && !terms.pace.has_walked(&walks.of(&parts), walks.response) {
+            tracing::debug!(provider = %check.provider, response = ?walks.response, "the short walk is late");
+            return Ok(Attempt::NotReady);
+        }
+        let mut drawn = Vec::new();
+        for (part, with_disk) in parts_to_verify(&done) {
+            let proofs = client.part_proof(slot, operator, round, part).await?;
+            let claims = (walks.claims[part].clone(), work.claims[part].clone());
+            drawn.push((part_puzzle(seed, part, parts[part]), claims, proofs, with_disk));
+        }
+        let verify = move || {
+            drawn.iter().all(|(puzzle, (walk, work), proofs, with_disk)| {
+                work.is_proven(puzzle, nonce.0, &proofs.work, *with_disk)
+                    && (!is_split || walk.is_proven(puzzle, nonce.0, &proofs.walk, false))
+            })
+        };
+        let _permit = check.node.limits.verifications.acquire().await;
+        // A wrong proof ends the questions: another draw might miss the part.
+        Ok(Attempt::Judged(match tokio::task::spawn_blocking(verify).await {
+            Ok(true) => Judgement::Passed,
+            Ok(false) => Judgement::failed(&task),
+            Err(_) => Judgement::Unclear,
+        }))
+    }
+}
+
+impl TimedClaims {
+    fn read(signed: &SignedAnswer, response: Duration, parts: &[Size]) -> Result<Self, ClientError> {
+        let claims = serde_json::from_str::<Vec<Claim>>(&signed.answer)
+            .ok()
+            .filter(|claims| claims.len() == parts.len());
+        let claims =
+            claims.ok_or_else(|| ClientError::Malformed("it has not one claim for each part".to_owned()))?;
+        Ok(Self { claims, response })
+    }
+
+    fn of(&self, parts: &[Size]) -> Vec<(Size, Done)> {
+        parts.iter().copied().zip(self.claims.iter().map(|claim| claim.done)).collect()
+    }
+}
