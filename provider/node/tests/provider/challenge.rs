@@ -169,6 +169,7 @@ async fn a_killed_provider_continues_with_its_challenge() {
     operator.clock.next_slot(&market.devnet.anvil).await.unwrap();
     let mut daemon = market.start().await;
     let (slot, status) = operator.until_solved(&client).await;
+    assert!(daemon.logs().contains("continuing from a snapshot"), "{}", daemon.logs());
     assert_eq!(containers(&market).await.lines().count(), 1);
     operator.question(&market, &client, slot, status).await;
     operator.end_questions();
