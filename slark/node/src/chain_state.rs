@@ -2,7 +2,7 @@
 //! states of a few slots are kept; older and re-organised ones are derived again from a snapshot and the
 //! stored logs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use alloy::primitives::B256;
@@ -34,8 +34,8 @@ pub(crate) struct ChainState {
     pub(crate) ledger: Ledger,
     /// The newest reports by slot.
     pub(crate) reports: BTreeMap<u64, Arc<Reported>>,
-    /// Slots whose reports have to be continued.
-    pub(crate) incomplete: BTreeSet<u64>,
+    /// Slots whose reports have to be continued, with the number of results that are applied.
+    pub(crate) incomplete: BTreeMap<u64, u64>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
     /// Unix seconds of the last block that was followed; 0 in states that were derived from the store.
@@ -86,7 +86,9 @@ impl ChainState {
                     self.reports.pop_first();
                 }
             }
-            ManagerEvent::ReportIncomplete(e) => _ = self.incomplete.insert(e.slot.saturating_to()),
+            ManagerEvent::ReportIncomplete(e) => {
+                _ = self.incomplete.insert(e.slot.saturating_to(), e.applied.saturating_to())
+            }
             ManagerEvent::ReportContinued(e) => _ = self.incomplete.remove(&e.slot.saturating_to()),
             _ => {}
         }

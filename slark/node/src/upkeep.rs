@@ -14,7 +14,6 @@ use iono_challenge::{ProviderResult, keep_alive_digest};
 use iono_slots::now;
 use tokio_util::sync::CancellationToken;
 
-use crate::chain_state::Reported;
 use crate::node::Node;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,8 +24,10 @@ const MAX_RELEASES: usize = 64;
 
 /// A transaction that is due.
 struct Job {
-    /// What it does; also its name in the sender's journal.
+    /// What it does.
     name: String,
+    /// Its name in the sender's journal, which sends each name once until its block is final.
+    key: String,
     to: Address,
     call: Bytes,
     /// Whether other operators would send it too.
@@ -35,7 +36,7 @@ struct Job {
 
 impl Job {
     fn shared(name: String, to: Address, call: &impl SolCall) -> Self {
-        Self { name, to, call: call.abi_encode().into(), is_shared: true }
+        Self { key: name.clone(), name, to, call: call.abi_encode().into(), is_shared: true }
     }
 }
 
@@ -109,13 +110,13 @@ impl Upkeep {
 
     fn continuations(&self) -> Vec<Job> {
         let (state, manager) = (self.node.state.borrow(), self.node.deployment.domain.manager);
-        let incomplete = state.reports.iter().filter(|(slot, _)| state.incomplete.contains(*slot));
-        let job = |(slot, report): (&u64, &Arc<Reported>)| {
-            let results = report.results.iter().flat_map(ProviderResult::pack).collect();
+        let job = |(slot, applied): (&u64, &u64)| {
+            let results = state.reports.get(slot)?.results.iter().flat_map(ProviderResult::pack).collect();
             let call = IChallengeManager::continueReportCall { slot: U256::from(*slot), results };
-            Job::shared(format!("continue:{slot}"), manager, &call)
+            let job = Job::shared(format!("continue:{slot}"), manager, &call);
+            Some(Job { key: format!("{}:{applied}", job.name), ..job })
         };
-        incomplete.map(job).collect()
+        state.incomplete.iter().filter_map(job).collect()
     }
 
     fn keep_alive(&self, era: u32) -> Option<Job> {
@@ -159,7 +160,7 @@ impl Upkeep {
 
 /// Waits until the state includes the transaction.
 async fn send(node: &Node, job: &Job) -> Result<()> {
-    let mined = node.sender.submit_again(&job.name, job.to, job.call.clone()).await?;
+    let mined = node.sender.submit_again(&job.key, job.to, job.call.clone()).await?;
     tracing::info!(job = job.name, block = mined.block, "sent");
     node.state.clone().wait_for(|state| state.includes(mined.block)).await?;
     Ok(())

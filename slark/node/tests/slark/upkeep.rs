@@ -1,6 +1,7 @@
 //! A node continues a large report, releases seized stake, and removes a silent operator.
 
 use alloy::primitives::U256;
+use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::{IArbiter, IChallengeManager, ILeaseBook, IPenalties, ISlarkLicense, ISlarkRegistry};
 use iono_bls::SecretKey;
@@ -9,6 +10,9 @@ use iono_testkit::slark_quorum::result;
 use iono_testkit::{ProviderSetup, SlarkQuorum, events};
 
 use crate::support::Market;
+
+/// Blocks, as by default.
+const FINALITY: u64 = 64;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_finishes_what_anybody_may_send() {
@@ -37,6 +41,7 @@ async fn a_node_finishes_what_anybody_may_send() {
     let incomplete = events::last::<IChallengeManager::ReportIncomplete>(chain, manager, |_| true).await;
     let slot = incomplete.unwrap().event.slot;
 
+    let head = chain.get_block_number().await.unwrap();
     let daemons = [node.start(None)];
     let leases = ILeaseBook::new(book.lease_book, chain);
     // The node waits for the turn of the silent operator first.
@@ -46,6 +51,11 @@ async fn a_node_finishes_what_anybody_may_send() {
         leases.wasDown(U256::from(900), slot).call().await.ok()?.then_some(())
     };
     market.until("the rest of the report", &daemons, is_down).await;
+    let steps = events::all::<IChallengeManager::ReportContinued>(chain, manager).await.unwrap();
+    assert!(
+        steps.len() > 1 && steps[steps.len() - 1].block < head + FINALITY,
+        "no step waits until the last is final"
+    );
     let released = async || {
         pass_a_minute();
         events::all::<IArbiter::SeizureReleased>(chain, arbiter).await.ok()?.pop()
