@@ -4,6 +4,7 @@
 mod challenge;
 mod connect;
 mod error;
+mod gpu_check;
 mod round;
 mod shell;
 mod speed;

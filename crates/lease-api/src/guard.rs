@@ -1,6 +1,6 @@
 //! Checks of every request about a lease, in this order: authentication, rate limit, access, audit record.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use iono_identity::{Authenticator, Caller, Pin, Refusal, Session, unix_now};
 use iono_net::Permit;
@@ -10,12 +10,15 @@ use tokio_util::task::TaskTracker;
 
 use crate::limits::Limiter;
 use crate::peer::Peer;
-use crate::{AccessRecord, Action, ApiError, Audit, ChallengeService, LeaseService, Limits, Outcome};
+use crate::{
+    AccessRecord, Action, ApiError, Audit, ChallengeService, GpuCheckService, LeaseService, Limits, Outcome,
+};
 
 /// State shared by all handlers.
 pub(crate) struct Shared {
     pub(crate) service: Arc<dyn LeaseService>,
     pub(crate) challenges: Option<Arc<dyn ChallengeService>>,
+    pub(crate) gpu_checks: OnceLock<Arc<dyn GpuCheckService>>,
     pub(crate) authenticator: Authenticator,
     pub(crate) audit: Arc<dyn Audit>,
     pub(crate) limits: Limits,

@@ -1,6 +1,7 @@
 //! One handler per route. Each checks the request first (`guard.rs`) and then calls the provider's service.
 
 pub(crate) mod challenge;
+pub(crate) mod gpu_check;
 pub(crate) mod round;
 pub(crate) mod seat;
 

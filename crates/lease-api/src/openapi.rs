@@ -21,7 +21,7 @@ mod tests {
     use utoipa::OpenApi as _;
 
     use crate::ErrorBody;
-    use crate::handlers::{self, challenge, round};
+    use crate::handlers::{self, challenge, gpu_check, round};
 
     /// The document as the handlers and types describe it.
     #[derive(utoipa::OpenApi)]
@@ -40,6 +40,7 @@ mod tests {
             handlers::copy_out, challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
             challenge::upload, challenge::download, round::join_round, round::ask_round, round::round_work,
             round::part_proof,
+            gpu_check::join_gpu_check, gpu_check::gpu_work, gpu_check::gpu_opening,
         ),
         tags(
             (name = "public", description = "For everybody"),

@@ -10,7 +10,7 @@ use axum::routing::{get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::{challenge, round};
+use crate::handlers::{challenge, gpu_check, round};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -37,6 +37,9 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         )
         .route("/v1/challenges/{slot}/rounds/{operator}/{round}/{part}", get(round::part_proof))
         .route("/v1/challenges/{slot}/transfer/{operator}", put(challenge::upload).get(challenge::download))
+        .route("/v1/gpu-checks/{slot}/seats/{operator}", put(gpu_check::join_gpu_check))
+        .route("/v1/gpu-checks/{slot}/work/{operator}", post(gpu_check::gpu_work))
+        .route("/v1/gpu-checks/{slot}/openings/{operator}", post(gpu_check::gpu_opening))
         .layer(from_fn_with_state(Arc::clone(&shared), limit_time));
     let without_timeout = Router::new()
         .route("/v1/leases/{lease}/restart", post(handlers::restart))

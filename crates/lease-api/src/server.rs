@@ -1,7 +1,7 @@
 //! The server of the lease API: TLS 1.3, HTTP/1.1 and HTTP/2, with limits and draining.
 
 use std::net::{SocketAddr, TcpListener};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum_server::Handle;
@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 use crate::guard::Shared;
 use crate::limits::Limiter;
 use crate::peer::{Acceptor, Tls};
-use crate::{Audit, ChallengeService, LeaseService, LightNodes, Limits, routes};
+use crate::{Audit, ChallengeService, GpuCheckService, LeaseService, LightNodes, Limits, routes};
 
 /// How often wallets and addresses without recent requests are removed from the rate limits.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
@@ -74,6 +74,7 @@ impl Server {
         let shared = Arc::new(Shared {
             service,
             challenges,
+            gpu_checks: OnceLock::new(),
             authenticator,
             audit,
             limiter: Limiter::new(&limits),
@@ -97,6 +98,11 @@ impl Server {
         tokio::spawn(cleanup(Arc::clone(&shared)));
         tracing::info!(%address, pin = %identity.pin(), "lease API listening");
         Ok(Self { address, tls, handle, shared, serving })
+    }
+
+    /// Lets operators with a seat measure GPUs from now on; the first service that is given stays.
+    pub fn answer_gpu_checks(&self, service: Arc<dyn GpuCheckService>) {
+        self.shared.gpu_checks.get_or_init(|| service);
     }
 
     /// The address that it listens on.

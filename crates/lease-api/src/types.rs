@@ -2,6 +2,7 @@
 //! 0x-hex. Field names contain the unit.
 
 mod challenge;
+mod gpu_check;
 mod manifest;
 mod provider;
 mod quote;
@@ -14,6 +15,7 @@ pub use challenge::{
     MAX_SEAT_TRANSFER, MAX_TRANSFER, SecretReceipt, SecretRequest, SignedAnswer, TransferQuery,
     TransferReceipt,
 };
+pub use gpu_check::{GpuCard, GpuCheckState, GpuCheckStatus, GpuOpeningRequest, GpuWork, GpuWorkRequest};
 pub use manifest::{ManifestReceipt, SALT_HEADER, SaltedManifest};
 pub use provider::{BidAnswer, BidDecision, Capacity, GpuCount, NoBidReason, PriceList, ProviderInfo};
 pub use quote::{QuoteRequest, RestartRequest, SignedQuote};

@@ -14,7 +14,7 @@
 //! - [`node`]: the state that all parts of a running daemon share.
 //! - [`lease`]: leases, from the match to their end.
 //! - [`api`]: the lease API's methods.
-//! - [`challenge`]: answers to Slark operators.
+//! - [`challenge`], [`gpu_check`]: answers to Slark operators.
 //! - [`subnet`]: messages between light nodes and their gateway.
 //! - [`program`]: what the programs `provider` and `fizz` have in common besides hosting.
 
@@ -30,6 +30,8 @@ pub mod config;
 pub mod ended_leases;
 pub mod engine;
 pub mod follow;
+pub mod gpu_check;
+pub mod gpu_room;
 pub mod health_checks;
 pub mod lease;
 pub mod machine;

@@ -13,6 +13,7 @@ use iono_chain::Sender;
 use iono_host::api::public_info;
 use iono_host::challenge::trial::{self, TrialReport};
 use iono_host::challenge::{ChallengeEngine, Challenges};
+use iono_host::gpu_check::trial::{self as gpu_trial, GpuTrial};
 use iono_host::node::HostNode;
 use iono_host::program::checks::CheckResult;
 use iono_identity::ServerIdentity;
@@ -72,6 +73,7 @@ pub async fn serve(control: Control, token: CancellationToken) -> std::io::Resul
         .route("/checks", get(checks))
         .route("/do", post(handle_request))
         .route("/trial", post(run_trial))
+        .route("/gpu-trial", post(run_gpu_trial))
         .with_state(control);
     let served =
         axum::serve(listener, app).with_graceful_shutdown(async move { token.cancelled().await }).await;
@@ -120,6 +122,16 @@ async fn handle_request(State(control): State<Control>, Json(request): Json<Requ
 
 async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> Answer<TrialReport> {
     let shown = trial::run_beside_leases(&control.node, &*control.challenge_engine, percent).await;
+    shown.map(Json).map_err(|error| (StatusCode::BAD_GATEWAY, format!("{error:#}")))
+}
+
+/// In a task of its own, so that the containers are removed even if the command ends early.
+async fn run_gpu_trial(State(Control { node, challenge_engine, .. }): State<Control>) -> Answer<GpuTrial> {
+    let shown = tokio::spawn(async move {
+        let (runtime, free) = (challenge_engine.open().await?, || node.free_beside_leases());
+        gpu_trial::run(node.host_id.provider, &node.config(), &*runtime, &node.gpu_room, free).await
+    });
+    let shown = shown.await.unwrap_or_else(|error| Err(error.into()));
     shown.map(Json).map_err(|error| (StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
@@ -181,6 +193,14 @@ pub async fn ask_checks(data_dir: &Path) -> Result<Vec<CheckResult>, ControlErro
 /// [`ControlError`].
 pub async fn ask_trial(data_dir: &Path, percent: u8) -> Result<TrialReport, ControlError> {
     exchange(data_dir, |client| client.post("http://provider/trial").json(&percent)).await
+}
+
+/// Has the running daemon measure its free GPUs.
+///
+/// # Errors
+/// [`ControlError`].
+pub async fn ask_gpu_trial(data_dir: &Path) -> Result<GpuTrial, ControlError> {
+    exchange(data_dir, |client| client.post("http://provider/gpu-trial")).await
 }
 
 /// Asks the running daemon to send something.

@@ -9,6 +9,7 @@ use iono_chain::{Follower, Rpc, Sender};
 use iono_host::challenge::light_nodes::LightNodeSolvers;
 use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::config::Config;
+use iono_host::gpu_check::GpuChecks;
 use iono_host::lease::reconcile::Reconciler;
 use iono_host::manifests::ManifestStore;
 use iono_host::market::host_id::HostId;
@@ -200,6 +201,10 @@ fn start_tasks(
     let reconciler = Reconciler::new(Arc::clone(node), checks.engine, token());
     let server = Arc::new(lease_api(node, &reconciler, &services, identity)?);
     let Services { sender, gateway, challenges, challenge_engine } = services;
+    if let Some(challenges) = challenges.clone() {
+        let checks = GpuChecks::new(Arc::clone(node), challenges, Arc::clone(&challenge_engine), token());
+        server.answer_gpu_checks(Arc::new(checks));
+    }
     let control = Control {
         node: Arc::clone(node),
         sender: sender.clone(),

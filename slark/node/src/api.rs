@@ -17,6 +17,7 @@ use iono_telemetry::Shutdown;
 use serde_json::json;
 
 use crate::admission::read;
+use crate::measurements::{self, Rounds};
 use crate::node::{Node, PROPOSAL_TIMEOUT};
 use crate::proposal::ReportShare;
 use crate::refusal::{Refusal, parse};
@@ -25,13 +26,14 @@ use crate::voting;
 const LIMITS: Limits = Limits { body_bytes: 4096, request_timeout: PROPOSAL_TIMEOUT };
 
 /// Starts the server, which runs until shutdown.
-pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, shutdown: &Shutdown) -> Result<()> {
+pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, rounds: Rounds, shutdown: &Shutdown) -> Result<()> {
     let routes = voting::routes()
         .route("/v1/eras", post(sign_era))
         .route("/v1/eras/latest", get(latest_era))
         .route("/v1/status", get(status))
         .route("/v1/slots/{slot}", get(slot_status))
-        .with_state(node);
+        .with_state(node.clone())
+        .merge(measurements::routes(node, rounds));
     server::serve(listen, "ballots", routes, LIMITS, shutdown)
 }
 

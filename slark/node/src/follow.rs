@@ -10,6 +10,7 @@ use iono_telemetry::{Shutdown, fail_point};
 use tokio::sync::watch;
 
 use crate::chain_state::{ChainState, History};
+use crate::measurements::{self, Rounds};
 use crate::node::Node;
 use crate::seeds::Seeds;
 use crate::slot::ActiveSlot;
@@ -21,6 +22,7 @@ pub(crate) struct ChainFollower {
     pub(crate) history: History,
     pub(crate) state: watch::Sender<ChainState>,
     pub(crate) seeds: Seeds,
+    pub(crate) rounds: Rounds,
     pub(crate) shutdown: Shutdown,
 }
 
@@ -110,6 +112,8 @@ impl ChainFollower {
         );
         let active = Arc::new(active);
         self.node.slots.insert(active.clone());
+        self.shutdown
+            .spawn("measurements", measurements::run(self.node.clone(), self.rounds.clone(), active.clone()));
         self.shutdown.spawn("slot", slot_work::run(self.node.clone(), active));
         Ok(())
     }

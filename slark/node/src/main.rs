@@ -21,6 +21,7 @@ mod journal;
 mod judgement;
 mod keeper;
 mod keeper_wait;
+mod measurements;
 mod node;
 mod observation;
 mod peer_request;

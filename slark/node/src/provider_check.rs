@@ -89,14 +89,7 @@ impl ProviderCheck {
 
     /// A client for the endpoint and the keys that the provider has registered now.
     pub(crate) fn client(&self) -> Result<Client, ClientError> {
-        let state = self.node.state.borrow();
-        let listed = state.network.provider(self.provider);
-        let (endpoint, pins) = listed.map_or_else(Default::default, |listed| {
-            (listed.endpoint.clone(), listed.pins().map(Pin).collect())
-        });
-        drop(state);
-        let client = Client::new(&endpoint, pins, None)?.once();
-        Ok(if self.node.allows_private { client } else { client.public_only() })
+        provider_client(&self.node, self.provider)
     }
 
     /// A [`client`](Self::client) whose requests are signed.
@@ -206,6 +199,17 @@ impl ProviderCheck {
             }
         }
     }
+}
+
+/// A client for the endpoint and the keys that a provider has registered now.
+pub(crate) fn provider_client(node: &Node, provider: ProviderId) -> Result<Client, ClientError> {
+    let state = node.state.borrow();
+    let listed = state.network.provider(provider);
+    let (endpoint, pins) = listed
+        .map_or_else(Default::default, |listed| (listed.endpoint.clone(), listed.pins().map(Pin).collect()));
+    drop(state);
+    let client = Client::new(&endpoint, pins, None)?.once();
+    Ok(if node.allows_private { client } else { client.public_only() })
 }
 
 /// Whether the provider has answered, even if with an error.

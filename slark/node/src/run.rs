@@ -19,6 +19,7 @@ use crate::chain_state::History;
 use crate::config::{Config, DRAND_SETTING};
 use crate::follow::ChainFollower;
 use crate::keeper::Keeper;
+use crate::measurements::Rounds;
 use crate::node::{Limits, Node, PEER_TIMEOUT};
 use crate::secrets::Secrets;
 use crate::seeds::Seeds;
@@ -41,7 +42,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
 
     let mut contracts =
         vec![deployment.domain.manager, deployment.registry, book.provider_registry, deployment.lease_book];
-    contracts.extend(Ledger::contracts(book).chain(book.challenge_rules).chain(book.measurements));
+    contracts.extend(Ledger::contracts(book).chain(book.challenge_rules));
     let history = History::new(store.clone(), deployment.clone());
     let state = history.before(store.cursor().await?.map_or(0, |cursor| cursor.number + 1)).await?;
     let (state, state_receiver) = watch::channel(state);
@@ -62,7 +63,8 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         limits: Limits::new(config.challenges.transfer_mib),
         signing: tokio::sync::Mutex::default(),
     });
-    api::serve(config.operator.listen, node.clone(), shutdown)?;
+    let rounds = Rounds::default();
+    api::serve(config.operator.listen, node.clone(), rounds.clone(), shutdown)?;
     let anchors = AnchorKeeper { node: node.clone(), check: secrets_check };
     shutdown.spawn("secrets", anchors.run(shutdown.token()));
     if config.challenges.settle_leases {
@@ -86,7 +88,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     fail_point("slark.started");
 
     let seeds = Seeds { node: node.clone(), drand, submission: JoinSet::new() };
-    let follower = ChainFollower { node, history, state, seeds, shutdown: shutdown.clone() };
+    let follower = ChainFollower { node, history, state, seeds, rounds, shutdown: shutdown.clone() };
     daemon.run(contracts, follower).await
 }
 

@@ -88,7 +88,7 @@ pub(crate) async fn challenge(
     request_body = AnswerRequest,
     responses((status = 200, description = "The signed answer", body = SignedAnswer), Failed)))]
 pub(crate) async fn answer(
-    ProvenSeat { slot, operator, service }: ProvenSeat,
+    ProvenSeat { slot, operator, service, .. }: ProvenSeat,
     body: Body,
 ) -> Reply<Json<SignedAnswer>> {
     let AnswerRequest { nonce } = json(body).await?;

@@ -18,6 +18,8 @@ pub(crate) struct ProvenSeat {
     pub(crate) slot: u64,
     pub(crate) operator: u32,
     pub(crate) service: Arc<dyn ChallengeService>,
+    /// Whether it had a signature, which earlier rules do not ask for.
+    pub(crate) is_signed: bool,
 }
 
 #[derive(Deserialize)]
@@ -37,6 +39,6 @@ impl FromRequestParts<Arc<Shared>> for ProvenSeat {
         let token = parts.headers.get(header::AUTHORIZATION).map(|value| value.as_bytes());
         let signature = token.and_then(|token| hex::decode(token.strip_prefix(b"Bearer ")?).ok());
         service.authenticate(slot, operator, signature.as_deref()).await?;
-        Ok(Self { slot, operator, service })
+        Ok(Self { slot, operator, service, is_signed: signature.is_some() })
     }
 }

@@ -88,7 +88,8 @@ impl Assignment {
             let digest = domain.seat_digest(self.slot, self.provider, operator);
             Signature::from_bytes(signature).is_ok_and(|signature| signature.verify(digest.as_slice(), key))
         };
-        if self.rules < SPEED_RULES || signature.zip(self.keys.get(&operator)).is_some_and(is_right) {
+        let is_optional = self.rules < SPEED_RULES && signature.is_none();
+        if is_optional || signature.zip(self.keys.get(&operator)).is_some_and(is_right) {
             return Ok(());
         }
         let message = format!("the request has no signature of operator {operator} for slot {}", self.slot);
@@ -236,6 +237,7 @@ pub(super) mod tests {
             SecretKey::derive(&[1; 32]).sign(domain.seat_digest(slot, ProviderId(7), 1).as_slice()).to_bytes()
         };
         assignment().check_signature(&domain, 1, None).unwrap();
+        assignment().check_signature(&domain, 1, Some(&sign(SLOT - 1))).unwrap_err();
         let assignment = Assignment { rules: SPEED_RULES, ..assignment() };
         assignment.check_signature(&domain, 1, Some(&sign(SLOT))).unwrap();
         for (operator, signature) in [(1, None), (1, Some(sign(SLOT - 1))), (2, Some(sign(SLOT)))] {

@@ -166,6 +166,12 @@ impl Challenges {
         self.speed.subscribe()
     }
 
+    /// The calendar's times of the present slot, if that is `slot` and this provider has a task in it.
+    pub(crate) fn times_of_task(&self, slot: u64) -> Option<iono_challenge::SlotTimes> {
+        self.current().filter(|current| current.assignment.slot == slot)?.assignment.task()?;
+        Some(self.deployment.get()?.slots.times(slot))
+    }
+
     fn current(&self) -> Option<Arc<ActiveSlot>> {
         self.current.read().clone()
     }

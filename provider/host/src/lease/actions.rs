@@ -106,6 +106,7 @@ pub async fn apply(
     node.ended_leases.remove(lease);
     fail_point("host.apply.routed");
     node.challenge_room.give_way(|| node.free_beside_leases()).await;
+    node.gpu_room.give_way(|| node.free_beside_leases()).await;
     let updater = RouterUpdater(Arc::clone(node));
     tokio::select! {
         biased;

@@ -19,6 +19,7 @@ use crate::capacity::MachineOffer;
 use crate::challenge_room::ChallengeRoom;
 use crate::config::Config;
 use crate::ended_leases::EndedLeases;
+use crate::gpu_room::GpuRoom;
 use crate::manifests::ManifestStore;
 use crate::market::host_id::HostId;
 use crate::market::lease::Lease;
@@ -62,6 +63,8 @@ pub struct HostNode {
     pub leases_changed: Notify,
     /// What a challenge holds of the free capacity.
     pub challenge_room: Arc<ChallengeRoom>,
+    /// The cards that a check of GPUs holds.
+    pub gpu_room: GpuRoom,
     /// Incremented when owners, delegates or leases change.
     pub access_changed: watch::Sender<u64>,
     /// When this host's records begin, unix seconds.
@@ -125,6 +128,7 @@ impl HostNode {
             orders_changed: Notify::new(),
             leases_changed: Notify::new(),
             challenge_room: Arc::default(),
+            gpu_room: GpuRoom::default(),
             access_changed: watch::Sender::new(0),
             records_since: parts.records_since,
             market: Mutex::new(parts.market),

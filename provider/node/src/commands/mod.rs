@@ -5,6 +5,7 @@ pub mod bids_and_leases;
 pub mod check;
 pub mod daemon;
 pub mod gateway;
+mod gpu_trial;
 pub mod init;
 pub mod money;
 pub mod owner;

@@ -7,10 +7,18 @@ use iono_host::market::host_id::HostId;
 use iono_host::node::free_beside_leases;
 use iono_host::program::output;
 
+use super::gpu_trial::{self, ShownGpus};
 use super::remove_ended::StoppedProvider;
 use crate::cli::Common;
 use crate::control::{self, ControlError};
 use crate::machine;
+
+#[derive(serde::Serialize)]
+struct Shown<'a> {
+    #[serde(flatten)]
+    report: &'a TrialReport,
+    gpus: Option<ShownGpus>,
+}
 
 /// Challenges a part of the free capacity, in percent, and prints what was proven. A running daemon does it, since
 /// leases go first.
@@ -22,7 +30,9 @@ pub async fn run(common: &Common, config: &Config, percent: u8) -> Result<()> {
         Err(ControlError::NotRunning(_)) => run_without_daemon(config, percent).await?,
         answer => answer?,
     };
-    output::result(common.json, &report, as_text)?;
+    let shown = Shown { report: &report, gpus: gpu_trial::run(config).await };
+    let gpus = shown.gpus.as_ref().map(ShownGpus::as_text).unwrap_or_default();
+    output::result(common.json, &shown, |_| as_text(&report) + gpus.as_str())?;
     let missing = report.missing.join(", ");
     ensure!(
         missing.is_empty(),

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod drand;
+mod gpus;
 mod install;
 mod keepers;
 mod kills;

@@ -40,7 +40,7 @@ pub(crate) enum Behaviour {
 pub(crate) struct TestProvider {
     pub(crate) id: ProviderId,
     pub(crate) hot: PrivateKeySigner,
-    _server: Option<fake::World>,
+    server: Option<fake::World>,
 }
 
 /// Answers operators.
@@ -63,6 +63,19 @@ struct Slot {
 
 impl TestProvider {
     pub(crate) async fn register(market: &Arc<Market>, behaviour: Behaviour) -> Self {
+        Self::register_with(market, behaviour, |capacity| capacity).await
+    }
+
+    pub(crate) fn server(&self) -> &Server {
+        self.server.as_ref().and_then(|world| world.server.as_ref()).unwrap()
+    }
+
+    /// [`TestProvider::register`] with a changed capacity.
+    pub(crate) async fn register_with(
+        market: &Arc<Market>,
+        behaviour: Behaviour,
+        change: fn(Resources) -> Resources,
+    ) -> Self {
         let (owner, hot) = (PrivateKeySigner::random(), PrivateKeySigner::random());
         let challenged = Arc::new(Challenged {
             market: market.clone(),
@@ -83,13 +96,14 @@ impl TestProvider {
         if let Behaviour::InRounds(conduct) = behaviour {
             setup.capacity.cpu = conduct.millicores();
         }
+        setup.capacity = change(setup.capacity);
         let id = market.net.provider(&setup).await.unwrap();
         if let Behaviour::InRounds(_) = behaviour {
             let call = IChallengeRules::registerSpeedCall { provider: id.into(), speed: MIN_SPEED };
             market.net.send(&hot, market.net.book.challenge_rules.unwrap(), call).await.unwrap();
         }
         challenged.id.set(id).unwrap();
-        Self { id, hot, _server: server }
+        Self { id, hot, server }
     }
 }
 

@@ -1,0 +1,97 @@
+//! Checks by which Slark operators measure a provider's GPUs (SP-41).
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::{B256, Keccak256};
+use iono_primitives::GpuModel;
+use iono_puzzle_gpu::{CardInfo, Commitment, Phase};
+use serde::{Deserialize, Serialize};
+
+use crate::ErrorBody;
+
+/// Progress of a check of GPUs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum GpuCheckState {
+    /// The cards fill their memory.
+    Filling,
+    /// They can work.
+    Ready,
+    /// The check has ended early.
+    Failed,
+}
+
+/// A check of GPUs as operators see it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct GpuCheckStatus {
+    /// Version of the provider's puzzles.
+    pub version: u8,
+    /// Its progress.
+    pub state: GpuCheckState,
+    /// Why it has ended early.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<ErrorBody>,
+    /// All free cards, once they are ready. A card's number is its place in this list.
+    pub cards: Vec<GpuCard>,
+}
+
+/// A card in a check.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct GpuCard {
+    /// The market's name for it; empty when the provider's cards differ.
+    #[cfg_attr(test, schema(value_type = String))]
+    pub model: GpuModel,
+    /// What its driver says: `name`, `uuid`, `memory_mib` and the version of the `driver`.
+    #[cfg_attr(test, schema(value_type = Object))]
+    pub info: CardInfo,
+}
+
+/// An operator's nonce for a phase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct GpuWorkRequest {
+    /// `products`, then `walks`.
+    #[cfg_attr(test, schema(value_type = String))]
+    pub phase: Phase,
+    /// Random bytes.
+    #[cfg_attr(test, schema(value_type = String))]
+    pub nonce: B256,
+}
+
+/// What the cards did in a phase.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct GpuWork {
+    /// The nonces on which the work depends, by operator.
+    #[cfg_attr(test, schema(value_type = BTreeMap<u32, String>))]
+    pub nonces: BTreeMap<u32, B256>,
+    /// For each card: the `size` of its rounds, their number `rounds`, and the `root` over their results.
+    #[cfg_attr(test, schema(value_type = Vec<Object>))]
+    pub commitments: Vec<Commitment>,
+}
+
+/// An operator's question about a card's commitments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct GpuOpeningRequest {
+    /// The card's number.
+    pub card: u32,
+    /// Random bytes, which choose the rows and walks.
+    #[cfg_attr(test, schema(value_type = String))]
+    pub nonce: B256,
+}
+
+impl GpuWork {
+    /// The nonce that the cards got: the hash of all nonces, by ascending operators.
+    #[must_use]
+    pub fn nonce(&self) -> [u8; 32] {
+        let mut hash = Keccak256::new();
+        self.nonces.values().for_each(|nonce| hash.update(nonce));
+        hash.finalize().0
+    }
+}

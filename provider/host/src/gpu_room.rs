@@ -1,0 +1,95 @@
+//! The cards and memory that a check of GPUs holds. A lease that needs any of them goes first: bids do not see the
+//! check, and it ends before that lease's containers start.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::MutexGuard;
+use tokio_util::sync::CancellationToken;
+
+use crate::capacity::{FreeCapacity, Gpu};
+
+/// MiB of main memory for a card's container. Drivers need much to compile kernels.
+pub(crate) const MEMORY_OF_CARD: u32 = 1_024;
+/// The longest wait for the end of a check.
+const MAX_WAIT: Duration = Duration::from_secs(30);
+
+/// The room of the one check or trial that runs on this host. `free` always gives what leases leave free.
+#[derive(Default)]
+pub struct GpuRoom {
+    /// Locked until the containers are gone.
+    in_use: tokio::sync::Mutex<()>,
+    /// The latest cards that were taken, and what ends their check.
+    taken: Mutex<(Vec<Gpu>, CancellationToken)>,
+}
+
+/// All free cards. Drop it when their containers are gone.
+pub(crate) struct TakenCards<'a> {
+    pub(crate) cards: Vec<Gpu>,
+    /// Cancelled when a lease needs them.
+    pub(crate) needed: CancellationToken,
+    _in_use: MutexGuard<'a, ()>,
+}
+
+impl GpuRoom {
+    /// Takes all free cards, or says why not.
+    pub(crate) fn take(&self, free: impl FnOnce() -> FreeCapacity) -> Result<TakenCards<'_>, &'static str> {
+        let in_use = self.in_use.try_lock().map_err(|_| "the cards are being measured; try again later")?;
+        // Locked first, so that a lease which `free` does not count yet finds these cards taken.
+        let mut taken = self.taken.lock();
+        let free = free();
+        if free.gpus.is_empty() {
+            return Err("leases use all cards");
+        }
+        if !fits(&free.gpus, &free) {
+            return Err("each free card needs 1 GiB of main memory, and leases leave less");
+        }
+        *taken = (free.gpus, CancellationToken::new());
+        Ok(TakenCards { cards: taken.0.clone(), needed: taken.1.clone(), _in_use: in_use })
+    }
+
+    /// Ends a check that does not fit into `free`. Returns when its containers are gone.
+    pub async fn give_way(&self, free: impl FnOnce() -> FreeCapacity) {
+        let (cards, needed) = self.taken.lock().clone();
+        if cards.is_empty() || fits(&cards, &free()) {
+            return;
+        }
+        needed.cancel();
+        if tokio::time::timeout(MAX_WAIT, self.in_use.lock()).await.is_err() {
+            tracing::error!("the containers of a check of GPUs are still there, and a lease needs the cards");
+        }
+    }
+}
+
+fn fits(cards: &[Gpu], free: &FreeCapacity) -> bool {
+    cards.iter().all(|card| free.gpus.contains(card))
+        && free.memory >= cards.len() as u64 * u64::from(MEMORY_OF_CARD)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn free(cards: u8, memory: u64) -> FreeCapacity {
+        let gpu =
+            |id: u8| Gpu { id: id.to_string(), model: Default::default(), vendor: "amd".into(), node: None };
+        FreeCapacity { memory, gpus: (0..cards).map(gpu).collect(), ..FreeCapacity::default() }
+    }
+
+    #[tokio::test]
+    async fn a_lease_that_needs_a_card_or_its_memory_ends_the_check_and_waits_for_it() {
+        let room = GpuRoom::default();
+        assert!(room.take(|| free(0, 2_048)).is_err() && room.take(|| free(2, 2_047)).is_err());
+        for left in [free(1, 4_096), free(2, 2_047)] {
+            let taken = room.take(|| free(2, 4_096)).unwrap();
+            assert!(room.take(|| free(2, 4_096)).is_err(), "one check at a time");
+            room.give_way(|| free(2, 2_048)).await;
+            assert!(!taken.needed.is_cancelled(), "both fit");
+
+            let mut lease = std::pin::pin!(room.give_way(|| left));
+            assert!(futures::poll!(&mut lease).is_pending() && taken.needed.is_cancelled());
+            drop(taken);
+            lease.await;
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The routes by which operators time each other, and agree on a slot's measurements. A body is read only from a
+//! member of the slot's set, and may only be as long as the slot needs.
+
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::routing::post;
+use axum::{Json, Router};
+use iono_measurements::Ballot;
+
+use super::round::{Round, Rounds};
+use crate::admission::{Caller, read};
+use crate::node::Node;
+use crate::proposal::ReportShare;
+use crate::refusal::{Refusal, parse};
+
+pub(super) const PINGS: &str = "/v1/pings";
+pub(super) const BALLOTS: &str = "/v1/measurements/ballots";
+pub(super) const REPORTS: &str = "/v1/measurements/reports";
+
+type Shared = State<(Arc<Node>, Rounds)>;
+
+pub(crate) fn routes(node: Arc<Node>, rounds: Rounds) -> Router {
+    Router::new()
+        .route(PINGS, post(async || StatusCode::NO_CONTENT))
+        .route(BALLOTS, post(receive_ballot))
+        .route(REPORTS, post(receive_proposal))
+        .with_state((node, rounds))
+}
+
+async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Result<StatusCode, Refusal> {
+    let round = admit(&node, &rounds, &request)?;
+    let ballot: Ballot = parse(&read(request, round.body_limits().0).await?)?;
+    let added = tokio::task::spawn_blocking(move || round.add(ballot)).await.map_err(|_| busy())?;
+    added.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+    Ok(StatusCode::ACCEPTED)
+}
+
+/// A proposal is a list of ballots.
+async fn receive_proposal(
+    State((node, rounds)): Shared,
+    request: Request,
+) -> Result<Json<ReportShare>, Refusal> {
+    let round = admit(&node, &rounds, &request)?;
+    let ballots: Vec<Ballot> = parse(&read(request, round.body_limits().1).await?)?;
+    let counted = move || round.count(&ballots).map(|report| round.digest(&report));
+    let digest = tokio::task::spawn_blocking(counted).await.map_err(|_| busy())?;
+    let digest =
+        digest.map_err(|error| Refusal::new(StatusCode::CONFLICT, "not_signed", error.to_string()))?;
+    Ok(Json(ReportShare { signature: node.key.sign(digest.as_slice()).to_bytes().into() }))
+}
+
+/// The round that a member asks about.
+fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<Arc<Round>, Refusal> {
+    let caller = Caller::required(node, request)?;
+    let round = rounds.get(caller.slot.plan.slot).ok_or_else(Refusal::unknown_slot)?;
+    if round.count_request(caller.operator) {
+        return Ok(round);
+    }
+    Err(Refusal::new(StatusCode::FORBIDDEN, "too_many", "this operator has asked too often about this slot"))
+}
+
+fn busy() -> Refusal {
+    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "busy", "try again")
+}

@@ -1,0 +1,39 @@
+//! Times small requests to the other operators (SP-46).
+
+use std::time::{Duration, Instant};
+
+use futures::{StreamExt as _, stream};
+use iono_measurements::ResponseEntry;
+
+use super::api::PINGS;
+use crate::node::Node;
+use crate::slot::ActiveSlot;
+
+/// Requests to each operator. The first opens the connection, and the fastest counts.
+const REQUESTS: usize = 5;
+/// Operators that are asked at the same time.
+const AT_ONCE: usize = 16;
+/// For one request; far above the bound of any tier.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The times of all members that answer.
+pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32) -> Vec<ResponseEntry> {
+    let others = slot.set.members.iter().map(|member| member.operator).filter(|operator| *operator != own);
+    let timings: Vec<_> = others.map(|operator| time(node, operator)).collect();
+    let times: Vec<_> = stream::iter(timings).buffer_unordered(AT_ONCE).collect().await;
+    times.into_iter().flatten().collect()
+}
+
+/// A refusal takes as long as an answer, so nobody avoids a measurement by refusing.
+async fn time(node: &Node, operator: u32) -> Option<ResponseEntry> {
+    let (endpoint, mut times) = (node.endpoint_of(operator)?, Vec::new());
+    for _ in 0..REQUESTS {
+        let started = Instant::now();
+        match tokio::time::timeout(TIMEOUT, node.peers.post_json(&endpoint, PINGS, "")).await {
+            Ok(Ok(_)) => times.push(started.elapsed()),
+            _ => break,
+        }
+    }
+    let millis = u16::try_from(times.into_iter().min()?.as_millis()).unwrap_or(u16::MAX);
+    Some(ResponseEntry { operator, millis })
+}

@@ -1,0 +1,128 @@
+//! The ballots on a slot's measurements, and the report that follows from them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use alloy::primitives::B256;
+use anyhow::{Result, ensure};
+use iono_bls::SecretKey;
+use iono_measurements::{Ballot, BallotError, Domain, GpuEntry, GpuTarget, Report, ResponseEntry, tally};
+use iono_primitives::ProviderId;
+use parking_lot::Mutex;
+
+use crate::slot::ActiveSlot;
+
+/// JSON of a ballot without its votes, at most.
+const EMPTY_BALLOT_BYTES: usize = 512;
+/// Requests of a member about a slot. It needs one in each turn.
+const MAX_REQUESTS: u8 = 16;
+
+/// One slot in which there is something to measure.
+pub(super) struct Round {
+    pub(super) slot: Arc<ActiveSlot>,
+    pub(super) domain: Domain,
+    /// This node's.
+    pub(super) operator: u32,
+    pub(super) targets: BTreeMap<ProviderId, GpuTarget>,
+    /// Verified, by operator.
+    ballots: Mutex<BTreeMap<u32, Ballot>>,
+    /// By operator.
+    requests: Mutex<BTreeMap<u32, u8>>,
+}
+
+/// The rounds that are under way, by slot.
+#[derive(Clone, Default)]
+pub(crate) struct Rounds(Arc<Mutex<BTreeMap<u64, Arc<Round>>>>);
+
+/// Removes a round from the list when it is dropped.
+pub(super) struct Listed<'a>(&'a Rounds, Arc<Round>);
+
+impl Round {
+    pub(super) fn new(
+        slot: Arc<ActiveSlot>,
+        domain: Domain,
+        operator: u32,
+        targets: BTreeMap<ProviderId, GpuTarget>,
+    ) -> Self {
+        Self { slot, domain, operator, targets, ballots: Mutex::default(), requests: Mutex::default() }
+    }
+
+    /// Signs and keeps this operator's ballot.
+    pub(super) fn vote(&self, votes: &Report, key: &SecretKey) -> Ballot {
+        let ballot = Ballot::signed(self.id(), self.operator, votes, &self.domain, key);
+        self.ballots.lock().insert(self.operator, ballot.clone());
+        ballot
+    }
+
+    /// Verifies and keeps another operator's ballot. It takes milliseconds.
+    pub(super) fn add(&self, ballot: Ballot) -> Result<(), BallotError> {
+        ballot.verify(self.id(), &self.slot.set, &self.domain)?;
+        self.ballots.lock().insert(ballot.operator, ballot);
+        Ok(())
+    }
+
+    pub(super) fn has_all_ballots(&self) -> bool {
+        self.ballots.lock().len() >= self.slot.set.members.len()
+    }
+
+    pub(super) fn ballots(&self) -> Vec<Ballot> {
+        self.ballots.lock().values().cloned().collect()
+    }
+
+    /// Counts a member's request; false when it has made too many.
+    pub(super) fn count_request(&self, operator: u32) -> bool {
+        let mut requests = self.requests.lock();
+        let count = requests.entry(operator).or_default();
+        *count = count.saturating_add(1);
+        *count <= MAX_REQUESTS
+    }
+
+    /// The report that follows from some ballots, among which this operator's must be. So the ballots of a quorum are
+    /// in every report. It takes milliseconds for each ballot.
+    pub(super) fn count(&self, ballots: &[Ballot]) -> Result<Report> {
+        let set = &self.slot.set;
+        let mut votes = BTreeMap::new();
+        for ballot in ballots {
+            ballot.verify(self.id(), set, &self.domain)?;
+            ensure!(votes.insert(ballot.operator, ballot.votes()).is_none(), "an operator has two ballots");
+        }
+        ensure!(votes.contains_key(&self.operator), "it does not count our ballot");
+        Ok(tally(&self.targets, set, &votes))
+    }
+
+    /// What operators sign for a report.
+    pub(super) fn digest(&self, report: &Report) -> B256 {
+        self.domain.report_digest(self.slot.plan.slot, report)
+    }
+
+    /// Longest possible JSON of one ballot, and of all together.
+    pub(super) fn body_limits(&self) -> (usize, usize) {
+        let members = self.slot.set.members.len();
+        let without_gpus = EMPTY_BALLOT_BYTES + 2 * ResponseEntry::BYTES * members;
+        let seats: usize = self.targets.values().map(|target| target.seats.len()).sum();
+        let gpus = |votes: usize| 2 * GpuEntry::BYTES * votes;
+        (without_gpus + gpus(self.targets.len()), without_gpus * (members + 1) + gpus(seats))
+    }
+
+    fn id(&self) -> (u64, B256) {
+        (self.slot.plan.slot, self.slot.plan.seed)
+    }
+}
+
+impl Rounds {
+    pub(super) fn get(&self, slot: u64) -> Option<Arc<Round>> {
+        self.0.lock().get(&slot).cloned()
+    }
+
+    pub(super) fn list(&self, round: &Arc<Round>) -> Listed<'_> {
+        self.0.lock().insert(round.slot.plan.slot, Arc::clone(round));
+        Listed(self, Arc::clone(round))
+    }
+}
+
+impl Drop for Listed<'_> {
+    fn drop(&mut self) {
+        // After a re-org the slot may have another round already.
+        self.0.0.lock().retain(|_, round| !Arc::ptr_eq(round, &self.1));
+    }
+}
