@@ -147,3 +147,42 @@ async fn a_server_without_challenges_has_none_of_their_paths() {
     let request = HeartbeatRequest { slot: SLOT, operator: OPERATOR, nonce: B256::ZERO };
     assert_eq!(client.heartbeat(&request).await.unwrap_err().code(), Some("not_found"));
 }
+
+/// A provider whose cards never get ready.
+struct FillingCards;
+
+#[async_trait]
+impl GpuCheckService for FillingCards {
+    async fn join(&self, _: u64, _: u32) -> Result<GpuCheckStatus, ApiError> {
+        Ok(GpuCheckStatus { version: 1, state: GpuCheckState::Filling, reason: None, cards: Vec::new() })
+    }
+
+    async fn work(&self, _: u64, _: u32, _: GpuWorkRequest) -> Result<GpuWork, ApiError> {
+        Err(ApiError::conflict("too_early", "the cards are not ready", ""))
+    }
+
+    async fn open(&self, _: u64, _: u32, _: GpuOpeningRequest) -> Result<iono_puzzle_gpu::Opening, ApiError> {
+        Err(ApiError::conflict("too_early", "the cards are not ready", ""))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_operator_that_signs_for_its_seat_has_the_gpus_measured() {
+    let world = World::with(Limits::default(), Some(Arc::new(Challenged::default())));
+    let (unsigned, signed) = (client(&world), client(&world).with_seat(&[1; 128]));
+    let refusals = async |client: &Client, operator| {
+        let work = GpuWorkRequest { phase: iono_puzzle_gpu::Phase::Products, nonce: B256::ZERO };
+        let opening = GpuOpeningRequest { card: 0, nonce: B256::ZERO };
+        let errors = [
+            client.join_gpu_check(SLOT, operator).await.err(),
+            client.gpu_work(SLOT, operator, &work).await.err(),
+            client.gpu_opening(SLOT, operator, &opening).await.err(),
+        ];
+        errors.map(|error| error.map(|error| error.code().unwrap().to_owned()).unwrap_or_default())
+    };
+    assert_eq!(refusals(&signed, OPERATOR).await, ["not_found"; 3]);
+    world.server.as_ref().unwrap().answer_gpu_checks(Arc::new(FillingCards));
+    assert_eq!(refusals(&unsigned, OPERATOR).await, ["not_signed"; 3]);
+    assert_eq!(refusals(&signed, OPERATOR + 1).await, ["no_seat"; 3]);
+    assert_eq!(refusals(&signed, OPERATOR).await, ["", "too_early", "too_early"]);
+}
