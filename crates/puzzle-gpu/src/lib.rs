@@ -24,5 +24,5 @@ pub use digest::Digest;
 pub use protocol::{CardInfo, RUNNER_PORT};
 #[cfg(feature = "prove")]
 pub use prove::{ProveError, Prover, serve};
-pub use puzzle::{Commitment, OpenedRow, Opening, PHASE_TIME, Phase, Puzzle, VERSION};
-pub use verify::{Refusal, Speed, TimedWork, verify};
+pub use puzzle::{Commitment, OpenedRow, Opening, PHASE_TIME, Phase, Puzzle, TimedWork, VERSION};
+pub use verify::{Refusal, Speed, verify};

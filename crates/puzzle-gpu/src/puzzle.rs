@@ -52,6 +52,17 @@ pub struct Commitment {
     pub root: Digest,
 }
 
+/// A phase as its verifier has seen it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TimedWork {
+    /// What the card could not know before.
+    pub nonce: [u8; 32],
+    /// What the card has sent.
+    pub commitment: Commitment,
+    /// From sending the nonce to receiving the commitment.
+    pub time: Duration,
+}
+
 /// The rows and walks that a nonce has chosen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

@@ -1,28 +1,16 @@
 //! Verifies a card's work, and derives its speeds.
 
 use std::fmt;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::memory::READS;
 use crate::products::{COLUMNS, FACTORS};
 use crate::puzzle::SAMPLES;
-use crate::{Commitment, Opening, Phase, Puzzle, memory, products};
+use crate::{Opening, Phase, Puzzle, TimedWork, memory, products};
 
 /// So many wrong rows and walks prove nothing. Fewer can be errors of memory without correction.
 const WRONG_PROOFS: usize = 3;
-
-/// A phase as its verifier has seen it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TimedWork {
-    /// What the card could not know before.
-    pub nonce: [u8; 32],
-    /// What the card has sent.
-    pub commitment: Commitment,
-    /// From sending the nonce to receiving the commitment.
-    pub time: Duration,
-}
 
 /// Proven work in a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
