@@ -53,7 +53,11 @@ fn simulate(Market { book, slots, domain, logs }: &Market) -> Result<Vec<Figure>
     })?
     .into_iter()
     .unzip();
-    let is_right = |report: &&Report| **report == reports[0] && report.results.len() == PROVIDERS as usize;
+    // A vote agrees only if its receipt is valid.
+    let seats: usize = slot.plan.targets.values().map(|target| target.seats.len()).sum();
+    let counted = |report: &Report| report.votes.iter().map(|votes| votes.agreeing as usize).sum::<usize>();
+    ensure!(slot.plan.targets.len() == PROVIDERS as usize, "not all providers are checked");
+    let is_right = |report: &&Report| **report == reports[0] && counted(report) == seats;
     let agreeing = reports.iter().filter(is_right).count() as f64;
 
     let sizes: Vec<usize> = compact.iter().map(Vec::len).collect();
