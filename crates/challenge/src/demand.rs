@@ -8,21 +8,31 @@ use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;
 use crate::plan::{SEATS, is_drawn};
+use crate::speed::RegisteredSpeed;
 use crate::task::MAX_PERCENT;
 use crate::{ListedProvider, Outcome, ProviderResult, Slots, Task};
 
 /// Smallest part of a free resource that a task uses, in percent: more than a machine with half of it has.
 const MIN_PERCENT: u64 = 60;
 /// Slots for which leases can excuse a task, and the eras after which it is forgotten.
-const EXCUSED_SLOTS: u8 = 12;
+const EXCUSED_SLOTS: u8 = 8;
 const EXCUSED_ERAS: u32 = 5;
+/// Percentage of what was free that has to be proven after a task without a result.
+const MISSED_PERCENT: u64 = 80;
+/// Reports until a plan was surely made after a request: that of a slot comes after the next one's plan.
+const REQUEST_REPORTS: u8 = 2;
+/// The speed up to which a core is given the same time to fill memory. Faster ones earn for more, and fill more.
+const FILL_SPEED: u32 = 9_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Demand {
-    /// 0 if it never registered one.
-    speed: u32,
-    /// The last era in which the speed counts, after its removal.
-    speed_until: Option<u32>,
+    pub(crate) speed: RegisteredSpeed,
+    /// Whether it had a speed at the last report.
+    was_timed: bool,
+    /// It did not pass the latest challenge that was drawn for an era. A repeat is announced, so it cannot make up for that.
+    has_missed_drawn: bool,
+    /// Reports until a request for a challenge is over.
+    requested: u8,
     /// The latest era whose challenge was drawn.
     drawn_in: u32,
     /// The latest era in which it proved more than half of its cores and of its memory.
@@ -32,8 +42,10 @@ pub(crate) struct Demand {
     missed: Option<Missed>,
     /// Failures in a row in which an answer showed that something is missing, at most 2.
     shortfalls: u8,
-    /// Millicores and MiB of memory that it failed to prove, and has not proven since.
-    unproven: [u32; 2],
+    /// Millicores and MiB of memory that it failed to prove and has not proven since, each with its capacity then.
+    unproven: [(u32, u32); 2],
+    /// Such a lack has led to its suspension.
+    is_suspended_for_lack: bool,
 }
 
 /// A task that had no result. It comes again when leases leave room for it.
@@ -47,31 +59,17 @@ struct Missed {
 }
 
 impl Demand {
-    pub(crate) fn speed(&self, era: u32) -> Option<u32> {
-        Some(self.speed).filter(|speed| *speed != 0 && self.speed_until.is_none_or(|last| era <= last))
-    }
-
-    /// A higher speed is tested at once. 0 removes it.
+    /// A higher speed is tested at once.
     pub(crate) fn set_speed(&mut self, speed: u32, era: u32) {
-        if speed == 0 {
-            self.speed_until.get_or_insert(era);
-            return;
-        }
-        if self.speed != 0 && speed > self.speed {
+        if (1..speed).contains(&self.speed.highest()) {
             self.request();
         }
-        (self.speed, self.speed_until) = (speed, None);
+        self.speed.set(speed, era);
     }
 
     /// Brings the next challenge forward. The one that is drawn for the era stays.
     pub(crate) fn request(&mut self) {
-        self.is_due = true;
-    }
-
-    /// Capacity that is no longer registered need not be proven.
-    pub(crate) fn note_capacity(&mut self, before: &Resources, now: &Resources) {
-        let removed = [before.cpu.saturating_sub(now.cpu), before.memory.saturating_sub(now.memory)];
-        self.unproven = [0, 1].map(|resource| self.unproven[resource].saturating_sub(removed[resource]));
+        self.requested = REQUEST_REPORTS;
     }
 
     pub(crate) fn is_overdue(&self) -> bool {
@@ -90,7 +88,7 @@ impl ListedProvider {
         draw: &mut Draw,
     ) -> Option<Task> {
         let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
-        let has_failed = self.demand.unproven != [0; 2] || self.standing.failures != 0;
+        let has_failed = self.unproven() != [0; 2] || self.standing.failures != 0;
         let is_open = has_failed || self.demand.missed.is_some() || self.is_repeated();
         // Beside leases a pass shows little, so the rest is tested when they end.
         let is_untested = self.demand.most_proven_in + 1 < slots.era(slot);
@@ -101,9 +99,10 @@ impl ListedProvider {
         let free = self.capacity.beside(if has_failed { self.room.lasting() } else { self.leased() });
         let least = if is_open || !is_drawn { MAX_PERCENT } else { MIN_PERCENT };
         let percent = || least + draw.below(MAX_PERCENT - least + 1);
+        let time = time * self.demand.speed.highest().max(FILL_SPEED) / FILL_SPEED;
         let task = Task::of(&self.capacity, &free, percent, |size| size.in_rounds_within(time));
         let earlier = [
-            Some(self.demand.unproven).filter(|size| *size != [0; 2]),
+            Some(self.unproven()).filter(|size| *size != [0; 2]),
             self.demand.missed.map(|missed| missed.size),
         ];
         let has_room_again = earlier.into_iter().flatten().any(|size| self.covers(task.asked, size));
@@ -120,9 +119,23 @@ impl ListedProvider {
         }
     }
 
-    /// Whether a result is about as much as it had failed to prove.
-    pub(crate) fn has_repeated(&self, result: &ProviderResult) -> bool {
-        self.covers(result.asked, self.demand.unproven)
+    /// Whether a pass is large enough to end its suspension.
+    pub(crate) fn lifts_suspension(&self, result: &ProviderResult) -> bool {
+        !self.demand.is_suspended_for_lack || self.covers(result.asked, self.unproven())
+    }
+
+    /// Whether it avoided or failed the latest challenge that came without notice, so that its passes may be staged.
+    #[must_use]
+    pub fn has_missed_drawn_challenge(&self) -> bool {
+        self.demand.has_missed_drawn
+    }
+
+    /// Capacity that is no longer registered need not be proven.
+    fn unproven(&self) -> [u32; 2] {
+        [0, 1].map(|resource| {
+            let (failed, capacity) = self.demand.unproven[resource];
+            failed.saturating_sub(capacity.saturating_sub(part_of(&self.capacity, resource, 100)))
+        })
     }
 
     /// Applies the report of a slot, before its standing changes. `draw` is the plan's, if it has a speed.
@@ -133,12 +146,24 @@ impl ListedProvider {
         draw: Option<Draw>,
         result: Option<&ProviderResult>,
     ) {
+        let could_be_excused = self.room.has_shrunk_lately();
         let (era, free) = (slots.era(slot), self.capacity.beside(self.room.note_report(self.leased())));
         let is_timed = draw.is_some();
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
             self.demand.drawn_in = era;
+            match result.map(|result| result.outcome) {
+                Some(outcome) => {
+                    self.demand.has_missed_drawn = matches!(outcome, Outcome::Failed | Outcome::Down)
+                }
+                // Otherwise the operators had no verdict, which is not its fault.
+                None => self.demand.has_missed_drawn |= could_be_excused && self.demand.was_timed,
+            }
         }
+        self.demand.has_missed_drawn &= is_timed;
+        self.demand.was_timed = is_timed;
+        self.demand.requested = self.demand.requested.saturating_sub(1);
+        self.demand.speed.note_report();
         self.demand.missed.take_if(|missed| !is_timed || missed.era + EXCUSED_ERAS < era);
         let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
             let task = |percent: u64| [0, 1].map(|resource| part_of(&free, resource, percent as u8));
@@ -149,7 +174,7 @@ impl ListedProvider {
                 is_timed && (has_lot || self.is_repeated() || self.demand.missed.is_some_and(fits));
             if self.demand.is_due {
                 let missed =
-                    self.demand.missed.get_or_insert(Missed { era, size: task(MIN_PERCENT), slots: 0 });
+                    self.demand.missed.get_or_insert(Missed { era, size: task(MISSED_PERCENT), slots: 0 });
                 missed.slots = missed.slots.saturating_add(1);
             }
             return;
@@ -160,11 +185,13 @@ impl ListedProvider {
             if is_most(result.asked) {
                 self.demand.most_proven_in = era;
             }
-            if self.has_repeated(result) {
-                self.demand.unproven = [0; 2];
+            if self.covers(result.asked, self.unproven()) {
+                (self.demand.unproven, self.demand.is_suspended_for_lack) = ([(0, 0); 2], false);
             }
             self.demand.missed = self.demand.missed.filter(|missed| !self.covers(result.asked, missed.size));
         } else if result.missing != 0 {
+            let earlier = self.unproven();
+            self.demand.is_suspended_for_lack |= self.standing.failures != 0;
             let Demand { shortfalls, unproven, .. } = &mut self.demand;
             let counts = SEATS[..2]
                 .get(usize::from(*shortfalls))
@@ -175,7 +202,7 @@ impl ListedProvider {
             {
                 // Percentages are rounded up.
                 let failed = part_of(&self.capacity, resource, result.asked[resource].saturating_sub(1));
-                unproven[resource] = unproven[resource].max(failed);
+                unproven[resource] = (earlier[resource].max(failed), part_of(&self.capacity, resource, 100));
             }
         }
     }
@@ -191,6 +218,7 @@ impl ListedProvider {
             || self.standing.failures != 0
             || self.standing.suspended
             || self.demand.is_due
+            || self.demand.requested != 0
     }
 
     fn covers(&self, asked: [u8; 4], size: [u32; 2]) -> bool {

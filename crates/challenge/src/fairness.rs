@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::U256;
 use iono_bindings::IChallengeRules::ChallengeRequested;
-use iono_primitives::ProviderId;
+use iono_bindings::IProviderRegistry::RecordChanged;
+use iono_bindings::profile_flags::SUSPENDED;
+use iono_primitives::{ProviderId, Resources};
 
-use crate::fixture::{Fixture, result};
+use crate::fixture::{Fixture, record, result};
 use crate::{Outcome, Standing, Target, Vote};
 
 const ID: ProviderId = ProviderId(1);
@@ -61,6 +63,15 @@ impl Market {
             self.until_challenged();
             self.end_slot(|_| *vote);
         }
+    }
+
+    fn has_missed_drawn(&self) -> bool {
+        self.fixture.network.provider(ID).unwrap().has_missed_drawn_challenge()
+    }
+
+    fn register(&mut self, cpu: u32, memory: u32) {
+        let record = record(1, Resources { cpu, memory, storage: 1 << 20, ..Resources::default() });
+        self.fixture.emit_provider(&RecordChanged { provider: U256::ONE, record });
     }
 
     fn standing(&self) -> Standing {
@@ -141,7 +152,7 @@ fn the_peak_of_the_slot_excuses() {
 fn a_challenge_without_a_result_comes_again_until_nothing_excuses_it() {
     let mut market = Market::new();
     market.challenges(&[Vote::Excused]);
-    for _ in 1..12 {
+    for _ in 1..8 {
         let target = market.target();
         assert_eq!((target.task.unwrap().asked[1], target.terms.unwrap().is_overdue), (91, false));
         market.end_slot(|_| Vote::Excused);
@@ -176,14 +187,76 @@ fn a_request_and_a_higher_speed_bring_a_challenge_but_do_not_replace_the_drawn_o
         market.until_challenged();
         market.slot
     };
-    assert!(drawn > 1_026, "{drawn}");
+    assert!(drawn > 1_028, "{drawn}");
     let mut market = Market::new();
     market.fixture.emit_rules(&ChallengeRequested { provider: U256::ONE, operator: U256::ONE });
-    assert!(market.target().task.is_some());
     market.end_slot(|_| Vote::Passed);
+    assert!(market.target().task.is_some(), "the report may be that of an earlier plan");
+    market.end_slot(|_| Vote::Passed);
+    assert!(market.target().task.is_none());
     market.fixture.register_speed(1, 9_000);
     assert!(market.target().task.is_some());
-    market.end_slot(|_| Vote::Passed);
+    market.challenges(&[Vote::Passed; 2]);
     market.until_challenged();
     assert_eq!(market.slot, drawn);
+}
+
+#[test]
+fn an_announced_repeat_does_not_make_up_for_the_drawn_challenge() {
+    for (vote, has_lease, has_missed) in
+        [(Vote::Excused, true, true), (NOT_READY, false, true), (Vote::Excused, false, false)]
+    {
+        let mut market = Market::new();
+        market.end_slot(|_| Vote::Passed);
+        market.until_challenged();
+        market.fixture.set_leased(1, has_lease.into());
+        market.challenges(&[vote, Vote::Passed]);
+        assert_eq!(market.has_missed_drawn(), has_missed, "{vote:?}");
+        (0..48).for_each(|_| market.end_slot(|_| Vote::Passed));
+        assert!(!market.has_missed_drawn());
+    }
+}
+
+#[test]
+fn fast_cores_prove_all_the_memory_for_which_they_earn() {
+    let mut market = Market::new();
+    market.register(1_000, 910_000);
+    market.fixture.register_speed(1, 1_000_000);
+    assert_eq!(market.target().task.unwrap().asked[1], 90);
+}
+
+#[test]
+fn a_speed_that_is_lowered_just_for_the_plan_counts() {
+    let mut market = Market::new();
+    market.fixture.register_speed(1, 1_000_000);
+    market.fixture.register_speed(1, 4_500);
+    assert_eq!(market.target().terms.unwrap().pace.speed, 1_000_000);
+    market.end_slot(|_| Vote::Passed);
+    assert_eq!(market.target().terms.unwrap().pace.speed, 4_500);
+}
+
+#[test]
+fn one_old_lack_does_not_prolong_a_suspension_for_silence() {
+    let mut market = Market::new();
+    market.challenges(&[LACKS_MEMORY]);
+    market.fixture.set_leased(1, 4 * 60);
+    market.challenges(&[Vote::Excused, Vote::Excused, Vote::Passed]);
+    market.fixture.set_profile(1, |profile| profile.flags |= SUSPENDED);
+    market.fixture.suspend(1);
+    market.challenges(&[Vote::Passed]);
+    assert!(!market.standing().suspended);
+}
+
+#[test]
+fn only_capacity_that_stays_removed_need_not_be_proven() {
+    for (memory, is_suspended) in [(32_768, true), (64, false)] {
+        let mut market = Market::new();
+        market.challenges(&[LACKS_MEMORY]);
+        market.fixture.set_leased(1, EVERYTHING);
+        market.challenges(&[LACKS_MEMORY, Vote::Excused]);
+        market.register(8_000, 64);
+        market.register(8_000, memory);
+        market.challenges(&[Vote::Passed]);
+        assert_eq!(market.standing().suspended, is_suspended, "{memory}");
+    }
 }

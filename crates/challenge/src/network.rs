@@ -83,7 +83,7 @@ impl Network {
     #[must_use]
     pub fn speed(&self, provider: &ListedProvider, era: u32) -> Option<u32> {
         let required = self.schedule.requires_speed(era).then_some(MIN_SPEED);
-        provider.demand.speed(era).or(required).filter(|_| self.rules(era) >= SPEED_RULES)
+        provider.demand.speed.in_era(era).or(required).filter(|_| self.rules(era) >= SPEED_RULES)
     }
 
     /// Whether the market has the second version of the rules (docs/compatibility.md). Nodes of all versions have to

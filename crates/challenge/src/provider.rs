@@ -81,7 +81,8 @@ impl ListedProvider {
         self.pin = record.pin;
         self.endpoint = record.endpoint;
         self.capacity = read_capacity(record.capacity);
-        self.demand.note_capacity(&before, &self.capacity);
+        let is_smaller = !fits(&size_of(&before), &size_of(&self.capacity));
+        self.room.note_shrunk(is_smaller);
     }
 
     /// Applies the report of a slot, in which the provider may have a result. `follows` says that the slot before

@@ -13,6 +13,8 @@ pub(crate) struct RoomHistory {
     earlier: Vec<(u64, Size)>,
     /// The latest block in which a lease began or grew.
     grown_in: u64,
+    /// Whether the room shrank before and since the last report.
+    has_shrunk: [bool; 2],
     /// Fewest leased sixtieths before and since the last report.
     least_leased: [u32; 2],
 }
@@ -29,6 +31,7 @@ impl RoomHistory {
     }
 
     pub(crate) fn note_leased(&mut self, block: u64, before: u32, leased: u32) {
+        self.note_shrunk(leased > before);
         if leased > before {
             self.grown_in = block;
         }
@@ -38,13 +41,22 @@ impl RoomHistory {
     /// Returns the fewest leased sixtieths of the time in which the reported slot began.
     pub(crate) fn note_report(&mut self, leased: u32) -> u32 {
         let [before, since] = self.least_leased;
-        self.least_leased = [since, leased];
+        (self.least_leased, self.has_shrunk) = ([since, leased], [self.has_shrunk[1], false]);
         before
     }
 
     /// The smallest amounts that were free after a block began, without the present one.
     pub(crate) fn since(&self, block: u64) -> impl Iterator<Item = Size> {
         self.earlier.iter().filter(move |(until, _)| *until >= block).map(|(_, free)| *free)
+    }
+
+    pub(crate) fn note_shrunk(&mut self, has_shrunk: bool) {
+        self.has_shrunk[1] |= has_shrunk;
+    }
+
+    /// Whether anything happened since about the start of the last slot that can excuse a task.
+    pub(crate) fn has_shrunk_lately(&self) -> bool {
+        self.has_shrunk.contains(&true)
     }
 
     pub(crate) fn has_grown(&self, since: u64) -> bool {

@@ -1,6 +1,7 @@
-//! The speed that a provider registers after a round.
+//! The speed that a provider has registered, and the one that it registers after a round.
 
 use iono_puzzle::MIN_SPEED;
+use serde::{Deserialize, Serialize};
 
 /// As in `ChallengeRules.sol`.
 const MAX_SPEED: u32 = 1_000_000;
@@ -10,6 +11,39 @@ const MARGIN: f64 = 0.75;
 const SHARED: f64 = 0.6;
 /// A smaller change is not worth a transaction.
 const STEP: f64 = 1.1;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RegisteredSpeed {
+    /// 0 if it never registered one.
+    latest: u32,
+    /// Since the last report. Plans use it, so that nobody shows tenants a speed that it lowers for each slot's start.
+    highest: u32,
+    /// The last era in which the speed counts, after its removal.
+    until: Option<u32>,
+}
+
+impl RegisteredSpeed {
+    pub(crate) fn in_era(&self, era: u32) -> Option<u32> {
+        Some(self.highest).filter(|speed| *speed != 0 && self.until.is_none_or(|last| era <= last))
+    }
+
+    pub(crate) fn highest(&self) -> u32 {
+        self.highest
+    }
+
+    /// 0 removes it.
+    pub(crate) fn set(&mut self, speed: u32, era: u32) {
+        if speed == 0 {
+            self.until.get_or_insert(era);
+        } else {
+            *self = Self { latest: speed, highest: self.highest.max(speed), until: None };
+        }
+    }
+
+    pub(crate) fn note_report(&mut self) {
+        self.highest = self.latest;
+    }
+}
 
 /// The speed to register in place of `present`, if any. `measured` is in tasks per second of processor time, and `load` the
 /// part of the registered cores that worked.

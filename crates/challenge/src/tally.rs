@@ -167,7 +167,7 @@ fn limit(
     listed: &ListedProvider,
     votes: &BTreeMap<u32, ValidVote>,
 ) -> Option<ProviderResult> {
-    if result.outcome == Outcome::Verified && listed.standing.suspended && !listed.has_repeated(&result) {
+    if result.outcome == Outcome::Verified && listed.standing.suspended && !listed.lifts_suspension(&result) {
         return Some(ProviderResult { outcome: Outcome::Passed, ..result });
     }
     if result.outcome != Outcome::Failed {

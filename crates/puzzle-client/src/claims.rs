@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use iono_puzzle::{Answer, Commitment, Done, Puzzle, Size, verify};
+use iono_puzzle::{Answer, Commitment, Done, Puzzle, Samples, Size, verify_samples};
 use rand::distr::weighted::WeightedIndex;
 use rand::prelude::Distribution as _;
 use serde::{Deserialize, Serialize};
@@ -49,15 +49,21 @@ impl Claim {
     pub fn is_proven(&self, puzzle: &Puzzle, nonce: [u8; 32], proof: &str, with_disk: bool) -> bool {
         let Ok(answer) = serde_json::from_str::<Answer>(proof) else { return false };
         let is_claimed = digest(proof) == self.proof && answer.claimed() == self.done;
-        is_claimed && is_right(puzzle, &[nonce], &if with_disk { answer } else { answer.without_disk() })
+        is_claimed
+            && is_right(
+                puzzle,
+                &[nonce],
+                &if with_disk { answer } else { answer.without_disk() },
+                Samples::Some,
+            )
     }
 }
 
 /// Whether an answer proves all that it claims, for each of these nonces.
 #[must_use]
-pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &Answer) -> bool {
+pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &Answer, samples: Samples) -> bool {
     let is_proven = |nonce: &[u8; 32]| {
-        verify(puzzle, &Commitment { write_speed: 0 }, *nonce, answer)
+        verify_samples(puzzle, &Commitment { write_speed: 0 }, *nonce, answer, samples)
             .is_ok_and(|found| found.done() == answer.claimed())
     };
     nonces.iter().all(|nonce| answer.is_for(nonce)) && nonces.first().is_some_and(is_proven)

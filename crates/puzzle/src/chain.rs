@@ -33,12 +33,18 @@ pub(crate) struct Chain {
 }
 
 impl Chain {
-    /// Works until `end`, or until it has done `enough` steps, in a thread of its own.
-    pub(crate) fn work<W: Work>(work: &mut W, salt: &Hash, number: usize, end: Instant, enough: u64) -> Self {
+    /// Works until `end`, or until `goes_on` says no for the steps so far, in a thread of its own.
+    pub(crate) fn work<W: Work>(
+        work: &mut W,
+        salt: &Hash,
+        number: usize,
+        end: Instant,
+        goes_on: impl Fn(u64) -> bool,
+    ) -> Self {
         let salt = chain_salt(salt, number);
         let mut segments = Tree::default();
         while Instant::now() < end
-            && ((segments.leaves().len() * W::STEPS) as u64) < enough
+            && goes_on((segments.leaves().len() * W::STEPS) as u64)
             && let Some(results) = results(work, &segments.next_key(&salt))
         {
             segments.push(results.root());

@@ -32,11 +32,12 @@ pub use answer::{Answer, Commitment};
 pub use error::PuzzleError;
 pub use extent::EXTENT_MIB;
 pub use memory::MissingPart;
+pub use proof::Samples;
 pub use protocol::{RUNNER_PORT, RunnerReply, RunnerRequest};
 pub use round::{Done, MIN_SPEED, Pace, REFERENCE_SPEED, Round};
 pub use size::Size;
 pub use solver::{Solver, WORK_TIME};
-pub use verify::{Findings, QUESTIONS, missing, verify};
+pub use verify::{Findings, QUESTIONS, missing, verify, verify_samples};
 
 /// Version of the puzzles that programs of all releases solve.
 pub const VERSION: u16 = 1;

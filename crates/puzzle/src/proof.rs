@@ -12,6 +12,15 @@ use crate::tree::Path;
 /// Chunks that are made to draw the steps. So it takes long to change a proof until only right steps are drawn.
 const DRAW_CHUNKS: usize = 16;
 
+/// Which of the steps that a proof shows are done again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Samples {
+    /// Enough to find a machine that lacks something.
+    Some,
+    /// So that no other verifier can find a wrong one. With a disk it takes some seconds.
+    All,
+}
+
 /// Proof of one kind of work.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -66,7 +75,13 @@ impl Proof {
     }
 
     /// The number of steps that so many chains did since the salt is known. `None` if the proof is wrong.
-    pub(crate) fn steps<W: Work>(&self, work: &mut W, salt: &Hash, chains: usize) -> Option<u64> {
+    pub(crate) fn steps<W: Work>(
+        &self,
+        work: &mut W,
+        salt: &Hash,
+        chains: usize,
+        samples: Samples,
+    ) -> Option<u64> {
         if (self.roots.len(), self.lengths.len()) != (chains, chains) {
             return None;
         }
@@ -77,8 +92,8 @@ impl Proof {
         let shown = places.iter().zip(&self.samples);
         let inputs: Vec<u64> =
             shown.map(|(place, sample)| self.input_of::<W>(salt, *place, sample)).collect::<Option<_>>()?;
-        let mut chosen =
-            sample(&mut rand::rng(), places.len(), work.verified().min(places.len())).into_iter();
+        let verified = if samples == Samples::All { W::SAMPLES } else { work.verified() };
+        let mut chosen = sample(&mut rand::rng(), places.len(), verified.min(places.len())).into_iter();
         let is_right = chosen.all(|number| {
             work.step(inputs[number]).is_some_and(|result| leaf(result) == self.samples[number].leaf)
         });
@@ -149,6 +164,10 @@ mod tests {
         const STEPS: usize = 4;
         const SAMPLES: usize = 40;
 
+        fn verified(&self) -> usize {
+            1
+        }
+
         fn step(&mut self, input: u64) -> Option<u64> {
             let is_made_up = !self.is_honest && input.is_multiple_of(3);
             Some(if is_made_up { 7 } else { mix([input, 1]) })
@@ -167,7 +186,7 @@ mod tests {
     }
 
     fn steps(proof: &Proof, salt: &Hash, chains: usize) -> Option<u64> {
-        proof.steps(&mut Mixing { is_honest: true }, salt, chains)
+        proof.steps(&mut Mixing { is_honest: true }, salt, chains, Samples::All)
     }
 
     proptest! {
@@ -188,7 +207,7 @@ mod tests {
     fn made_up_results_are_found() {
         let chains = [work(false, &SALT, 0, 100)];
         let proof = Proof::new(&mut Mixing { is_honest: false }, &SALT, &chains).unwrap();
-        assert_eq!(steps(&proof, &SALT, 1), None);
+        assert!((0..50).all(|_| steps(&proof, &SALT, 1).is_none()), "by everybody who verifies all samples");
     }
 
     #[test]

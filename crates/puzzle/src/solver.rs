@@ -1,6 +1,7 @@
 //! Solves puzzles: holds memory and disk space, and works when somebody asks with a nonce.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
@@ -21,6 +22,9 @@ use crate::{Puzzle, PuzzleError, Round};
 pub const WORK_TIME: Duration = Duration::from_secs(2);
 /// The first who asks waits so long for others.
 pub(crate) const GATHER_TIME: Duration = Duration::from_millis(250);
+
+/// For which tasks wait before they look at the walk again.
+const PAUSE: Duration = Duration::from_millis(5);
 
 /// A solved puzzle, which holds the asked memory and disk space until it is dropped.
 #[derive(Debug)]
@@ -121,14 +125,28 @@ impl Solver {
     fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> Answer {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;
-        let end = Instant::now() + time;
+        let (begin, walk_is_behind) = (Instant::now(), AtomicBool::new(false));
+        let end = begin + time;
+        // Where leases leave little processor time, the walk goes first: other parts can do the tasks.
+        let walks = |done: u64| {
+            let due = steps as f64 * begin.elapsed().div_duration_f64(time);
+            walk_is_behind.store(steps != u64::MAX && done < steps && (done as f64) < due, Relaxed);
+            done < steps
+        };
+        let computes = |done: u64| {
+            while walk_is_behind.load(Relaxed) && Instant::now() < end {
+                thread::park_timeout(PAUSE);
+            }
+            done < tasks
+        };
+        let reads = |done: u64| done < blocks;
         let [cores, memory, disk] = thread::scope(|scope| {
-            let cores = start(scope, self.puzzle.chains(), salt, (end, tasks), Compute::default);
-            let memory = start(scope, usize::from(size.memory_mib > 0), salt, (end, steps), || {
+            let cores = start(scope, self.puzzle.chains(), salt, (end, &computes), Compute::default);
+            let memory = start(scope, usize::from(size.memory_mib > 0), salt, (end, &walks), || {
                 Walk::new(&self.memory)
             });
             let disk =
-                start(scope, usize::from(size.disk_mib > 0), salt, (end, blocks), || Reads::new(&self.disk));
+                start(scope, usize::from(size.disk_mib > 0), salt, (end, &reads), || Reads::new(&self.disk));
             let finish = |thread: ScopedJoinHandle<'_, Chain>| thread.join().expect("work does not panic");
             [cores, memory, disk].map(|threads| threads.into_iter().map(finish).collect::<Vec<_>>())
         });
@@ -148,9 +166,9 @@ fn start<'scope, W: Work>(
     scope: &'scope Scope<'scope, '_>,
     chains: usize,
     salt: Hash,
-    (end, enough): (Instant, u64),
+    (end, goes_on): (Instant, &'scope (dyn Fn(u64) -> bool + Sync)),
     make: impl Fn() -> W + Copy + Send + 'scope,
 ) -> Vec<ScopedJoinHandle<'scope, Chain>> {
-    let start = |number| scope.spawn(move || Chain::work(&mut make(), &salt, number, end, enough));
+    let start = |number| scope.spawn(move || Chain::work(&mut make(), &salt, number, end, goes_on));
     (0..chains).map(start).collect()
 }

@@ -10,6 +10,7 @@ use crate::compute::Compute;
 use crate::disk::{Disk, Reads};
 use crate::hash::{below, hash, numbers};
 use crate::memory::{Memory, Walk};
+use crate::proof::Samples;
 use crate::solver::{GATHER_TIME, WORK_TIME};
 use crate::{Done, Puzzle, PuzzleError, Size, resource};
 
@@ -70,6 +71,20 @@ pub fn verify(
     nonce: [u8; 32],
     answer: &Answer,
 ) -> Result<Findings, PuzzleError> {
+    verify_samples(puzzle, commitment, nonce, answer, Samples::Some)
+}
+
+/// As [`verify`], with a choice of how much is done again.
+///
+/// # Errors
+/// The same.
+pub fn verify_samples(
+    puzzle: &Puzzle,
+    commitment: &Commitment,
+    nonce: [u8; 32],
+    answer: &Answer,
+    samples: Samples,
+) -> Result<Findings, PuzzleError> {
     puzzle.check()?;
     if answer.askers.len() > MAX_ASKERS || !answer.is_for(&nonce) {
         return Err(PuzzleError::Nonce);
@@ -77,10 +92,14 @@ pub fn verify(
     let size = puzzle.size;
     let salt = salt(puzzle, &answer.askers);
     let (memory, disk) = (Memory::empty(puzzle), Disk::empty(puzzle));
-    let tasks =
-        answer.cores.as_ref().and_then(|proof| proof.steps(&mut Compute::default(), &salt, puzzle.chains()));
-    let steps = answer.memory.as_ref().and_then(|proof| proof.steps(&mut Walk::new(&memory), &salt, 1));
-    let blocks = answer.disk.as_ref().and_then(|proof| proof.steps(&mut Reads::new(&disk), &salt, 1));
+    let tasks = answer
+        .cores
+        .as_ref()
+        .and_then(|proof| proof.steps(&mut Compute::default(), &salt, puzzle.chains(), samples));
+    let steps =
+        answer.memory.as_ref().and_then(|proof| proof.steps(&mut Walk::new(&memory), &salt, 1, samples));
+    let blocks =
+        answer.disk.as_ref().and_then(|proof| proof.steps(&mut Reads::new(&disk), &salt, 1, samples));
     Ok(Findings {
         size,
         busy_ms: answer.busy_ms,

@@ -11,19 +11,18 @@ use crate::math::{self, mul_div};
 const UNIT_MEMORY: u32 = 4_096;
 
 /// The scarcer resource counts, so the parts of a machine never sum to more than the whole. Cores count by their speed, so
-/// twice as many of half the speed are the same.
-pub(crate) fn of(resources: &Resources, speed: u32) -> u32 {
-    let cores = mul_div(resources.cpu.into(), speed.into(), REFERENCE_SPEED.into());
+/// twice as many of half the speed are the same, and in whole tenths, as tasks ask for them.
+pub(crate) fn of(resources: &Resources, speed: Option<u32>) -> u32 {
+    let tenths = u128::from(resources.cpu / 100);
+    let cores = speed
+        .map_or(resources.cpu.into(), |speed| mul_div(tenths * 100, speed.into(), REFERENCE_SPEED.into()));
     cores.min(mul_div(resources.memory.into(), 1_000, UNIT_MEMORY.into())) as u32
 }
 
-/// The speed by which a provider's cores count in an era. One that has registered none proves only the lowest.
-pub(crate) fn speed(network: &Network, listed: &ListedProvider, era: u32) -> u32 {
-    if network.rules(era) < SPEED_RULES {
-        REFERENCE_SPEED
-    } else {
-        network.speed(listed, era).unwrap_or(MIN_SPEED)
-    }
+/// The speed by which a provider's cores count in an era; `None` under the earlier rules. One that has registered none
+/// proves only the lowest.
+pub(crate) fn speed(network: &Network, listed: &ListedProvider, era: u32) -> Option<u32> {
+    (network.rules(era) >= SPEED_RULES).then(|| network.speed(listed, era).unwrap_or(MIN_SPEED))
 }
 
 /// The attributes with the compute tier that so much proven capacity has.

@@ -99,7 +99,7 @@ pub(crate) struct SlotFacts<'a> {
 
 impl ProviderHistory {
     /// Notes what the provider has registered now.
-    pub(crate) fn note_capacity(&mut self, listed: &ListedProvider, speed: u32) {
+    pub(crate) fn note_capacity(&mut self, listed: &ListedProvider, speed: Option<u32>) {
         let now = capacity::of(&listed.capacity, speed);
         self.least_capacity[1] = Some(self.least_capacity[1].map_or(now, |least| least.min(now)));
     }
@@ -144,7 +144,8 @@ impl ProviderHistory {
         self.was_available = is_up && !has_expired && standing.verified && takes_orders && !is_outdated;
         let is_deployed_down = is_down && !activity.running.is_empty();
         let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
-        let capacity = if has_rules_2 || has_rules_3 { self.tested.min(all) } else { all };
+        let tested = if listed.has_missed_drawn_challenge() { 0 } else { self.tested };
+        let capacity = if has_rules_2 || has_rules_3 { tested.min(all) } else { all };
         Some(ProviderHour {
             is_up,
             // The first hour after an interruption earns nothing.

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, keccak256};
+use futures::TryFutureExt as _;
 use iono_challenge::{Terms, covers, part_puzzle};
 use iono_lease_api::{Client, ClientError, OpenRound, SignedAnswer};
 use iono_puzzle::{Done, Size};
@@ -70,7 +71,11 @@ impl RoundQuestion<'_> {
         }
         let mut drawn = Vec::new();
         for (part, with_disk) in parts_to_verify(&done) {
-            let proofs = client.part_proof(slot, operator, round, part).await?;
+            let fetch = || client.part_proof(slot, operator, round, part);
+            // Another round would be another draw, for a provider that withholds what it has made up.
+            let Ok(proofs) = fetch().or_else(|_| fetch()).await else {
+                return Ok(Attempt::Judged(Judgement::NotReady));
+            };
             let claims = (walks.claims[part].clone(), work.claims[part].clone());
             drawn.push((part_puzzle(seed, part, parts[part]), claims, proofs, with_disk));
         }

@@ -91,6 +91,10 @@ impl Machines {
         Self { fleet, away_until: vec![0; all.len()], all, leases: Vec::new(), registered }
     }
 
+    pub(super) fn are_several(&self) -> bool {
+        self.all.len() > 1
+    }
+
     /// Sixtieths of units, as the contracts count them.
     pub(super) fn leased(&self) -> u32 {
         self.leases.iter().map(|lease| lease.holds.sixtieths()).sum()
@@ -172,8 +176,7 @@ impl Machines {
             let speed = noise * if is_shared { self.fleet.speed.0 } else { self.fleet.speed.1 };
             let [steps, blocks] = pace.enough(*part);
             let (cores, walk) = (f64::from(tenths) / 10.0, speed * 45.0);
-            let rate =
-                if part.memory_mib > free.memory_mib { STEPS_ON_DISK } else { walk * cores.min(1.0) / 2.0 };
+            let rate = if part.memory_mib > free.memory_mib { STEPS_ON_DISK } else { walk * cores.min(1.0) };
             let steps = steps.min((rate * seconds) as u64);
             busy += cores * seconds;
             (*part, Done { tasks: ((cores * seconds - steps as f64 / walk) * speed) as u64, steps, blocks })

@@ -1,5 +1,6 @@
 //! One provider among ten operators, slot by slot.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use alloy::primitives::U256;
@@ -12,7 +13,8 @@ use super::machines::{Fleet, Lack, Machines};
 use crate::fixture::{Fixture, result};
 use crate::room::fits;
 use crate::{
-    ListedProvider, Outcome, Report, SlotTimes, Target, Terms, Vote, covers, speed_to_register, split,
+    ListedProvider, Network, Outcome, Report, SlotTimes, Target, Terms, Vote, covers, speed_to_register,
+    split,
 };
 
 const ID: ProviderId = ProviderId(1);
@@ -76,7 +78,8 @@ impl Run {
         cheat: Option<(Lack, Strategy)>,
         seed: u64,
     ) -> Self {
-        let mut fixture = Fixture::new(&[[1; 6]; 10], 0);
+        static OPERATORS: LazyLock<Network> = LazyLock::new(|| Fixture::new(&[[1; 6]; 10], 0).network);
+        let mut fixture = Fixture { network: OPERATORS.clone(), ..Fixture::new(&[], 0) };
         let machines = Machines::new(fleet, None);
         fixture.add_provider(1, machines.registered);
         fixture.schedule_rules_3(1, 0);
@@ -164,6 +167,7 @@ impl Run {
                 answers += 1;
                 match self.round(task, parts, terms) {
                     Some(0) => return Vote::Passed,
+                    Some(_) if self.machines.are_several() && self.strategy.is_none() => held = None,
                     lacks => missing = lacks.unwrap_or(missing),
                 }
                 self.pass(STEPS.0);
@@ -204,7 +208,8 @@ impl Run {
         let missing = terms.pace.judge(task, &done, response);
         if let Some(speed) = speed_to_register(terms.pace.speed, tasks as f64 / busy, load)
             && self.strategy.is_none()
-            && (missing.is_none_or(|missing| missing == 0) || speed < terms.pace.speed)
+            && ((missing.is_none_or(|missing| missing == 0) && task.memory_mib > 0)
+                || speed < terms.pace.speed)
         {
             self.fixture.register_speed(1, speed);
         }

@@ -23,31 +23,33 @@ pub(crate) async fn with_rules_3(net: &Devnet) -> SlarkQuorum<'_> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn twice_the_cores_at_half_the_speed_earn_no_more() {
-    let (net, setups) = market(&[2_000; 4]).await;
+    let (net, setups) = market(&[2_000; 5]).await;
     let (registry, at) = (net.book.provider_registry, net.book.challenge_rules.unwrap());
     let speed = async |index: usize, speed| {
         let call = IChallengeRules::registerSpeedCall { provider: U256::from(index + 1), speed };
         net.send(&setups[index].hot, at, call).await.unwrap();
     };
     let quorum = with_rules_3(&net).await;
-    for (index, (cores, registered)) in [(4, 9_000), (8, 4_500), (8, 4_500), (6, 0)].into_iter().enumerate() {
+    for (index, (cpu, registered)) in
+        [(4_000, 9_000), (8_000, 4_500), (8_000, 4_500), (6_000, 0), (99, 1_000_000)].into_iter().enumerate()
+    {
         let provider = U256::from(index + 1);
         let mut record =
             IProviderRegistry::new(registry, net.anvil.provider()).record(provider).call().await.unwrap();
-        record.capacity = Resources { cpu: cores * 1_000, ..setups[index].capacity }.packed();
+        record.capacity = Resources { cpu: cpu, ..setups[index].capacity }.packed();
         net.send(&setups[index].owner, registry, IProviderRegistry::setRecordCall { provider, record })
             .await
             .unwrap();
         speed(index, registered).await;
     }
-    report(&quorum, &[".."; 4]).await;
+    report(&quorum, &[".."; 5]).await;
     // After its task is drawn, and before the report.
     speed(2, 9_000).await;
-    report(&quorum, &["v..."; 4]).await;
+    report(&quorum, &["v..."; 5]).await;
 
     let (era, rules) = (quorum.reported().await.unwrap(), rules(&net).await);
-    let records = [0, 1, 2, 3].map(|index| &era.providers[index].record);
-    assert_eq!(records.map(|record| record.capacity), [8_000, 8_000, 8_000, 2_000]);
+    let records = [0, 1, 2, 3, 4].map(|index| &era.providers[index].record);
+    assert_eq!(records.map(|record| record.capacity), [8_000, 8_000, 8_000, 2_000, 0]);
     assert_eq!(math::liveness(&rules, records[0]), math::liveness(&rules, records[1]));
 }
 
@@ -64,4 +66,23 @@ async fn a_pass_expires() {
         let era = quorum.reported().await.unwrap();
         assert_eq!([0, 1].map(|index| era.providers[index].record.rewardedHours), hours);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn passes_earn_nothing_after_a_drawn_challenge_that_was_not_passed() {
+    let (net, setups) = market(&[2_000; 2]).await;
+    for (provider, setup) in (1..).map(U256::from).zip(&setups) {
+        let call = IChallengeRules::registerSpeedCall { provider, speed: 4_500 };
+        net.send(&setup.hot, net.book.challenge_rules.unwrap(), call).await.unwrap();
+    }
+    let quorum = with_rules_3(&net).await;
+    // The last slot of an era is drawn unless an earlier one was.
+    let last =
+        quorum.slots.first_of_era(quorum.slots.era(quorum.slots.at(net.anvil.now().await.unwrap())) + 1) - 1;
+    net.anvil.set_time(quorum.slots.start(last)).await.unwrap();
+    report(&quorum, &["v", "f"]).await;
+    quorum.close_reported().await.unwrap();
+    report(&quorum, &["vv"; 2]).await;
+    let era = quorum.reported().await.unwrap();
+    assert_eq!([0, 1].map(|index| era.providers[index].record.capacity), [16_000, 0]);
 }

@@ -18,6 +18,9 @@ pub trait LightNodeSolvers: Send + Sync {
     /// When it is out of reach.
     async fn connect(&self, light_node: LightNodeId) -> Result<DuplexStream>;
 
+    /// Whether it has failed often, or lately among few checks. It gets a part only if the others are not enough.
+    fn is_unreliable(&self, light_node: LightNodeId) -> bool;
+
     /// It has proven less than it offers.
     fn note_failure(&self, light_node: LightNodeId);
 }

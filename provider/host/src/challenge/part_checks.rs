@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use iono_lease_api::PartProof;
 use iono_primitives::LightNodeId;
-use iono_puzzle::Puzzle;
+use iono_puzzle::{Puzzle, Samples};
 use iono_puzzle_client::{Progress, is_right};
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, SetOnce};
@@ -40,7 +40,8 @@ impl PartChecks {
         let (texts, nonces): (_, Vec<_>) = (proofs.clone(), progress.nonces.values().copied().collect());
         let verify = move || {
             let is_right = |text: &String| {
-                serde_json::from_str(text).is_ok_and(|answer| is_right(&puzzle, &nonces, &answer))
+                serde_json::from_str(text)
+                    .is_ok_and(|answer| is_right(&puzzle, &nonces, &answer, Samples::All))
             };
             is_right(&texts.walk) && is_right(&texts.work)
         };

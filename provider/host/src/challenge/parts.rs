@@ -146,7 +146,11 @@ impl Challenges {
         let with_faults_below = |most: u8| {
             let own = self.node.free_beside_leases().machines().into_iter();
             let own = own.filter(|(_, free)| free.memory_mib > 0 || self.light_nodes.is_none());
-            let light = self.light_nodes.iter().flat_map(|light_nodes| light_nodes.free());
+            let light = self.light_nodes.iter().flat_map(|all| {
+                all.free()
+                    .into_iter()
+                    .filter(move |(light_node, _)| most > 1 || !all.is_unreliable(*light_node))
+            });
             let light = light.filter(|(light_node, _)| faults.get(&Some(*light_node)) < Some(&most));
             let (places, free): (Vec<Place>, Vec<Size>) = own
                 .map(|(machine, free)| (Place::Own(machine), free))

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use futures::future::join_all;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use iono_challenge::{Terms, speed_to_register};
@@ -13,7 +13,7 @@ use iono_puzzle::{Answer, Done, Puzzle, Round, Size};
 use iono_puzzle_client::{Asked, RoundAnswer, answer_round, solve};
 use tokio::io::{AsyncBufRead, AsyncWrite};
 use tokio::sync::oneshot;
-use tokio::time::{interval, timeout};
+use tokio::time::{Instant, interval, timeout};
 
 use super::Challenges;
 use super::part_checks::PartChecks;
@@ -24,6 +24,9 @@ use super::slot::ActiveSlot;
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// What a light node's answer may take beyond the work. A later one would make the whole task look slow.
 const LIGHT_NODE_DELAY: Duration = Duration::from_secs(3);
+
+/// For a light node's short walk. The rest of the operators' limit is for the way to them.
+const LIGHT_NODE_WALK: Duration = Duration::from_millis(1_400);
 
 /// Leads to a `slark-runner`.
 pub(super) trait Stream: AsyncBufRead + AsyncWrite + Unpin + Send {}
@@ -81,8 +84,12 @@ impl Part {
     ) -> (Option<LightNodeId>, Result<Answer>) {
         let limit = self.light_node.map_or(Duration::MAX, |_| round.pace.work() + LIGHT_NODE_DELAY);
         let answer = async {
+            let asked = Instant::now();
             let walk =
                 answer_round(&mut self.connection, Round { is_short_walk: true, ..round.clone() }).await?;
+            let is_enough = walk.claimed().steps >= round.pace.short_walk(self.puzzle.size);
+            let is_in_time = self.light_node.is_none() || (is_enough && asked.elapsed() <= LIGHT_NODE_WALK);
+            ensure!(is_in_time, "its short walk was too slow");
             // Nobody waits for it when another part has failed.
             let _ = walked.send(walk);
             Ok(answer_round(&mut self.connection, round).await?)
@@ -105,7 +112,7 @@ impl Challenges {
         slot.solved_in_parts(Arc::clone(&checks)).await;
         loop {
             tokio::select! {
-                light_node = checks.liar() => return Err(self.blame(vec![light_node], "its proof is wrong")),
+                light_node = checks.liar() => return Err(self.blame(vec![light_node], "a proof is wrong")),
                 () = tokio::time::sleep(KEEP_ALIVE) => Part::check_all(parts.iter_mut()).await?,
                 () = slot.rounds.wait_for_askers() => {
                     if let Some(asked) = slot.rounds.open(&sizes).await {
@@ -139,15 +146,19 @@ impl Challenges {
         let done: Vec<(Size, Done)> =
             parts.iter().zip(&answers).map(|(part, answer)| (part.puzzle.size, answer.claimed())).collect();
         let is_short = terms.pace.missing(task, &done, Duration::ZERO) != 0;
-        self.note_speed(slot, terms, &answers, is_short);
-        // Light nodes are other people's machines: what they lack must not cost this provider's stake.
-        if is_short && parts.iter().any(|part| part.light_node.is_some()) {
+        // Without a walk the cores seem faster.
+        self.note_speed(slot, terms, parts, &answers, !is_short && task.memory_mib > 0);
+        // A new lease may have taken the cores of a part while others are free, and light nodes are other people's machines.
+        // Neither must cost stake, so the task is split again.
+        let has_other_machines =
+            self.node.offer().machines.len() > 1 || parts.iter().any(|part| part.light_node.is_some());
+        if is_short && has_other_machines {
             let is_at_fault = |(_, done): &(&Part, &(Size, Done))| {
                 terms.pace.missing(done.0, &[**done], Duration::ZERO) != 0
             };
             let at_fault =
                 parts.iter().zip(&done).filter(is_at_fault).filter_map(|(part, _)| part.light_node);
-            return Err(self.blame(at_fault.collect(), "they did too little in a round"));
+            return Err(self.blame(at_fault.collect(), "a round was too slow"));
         }
         asked.finish(RoundAnswer::new(&answers));
         Ok(())
@@ -157,24 +168,35 @@ impl Challenges {
         for light_node in &at_fault {
             self.light_nodes.iter().for_each(|light_nodes| light_nodes.note_failure(*light_node));
         }
-        let names: Vec<String> = at_fault.iter().map(ToString::to_string).collect();
+        let names: Vec<String> =
+            at_fault.iter().map(|light_node| format!("; light node {light_node}")).collect();
         let faults = at_fault.into_iter().map(|light_node| (Some(light_node), ATTEMPTS)).collect();
-        Interruption::new("not_solved", format!("light nodes [{}]: {why}", names.join(", ")), faults)
+        Interruption::new("not_solved", format!("{why}{}", names.concat()), faults)
     }
 
-    /// Suggests another speed. The median of the parts limits it, since a light node's claim may be false.
-    fn note_speed(&self, slot: &ActiveSlot, terms: Terms, answers: &[Answer], is_short: bool) {
-        let work =
-            |answer: &Answer| (answer.claimed().tasks as f64, f64::from(answer.busy_ms().max(1)) / 1_000.0);
-        let (tasks, busy) =
-            answers.iter().map(work).fold((0.0, 0.0), |all, part| (all.0 + part.0, all.1 + part.1));
-        let mut speeds: Vec<f64> = answers.iter().map(work).map(|(tasks, busy)| tasks / busy).collect();
+    /// Suggests another speed. A light node's claims may be false, so its time is limited, and the median limits the result.
+    fn note_speed(
+        &self,
+        slot: &ActiveSlot,
+        terms: Terms,
+        parts: &[Part],
+        answers: &[Answer],
+        may_raise: bool,
+    ) {
+        let work = |(part, answer): (&Part, &Answer)| {
+            let most =
+                f64::from(part.puzzle.size.cores_tenths.div_ceil(10)) * terms.pace.work().as_secs_f64();
+            (answer.claimed().tasks as f64, (f64::from(answer.busy_ms()) / 1_000.0).min(most).max(0.001))
+        };
+        let work: Vec<(f64, f64)> = parts.iter().zip(answers).map(work).collect();
+        let (tasks, busy) = work.iter().fold((0.0, 0.0), |all, part| (all.0 + part.0, all.1 + part.1));
+        let mut speeds: Vec<f64> = work.iter().map(|(tasks, busy)| tasks / busy).collect();
         speeds.sort_by(f64::total_cmp);
         let measured = (tasks / busy).min(speeds[(speeds.len() - 1) / 2]);
         metrics::gauge!("iono_host_tasks_per_second").set(measured);
         let load = busy / terms.pace.work().as_secs_f64() * 1_000.0 / f64::from(slot.assignment.cpu.max(1));
         let speed = speed_to_register(terms.pace.speed, measured, load);
-        if let Some(speed) = speed.filter(|speed| !is_short || *speed < terms.pace.speed) {
+        if let Some(speed) = speed.filter(|speed| may_raise || *speed < terms.pace.speed) {
             self.speed.send_replace(Some(speed));
         }
     }

@@ -111,6 +111,10 @@ impl LightNodeSolvers for Gateway {
         self.connect_to_checks(pin.context("it has disconnected")?).await
     }
 
+    fn is_unreliable(&self, light_node: LightNodeId) -> bool {
+        self.members().get(&light_node).is_none_or(|member| member.history.failed * 4 > member.history.passed)
+    }
+
     fn note_failure(&self, light_node: LightNodeId) {
         self.update_member(light_node, |member| member.history.failed += 1);
     }
