@@ -182,13 +182,18 @@ fn the_failed_size_is_repeated_until_it_is_proven() {
 
 #[test]
 fn a_request_and_a_higher_speed_bring_a_challenge_but_do_not_replace_the_drawn_one() {
-    let drawn = {
-        let mut market = Market::new();
-        market.until_challenged();
-        market.slot
+    let from = |slot: u64| {
+        let mut market = Market { slot, ..Market::new() };
+        market.fixture.report(slot - 1, &result(Outcome::Verified, 5));
+        market
     };
-    assert!(drawn > 1_028, "{drawn}");
-    let mut market = Market::new();
+    let drawn = |first: u64| {
+        let mut market = from(first);
+        market.until_challenged();
+        (market.slot > first + 5).then_some((first, market.slot))
+    };
+    let (first, drawn) = (1_048..).step_by(24).find_map(drawn).unwrap();
+    let mut market = from(first);
     market.fixture.emit_rules(&ChallengeRequested { provider: U256::ONE, operator: U256::ONE });
     market.end_slot(|_| Vote::Passed);
     assert!(market.target().task.is_some(), "the report may be that of an earlier plan");

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use futures::future::join_all;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use iono_challenge::{Ballot, BallotName};
 use iono_operator_node::peers::Answer;
@@ -35,35 +36,56 @@ async fn fetch(node: &Node, slot: &Arc<ActiveSlot>, submitter: u32, name: Ballot
     }
     let author = name.operator;
     if author != submitter && Some(author) != node.number() {
-        let timeout = Duration::from_secs((slot.times.turn / 10).clamp(AUTHOR_TIMEOUT.0, AUTHOR_TIMEOUT.1));
-        match fetch_from(node, slot, author, name, timeout).await {
-            Ok(ballot) => return Ok(ballot),
+        match fetch_from_author(node, slot, author).await {
+            Ok(ballot) if ballot.name() == name => return Ok(ballot),
+            Ok(_) => tracing::debug!(author, "it has another ballot; asking the submitter instead"),
             Err(error) => {
                 tracing::debug!(author, error = format!("{error:#}"), "asking the submitter instead")
             }
         }
     }
-    let fetched = fetch_from(node, slot, submitter, name, PEER_TIMEOUT).await;
+    let fetched = fetch_from(node, slot, submitter, author, PEER_TIMEOUT).await;
+    let fetched = fetched
+        .and_then(|ballot| Some(ballot).filter(|ballot| ballot.name() == name).context("it has another"));
     fetched.with_context(|| format!("the submitter did not send the ballot of operator {author}"))
 }
 
+/// A member whose ballot is not among these names, although it is here or its author sends it. It is kept for the next turn.
+pub(crate) async fn find_omitted(node: &Node, slot: &Arc<ActiveSlot>, names: &[BallotName]) -> Option<u32> {
+    let members = slot.set.members.iter().map(|member| member.operator);
+    let omitted: Vec<u32> =
+        members.filter(|member| names.iter().all(|name| name.operator != *member)).collect();
+    let find = async |author| {
+        let is_there = slot.ballot(author).is_some() || fetch_from_author(node, slot, author).await.is_ok();
+        is_there.then_some(author)
+    };
+    let found: Vec<_> = omitted.into_iter().map(find).collect();
+    join_all(found).await.into_iter().flatten().next()
+}
+
+async fn fetch_from_author(node: &Node, slot: &Arc<ActiveSlot>, author: u32) -> Result<Ballot> {
+    let timeout = Duration::from_secs((slot.times.turn / 10).clamp(AUTHOR_TIMEOUT.0, AUTHOR_TIMEOUT.1));
+    fetch_from(node, slot, author, author, timeout).await
+}
+
+/// Keeps any valid ballot of the author, since a source sends it only twice.
 async fn fetch_from(
     node: &Node,
     slot: &Arc<ActiveSlot>,
     source: u32,
-    name: BallotName,
+    author: u32,
     timeout: Duration,
 ) -> Result<Ballot> {
-    let limit = Ballot::max_compact_bytes(slot.duties(name.operator).providers);
-    let request = PeerRequest::get(format!("/v2/ballots/{}", name.operator), limit).within(timeout);
+    let limit = Ballot::max_compact_bytes(slot.duties(author).providers);
+    let request = PeerRequest::get(format!("/v2/ballots/{author}"), limit).within(timeout);
     let bytes = match request.send(node, slot, source).await? {
         Answer::Taken(bytes) => bytes,
         Answer::Refused { error, .. } => bail!("it answers {error}"),
     };
     let ballot = Ballot::from_compact(&bytes).context("its answer is no ballot")?;
-    ensure!(ballot.name() == name, "it has another ballot");
+    ensure!(ballot.operator == author, "it sends the ballot of another operator");
     let ballot = slot.verify(node.deployment.domain, ballot).await?;
-    let from = if source == name.operator { "author" } else { "submitter" };
+    let from = if source == author { "author" } else { "submitter" };
     metrics::counter!("iono_slark_ballots_fetched_total", "from" => from).increment(1);
     slot.add_ballot(ballot.clone(), None);
     Ok(ballot)

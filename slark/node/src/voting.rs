@@ -14,7 +14,7 @@ use iono_slots::now;
 use serde_json::json;
 
 use crate::admission::{Caller, read_unsigned};
-use crate::fetch::fetch_ballots;
+use crate::fetch::{fetch_ballots, find_omitted};
 use crate::node::Node;
 use crate::proposal::{Proposal, ReportShare};
 use crate::refusal::{Refusal, parse};
@@ -23,6 +23,8 @@ use crate::slot::{ActiveSlot, Use};
 
 /// JSON of a list of ballots for each member of the set: twice what one needs.
 const NAME_BYTES: usize = 256;
+/// Turns in which a proposal has to name every ballot that a signer can get. Later an author can delay the report no more.
+const COMPLETE_TURNS: u64 = 6;
 
 type Reply<T = Response> = Result<T, Refusal>;
 
@@ -112,6 +114,13 @@ async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<
     let are_members = list.ballots.iter().all(|name| slot.set.member(name.operator).is_some());
     if !are_members || !list.ballots.is_sorted_by(|name, next| name.operator < next.operator) {
         return Err(Refusal::bad_body("the ballots must be of members, one of each, sorted by operator"));
+    }
+    // Seats without a ballot lower their operator's accuracy and earnings.
+    if list.turn < COMPLETE_TURNS
+        && let Some(author) = find_omitted(&node, slot, &list.ballots).await
+    {
+        let message = format!("operator {author} has a ballot, which you do not count");
+        return Err(Refusal::new(StatusCode::CONFLICT, "ballot_missing", message));
     }
     let ballots = fetch_ballots(&node, slot, caller.operator, &list.ballots).await.map_err(|error| {
         Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))

@@ -7,7 +7,7 @@ use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::{IChallengeRules, IOperatorSets, ISlarkRegistry};
 use iono_bls::SecretKey;
-use iono_challenge::{Ballot, Outcome, SlotPlan};
+use iono_challenge::{Ballot, BallotList, Outcome, SlotPlan};
 use iono_quorum::aggregators;
 use iono_testkit::{Daemon, free_port};
 use serde_json::{Value, json};
@@ -159,6 +159,22 @@ async fn from_rules_3_on_long_bodies_need_a_signature_and_each_operator_has_limi
         let header = peer(number).header(1, "/v2/ballots/1", &[]);
         assert_eq!(send_head(&node, "GET /v2/ballots/1", &header, 0).await, status);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_submitter_that_leaves_out_a_ballot_gets_no_signature() {
+    let market = Market::new().await;
+    let (net, era) = (&market.net, market.deployment.slots.era(market.clock.slot().unwrap()) + 1);
+    let schedule = IChallengeRules::scheduleCall { version: 3, fromEra: era };
+    net.send(&net.admin(), net.book.challenge_rules.unwrap(), schedule).await.unwrap();
+    let (node, _daemon, plan, (turn, submitter)) = among_peers(&market).await;
+    let peer = |number| Peer { number, domain: market.deployment.domain, plan: &plan };
+    for number in 2..=4 {
+        peer(number).post(&node, "/v2/ballots", peer(number).ballot().to_compact()).await;
+    }
+    let list = BallotList { turn, ballots: (2..=4).map(|number| peer(number).ballot().name()).collect() };
+    let answer = peer(submitter).post(&node, "/v2/reports", serde_json::to_vec(&list).unwrap()).await;
+    assert_eq!(answer["error"], "ballot_missing", "{answer}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

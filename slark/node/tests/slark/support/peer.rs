@@ -42,6 +42,14 @@ impl Peer<'_> {
         json!({ "slot": slot, "seed": seed, "turn": turn, "ballots": ballots, "signature": signature })
     }
 
+    /// Posts a signed body to operator 1; returns the answer.
+    pub(crate) async fn post(&self, node: &Node, path: &str, body: Vec<u8>) -> Value {
+        let header = self.header(1, path, &body);
+        let (name, value) = header.trim().split_once(": ").unwrap();
+        let request = http::client().post(format!("{}{path}", node.endpoint)).header(name, value).body(body);
+        request.send().await.unwrap().json().await.unwrap()
+    }
+
     /// The header of a request to an operator.
     pub(crate) fn header(&self, receiver: u32, path: &str, body: &[u8]) -> String {
         let (slot, hash): (_, B256) = ((self.plan.slot, self.plan.seed), keccak256(body));
