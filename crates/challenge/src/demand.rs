@@ -12,13 +12,14 @@ use crate::speed::RegisteredSpeed;
 use crate::task::MAX_PERCENT;
 use crate::{ListedProvider, Outcome, ProviderResult, Slots, Task};
 
-/// Smallest part of a free resource that a task uses, in percent: more than a machine with half of it has.
-const MIN_PERCENT: u64 = 60;
+/// Smallest parts of the free cores, memory and disk that a task uses, in percent: more than a machine with half of them
+/// can prove. Cores have the margin of the registered speed.
+const MIN_PERCENTS: [u64; 3] = [80, 60, 60];
 /// Slots for which leases can excuse a task, and the eras after which it is forgotten.
-const EXCUSED_SLOTS: u8 = 8;
+const EXCUSED_SLOTS: u8 = 10;
 const EXCUSED_ERAS: u32 = 5;
 /// Percentage of what was free that has to be proven after a task without a result.
-const MISSED_PERCENT: u64 = 80;
+const MISSED_PERCENT: u64 = 75;
 /// Reports until a plan was surely made after a request: that of a slot comes after the next one's plan.
 const REQUEST_REPORTS: u8 = 2;
 /// The speed up to which a core is given the same time to fill memory. Faster ones earn for more, and fill more.
@@ -79,35 +80,39 @@ impl Demand {
 
 impl ListedProvider {
     /// Its task in a slot, if it is challenged.
-    pub(crate) fn task(
-        &self,
-        slots: &Slots,
-        slot: u64,
-        repeat_bp: u16,
-        time: Duration,
-        draw: &mut Draw,
-    ) -> Option<Task> {
+    pub(crate) fn task(&self, slots: &Slots, slot: u64, repeat_bp: u16, draw: &mut Draw) -> Option<Task> {
         let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
         let has_failed = self.unproven() != [0; 2] || self.standing.failures != 0;
         let is_open = has_failed || self.demand.missed.is_some() || self.is_repeated();
-        // Beside leases a pass shows little, so the rest is tested when they end.
-        let is_untested = self.demand.most_proven_in + 1 < slots.era(slot);
-        if !is_drawn && !is_open && !is_untested {
+        if !is_drawn && !is_open && !self.is_untested(slots.era(slot)) {
             return None;
         }
         // A short lease at the start of each slot must not make the repeat smaller.
         let free = self.capacity.beside(if has_failed { self.room.lasting() } else { self.leased() });
-        let least = if is_open || !is_drawn { MAX_PERCENT } else { MIN_PERCENT };
-        let percent = || least + draw.below(MAX_PERCENT - least + 1);
+        let percent = |resource: usize| {
+            let least = if is_open || !is_drawn { MAX_PERCENT } else { MIN_PERCENTS[resource] };
+            least + draw.below(MAX_PERCENT - least + 1)
+        };
+        let task = self.task_of(&free, slots, slot, percent);
+        (is_drawn || self.is_repeated() || self.is_worth_asking(task.asked, slots.era(slot))).then_some(task)
+    }
+
+    fn task_of(&self, free: &Resources, slots: &Slots, slot: u64, percent: impl FnMut(usize) -> u64) -> Task {
+        let times = slots.times(slot);
+        let time = Duration::from_secs(times.answers_at - times.secrets_until);
         let time = time * self.demand.speed.highest().max(FILL_SPEED) / FILL_SPEED;
-        let task = Task::of(&self.capacity, &free, percent, |size| size.in_rounds_within(time));
-        let earlier = [
-            Some(self.unproven()).filter(|size| *size != [0; 2]),
-            self.demand.missed.map(|missed| missed.size),
-        ];
-        let has_room_again = earlier.into_iter().flatten().any(|size| self.covers(task.asked, size));
-        (is_drawn || self.is_repeated() || has_room_again || (is_untested && is_most(task.asked)))
-            .then_some(task)
+        Task::of(&self.capacity, free, percent, |size| size.in_rounds_within(time))
+    }
+
+    /// Whether a task of this size would show what it failed or missed, or what leases have hidden.
+    fn is_worth_asking(&self, asked: [u8; 4], era: u32) -> bool {
+        let failed = Some(self.unproven()).filter(|size| *size != [0; 2]);
+        let mut earlier = failed.into_iter().chain(self.demand.missed.map(|missed| missed.size));
+        earlier.any(|size| self.covers(asked, size)) || (self.is_untested(era) && is_most(asked))
+    }
+
+    fn is_untested(&self, era: u32) -> bool {
+        self.demand.most_proven_in + 1 < era
     }
 
     /// Its seats. Only answers that show a lack lead to those that can take stake.
@@ -142,12 +147,13 @@ impl ListedProvider {
     pub(crate) fn add_demand(
         &mut self,
         slots: &Slots,
-        slot: u64,
+        (slot, block): (u64, u64),
         draw: Option<Draw>,
         result: Option<&ProviderResult>,
     ) {
         let could_be_excused = self.room.has_shrunk_lately();
-        let (era, free) = (slots.era(slot), self.capacity.beside(self.room.note_report(self.leased())));
+        let (era, free) =
+            (slots.era(slot), self.capacity.beside(self.room.note_report(block, self.leased())));
         let is_timed = draw.is_some();
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
@@ -166,15 +172,18 @@ impl ListedProvider {
         self.demand.speed.note_report();
         self.demand.missed.take_if(|missed| !is_timed || missed.era + EXCUSED_ERAS < era);
         let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
-            let task = |percent: u64| [0, 1].map(|resource| part_of(&free, resource, percent as u8));
-            let fits = |missed: Missed| {
-                task(MAX_PERCENT).into_iter().zip(missed.size).all(|(now, then)| now >= then)
-            };
-            self.demand.is_due =
-                is_timed && (has_lot || self.is_repeated() || self.demand.missed.is_some_and(fits));
+            if !has_lot && !could_be_excused && !self.is_repeated() {
+                return;
+            }
+            // Reports do not say who was asked. So it counts as asked if there was room, and a lease took it.
+            let largest = self.task_of(&free, slots, slot, |_| MAX_PERCENT).asked;
+            let had_room = could_be_excused && self.is_worth_asking(largest, era);
+            self.demand.is_due = is_timed && (has_lot || self.is_repeated() || had_room);
             if self.demand.is_due {
-                let missed =
-                    self.demand.missed.get_or_insert(Missed { era, size: task(MISSED_PERCENT), slots: 0 });
+                let part = |resource| part_of(&self.capacity, resource, largest[resource].saturating_sub(1));
+                let size =
+                    [0, 1].map(|resource| (u64::from(part(resource)) * MISSED_PERCENT / MAX_PERCENT) as u32);
+                let missed = self.demand.missed.get_or_insert(Missed { era, size, slots: 0 });
                 missed.slots = missed.slots.saturating_add(1);
             }
             return;
@@ -227,7 +236,7 @@ impl ListedProvider {
 }
 
 fn is_most([cpu, memory, ..]: [u8; 4]) -> bool {
-    u64::from(cpu.min(memory)) >= MIN_PERCENT
+    u64::from(cpu.min(memory)) >= MIN_PERCENTS[1]
 }
 
 /// A percentage of the millicores (0) or the memory (1).

@@ -152,7 +152,7 @@ fn the_peak_of_the_slot_excuses() {
 fn a_challenge_without_a_result_comes_again_until_nothing_excuses_it() {
     let mut market = Market::new();
     market.challenges(&[Vote::Excused]);
-    for _ in 1..8 {
+    for _ in 1..10 {
         let target = market.target();
         assert_eq!((target.task.unwrap().asked[1], target.terms.unwrap().is_overdue), (91, false));
         market.end_slot(|_| Vote::Excused);

@@ -65,7 +65,7 @@ impl Network {
         } else if Some(log.address) == book.challenge_manager
             && let Ok(event) = ManagerEvent::decode_log(log)
         {
-            self.apply_results(event.data, slots);
+            self.apply_results(event.data, slots, block);
         } else if Some(log.address) == book.challenge_rules
             && let Ok(event) = RulesEvent::decode_log(log)
         {
@@ -197,7 +197,7 @@ impl Network {
         }
     }
 
-    fn apply_results(&mut self, event: ManagerEvent, slots: &Slots) {
+    fn apply_results(&mut self, event: ManagerEvent, slots: &Slots, block: u64) {
         match event {
             ManagerEvent::SlotReported(e) => {
                 let slot = e.slot.saturating_to();
@@ -213,7 +213,7 @@ impl Network {
                     let is_timed =
                         self.is_checked(provider) && self.speed(provider, slots.era(slot)).is_some();
                     let draw = is_timed.then(|| Draw::new(e.seed, id.0));
-                    provider.add_demand(slots, slot, draw, results.get(id));
+                    provider.add_demand(slots, (slot, block), draw, results.get(id));
                     provider.add_slot(slot, follows, results.get(id));
                 }
                 self.providers = providers;

@@ -128,7 +128,7 @@ impl Network {
                 let task = is_challenged.then(|| Task::draw(provider, are_current, work_time, &mut draw));
                 return (id, Target { seats, task, failures, terms: None });
             };
-            let task = provider.task(slots, slot, repeat_bp, work_time, &mut draw);
+            let task = provider.task(slots, slot, repeat_bp, &mut draw);
             // All licenses judge a repeat: few operators may hold those of a high tier.
             let tier =
                 if failures == 0 { electorate.with_several_operators(tier) } else { LOWEST_TRUST_TIER };

@@ -5,7 +5,7 @@ use iono_puzzle::Size;
 use serde::{Deserialize, Serialize};
 
 /// Earlier amounts that are kept.
-const KEPT: usize = 16;
+const KEPT: usize = 32;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RoomHistory {
@@ -15,6 +15,10 @@ pub(crate) struct RoomHistory {
     grown_in: u64,
     /// Whether the room shrank before and since the last report.
     has_shrunk: [bool; 2],
+    /// Leased sixtieths since the last report with the blocks until which they held, ascending in both.
+    lows: Vec<(u64, u32)>,
+    /// The block of the last report, and the fewest leased sixtieths shortly before it.
+    reported: (u64, u32),
     /// Fewest leased sixtieths before and since the last report.
     least_leased: [u32; 2],
 }
@@ -31,6 +35,11 @@ impl RoomHistory {
     }
 
     pub(crate) fn note_leased(&mut self, block: u64, before: u32, leased: u32) {
+        self.lows.retain(|(_, low)| *low < before);
+        self.lows.push((block, before));
+        if self.lows.len() > KEPT {
+            self.lows.remove(0);
+        }
         self.note_shrunk(leased > before);
         if leased > before {
             self.grown_in = block;
@@ -38,11 +47,13 @@ impl RoomHistory {
         self.least_leased[1] = self.least_leased[1].min(leased);
     }
 
-    /// Returns the fewest leased sixtieths of the time in which the reported slot began.
-    pub(crate) fn note_report(&mut self, leased: u32) -> u32 {
-        let [before, since] = self.least_leased;
-        (self.least_leased, self.has_shrunk) = ([since, leased], [self.has_shrunk[1], false]);
-        before
+    /// Returns about how many sixtieths were leased when the reported slot began. Logs have no times, but the report of the
+    /// slot before comes in the first twelfth of it.
+    pub(crate) fn note_report(&mut self, block: u64, leased: u32) -> u32 {
+        (self.least_leased, self.has_shrunk) = ([self.least_leased[1], leased], [self.has_shrunk[1], false]);
+        let start = block - block.saturating_sub(self.reported.0) / 12;
+        let lows = self.lows.drain(..).filter(|(until, _)| *until >= start).map(|(_, low)| low);
+        std::mem::replace(&mut self.reported, (block, lows.fold(leased, u32::min))).1
     }
 
     /// The smallest amounts that were free after a block began, without the present one.

@@ -102,10 +102,11 @@ impl Slots {
 }
 
 impl SlotTimes {
-    /// Until then operators send their secrets and wait for a solution.
+    /// Until then operators wait for a solution, from version 3 of the rules on. A large machine that restarts when it
+    /// is asked has time to fill its memory again.
     #[must_use]
     pub fn last_question(self) -> u64 {
-        self.answers_at.saturating_add(self.turn)
+        self.answers_at.saturating_add(2 * self.turn)
     }
 }
 
@@ -123,7 +124,7 @@ mod tests {
         let times = SlotTimes { secrets_until: 60, answers_at: 600, end: 3_600, turn: 300 };
         assert_eq!(slots.times(0), times);
         let from_seed = [59, 130, 3_599].map(|known| slots.times_from_seed(0, known).answers_at);
-        assert_eq!(from_seed, [600, 720, 3_000]);
+        assert_eq!(from_seed, [600, 720, 2_700]);
         assert_eq!(Slots::new(100, 0), None);
         assert_eq!(Slots::new(0, 0), None);
     }

@@ -36,22 +36,22 @@ impl Task {
         draw: &mut Draw,
     ) -> Self {
         let free = provider.testable(provider.leased(), are_current);
-        Self::of(&provider.capacity, &free, || draw.below(MAX_PERCENT + 1), |size| size.within(time))
+        Self::of(&provider.capacity, &free, |_| draw.below(MAX_PERCENT + 1), |size| size.within(time))
     }
 
-    /// Asks for a percentage of each free resource, and for no more than `limit` leaves of that.
+    /// Asks for a percentage of the free cores (0), memory (1) and disk (2), and for no more than `limit` leaves of that.
     pub(crate) fn of(
         capacity: &Resources,
         free: &Resources,
-        mut percent: impl FnMut() -> u64,
+        mut percent: impl FnMut(usize) -> u64,
         limit: impl Fn(Size) -> Size,
     ) -> Self {
-        let mut part = |free: u32| (u64::from(free) * percent()).div_ceil(100) as u32;
+        let mut part = |resource, free: u32| (u64::from(free) * percent(resource)).div_ceil(100) as u32;
         let (tenths, memory) = (free.cpu / 100, free.memory);
         let size = limit(Size {
-            cores_tenths: part(tenths).max(1).min(tenths),
-            memory_mib: part(memory),
-            disk_mib: part(free.storage).min(MAX_DISK_MIB),
+            cores_tenths: part(0, tenths).max(1).min(tenths),
+            memory_mib: part(1, memory),
+            disk_mib: part(2, free.storage).min(MAX_DISK_MIB),
             gpus: 0,
         });
         let size = Size { memory_mib: size.memory_mib.max(MIN_MEMORY_MIB).min(memory), ..size };

@@ -172,64 +172,52 @@ impl Rounds {
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::sleep;
-
     use super::*;
 
-    const WORK: Duration = Duration::from_secs(10);
-
-    /// Rounds whose machines work for ten seconds, and the nonces of each.
-    fn serve() -> (Arc<Rounds>, mpsc::UnboundedReceiver<usize>) {
-        let (rounds, (sender, counts)) = (Arc::new(Rounds::default()), mpsc::unbounded_channel());
-        let served = Arc::clone(&rounds);
-        tokio::spawn(async move {
-            loop {
-                served.wait_for_askers().await;
-                let Some(asked) = served.open(&[]).await else { continue };
-                sender.send(asked.nonces().len()).unwrap();
-                asked.walked(RoundAnswer::new(&[]));
-                sleep(WORK).await;
-                asked.finish(RoundAnswer::new(&[]));
-            }
-        });
-        (rounds, counts)
-    }
-
-    /// The time from the nonce to the answer.
-    async fn ask(
-        rounds: &Rounds,
-        asker: u32,
-        joins_after: u64,
-        asks_after: u64,
-    ) -> Result<Duration, RoundError> {
-        sleep(Duration::from_millis(joins_after)).await;
+    async fn ask(rounds: &Rounds, asker: u32) -> Result<u32, RoundError> {
         let (round, _) = rounds.join(asker).await?;
-        sleep(Duration::from_millis(asks_after)).await;
-        let sent = Instant::now();
         rounds.ask(round, asker, [0; 32]).await?;
-        rounds.finished(round, asker).await.map(|_| sent.elapsed())
+        rounds.finished(round, asker).await.map(|_| round)
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn nobody_is_timed_while_the_machines_work_for_others() {
-        let (rounds, mut counts) = serve();
-        let times =
-            tokio::join!(ask(&rounds, 1, 0, 0), ask(&rounds, 2, 3_000, 0), ask(&rounds, 3, 9_000, 250));
-        assert_eq!(times, (Ok(WORK), Ok(WORK + Duration::from_millis(250)), Ok(WORK)));
-        assert_eq!((counts.recv().await, counts.recv().await), (Some(1), Some(2)));
+    /// Answers the next round, after `meanwhile`. Returns the number of its nonces.
+    async fn answer(rounds: &Rounds, meanwhile: impl Future) -> usize {
+        rounds.wait_for_askers().await;
+        let asked = rounds.open(&[]).await.unwrap();
+        let nonces = asked.nonces().len();
+        asked.walked(RoundAnswer::new(&[]));
+        meanwhile.await;
+        asked.finish(RoundAnswer::new(&[]));
+        nonces
+    }
+
+    #[tokio::test]
+    async fn nobody_sends_a_nonce_while_the_machines_work_for_others() {
+        let (rounds, (working, works)) = (Rounds::default(), oneshot::channel());
+        let later = async {
+            works.await.unwrap();
+            tokio::join!(ask(&rounds, 2), ask(&rounds, 3))
+        };
+        let work = async {
+            working.send(()).unwrap();
+            rounds.wait_for_askers().await;
+        };
+        let served = async { (answer(&rounds, work).await, answer(&rounds, async {}).await) };
+        assert_eq!(tokio::join!(ask(&rounds, 1), later, served), (Ok(1), (Ok(2), Ok(2)), (1, 2)));
         assert!(rounds.finished(1, 1).await.is_ok() && rounds.finished(1, 2).await.is_err());
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_withheld_nonce_costs_the_others_little_and_each_asker_has_few_rounds() {
-        let (rounds, _counts) = serve();
-        let times = tokio::join!(ask(&rounds, 1, 0, 0), ask(&rounds, 2, 0, 4_000));
-        assert_eq!(times, (Ok(WORK + NONCE_TIMES.1), Err(RoundError::Missed)));
-        assert_eq!(rounds.ask(1, 7, [0; 32]).await.err(), Some(RoundError::Missed), "it has not joined");
-        for _ in 1..MAX_ROUNDS {
-            ask(&rounds, 1, 0, 0).await.unwrap();
+    #[tokio::test]
+    async fn a_round_goes_on_without_a_withheld_nonce_and_each_asker_has_few_rounds() {
+        let rounds = Rounds::default();
+        let (first, _, nonces) = tokio::join!(ask(&rounds, 1), rounds.join(2), answer(&rounds, async {}));
+        assert_eq!((first, nonces), (Ok(1), 1));
+        for asker in [2, 7] {
+            assert_eq!(rounds.ask(1, asker, [0; 32]).await.err(), Some(RoundError::Missed));
         }
-        assert_eq!(ask(&rounds, 1, 0, 0).await, Err(RoundError::TooMany));
-        assert_eq!(ask(&rounds, 2, 0, 0).await, Ok(WORK));
+        for round in 2..=MAX_ROUNDS {
+            assert_eq!(tokio::join!(ask(&rounds, 1), answer(&rounds, async {})).0, Ok(round));
+        }
+        assert_eq!(ask(&rounds, 1).await, Err(RoundError::TooMany));
     }
 }

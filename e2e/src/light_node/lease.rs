@@ -35,6 +35,23 @@ pub struct LightNodeLease {
     nonce: String,
 }
 
+impl LightNode {
+    /// Starts a machine, joins it to the subnet of `gateway`, and runs its light node.
+    ///
+    /// # Errors
+    /// When a step fails.
+    pub async fn joined(network: &Network, gateway: &TestProvider, tunnel: u16) -> Result<(Self, u32)> {
+        let mut node = Self::start(network).await?;
+        // `fizz pin` needs a configuration, but the light node's id is known only after its registration with the
+        // pin.
+        node.configure(network, tunnel, gateway.id, 1)?;
+        let fizz = join_subnet(network, gateway, &node.pin().await?).await?;
+        node.configure(network, tunnel, gateway.id, fizz)?;
+        node.run().await?;
+        Ok((node, fizz))
+    }
+}
+
 impl LightNodeLease {
     /// Starts a light node behind its router, joins it to the subnet of `gateway`, and deploys
     /// `examples/hello.yaml` on it.

@@ -10,8 +10,7 @@ use iono_testkit::lab::{Lab, Link};
 use iono_testkit::{Daemon, Proxy, binary, eventually};
 use tokio::process::Command;
 
-use super::lease::join_subnet;
-use crate::{Network, TestProvider, examples};
+use crate::{Network, examples};
 
 /// Longest time that one step may take.
 const TEST_TIMEOUT: Duration = Duration::from_secs(90);
@@ -107,23 +106,8 @@ impl LightNode {
         Ok(())
     }
 
-    /// Starts a machine, joins it to the subnet of `gateway`, and runs its light node.
-    ///
-    /// # Errors
-    /// When a step fails.
-    pub async fn joined(network: &Network, gateway: &TestProvider, tunnel: u16) -> Result<(Self, u32)> {
-        let mut node = Self::start(network).await?;
-        // `fizz pin` needs a configuration, but the light node's id is known only after its registration with the
-        // pin.
-        node.configure(network, tunnel, gateway.id, 1)?;
-        let fizz = join_subnet(network, gateway, &node.pin().await?).await?;
-        node.configure(network, tunnel, gateway.id, fizz)?;
-        node.run().await?;
-        Ok((node, fizz))
-    }
-
     /// Writes the configuration of `fizz`: gateway port, provider id and light node id.
-    fn configure(&self, network: &Network, tunnel: u16, provider: u32, fizz: u32) -> Result<()> {
+    pub(super) fn configure(&self, network: &Network, tunnel: u16, provider: u32, fizz: u32) -> Result<()> {
         let dir = self.dir.display();
         let text = format!(
             r#"data_dir = "{dir}/data"
@@ -177,7 +161,7 @@ listen = "0.0.0.0:{port}"
     }
 
     /// The pin of its TLS key.
-    async fn pin(&self) -> Result<String> {
+    pub(super) async fn pin(&self) -> Result<String> {
         let mut command = Command::new(binary("fizz")?);
         let output = command.arg("--config").arg(self.config()).arg("pin").output().await?;
         ensure!(output.status.success(), "fizz pin: {}", String::from_utf8_lossy(&output.stderr));
@@ -185,7 +169,7 @@ listen = "0.0.0.0:{port}"
     }
 
     /// Starts `fizz` behind the router and waits until it is ready.
-    async fn run(&mut self) -> Result<()> {
+    pub(super) async fn run(&mut self) -> Result<()> {
         let launch = Daemon::launch("nsenter")
             .arg(namespace_option(&self.lab))
             .arg(binary("fizz")?)

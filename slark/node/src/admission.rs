@@ -1,7 +1,7 @@
 //! Decides how much of a request's body is read. A long one needs an operator's signature in the request's head. Nodes
 //! of earlier releases send none, so while they may run, a few long bodies without one are read as well.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +10,6 @@ use axum::body::{Bytes, HttpBody as _};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use iono_challenge::{RequestSignature, Route};
-use iono_net::Counts;
 use iono_slots::now;
 
 use crate::node::Node;
@@ -22,9 +21,6 @@ const SHORT_BODY: usize = 64 << 10;
 /// Longer bodies without a signature that are read at the same time: from one address, and from all.
 const UNSIGNED_BODIES: (usize, usize) = (2, 4);
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Long bodies without a signature that are being read, by address and under `None` in total.
-pub(crate) type UnsignedBodies = Counts<Option<IpAddr>>;
 
 /// A member of a slot's set that has signed a request.
 pub(crate) struct Caller {

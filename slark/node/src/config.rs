@@ -9,7 +9,7 @@ use iono_bls::SecretKey;
 use iono_operator_node::{daemon_settings, keys};
 use serde::Deserialize;
 
-use crate::spot_check::SpotCheckConfig;
+use crate::spot_check_config::SpotCheckConfig;
 
 /// Name of the setting with the URL of a drand relay, for messages.
 pub(crate) const DRAND_SETTING: &str = "challenges.drand";

@@ -31,6 +31,16 @@ impl Judgement {
     }
 }
 
+/// What an attempt has led to.
+pub(crate) enum Attempt {
+    Judged(Judgement),
+    /// The answer proves too little; the next one may prove all.
+    Lacks(u8),
+    /// The provider is still at work, or does not know the slot yet.
+    NotReady,
+    Unreachable,
+}
+
 /// An answer with the times that it took.
 pub(crate) struct TimedAnswer {
     /// An [`Answer`] as JSON.

@@ -40,6 +40,7 @@ mod signing;
 mod slot;
 mod slot_work;
 mod spot_check;
+mod spot_check_config;
 mod status;
 mod transfer;
 mod upkeep;

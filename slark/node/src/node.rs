@@ -1,5 +1,6 @@
 //! What all tasks of the daemon share.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,13 +8,13 @@ use alloy::primitives::{B256, U256};
 use alloy::providers::DynProvider;
 use iono_bls::SecretKey;
 use iono_chain::Sender;
+use iono_net::Counts;
 use iono_operator_node::peers::Peers;
 use iono_quorum::aggregators;
 use iono_slots::Deployment;
 use iono_store::SharedStore;
 use tokio::sync::{Semaphore, watch};
 
-use crate::admission::UnsignedBodies;
 use crate::chain_state::ChainState;
 use crate::eras::Eras;
 use crate::secrets::Secrets;
@@ -55,7 +56,8 @@ pub(crate) struct Limits {
     pub(crate) transfers: Semaphore,
     /// Proofs that are verified; one for each processor core.
     pub(crate) verifications: Semaphore,
-    pub(crate) unsigned_bodies: UnsignedBodies,
+    /// Long bodies without a signature that are being read, by address and under `None` in total.
+    pub(crate) unsigned_bodies: Counts<Option<IpAddr>>,
     /// Bytes for measuring the networks of all providers in a slot.
     pub(crate) transfer_bytes: u64,
 }
@@ -67,7 +69,7 @@ impl Limits {
             requests: Semaphore::new(REQUESTS),
             transfers: Semaphore::new(TRANSFERS),
             verifications: Semaphore::new(cores),
-            unsigned_bodies: UnsignedBodies::default(),
+            unsigned_bodies: Counts::default(),
             transfer_bytes: u64::from(transfer_mib) << 20,
         }
     }

@@ -10,7 +10,7 @@ use iono_puzzle::{Commitment, Puzzle, QUESTIONS, VERSION};
 use iono_slots::{now, sleep_until};
 use iono_telemetry::fail_point;
 
-use crate::judgement::{Judgement, TimedAnswer, has_room, is_right_secret, judge};
+use crate::judgement::{Attempt, Judgement, TimedAnswer, has_room, is_right_secret, judge};
 use crate::provider_check::ProviderCheck;
 use crate::round::RoundQuestion;
 
@@ -20,16 +20,6 @@ const WARM_UP: u64 = 2;
 const MEASURED_REQUESTS: usize = 3;
 /// For the answer to a question, on which the provider works for some seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// What an attempt has led to.
-pub(crate) enum Attempt {
-    Judged(Judgement),
-    /// The answer proves too little; the next one may prove all.
-    Lacks(u8),
-    /// The provider is still at work, or does not know the slot yet.
-    NotReady,
-    Unreachable,
-}
 
 /// The question to one provider.
 pub(crate) struct Question<'a> {
@@ -47,10 +37,10 @@ impl<'a> Question<'a> {
         Self { check, task, nonces: nonces.into_iter().rev().collect(), asked: None }
     }
 
-    /// Waits until the questions are due, and asks until the provider answers, at most for the length of a turn.
+    /// Waits until the questions are due, and asks until the provider answers, or its time is over.
     /// Returns the connection if the provider has passed.
     pub(crate) async fn ask(mut self) -> Option<Client> {
-        let (check, deadline) = (self.check, self.check.times.last_question());
+        let (check, deadline) = (self.check, self.deadline());
         if now() >= deadline || check.seen().await.judgement.is_some() {
             return None;
         }
@@ -96,7 +86,7 @@ impl<'a> Question<'a> {
             judgement => return judgement,
         };
         // This node may have been started when the others had asked already.
-        let is_late = times.answers_at > slot.times.last_question();
+        let is_late = times.answers_at > slot.times.answers_at + times.turn;
         if missing == 0 && is_late && !target.terms.is_some_and(|terms| terms.is_overdue) {
             return Judgement::Unclear;
         }
@@ -110,6 +100,12 @@ impl<'a> Question<'a> {
             Some(Vote::Failed { missing: missing @ 1.. }) => Judgement::Failed { missing },
             _ => Judgement::NotReady,
         }
+    }
+
+    /// Providers without a speed remove their container after two turns.
+    fn deadline(&self) -> u64 {
+        let times = self.check.times;
+        if self.check.target.terms.is_some() { times.last_question() } else { times.answers_at + times.turn }
     }
 
     fn has_rules_3(&self) -> bool {
@@ -168,11 +164,7 @@ impl<'a> Question<'a> {
             ChallengeState::Gathering
                 if !target.are_enough_secrets(&status.secrets) && target.terms.is_none() =>
             {
-                if now() < check.times.last_question() {
-                    Attempt::NotReady
-                } else {
-                    Attempt::Judged(Judgement::Unclear)
-                }
+                if now() < self.deadline() { Attempt::NotReady } else { Attempt::Judged(Judgement::Unclear) }
             }
             ChallengeState::Gathering | ChallengeState::Working => Attempt::NotReady,
             ChallengeState::Ready => {

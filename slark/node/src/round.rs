@@ -9,9 +9,8 @@ use iono_lease_api::{Client, ClientError, OpenRound, SignedAnswer};
 use iono_puzzle::{Done, Size};
 use iono_puzzle_client::{Claim, parts_to_verify};
 
-use crate::judgement::Judgement;
+use crate::judgement::{Attempt, Judgement};
 use crate::provider_check::ProviderCheck;
-use crate::question::Attempt;
 
 /// A provider that is ready, and what it has to prove.
 pub(crate) struct RoundQuestion<'a> {

@@ -25,20 +25,23 @@ fn all_conditions() -> impl Iterator<Item = Conditions> {
 fn honest_fleets_keep_their_stake_and_hardly_ever_fail() {
     let eras = if is_long() { 1_000 } else { 10 };
     println!("| fleet | challenges | excused | failed | slashed |");
+    let mut unfair = Vec::new();
     for fleet in &FLEETS {
         let mut all = Counts::default();
         for (seed, conditions) in (0..).zip(all_conditions()) {
             let mut run = Run::new(fleet, conditions, None, seed);
             (0..eras * 24).for_each(|_| run.slot());
             let counts = run.counts;
-            assert!(counts.challenges - counts.excused >= eras, "{}, {conditions:?}: {counts:?}", fleet.name);
-            assert!(counts.failed * 1_000 < counts.challenges, "{}, {conditions:?}: {counts:?}", fleet.name);
+            if counts.challenges - counts.excused < eras || counts.failed * 1_000 >= counts.challenges {
+                unfair.push((fleet.name, conditions, counts));
+            }
             all.add(counts);
         }
         let Counts { challenges, excused, failed, slashed } = all;
         println!("| {} | {challenges} | {excused} | {failed} | {slashed} |", fleet.name);
         assert_eq!(slashed, 0, "{}", fleet.name);
     }
+    assert!(unfair.is_empty(), "{unfair:?}");
 }
 
 #[test]

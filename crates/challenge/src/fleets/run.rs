@@ -67,6 +67,7 @@ pub(super) struct Run {
     restart: std::ops::Range<u64>,
     /// The report of the last slot, which comes when the next one has begun.
     pending: Option<Report>,
+    report_at: u64,
     pub(super) counts: Counts,
 }
 
@@ -100,6 +101,7 @@ impl Run {
             time,
             restart,
             pending,
+            report_at: 0,
             counts,
         };
         if let Some((lack, strategy)) = cheat {
@@ -125,9 +127,7 @@ impl Run {
         }
         let plan = self.fixture.network.plan(&slots, slot, U256::from(slot).into(), 200);
         self.fixture.block += 1;
-        if let Some(report) = self.pending.take() {
-            self.counts.slashed += u64::from(self.fixture.report_with_consequences(slot - 1, &report));
-        }
+        self.report_at = self.time + self.rng.random_range(10..200);
         let target = &plan.targets[&ID];
         // A round of drand is on the chain some blocks after the slot's first one.
         let seed_at = slots.start(slot) + 3 + 6 * self.conditions.block_seconds;
@@ -137,8 +137,9 @@ impl Run {
         });
         self.counts.excused += u64::from(vote == Vote::Excused);
         self.counts.failed += u64::from(matches!(vote, Vote::Failed { .. }));
+        self.pass(self.report_at.saturating_sub(self.time));
         self.pending = Some(self.fixture.count(&plan, |_| vote));
-        self.slot += 1;
+        (self.slot, self.report_at) = (slot + 1, u64::MAX);
         while self.time < slots.start(self.slot) {
             self.pass(STEPS.1.min(slots.start(self.slot) - self.time));
         }
@@ -218,6 +219,10 @@ impl Run {
 
     fn pass(&mut self, seconds: u64) {
         self.time += seconds;
+        self.fixture.block += seconds.div_ceil(self.conditions.block_seconds);
+        if let Some(report) = self.pending.take_if(|_| self.time >= self.report_at) {
+            self.counts.slashed += u64::from(self.fixture.report_with_consequences(self.slot - 1, &report));
+        }
         let has_leases = self.conditions.has_leases && !self.is_suspended();
         self.machines.pass(self.time, seconds, has_leases, &mut self.rng);
         if self.machines.leased() != self.provider().leased() {

@@ -1,7 +1,5 @@
 //! Routes of the challenges. They are public, with their own limit per address.
 
-use std::sync::Arc;
-
 use alloy::primitives::Keccak256;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequestParts, Path, RawQuery, State};
@@ -10,16 +8,15 @@ use axum::{Extension, Json};
 use futures::{StreamExt as _, TryStreamExt as _};
 use http::{StatusCode, header};
 
-use super::seat::ProvenSeat;
+use super::seat::{ProvenSeat, admit};
 use super::{Reply, SharedState};
-use crate::guard::Shared;
 use crate::peer::Peer;
 use crate::request::{Id, json, limit_size};
 #[cfg(test)]
 use crate::schemas::{ArchiveBody, Failed};
 use crate::transfer_data::TransferData;
 use crate::types::*;
-use crate::{ApiError, ChallengeService, query};
+use crate::{ApiError, query};
 
 /// Media type of the transfers.
 const BYTES_MEDIA_TYPE: &str = "application/octet-stream";
@@ -134,13 +131,4 @@ pub(crate) async fn download(
     let headers =
         [(header::CONTENT_TYPE, BYTES_MEDIA_TYPE.to_owned()), (header::CONTENT_LENGTH, bytes.to_string())];
     Ok((headers, Body::from_stream(pieces)).into_response())
-}
-
-/// Counts a request that transfers `bytes`, and returns the service that answers it.
-pub(super) fn admit<'a>(shared: &'a Shared, peer: &Peer, bytes: u64) -> Reply<&'a Arc<dyn ChallengeService>> {
-    let service = shared.challenges.as_ref().ok_or_else(|| {
-        ApiError::not_found("this server answers no challenges", "the provider's operator can enable them")
-    })?;
-    shared.limiter.check_challenge(peer.address().ip(), bytes)?;
-    Ok(service)
 }

@@ -8,7 +8,7 @@ use http::header;
 use http::request::Parts;
 use serde::Deserialize;
 
-use super::challenge::admit;
+use super::Reply;
 use crate::guard::Shared;
 use crate::peer::Peer;
 use crate::{ApiError, ChallengeService};
@@ -41,4 +41,13 @@ impl FromRequestParts<Arc<Shared>> for ProvenSeat {
         service.authenticate(slot, operator, signature.as_deref()).await?;
         Ok(Self { slot, operator, service, is_signed: signature.is_some() })
     }
+}
+
+/// Counts a request that transfers `bytes`, and returns the service that answers it.
+pub(super) fn admit<'a>(shared: &'a Shared, peer: &Peer, bytes: u64) -> Reply<&'a Arc<dyn ChallengeService>> {
+    let service = shared.challenges.as_ref().ok_or_else(|| {
+        ApiError::not_found("this server answers no challenges", "the provider's operator can enable them")
+    })?;
+    shared.limiter.check_challenge(peer.address().ip(), bytes)?;
+    Ok(service)
 }

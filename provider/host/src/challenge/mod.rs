@@ -18,6 +18,7 @@ mod backfill;
 pub mod container;
 mod follow;
 pub mod gateway_check;
+mod interruption;
 pub mod light_nodes;
 mod part_checks;
 mod parts;

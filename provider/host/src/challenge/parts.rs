@@ -18,13 +18,12 @@ use tokio::io::BufReader;
 
 use super::Challenges;
 use super::container::{self, RunnerSource};
+use super::interruption::{ATTEMPTS, Interruption};
 use super::round::{Connection, Part};
 use super::slot::ActiveSlot;
 use super::work::{fail, remove};
 use crate::challenge_room::Needs;
 
-/// Failures after which a light node gets no further part in the slot, and after which own machines end the challenge.
-pub(super) const ATTEMPTS: u8 = 3;
 /// Wait before the task is split again.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 
@@ -34,44 +33,6 @@ enum Place {
     /// With its name in a cluster.
     Own(Option<String>),
     Light(LightNodeId),
-}
-
-/// Why the task has to be split again.
-#[derive(Debug)]
-pub(super) struct Interruption {
-    code: &'static str,
-    message: String,
-    /// Who is at fault, and how many attempts that takes; `None` for this provider's own machines.
-    faults: Vec<(Option<LightNodeId>, u8)>,
-}
-
-impl Interruption {
-    pub(super) fn new(
-        code: &'static str,
-        message: impl ToString,
-        faults: Vec<(Option<LightNodeId>, u8)>,
-    ) -> Self {
-        Self { code, message: message.to_string(), faults }
-    }
-
-    /// The results of all parts, or their failures.
-    pub(super) fn unless_all<T>(
-        results: Vec<(Option<LightNodeId>, anyhow::Result<T>)>,
-    ) -> Result<Vec<T>, Self> {
-        let (mut all, mut failed) = (Vec::new(), Self::new("not_solved", "", Vec::new()));
-        for (light_node, result) in results {
-            match result {
-                Ok(value) => all.push(value),
-                Err(error) => {
-                    let of = light_node.map(|light_node| format!("light node {light_node}: "));
-                    failed.message = format!("{}{error:#}", of.unwrap_or_default());
-                    failed.faults.push((light_node, 1));
-                }
-            }
-        }
-        failed.faults.dedup();
-        if failed.faults.is_empty() { Ok(all) } else { Err(failed) }
-    }
 }
 
 impl Challenges {

@@ -16,8 +16,8 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, interval, timeout};
 
 use super::Challenges;
+use super::interruption::{ATTEMPTS, Interruption};
 use super::part_checks::PartChecks;
-use super::parts::{ATTEMPTS, Interruption};
 use super::slot::ActiveSlot;
 
 /// Time between requests that keep a connection open, and that show whether its part is still there.

@@ -148,7 +148,8 @@ impl ActiveSlot {
 
     /// When the containers are removed: all operators have asked by then.
     pub(super) fn work_ends_at(&self) -> u64 {
-        (self.times.last_question() + self.times.turn).min(self.times.end)
+        let turns = u64::from(self.assignment.terms().is_some());
+        (self.times.last_question() + turns * self.times.turn).min(self.times.end)
     }
 
     /// Counts a question of an operator until the permit is dropped, so that nobody can use up the container's connections.

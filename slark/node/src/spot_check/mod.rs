@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::budget::DAY;
 use self::leftovers::close_leftovers;
-pub(crate) use self::settings::{Settings, SpotCheckConfig};
+pub(crate) use self::settings::Settings;
 use crate::node::Node;
 
 /// Interval at which it looks for leftovers and for a check that is due.

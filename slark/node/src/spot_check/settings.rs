@@ -10,44 +10,10 @@ use iono_client::token::Token;
 use iono_client::{AddressBook, Client, Manifest, PrivateKeySigner};
 use iono_identity::{PassphraseSource, keystore};
 use iono_operator_node::settings::Settings as _;
-use serde::Deserialize;
 use url::Url;
 
 use crate::config::Config;
-
-/// The `[spot_checks]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(crate) struct SpotCheckConfig {
-    /// Whole tokens that it may spend in a day, such as "2.5". Without it there are no spot checks.
-    daily_budget: Option<String>,
-    /// Symbol, number or address of the payment token; by default the market's only one besides SPON.
-    token: Option<String>,
-    /// Checks in a day, which share the budget equally.
-    per_day: NonZeroU8,
-    /// What it orders: one service that stays idle.
-    manifest: Option<PathBuf>,
-    /// Share of the service's memory and disk that the test uses.
-    percent: u8,
-    /// Keystore of the account that pays, and the file with its passphrase.
-    key: Option<PathBuf>,
-    passphrase_file: Option<PathBuf>,
-}
-
-impl Default for SpotCheckConfig {
-    fn default() -> Self {
-        let per_day = NonZeroU8::new(4).expect("not zero");
-        Self {
-            daily_budget: None,
-            token: None,
-            per_day,
-            manifest: None,
-            percent: 80,
-            key: None,
-            passphrase_file: None,
-        }
-    }
-}
+use crate::spot_check_config::SpotCheckConfig;
 
 /// Everything that spot checks need. It has the key, so it cannot be shown.
 pub(crate) struct Settings {
