@@ -9,8 +9,8 @@ use alloy::primitives::U256;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
 use iono_bindings::IEraManager::{self, EraClosed, ProviderEraApplied};
-use iono_bindings::{ILeaseBook, IProviderRegistry, IRatings, IStakingManager};
-use iono_challenge::{Outcome, SLOTS_PER_ERA};
+use iono_bindings::{IChallengeRules, ILeaseBook, IProviderRegistry, IRatings, IStakingManager};
+use iono_challenge::{Outcome, REFERENCE_SPEED, SLOTS_PER_ERA};
 use iono_primitives::money::format_decimal;
 use iono_testkit::slark_quorum::result;
 use iono_testkit::{Devnet, ProviderSetup, SlarkQuorum, events, eventually};
@@ -152,6 +152,8 @@ async fn start_providers(net: &Devnet) -> Result<Vec<U256>> {
             IProviderRegistry::setTrustTierCall { provider, tier: U256::from(tier) },
         )
         .await?;
+        let call = IChallengeRules::registerSpeedCall { provider, speed: REFERENCE_SPEED };
+        net.send(&setup.hot, book.challenge_rules.context("the market has no speeds")?, call).await?;
         let lease = net.rent(&tenant, &setup.hot, "0.36", 6 * 24).await?.into();
         net.anvil.advance(3 * 3_600).await?;
         net.send(&tenant, book.lease_book, ILeaseBook::settleCall { lease }).await?;

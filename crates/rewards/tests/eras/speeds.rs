@@ -36,7 +36,7 @@ async fn twice_the_cores_at_half_the_speed_earn_no_more() {
         let provider = U256::from(index + 1);
         let mut record =
             IProviderRegistry::new(registry, net.anvil.provider()).record(provider).call().await.unwrap();
-        record.capacity = Resources { cpu: cpu, ..setups[index].capacity }.packed();
+        record.capacity = Resources { cpu, ..setups[index].capacity }.packed();
         net.send(&setups[index].owner, registry, IProviderRegistry::setRecordCall { provider, record })
             .await
             .unwrap();
