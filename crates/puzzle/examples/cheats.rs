@@ -44,7 +44,7 @@ struct Found {
 fn main() -> Result<()> {
     let mut arguments = std::env::args().skip(1);
     let mut number = |default| arguments.next().map_or(Ok(default), |text| text.parse::<u32>());
-    let (rounds, memory_mib) = (number(20)?, number(1_024)?);
+    let (rounds, memory_mib) = (number(3)?, number(1_024)?);
     let pace = registered_pace()?;
     let mut machines: Vec<Machine> = Vec::new();
     // What takes longest comes first, so that the cores end at the same time.
