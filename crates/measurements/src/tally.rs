@@ -1,4 +1,5 @@
-//! Counts the operators' votes. Every figure is a median, so a minority cannot move it beyond what others measured.
+//! Counts the operators' votes. Every figure is a median, so a minority of the counted votes cannot move it beyond what
+//! others measured.
 
 use std::collections::BTreeMap;
 

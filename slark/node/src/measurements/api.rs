@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::routing::post;
 use axum::{Json, Router};
 use iono_measurements::Ballot;
+use iono_slots::now;
 
 use super::round::{Round, Rounds};
 use crate::admission::{Caller, read};
@@ -30,19 +31,24 @@ pub(crate) fn routes(node: Arc<Node>, rounds: Rounds) -> Router {
 }
 
 async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Result<StatusCode, Refusal> {
-    let round = admit(&node, &rounds, &request)?;
+    let (round, _) = admit(&node, &rounds, &request)?;
     let ballot: Ballot = parse(&read(request, round.body_limits().0).await?)?;
     let added = tokio::task::spawn_blocking(move || round.add(ballot)).await.map_err(|_| busy())?;
     added.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
     Ok(StatusCode::ACCEPTED)
 }
 
-/// A proposal is a list of ballots.
+/// A proposal is a list of ballots. Every member learns them from it, and must not publish its own choice of them first.
 async fn receive_proposal(
     State((node, rounds)): Shared,
     request: Request,
 ) -> Result<Json<ReportShare>, Refusal> {
-    let round = admit(&node, &rounds, &request)?;
+    let (round, caller) = admit(&node, &rounds, &request)?;
+    let mut turns = round.slot.present_turns(now()).into_iter().flatten();
+    if !turns.any(|turn| round.slot.submitter(turn) == caller) {
+        let message = "another operator may publish the measurements now";
+        return Err(Refusal::new(StatusCode::FORBIDDEN, "not_your_turn", message));
+    }
     let ballots: Vec<Ballot> = parse(&read(request, round.body_limits().1).await?)?;
     let counted = move || round.count(&ballots).map(|report| round.digest(&report));
     let digest = tokio::task::spawn_blocking(counted).await.map_err(|_| busy())?;
@@ -51,12 +57,12 @@ async fn receive_proposal(
     Ok(Json(ReportShare { signature: node.key.sign(digest.as_slice()).to_bytes().into() }))
 }
 
-/// The round that a member asks about.
-fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<Arc<Round>, Refusal> {
+/// The round that a member asks about, and that member.
+fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<(Arc<Round>, u32), Refusal> {
     let caller = Caller::required(node, request)?;
     let round = rounds.get(caller.slot.plan.slot).ok_or_else(Refusal::unknown_slot)?;
     if round.count_request(caller.operator) {
-        return Ok(round);
+        return Ok((round, caller.operator));
     }
     Err(Refusal::new(StatusCode::FORBIDDEN, "too_many", "this operator has asked too often about this slot"))
 }

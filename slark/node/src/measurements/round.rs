@@ -6,7 +6,7 @@ use std::sync::Arc;
 use alloy::primitives::B256;
 use anyhow::{Result, ensure};
 use iono_bls::SecretKey;
-use iono_measurements::{Ballot, BallotError, Domain, GpuEntry, GpuTarget, Report, ResponseEntry, tally};
+use iono_measurements::{Ballot, Domain, GpuEntry, GpuTarget, Report, ResponseEntry, tally};
 use iono_primitives::ProviderId;
 use parking_lot::Mutex;
 
@@ -55,8 +55,14 @@ impl Round {
     }
 
     /// Verifies and keeps another operator's ballot. It takes milliseconds.
-    pub(super) fn add(&self, ballot: Ballot) -> Result<(), BallotError> {
+    pub(super) fn add(&self, ballot: Ballot) -> Result<()> {
         ballot.verify(self.id(), &self.slot.set, &self.domain)?;
+        // Others would not read a proposal with it.
+        let providers =
+            self.targets.values().filter(|target| target.seats.contains(&ballot.operator)).count();
+        let fits = ballot.gpus.len() <= providers * GpuEntry::BYTES
+            && ballot.responses.len() <= self.slot.set.members.len() * ResponseEntry::BYTES;
+        ensure!(fits, "the ballot has more votes than its operator can have");
         self.ballots.lock().insert(ballot.operator, ballot);
         Ok(())
     }
@@ -77,8 +83,8 @@ impl Round {
         *count <= MAX_REQUESTS
     }
 
-    /// The report that follows from some ballots, among which this operator's must be. So the ballots of a quorum are
-    /// in every report. It takes milliseconds for each ballot.
+    /// The report that follows from the ballots of more than two thirds of the weight, among which this operator's must
+    /// be. It takes milliseconds for each ballot.
     pub(super) fn count(&self, ballots: &[Ballot]) -> Result<Report> {
         let set = &self.slot.set;
         let mut votes = BTreeMap::new();
@@ -87,6 +93,8 @@ impl Round {
             ensure!(votes.insert(ballot.operator, ballot.votes()).is_none(), "an operator has two ballots");
         }
         ensure!(votes.contains_key(&self.operator), "it does not count our ballot");
+        let has_enough = self.slot.network.has_enough_ballots(set, &votes.keys().copied().collect());
+        ensure!(has_enough, "a report needs ballots of more than two thirds of the weight");
         Ok(tally(&self.targets, set, &votes))
     }
 

@@ -7,6 +7,7 @@ mod gpus;
 mod install;
 mod keepers;
 mod kills;
+mod measurements;
 mod rounds;
 mod slots;
 mod support;

@@ -89,7 +89,7 @@ async fn a_submitter_with_a_closed_port_loses_its_turn_before_and_after_the_rule
 }
 
 /// One node and three operators that the test plays, in the turn of one of them.
-async fn among_peers(market: &Arc<Market>) -> (Node, Daemon, SlotPlan, (u64, u32)) {
+pub(crate) async fn among_peers(market: &Arc<Market>) -> (Node, Daemon, SlotPlan, (u64, u32)) {
     TestProvider::register(market, Behaviour::Silent).await;
     let node = market.node(1).await;
     for number in 2..=4 {
