@@ -13,7 +13,7 @@ pub struct GpuTarget {
     pub seats: Vec<u32>,
     /// The model that it has registered.
     pub model: GpuModel,
-    /// Cards that no lease held before the slot.
+    /// Cards that no lease held.
     pub free: u8,
 }
 

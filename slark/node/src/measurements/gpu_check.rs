@@ -11,6 +11,7 @@ use iono_primitives::{GpuModel, ProviderId};
 use iono_puzzle_gpu::{Phase, Puzzle, Speed, TimedWork, VERSION, verify};
 use iono_slots::{now, sleep, sleep_until};
 
+use super::free_cards::free_cards;
 use crate::node::Node;
 use crate::provider_check::provider_client;
 use crate::slot::ActiveSlot;
@@ -69,7 +70,8 @@ impl GpuCheck<'_> {
     /// The number of cards, and the speeds of the slowest.
     async fn measure(&self) -> Result<(u8, Speed), Miss> {
         let (client, cards) = self.until_ready().await?;
-        let count = check_cards(&cards, self.target.model, self.free_cards())?;
+        let free = self.target.free.min(free_cards(&self.node.state.borrow(), self.provider));
+        let count = check_cards(&cards, self.target.model, free)?;
         sleep_until(self.times.asks_at.saturating_sub(WARM_UP)).await;
         client.join_gpu_check(self.slot.plan.slot, self.operator).await?;
         sleep_until(self.times.asks_at).await;
@@ -110,13 +112,6 @@ impl GpuCheck<'_> {
             }
             sleep(POLL.min(Duration::from_secs(self.times.asks_at.saturating_sub(now() + 1).max(1)))).await;
         }
-    }
-
-    /// Cards that no lease held before the slot, and none holds now.
-    fn free_cards(&self) -> u8 {
-        let state = self.node.state.borrow();
-        let free = state.network.provider(self.provider).map_or(0, |listed| listed.profile.free_gpus);
-        self.target.free.min(u8::try_from(free).unwrap_or(u8::MAX))
     }
 
     /// The work of each card in a phase. All have the time until the last one has answered.

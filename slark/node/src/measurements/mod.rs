@@ -3,6 +3,7 @@
 //! stored: after a restart this operator has no votes in that slot.
 
 mod api;
+mod free_cards;
 mod gpu_check;
 mod publication;
 mod responses;
@@ -18,6 +19,7 @@ pub(crate) use round::Rounds;
 
 use crate::node::Node;
 use crate::slot::ActiveSlot;
+use free_cards::{free_cards, keep_fewest};
 use gpu_check::GpuCheck;
 use round::Round;
 
@@ -32,8 +34,8 @@ async fn work(node: &Node, rounds: &Rounds, slot: &Arc<ActiveSlot>) {
         return;
     };
     let times = GpuTimes::of(&node.deployment.slots.times(slot.plan.slot));
-    sleep_until(times.fills_at).await;
-    let targets = gpu_targets(&slot.plan, &slot.network);
+    let mut targets = gpu_targets(&slot.plan, &slot.network);
+    keep_fewest(&mut targets, node.state.clone(), free_cards, sleep_until(times.fills_at)).await;
     let are_times_due =
         slot.set.members.len() > 1 && !node.state.borrow().ledger.has_response_times(slot.plan.era);
     if targets.is_empty() && !are_times_due {
