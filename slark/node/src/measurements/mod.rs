@@ -55,8 +55,9 @@ async fn work(node: &Node, rounds: &Rounds, slot: &Arc<ActiveSlot>) {
     let checks =
         own.map(|(provider, target)| GpuCheck { node, slot, operator, provider: *provider, target, times });
     let checks: Vec<_> = checks.map(GpuCheck::run).collect();
-    let timing =
-        async { if are_times_due { responses::measure(node, slot, operator).await } else { Vec::new() } };
+    let timing = async {
+        if are_times_due { responses::measure(node, slot, operator, times).await } else { Vec::new() }
+    };
     let (gpus, responses) = tokio::join!(join_all(checks), timing);
     let votes = Report { gpus: gpus.into_iter().flatten().collect(), responses };
     let ballot = round.vote(&votes, &node.key);

@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
-use iono_measurements::ResponseEntry;
+use iono_measurements::{GpuTimes, ResponseEntry};
+use iono_slots::sleep_until;
 
 use super::api::PINGS;
 use crate::node::Node;
@@ -16,8 +17,10 @@ const AT_ONCE: usize = 16;
 /// For one request; far above the bound of any tier.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The times of all members that answer.
-pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32) -> Vec<ResponseEntry> {
+/// The times of all members that answer. Each operator takes them at a moment of its own, so that a line which is busy
+/// for some seconds, as in a network test, does not move the median.
+pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32, times: GpuTimes) -> Vec<ResponseEntry> {
+    sleep_until(rand::random_range(times.fills_at..=times.asks_at)).await;
     let others = slot.set.members.iter().map(|member| member.operator).filter(|operator| *operator != own);
     let timings: Vec<_> = others.map(|operator| time(node, operator)).collect();
     let times: Vec<_> = stream::iter(timings).buffer_unordered(AT_ONCE).collect().await;
