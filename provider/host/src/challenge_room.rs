@@ -27,18 +27,23 @@ type Fits = Arc<dyn Fn(&FreeCapacity) -> Result<(), Reason> + Send + Sync>;
 
 /// What a challenge needs of this host.
 #[derive(Clone)]
-pub(super) struct Needs(Fits);
+pub(super) struct Needs {
+    fits: Fits,
+    /// On all machines together.
+    memory_mib: u64,
+}
 
 impl Needs {
     /// One container of this size.
     pub(super) fn whole(size: &Size) -> Self {
         let spec = spec(size);
-        Self(Arc::new(move |free| free.place(&spec).map(drop)))
+        Self { fits: Arc::new(move |free| free.place(&spec).map(drop)), memory_mib: size.memory_mib.into() }
     }
 
     /// Memory and disk of parts, each on its machine of a cluster. They get only the processor time that leases leave.
     pub(super) fn parts(parts: Vec<(Option<String>, Size)>) -> Self {
-        Self(Arc::new(move |free| {
+        let memory_mib = parts.iter().map(|(_, part)| u64::from(part.memory_mib)).sum();
+        let fits: Fits = Arc::new(move |free| {
             let mut machines = free.machines();
             for (name, part) in &parts {
                 let lacks =
@@ -55,7 +60,8 @@ impl Needs {
                     .ok_or_else(|| lacks("storage", part.disk_mib))?;
             }
             Ok(())
-        }))
+        });
+        Self { fits, memory_mib }
     }
 }
 
@@ -83,7 +89,7 @@ pub fn largest_task(cpu: u64, memory: u64, storage: u64) -> Size {
 
 #[derive(Clone)]
 struct Held {
-    fits: Fits,
+    needs: Needs,
     needed: CancellationToken,
 }
 
@@ -118,11 +124,11 @@ impl ChallengeRoom {
     pub(super) fn try_take(
         self: &Arc<Self>,
         free: &FreeCapacity,
-        Needs(fits): &Needs,
+        needs: &Needs,
     ) -> Result<Option<TakenRoom>, Reason> {
-        fits(free)?;
+        (needs.fits)(free)?;
         let needed = CancellationToken::new();
-        let held = Held { fits: Arc::clone(fits), needed: needed.clone() };
+        let held = Held { needs: needs.clone(), needed: needed.clone() };
         let is_taken = self.0.send_if_modified(|room| {
             let is_free = room.is_none();
             room.get_or_insert(held);
@@ -131,10 +137,15 @@ impl ChallengeRoom {
         Ok(is_taken.then(|| TakenRoom { room: Arc::clone(self), needed }))
     }
 
+    /// What a challenge or a trial holds now.
+    pub(super) fn memory_mib(&self) -> u64 {
+        self.0.borrow().as_ref().map_or(0, |held| held.needs.memory_mib)
+    }
+
     /// Ends a challenge that does not fit into `free`. Returns when its container is gone.
     pub async fn give_way(&self, free: impl FnOnce() -> FreeCapacity) {
         let held = self.0.borrow().clone();
-        if held.is_some_and(|held| (held.fits)(&free()).is_err()) {
+        if held.is_some_and(|held| (held.needs.fits)(&free()).is_err()) {
             self.vacate().await;
         }
     }
@@ -216,7 +227,7 @@ mod tests {
             }
         };
         let part = |name: &str| (Some(name.to_owned()), Size { disk_mib: 0, ..SIZE });
-        let Needs(fits) = Needs::parts(vec![part("a"), part("b")]);
+        let Needs { fits, .. } = Needs::parts(vec![part("a"), part("b")]);
         assert!(fits(&cluster([512, 512])).is_ok());
         assert_eq!(fits(&cluster([4_096, 511])).unwrap_err().dimension, "memory");
     }

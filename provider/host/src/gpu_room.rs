@@ -1,6 +1,7 @@
 //! The cards and memory that a check of GPUs holds. A lease that needs any of them goes first: bids do not see the
 //! check, and it ends before that lease's containers start.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -8,6 +9,7 @@ use tokio::sync::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
 use crate::capacity::{FreeCapacity, Gpu};
+use crate::challenge_room::ChallengeRoom;
 
 /// MiB of main memory for a card's container. Drivers need much to compile kernels.
 pub(crate) const MEMORY_OF_CARD: u32 = 1_024;
@@ -21,6 +23,8 @@ pub struct GpuRoom {
     in_use: tokio::sync::Mutex<()>,
     /// The latest cards that were taken, and what ends their check.
     taken: Mutex<(Vec<Gpu>, CancellationToken)>,
+    /// A challenge may still hold most of the free memory.
+    challenge_room: Arc<ChallengeRoom>,
 }
 
 /// All free cards. Drop it when their containers are gone.
@@ -32,6 +36,11 @@ pub(crate) struct TakenCards<'a> {
 }
 
 impl GpuRoom {
+    /// A room that uses no memory of a challenge.
+    pub(crate) fn beside(challenge_room: Arc<ChallengeRoom>) -> Self {
+        Self { challenge_room, ..Self::default() }
+    }
+
     /// Takes all free cards, or says why not.
     pub(crate) fn take(&self, free: impl FnOnce() -> FreeCapacity) -> Result<TakenCards<'_>, &'static str> {
         let in_use = self.in_use.try_lock().map_err(|_| "the cards are being measured; try again later")?;
@@ -41,8 +50,8 @@ impl GpuRoom {
         if free.gpus.is_empty() {
             return Err("leases use all cards");
         }
-        if !fits(&free.gpus, &free) {
-            return Err("each free card needs 1 GiB of main memory, and leases leave less");
+        if !self.fits(&free.gpus, &free) {
+            return Err("each free card needs 1 GiB of main memory, and leases or a challenge leave less");
         }
         *taken = (free.gpus, CancellationToken::new());
         Ok(TakenCards { cards: taken.0.clone(), needed: taken.1.clone(), _in_use: in_use })
@@ -51,7 +60,7 @@ impl GpuRoom {
     /// Ends a check that does not fit into `free`. Returns when its containers are gone.
     pub async fn give_way(&self, free: impl FnOnce() -> FreeCapacity) {
         let (cards, needed) = self.taken.lock().clone();
-        if cards.is_empty() || fits(&cards, &free()) {
+        if cards.is_empty() || self.fits(&cards, &free()) {
             return;
         }
         needed.cancel();
@@ -59,16 +68,19 @@ impl GpuRoom {
             tracing::error!("the containers of a check of GPUs are still there, and a lease needs the cards");
         }
     }
-}
 
-fn fits(cards: &[Gpu], free: &FreeCapacity) -> bool {
-    cards.iter().all(|card| free.gpus.contains(card))
-        && free.memory >= cards.len() as u64 * u64::from(MEMORY_OF_CARD)
+    fn fits(&self, cards: &[Gpu], free: &FreeCapacity) -> bool {
+        let memory = cards.len() as u64 * u64::from(MEMORY_OF_CARD) + self.challenge_room.memory_mib();
+        cards.iter().all(|card| free.gpus.contains(card)) && free.memory >= memory
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_puzzle::Size;
+
     use super::*;
+    use crate::challenge_room::Needs;
 
     fn free(cards: u8, memory: u64) -> FreeCapacity {
         let gpu =
@@ -91,5 +103,18 @@ mod tests {
             drop(taken);
             lease.await;
         }
+    }
+
+    #[tokio::test]
+    async fn the_memory_of_a_challenge_is_not_free() {
+        let challenges = Arc::new(ChallengeRoom::default());
+        let room = GpuRoom::beside(Arc::clone(&challenges));
+        let needs = Needs::parts(vec![(None, Size { memory_mib: 1_024, ..Size::default() }); 2]);
+        let _challenge = challenges.take(&free(2, 4_096), &needs).await.unwrap();
+        assert!(room.take(|| free(2, 4_095)).is_err());
+
+        let taken = room.take(|| free(2, 4_096)).unwrap();
+        let lease = std::pin::pin!(room.give_way(|| free(2, 4_095)));
+        assert!(futures::poll!(lease).is_pending() && taken.needed.is_cancelled());
     }
 }

@@ -111,7 +111,7 @@ impl HostNode {
     /// Creates the node from its parts.
     #[must_use]
     pub fn new(parts: NodeParts) -> Self {
-        let config = parts.config;
+        let (config, challenge_room) = (parts.config, Arc::default());
         Self {
             host_id: parts.host_id,
             machine: parts.machine,
@@ -127,8 +127,8 @@ impl HostNode {
             public_addresses: PublicAddresses::default(),
             orders_changed: Notify::new(),
             leases_changed: Notify::new(),
-            challenge_room: Arc::default(),
-            gpu_room: GpuRoom::default(),
+            gpu_room: GpuRoom::beside(Arc::clone(&challenge_room)),
+            challenge_room,
             access_changed: watch::Sender::new(0),
             records_since: parts.records_since,
             market: Mutex::new(parts.market),
