@@ -26,9 +26,13 @@ struct Market {
 
 impl Market {
     fn with(licenses: &[[u32; 6]]) -> Self {
+        Self::with_speed(licenses, Some(4_500))
+    }
+
+    fn with_speed(licenses: &[[u32; 6]], speed: Option<u32>) -> Self {
         let mut fixture = Fixture::new(licenses, 1);
         fixture.schedule_rules_3(1, 0);
-        fixture.register_speed(1, 4_500);
+        speed.into_iter().for_each(|speed| fixture.register_speed(1, speed));
         fixture.report(1_023, &result(Outcome::Verified, 5));
         Self { fixture, slot: 1_024, is_slashed: false }
     }
@@ -85,16 +89,18 @@ impl Market {
 
 #[test]
 fn not_being_ready_suspends_but_never_costs_stake() {
-    let mut market = Market::new();
-    market.challenges(&[NOT_READY; 2]);
-    assert!(market.standing().suspended);
-    market.challenges(&[NOT_READY, LACKS_MEMORY, NOT_READY, LACKS_MEMORY]);
-    market.challenges(&[NOT_READY; 30]);
-    assert!(!market.is_slashed);
-    market.challenges(&[LACKS_MEMORY]);
-    assert!(market.is_slashed, "the third answer that shows a lack");
-    market.challenges(&[Vote::Passed]);
-    assert_eq!(market.standing(), Standing { verified: true, ..Standing::default() });
+    for speed in [Some(4_500), None] {
+        let mut market = Market::with_speed(&[[1; 6]; 7], speed);
+        market.challenges(&[NOT_READY; 2]);
+        assert!(market.standing().suspended);
+        market.challenges(&[NOT_READY, LACKS_MEMORY, NOT_READY, LACKS_MEMORY]);
+        market.challenges(&[NOT_READY; 30]);
+        assert!(!market.is_slashed, "{speed:?}");
+        market.challenges(&[LACKS_MEMORY]);
+        assert!(market.is_slashed, "the third answer that shows a lack");
+        market.challenges(&[Vote::Passed]);
+        assert_eq!(market.standing(), Standing { verified: true, ..Standing::default() });
+    }
 }
 
 #[test]

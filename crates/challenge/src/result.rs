@@ -38,7 +38,7 @@ pub struct ProviderResult {
     pub outcome: Outcome,
     /// What it lacks: 1 CPU, 2 memory, 4 disk, 8 GPU. A failure with 0 says that it was not ready.
     pub missing: u8,
-    /// Number of seats that were drawn.
+    /// Number of seats that decided.
     pub seats: u8,
     /// Number of seats that voted for the outcome.
     pub agreeing: u8,

@@ -76,8 +76,12 @@ pub(crate) fn count<'a>(
             .collect();
         let seats: Vec<Option<ValidVote>> =
             target.seats.iter().map(|operator| votes.get(operator).copied()).collect();
-        let is_challenged = target.task.is_some();
-        let verdict = Verdict::of(&seats, is_challenged);
+        let (is_challenged, listed) = (target.task.is_some(), network.provider(*provider));
+        // A provider without a speed expects more seats after any failure. Only those decide that one with a speed would
+        // have, since the contract slashes for every failure of 61 seats.
+        let current = listed.filter(|_| plan.rules >= SPEED_RULES);
+        let deciding = current.map_or(seats.len(), |listed| listed.seats().min(seats.len()));
+        let verdict = Verdict::of(&seats[..deciding], is_challenged);
         let agrees = |vote: &ValidVote| verdict.is_some_and(|verdict| verdict.includes(vote.entry.vote));
         for (operator, vote) in target.seats.iter().zip(&seats) {
             let empty = OperatorVotes { operator: *operator, seats: 0, agreeing: 0 };
@@ -86,15 +90,12 @@ pub(crate) fn count<'a>(
             votes.agreeing = votes.agreeing.saturating_add(vote.as_ref().is_some_and(agrees).into());
         }
         let majority: Vec<&BallotEntry> =
-            seats.iter().flatten().filter(|vote| agrees(vote)).map(|vote| vote.entry).collect();
-        let outcome = verdict
-            .zip(network.provider(*provider))
-            .and_then(|(verdict, provider)| verdict.outcome(provider, is_challenged));
-        let result = outcome.map(|outcome| result(*provider, target, outcome, &majority));
-        let result = match (result, network.provider(*provider)) {
-            (Some(result), Some(listed)) if plan.rules >= SPEED_RULES => {
-                limit(result, target, listed, &votes)
-            }
+            seats[..deciding].iter().flatten().filter(|vote| agrees(vote)).map(|vote| vote.entry).collect();
+        let outcome =
+            verdict.zip(listed).and_then(|(verdict, listed)| verdict.outcome(listed, is_challenged));
+        let result = outcome.map(|outcome| result(*provider, target, deciding, outcome, &majority));
+        let result = match (result, current) {
+            (Some(result), Some(listed)) => limit(result, &target.seats[..deciding], listed, &votes),
             _ => result,
         };
         report.results.extend(result);
@@ -163,7 +164,7 @@ impl Verdict {
 /// the contract slashes for every failure of 61 seats.
 fn limit(
     result: ProviderResult,
-    target: &Target,
+    seats: &[u32],
     listed: &ListedProvider,
     votes: &BTreeMap<u32, ValidVote>,
 ) -> Option<ProviderResult> {
@@ -176,13 +177,13 @@ fn limit(
     let is_found = |bit: &u8| {
         let has_found =
             |vote: &ValidVote| matches!(vote.entry.vote, Vote::Failed { missing } if missing & bit != 0);
-        let seats = |operator: &u32| target.seats.iter().filter(|seat| *seat == operator).count();
-        let counted = votes.iter().filter(|(_, vote)| has_found(vote)).map(|(operator, _)| seats(operator));
-        let most = if target.seats.len() < SEATS[2] { usize::MAX } else { MAX_SEATS_FOR_SLASH };
-        counted.map(|seats| seats.min(most)).sum::<usize>() * 2 > target.seats.len()
+        let held = |operator: &u32| seats.iter().filter(|seat| *seat == operator).count();
+        let counted = votes.iter().filter(|(_, vote)| has_found(vote)).map(|(operator, _)| held(operator));
+        let most = if seats.len() < SEATS[2] { usize::MAX } else { MAX_SEATS_FOR_SLASH };
+        counted.map(|held| held.min(most)).sum::<usize>() * 2 > seats.len()
     };
     let missing = [1, 2, 4, 8].into_iter().filter(is_found).sum();
-    (missing != 0 || target.seats.len() < SEATS[2]).then_some(ProviderResult { missing, ..result })
+    (missing != 0 || seats.len() < SEATS[2]).then_some(ProviderResult { missing, ..result })
 }
 
 /// Drops results for which the contract has no room. Chance decides which, so that all have their turn.
@@ -199,6 +200,7 @@ fn drop_excess(results: &mut Vec<ProviderResult>, seed: B256, limit: usize) {
 fn result(
     provider: ProviderId,
     target: &Target,
+    seats: usize,
     outcome: Outcome,
     majority: &[&BallotEntry],
 ) -> ProviderResult {
@@ -211,7 +213,7 @@ fn result(
         provider,
         outcome,
         missing: missing(majority),
-        seats: saturate(target.seats.len()),
+        seats: saturate(seats),
         agreeing: saturate(majority.len()),
         asked: target.task.map_or([0; 4], |task| task.asked),
         response_ms: median(|entry| entry.response_ms),
