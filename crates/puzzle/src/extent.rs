@@ -8,7 +8,7 @@ use crate::hash::{Hash, hash};
 /// Disk space is asked for in multiples of this.
 pub const EXTENT_MIB: u32 = 32;
 /// Times that Argon2d goes through an extent.
-const PASSES: u32 = 8;
+const PASSES: u32 = 16;
 /// Blocks of 1 KiB.
 const BLOCKS: u32 = EXTENT_MIB * 1_024;
 

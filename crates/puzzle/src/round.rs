@@ -25,8 +25,8 @@ const SHORT_WALK_RESPONSE: Duration = Duration::from_secs(2);
 const MAX_WORK: Duration = Duration::from_secs(30);
 /// Steps of a walk that a core does in the time of a task at least, and the most that is asked of a core in a second.
 const STEPS: (u32, u32) = (24, 40_000);
-/// Blocks that a slow and busy disk reads in a second at least. A core of 2.6 GHz makes half as many anew.
-const BLOCKS_PER_SECOND: f64 = 12.0;
+/// Blocks that a slow and busy disk reads in a second at least. A core of 2.6 GHz makes a fifth as many anew.
+const BLOCKS_PER_SECOND: f64 = 16.0;
 /// Walks and reads end when they have done so many times what is asked, and leave the cores to the tasks.
 const SURPLUS: f64 = 1.5;
 

@@ -32,7 +32,7 @@ const OVERHEAD_MIB: u32 = 64;
 /// Asked memory for which the overhead grows by one MiB. Page tables take half of that.
 const MIB_PER_OVERHEAD: u32 = 256;
 /// What a tenth of a slow core makes of extents in a second. One core makes them all.
-const EXTENT_MIB_PER_TENTH_AND_SECOND: f64 = 2.0;
+const EXTENT_MIB_PER_TENTH_AND_SECOND: f64 = 1.0;
 
 impl Size {
     /// With less memory and disk space, if every honest machine is to solve the puzzle in this time.

@@ -146,7 +146,7 @@ impl Machines {
         }
     }
 
-    /// Seconds until all parts are solved: a core of 6,200 tasks a second fills 120 MiB of memory or 100 of disk in one.
+    /// Seconds until all parts are solved: a core of 6,200 tasks a second fills 120 MiB of memory or 50 of disk in one.
     /// Over minutes, leases use half of their cores.
     pub(super) fn fill_seconds(&self, parts: &[(usize, Size)], time: u64) -> u64 {
         let free = self.free(time, false);
@@ -154,7 +154,7 @@ impl Machines {
             let idle = free[*machine].cores_tenths.midpoint(self.all[*machine].0.cores_tenths);
             let cores = f64::from(part.cores_tenths.next_multiple_of(10).min(idle).max(1)) / 10.0;
             let memory = f64::from(part.memory_mib) / 120.0 / cores;
-            (memory + f64::from(part.disk_mib) / 100.0 / cores.min(1.0)) * 6_200.0 / self.fleet.speed.0
+            (memory + f64::from(part.disk_mib) / 50.0 / cores.min(1.0)) * 6_200.0 / self.fleet.speed.0
         };
         15 + parts.iter().map(seconds).fold(0.0, f64::max) as u64
     }
