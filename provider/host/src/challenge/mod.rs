@@ -20,6 +20,7 @@ mod follow;
 pub mod gateway_check;
 mod interruption;
 pub mod light_nodes;
+mod measured_speed;
 mod part_checks;
 mod parts;
 pub mod record;

@@ -17,6 +17,7 @@ use tokio::time::{Instant, interval, timeout};
 
 use super::Challenges;
 use super::interruption::{ATTEMPTS, Interruption};
+use super::measured_speed::{MeasuredSpeed, PartWork};
 use super::part_checks::PartChecks;
 use super::slot::ActiveSlot;
 
@@ -174,7 +175,7 @@ impl Challenges {
         Interruption::new("not_solved", format!("{why}{}", names.concat()), faults)
     }
 
-    /// Suggests another speed. A light node's claims may be false, so its time is limited, and the median limits the result.
+    /// Suggests another speed.
     fn note_speed(
         &self,
         slot: &ActiveSlot,
@@ -183,21 +184,66 @@ impl Challenges {
         answers: &[Answer],
         may_raise: bool,
     ) {
-        let work = |(part, answer): (&Part, &Answer)| {
-            let most =
-                f64::from(part.puzzle.size.cores_tenths.div_ceil(10)) * terms.pace.work().as_secs_f64();
-            (answer.claimed().tasks as f64, (f64::from(answer.busy_ms()) / 1_000.0).min(most).max(0.001))
+        let work = |(part, answer): (&Part, &Answer)| PartWork {
+            cores: part.puzzle.size.cores_tenths.div_ceil(10),
+            tasks: answer.claimed().tasks,
+            busy: Duration::from_millis(answer.busy_ms().into()),
         };
-        let work: Vec<(f64, f64)> = parts.iter().zip(answers).map(work).collect();
-        let (tasks, busy) = work.iter().fold((0.0, 0.0), |all, part| (all.0 + part.0, all.1 + part.1));
-        let mut speeds: Vec<f64> = work.iter().map(|(tasks, busy)| tasks / busy).collect();
-        speeds.sort_by(f64::total_cmp);
-        let measured = (tasks / busy).min(speeds[(speeds.len() - 1) / 2]);
-        metrics::gauge!("iono_host_tasks_per_second").set(measured);
-        let load = busy / terms.pace.work().as_secs_f64() * 1_000.0 / f64::from(slot.assignment.cpu.max(1));
-        let speed = speed_to_register(terms.pace.speed, measured, load);
+        let measured = MeasuredSpeed::of(parts.iter().zip(answers).map(work), terms.pace.work());
+        metrics::gauge!("iono_host_tasks_per_second").set(measured.tasks_per_second);
+        let load = measured.busy_cores * 1_000.0 / f64::from(slot.assignment.cpu.max(1));
+        let speed = speed_to_register(terms.pace.speed, measured.tasks_per_second, load);
         if let Some(speed) = speed.filter(|speed| may_raise || *speed < terms.pace.speed) {
             self.speed.send_replace(Some(speed));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_puzzle::{MIN_SPEED, Pace, ROUNDS_VERSION, RunnerReply, Solver};
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, duplex};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_late_or_short_walk_of_a_light_node_is_its_own_fault() {
+        let size = Size { cores_tenths: 1, memory_mib: 1, ..Size::default() };
+        let puzzle = Puzzle { version: ROUNDS_VERSION, seed: [1; 32], size };
+        let solver = Solver::solve(&puzzle, &std::env::temp_dir(), Duration::from_secs(600)).unwrap();
+        let round = Round {
+            nonces: vec![[2; 32]],
+            pace: Pace { speed: MIN_SPEED, work_ms: 100 },
+            is_short_walk: true,
+        };
+        let walks = std::iter::repeat_with(|| solver.answer_round(&round));
+        let walk = walks.take(100).find(|walk| walk.claimed().steps >= round.pace.short_walk(size));
+        let reply = serde_json::to_string(&RunnerReply::Answer(Box::new(walk.unwrap()))).unwrap() + "\n";
+
+        let (light_node, late) = (Some(LightNodeId(7)), LIGHT_NODE_WALK + Duration::from_millis(1));
+        let larger = Size { cores_tenths: 10, ..size };
+        for (light_node, size, delay, is_shown) in [
+            (light_node, size, late, false),
+            (light_node, larger, Duration::ZERO, false),
+            (None, size, late, true),
+        ] {
+            let ((near, far), reply) = (duplex(1 << 20), reply.clone());
+            tokio::spawn(async move {
+                let mut far = BufReader::new(far);
+                while far.read_line(&mut String::new()).await.is_ok_and(|length| length > 0) {
+                    tokio::time::sleep(delay).await;
+                    far.write_all(reply.as_bytes()).await.unwrap();
+                }
+            });
+            let connection = Box::new(BufReader::new(near));
+            let mut part = Part { light_node, puzzle: Puzzle { size, ..puzzle }, connection };
+            let (walked, shown) = oneshot::channel();
+            let (who, answer) = part.answer(round.clone(), walked).await;
+            assert_eq!(
+                (who, answer.is_ok(), shown.await.is_ok()),
+                (light_node, is_shown, is_shown),
+                "{delay:?}"
+            );
         }
     }
 }

@@ -18,6 +18,7 @@ async fn only_an_answer_that_shows_a_lack_is_reported_as_one() {
         (Behaviour::InRounds(Conduct::MakesUp), everything),
         (Behaviour::InRounds(Conduct::HoldsLess), 0),
         (Behaviour::InRounds(Conduct::WalksLate), 0),
+        (Behaviour::InRounds(Conduct::Withholds), 0),
         (Behaviour::Failing, 0),
     ];
     let mut providers = Vec::new();

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
+use futures::future::join_all;
 use iono_bindings::{IChallengeRules, IOperatorSets, ISlarkRegistry};
 use iono_bls::SecretKey;
 use iono_challenge::{Ballot, BallotList, Outcome, SlotPlan};
 use iono_quorum::aggregators;
-use iono_testkit::{Daemon, free_port};
+use iono_testkit::{Daemon, free_port, http};
 use serde_json::{Value, json};
 
 use crate::support::peer::{Peer, post, send_head};
@@ -85,7 +86,11 @@ async fn a_submitter_with_a_closed_port_loses_its_turn_before_and_after_the_rule
     }
     let report = pass_with_a_closed_port(&market, &nodes, &mut daemons).await;
     assert_eq!(report.outcome_of(provider), Some(Outcome::Down), "{report:?}");
-    assert!(logs(&daemons).contains("asking the submitter instead"), "{}", logs(&daemons));
+    for source in ["author", "submitter"] {
+        let name = format!("iono_slark_ballots_fetched_total{{from=\"{source}\"}}");
+        let counts = join_all(nodes.iter().map(|node| http::metric(&node.metrics, &name))).await;
+        assert!(counts.iter().any(Option::is_some), "none from its {source}: {}", logs(&daemons));
+    }
 }
 
 /// One node and three operators that the test plays, in the turn of one of them.

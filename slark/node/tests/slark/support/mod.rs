@@ -42,6 +42,7 @@ pub(crate) struct Node {
     pub(crate) number: u32,
     pub(crate) owner: PrivateKeySigner,
     pub(crate) endpoint: String,
+    pub(crate) metrics: String,
     config: PathBuf,
     clock: PathBuf,
 }
@@ -136,7 +137,8 @@ impl Market {
         );
         let config = dir.join("slark.toml");
         std::fs::write(&config, text).unwrap();
-        Node { number: 0, owner: key, config, clock: self.clock.file().to_owned(), endpoint }
+        let metrics = format!("http://{telemetry}/metrics");
+        Node { number: 0, owner: key, config, clock: self.clock.file().to_owned(), endpoint, metrics }
     }
 
     /// Waits until an operator has committed to its secrets.

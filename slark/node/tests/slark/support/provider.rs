@@ -50,6 +50,8 @@ struct Challenged {
     hot: PrivateKeySigner,
     behaviour: Behaviour,
     slot: Mutex<Option<Slot>>,
+    /// The first whose proofs were asked for.
+    first_round: OnceLock<u32>,
 }
 
 /// The present slot.
@@ -83,6 +85,7 @@ impl TestProvider {
             hot: hot.clone(),
             behaviour,
             slot: Mutex::default(),
+            first_round: OnceLock::new(),
         });
         let server = (behaviour != Behaviour::Silent)
             .then(|| fake::World::with(Limits::default(), Some(challenged.clone())));
@@ -257,6 +260,11 @@ impl ChallengeService for Challenged {
         part: usize,
     ) -> Result<PartProof, ApiError> {
         let progress = self.rounds(slot).await?.rounds.finished(round, operator).await.map_err(missed)?;
+        if self.behaviour == Behaviour::InRounds(Conduct::Withholds)
+            && round == *self.first_round.get_or_init(|| round)
+        {
+            return Err(missed(RoundError::Missed));
+        }
         let [walk, work] = [progress.walks, progress.work].map(|answer| answer.unwrap().proofs[part].clone());
         Ok(PartProof { walk, work })
     }

@@ -20,6 +20,8 @@ pub(crate) enum Conduct {
     HoldsLess,
     /// Its claims are enough, but it loads its parts one after the other.
     WalksLate,
+    /// It claims more than its proofs show, and withholds those of the first round.
+    Withholds,
 }
 
 impl Conduct {
