@@ -30,12 +30,12 @@ pub(crate) struct Demand {
     pub(crate) speed: RegisteredSpeed,
     /// Whether it had a speed at the last report.
     was_timed: bool,
-    /// It did not pass the latest challenge that was drawn for an era. A repeat is announced, so it cannot make up for that.
-    has_missed_drawn: bool,
+    /// A repeat is announced, so it cannot make up for a challenge that was drawn for an era.
+    drawn: Drawn,
     /// Reports until a request for a challenge is over.
     requested: u8,
-    /// The latest era whose challenge was drawn.
-    drawn_in: u32,
+    /// The latest era whose challenge was drawn, and the slot.
+    drawn_in: (u32, u64),
     /// The latest era in which it proved more than half of its cores and of its memory.
     most_proven_in: u32,
     /// It is challenged in each slot until there is a result.
@@ -47,6 +47,16 @@ pub(crate) struct Demand {
     unproven: [(u32, u32); 2],
     /// Such a lack has led to its suspension.
     is_suspended_for_lack: bool,
+}
+
+/// How the latest challenges ended that were drawn for an era.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum Drawn {
+    #[default]
+    Passed,
+    /// By a lease, which anybody can order once the plan is known. So one such excuse costs nothing.
+    Excused,
+    Missed,
 }
 
 /// A task that had no result. It comes again when leases leave room for it.
@@ -129,10 +139,22 @@ impl ListedProvider {
         !self.demand.is_suspended_for_lack || self.covers(result.asked, self.unproven())
     }
 
-    /// Whether it avoided or failed the latest challenge that came without notice, so that its passes may be staged.
+    /// Whether it failed the latest challenge that came without notice, or avoided the latest two, so that its passes may
+    /// be staged.
     #[must_use]
     pub fn has_missed_drawn_challenge(&self) -> bool {
-        self.demand.has_missed_drawn
+        self.demand.was_timed && self.demand.drawn == Drawn::Missed
+    }
+
+    /// Whether this reported slot had the challenge that was drawn for its era.
+    #[must_use]
+    pub fn was_drawn_in(&self, slot: u64) -> bool {
+        self.demand.drawn_in.1 == slot
+    }
+
+    /// Whether an excuse in this slot would cost its rewards. `draw` is the plan's, unused.
+    pub(crate) fn needs_pass(&self, slots: &Slots, slot: u64, mut draw: Draw) -> bool {
+        self.demand.drawn != Drawn::Passed && self.has_lot(slots, slot, &mut draw)
     }
 
     /// Capacity that is no longer registered need not be proven.
@@ -157,20 +179,19 @@ impl ListedProvider {
         let is_timed = draw.is_some();
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
-            self.demand.drawn_in = era;
-            match result.map(|result| result.outcome) {
-                Some(outcome) => {
-                    self.demand.has_missed_drawn = matches!(outcome, Outcome::Failed | Outcome::Down)
-                }
-                // Otherwise the operators had no verdict, which is not its fault.
-                None => self.demand.has_missed_drawn |= could_be_excused && self.demand.was_timed,
-            }
+            self.demand.drawn_in = (era, slot);
+            self.demand.drawn = match (result.map(|result| result.outcome), self.demand.drawn) {
+                (Some(Outcome::Passed | Outcome::Verified), _) => Drawn::Passed,
+                // The operators had no verdict, which is not its fault.
+                (None, earlier) if !could_be_excused || !self.demand.was_timed => earlier,
+                (None, Drawn::Passed) => Drawn::Excused,
+                _ => Drawn::Missed,
+            };
         }
-        self.demand.has_missed_drawn &= is_timed;
         self.demand.was_timed = is_timed;
         self.demand.requested = self.demand.requested.saturating_sub(1);
         self.demand.speed.note_report();
-        self.demand.missed.take_if(|missed| !is_timed || missed.era + EXCUSED_ERAS < era);
+        self.demand.missed.take_if(|missed| missed.era + EXCUSED_ERAS < era);
         let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
             if !has_lot && !could_be_excused && !self.is_repeated() {
                 return;
@@ -218,7 +239,7 @@ impl ListedProvider {
 
     /// Whether the slot is the one that is drawn for its era.
     fn has_lot(&self, slots: &Slots, slot: u64, draw: &mut Draw) -> bool {
-        is_drawn(self, slots, slot, draw) && self.demand.drawn_in < slots.era(slot)
+        is_drawn(self, slots, slot, draw) && self.demand.drawn_in.0 < slots.era(slot)
     }
 
     /// Whether it is challenged in each slot.

@@ -8,6 +8,7 @@ use iono_bindings::IProviderRegistry::RecordChanged;
 use iono_bindings::profile_flags::SUSPENDED;
 use iono_primitives::{ProviderId, Resources};
 
+use crate::draw::Draw;
 use crate::fixture::{Fixture, record, result};
 use crate::{Outcome, Standing, Target, Vote};
 
@@ -60,6 +61,19 @@ impl Market {
             self.end_slot(|_| Vote::Passed);
         }
         self.target()
+    }
+
+    /// Passes all challenges before the one that is drawn for an era.
+    fn until_drawn(&mut self) -> Target {
+        loop {
+            let mut after = self.fixture.network.provider(ID).unwrap().clone();
+            let draw = Draw::new(self.fixture.plan(self.slot, self.slot).seed, ID.0);
+            after.add_demand(&self.fixture.slots, (self.slot, self.fixture.block), Some(draw), None);
+            if after.was_drawn_in(self.slot) {
+                return self.target();
+            }
+            self.end_slot(|_| Vote::Passed);
+        }
     }
 
     fn challenges(&mut self, votes: &[Vote]) {
@@ -214,18 +228,38 @@ fn a_request_and_a_higher_speed_bring_a_challenge_but_do_not_replace_the_drawn_o
 
 #[test]
 fn an_announced_repeat_does_not_make_up_for_the_drawn_challenge() {
-    for (vote, has_lease, has_missed) in
-        [(Vote::Excused, true, true), (NOT_READY, false, true), (Vote::Excused, false, false)]
-    {
+    for (vote, has_lease, has_missed) in [
+        (Vote::Excused, true, [false, true]),
+        (NOT_READY, false, [true, true]),
+        (Vote::Excused, false, [false, false]),
+    ] {
         let mut market = Market::new();
         market.end_slot(|_| Vote::Passed);
-        market.until_challenged();
-        market.fixture.set_leased(1, has_lease.into());
-        market.challenges(&[vote, Vote::Passed]);
-        assert_eq!(market.has_missed_drawn(), has_missed, "{vote:?}");
+        for (era, has_missed) in has_missed.into_iter().enumerate() {
+            let terms = market.until_drawn().terms.unwrap();
+            assert_eq!(terms.needs_pass, era == 1 && (has_lease || vote == NOT_READY), "{vote:?}");
+            market.fixture.set_leased(1, has_lease.into());
+            market.fixture.set_leased(1, 0);
+            market.challenges(&[vote, Vote::Passed]);
+            assert_eq!(market.has_missed_drawn(), has_missed, "{vote:?}");
+        }
         (0..48).for_each(|_| market.end_slot(|_| Vote::Passed));
         assert!(!market.has_missed_drawn());
     }
+}
+
+#[test]
+fn a_time_without_a_speed_does_not_make_up_for_the_drawn_challenge() {
+    let mut market = Market::new();
+    market.end_slot(|_| Vote::Passed);
+    market.until_drawn();
+    market.challenges(&[NOT_READY, Vote::Passed]);
+    market.fixture.register_speed(1, 0);
+    (0..24).for_each(|_| market.end_slot(|_| Vote::Passed));
+    assert!(!market.has_missed_drawn(), "it earns as the slowest do");
+    market.fixture.register_speed(1, 4_500);
+    market.challenges(&[Vote::Excused]);
+    assert!(market.has_missed_drawn());
 }
 
 #[test]

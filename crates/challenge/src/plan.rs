@@ -66,6 +66,8 @@ pub struct Terms {
     pub max_parts: u32,
     /// It has been without a result for so long that leases excuse it no more.
     pub is_overdue: bool,
+    /// If a lease excuses this task, its capacity earns at most its fees.
+    pub needs_pass: bool,
 }
 
 impl SlotPlan {
@@ -140,6 +142,7 @@ impl Network {
                 },
                 max_parts: provider.capacity.cpu.div_ceil(1_000).clamp(1, MAX_PARTS),
                 is_overdue: provider.demand.is_overdue(),
+                needs_pass: provider.needs_pass(slots, slot, Draw::new(seed, id.0)),
             };
             (id, Target { seats, task, failures, terms: Some(terms) })
         };

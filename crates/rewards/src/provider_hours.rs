@@ -61,6 +61,8 @@ pub(crate) struct ProviderHistory {
     passed_in: u64,
     /// The part of that capacity which no lease held, so that it was tested.
     tested: u32,
+    /// The same of the latest pass that was drawn for an era. Hardware can be borrowed for all others, which are announced.
+    tested_without_notice: Option<u32>,
     was_available: bool,
     /// Seconds and price by lease, in its failed slots in a row.
     harmed: BTreeMap<u64, (u32, u128)>,
@@ -127,6 +129,9 @@ impl ProviderHistory {
             self.passed = result.map(|result| (*result, registered));
             // What it has registered since the task was drawn does not count.
             self.tested = capacity::of(&testable, speed).saturating_sub(now - registered);
+            if listed.was_drawn_in(slot) {
+                self.tested_without_notice = Some(self.tested);
+            }
             self.passed_in = slot;
             self.harmed.clear();
         } else if outcome == Some(Outcome::Failed) && !is_down {
@@ -144,7 +149,9 @@ impl ProviderHistory {
         self.was_available = is_up && !has_expired && standing.verified && takes_orders && !is_outdated;
         let is_deployed_down = is_down && !activity.running.is_empty();
         let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
-        let tested = if listed.has_missed_drawn_challenge() { 0 } else { self.tested };
+        let most = self.tested_without_notice.filter(|_| network.speed(listed, era).is_some());
+        let most = if listed.has_missed_drawn_challenge() { 0 } else { most.unwrap_or(u32::MAX) };
+        let tested = self.tested.min(most);
         let capacity = if has_rules_2 || has_rules_3 { tested.min(all) } else { all };
         Some(ProviderHour {
             is_up,

@@ -1,5 +1,6 @@
 //! The room of a challenge. It is taken from what leases leave free, and a lease that needs it goes first: bids do
-//! not see it, and before a lease's containers start, the challenge ends if both do not fit.
+//! not see it, and before a lease's containers start, the challenge ends if both do not fit. Only where that would cost
+//! rewards, no lease is taken meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +21,11 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// The room that a challenge or a trial holds on this host. `free` always is what leases leave free.
 #[derive(Default)]
-pub struct ChallengeRoom(watch::Sender<Option<Held>>);
+pub struct ChallengeRoom {
+    held: watch::Sender<Option<Held>>,
+    /// Shared with each challenge that goes before new leases.
+    priority: Arc<()>,
+}
 
 /// Checks that a challenge fits.
 type Fits = Arc<dyn Fn(&FreeCapacity) -> Result<(), Reason> + Send + Sync>;
@@ -100,6 +105,18 @@ pub(super) struct TakenRoom {
 }
 
 impl ChallengeRoom {
+    /// No lease is to begin or grow until the result is dropped.
+    pub(super) fn go_first(&self) -> impl Send + use<> {
+        Arc::clone(&self.priority)
+    }
+
+    /// Why no lease should begin or grow at present.
+    #[must_use]
+    pub fn blocker(&self) -> Option<&'static str> {
+        (Arc::strong_count(&self.priority) > 1)
+            .then_some("a challenge goes first, since the last one had no pass")
+    }
+
     /// Takes room for a challenge. Ends a trial, and waits for the end of the challenge before.
     ///
     /// # Errors
@@ -129,7 +146,7 @@ impl ChallengeRoom {
         (needs.fits)(free)?;
         let needed = CancellationToken::new();
         let held = Held { needs: needs.clone(), needed: needed.clone() };
-        let is_taken = self.0.send_if_modified(|room| {
+        let is_taken = self.held.send_if_modified(|room| {
             let is_free = room.is_none();
             room.get_or_insert(held);
             is_free
@@ -139,12 +156,12 @@ impl ChallengeRoom {
 
     /// What a challenge or a trial holds now.
     pub(super) fn memory_mib(&self) -> u64 {
-        self.0.borrow().as_ref().map_or(0, |held| held.needs.memory_mib)
+        self.held.borrow().as_ref().map_or(0, |held| held.needs.memory_mib)
     }
 
     /// Ends a challenge that does not fit into `free`. Returns when its container is gone.
     pub async fn give_way(&self, free: impl FnOnce() -> FreeCapacity) {
-        let held = self.0.borrow().clone();
+        let held = self.held.borrow().clone();
         if held.is_some_and(|held| (held.needs.fits)(&free()).is_err()) {
             self.vacate().await;
         }
@@ -152,7 +169,7 @@ impl ChallengeRoom {
 
     /// Ends what holds the room and waits until its container is gone, but not for ever.
     async fn vacate(&self) {
-        let mut room = self.0.subscribe();
+        let mut room = self.held.subscribe();
         if let Some(held) = &*room.borrow() {
             held.needed.cancel();
         }
@@ -171,7 +188,7 @@ impl TakenRoom {
 
 impl Drop for TakenRoom {
     fn drop(&mut self) {
-        self.room.0.send_replace(None);
+        self.room.held.send_replace(None);
     }
 }
 
@@ -212,6 +229,16 @@ mod tests {
         };
         tokio::join!(room.give_way(|| free(1_000, 511)), challenge);
         room.give_way(|| panic!("no challenge runs")).await;
+    }
+
+    #[test]
+    fn leases_wait_only_while_a_challenge_goes_first() {
+        let room = ChallengeRoom::default();
+        let (first, next) = (room.go_first(), room.go_first());
+        drop(first);
+        assert!(room.blocker().is_some());
+        drop(next);
+        assert_eq!(room.blocker(), None);
     }
 
     #[test]

@@ -21,6 +21,12 @@ pub(crate) async fn with_rules_3(net: &Devnet) -> SlarkQuorum<'_> {
     SlarkQuorum::of_one(net, &net.admin()).await.unwrap()
 }
 
+/// The last slot of an era is drawn unless an earlier one was.
+async fn go_to_last_slot(net: &Devnet, quorum: &SlarkQuorum<'_>) {
+    let era = quorum.slots.era(quorum.slots.at(net.anvil.now().await.unwrap()));
+    net.anvil.set_time(quorum.slots.start(quorum.slots.first_of_era(era + 1) - 1)).await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn twice_the_cores_at_half_the_speed_earn_no_more() {
     let (net, setups) = market(&[2_000; 5]).await;
@@ -76,13 +82,28 @@ async fn passes_earn_nothing_after_a_drawn_challenge_that_was_not_passed() {
         net.send(&setup.hot, net.book.challenge_rules.unwrap(), call).await.unwrap();
     }
     let quorum = with_rules_3(&net).await;
-    // The last slot of an era is drawn unless an earlier one was.
-    let last =
-        quorum.slots.first_of_era(quorum.slots.era(quorum.slots.at(net.anvil.now().await.unwrap())) + 1) - 1;
-    net.anvil.set_time(quorum.slots.start(last)).await.unwrap();
+    go_to_last_slot(&net, &quorum).await;
     report(&quorum, &["v", "f"]).await;
     quorum.close_reported().await.unwrap();
     report(&quorum, &["vv"; 2]).await;
     let era = quorum.reported().await.unwrap();
     assert_eq!([0, 1].map(|index| era.providers[index].record.capacity), [16_000, 0]);
+}
+
+/// As for a provider that borrows hardware for the challenge that a higher speed brings.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_announced_pass_earns_no_more_than_the_drawn_one() {
+    let (net, setups) = market(&[2_000]).await;
+    let speed = async |speed| {
+        let call = IChallengeRules::registerSpeedCall { provider: U256::ONE, speed };
+        net.send(&setups[0].hot, net.book.challenge_rules.unwrap(), call).await.unwrap();
+    };
+    speed(2_250).await;
+    let quorum = with_rules_3(&net).await;
+    go_to_last_slot(&net, &quorum).await;
+    report(&quorum, &["v"]).await;
+    speed(4_500).await;
+    quorum.close_reported().await.unwrap();
+    report(&quorum, &["vvvv"]).await;
+    assert_eq!(quorum.reported().await.unwrap().providers[0].record.capacity, 8_000, "of 16,000 now");
 }

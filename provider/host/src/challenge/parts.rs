@@ -39,6 +39,8 @@ impl Challenges {
     /// Works on the challenge of a slot until all operators have asked. When the daemon ends meanwhile, its own containers
     /// stay, and the next start continues with them.
     pub(super) async fn work_in_parts(&self, slot: &ActiveSlot, terms: Terms) {
+        // Otherwise a rival could take the rewards of an era with one short lease.
+        let _priority = terms.needs_pass.then(|| self.node.challenge_room.go_first());
         let task = tokio::select! {
             task = slot.puzzle() => task,
             () = is_over(slot) => return,

@@ -34,7 +34,8 @@ impl HostNode {
         }
         let unknown = !self.machine.gpus.is_empty() && view.gpu_support.is_none();
         let gpus = unknown.then(|| "the engine has not said yet whether it can assign GPUs".to_owned());
-        view.engine_problem.or(gpus).or(view.isolation_problem).or(view.disk_problem).or(view.send_blocker)
+        let problem = view.engine_problem.or(gpus).or(view.isolation_problem).or(view.disk_problem);
+        problem.or(view.send_blocker).or_else(|| self.challenge_room.blocker().map(str::to_owned))
     }
 
     /// Decides on an order by the free capacity of this host; capacity that the order already holds counts as free.
