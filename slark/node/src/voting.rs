@@ -95,6 +95,9 @@ async fn receive_proposal(State(node): State<Arc<Node>>, request: Request) -> Re
     };
     let proposal: Proposal = parse(&body)?;
     let (slot, domain) = (node.slots.find(proposal.slot, proposal.seed)?, node.deployment.domain);
+    if slot.has_rules_3() {
+        return Err(Refusal::bad_body("from rules 3 on a proposal names its ballots: use /v2/reports"));
+    }
     let submitter = slot.set.member(present_submitter(&slot, proposal.turn)?);
     submitter.filter(|member| proposal.is_signed_by(&domain, &member.key)).ok_or_else(not_your_turn)?;
     let mut valid = Vec::new();

@@ -180,6 +180,9 @@ async fn a_submitter_that_leaves_out_a_ballot_gets_no_signature() {
     let list = BallotList { turn, ballots: (2..=4).map(|number| peer(number).ballot().name()).collect() };
     let answer = peer(submitter).post(&node, "/v2/reports", serde_json::to_vec(&list).unwrap()).await;
     assert_eq!(answer["error"], "ballot_missing", "{answer}");
+    let whole = peer(submitter).proposal(turn, &[2, 3, 4].map(|number| peer(number).ballot()));
+    let answer = peer(submitter).post(&node, "/v1/reports", serde_json::to_vec(&whole).unwrap()).await;
+    assert!(answer["signature"].is_null() && answer.to_string().contains("/v2/reports"), "{answer}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
