@@ -54,8 +54,8 @@ pub(crate) struct Demand {
 enum Drawn {
     #[default]
     Passed,
-    /// By a lease, which anybody can order once the plan is known. So one such excuse costs nothing.
-    Excused,
+    /// Without an answer that showed a lack. Others can cause that, by a lease or as a light node, so once it costs nothing.
+    Unproven,
     Missed,
 }
 
@@ -139,7 +139,7 @@ impl ListedProvider {
         !self.demand.is_suspended_for_lack || self.covers(result.asked, self.unproven())
     }
 
-    /// Whether it failed the latest challenge that came without notice, or avoided the latest two, so that its passes may
+    /// Whether it lacked something in the latest challenge that came without notice, or avoided the latest two, so that its passes may
     /// be staged.
     #[must_use]
     pub fn has_missed_drawn_challenge(&self) -> bool {
@@ -180,13 +180,14 @@ impl ListedProvider {
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
             self.demand.drawn_in = (era, slot);
-            self.demand.drawn = match (result.map(|result| result.outcome), self.demand.drawn) {
-                (Some(Outcome::Passed | Outcome::Verified), _) => Drawn::Passed,
-                // The operators had no verdict, which is not its fault.
-                (None, earlier) if !could_be_excused || !self.demand.was_timed => earlier,
-                (None, Drawn::Passed) => Drawn::Excused,
-                _ => Drawn::Missed,
-            };
+            self.demand.drawn =
+                match (result.map(|result| (result.outcome, result.missing)), self.demand.drawn) {
+                    (Some((Outcome::Passed | Outcome::Verified, _)), _) => Drawn::Passed,
+                    // The operators had no verdict, which is not its fault.
+                    (None, earlier) if !could_be_excused || !self.demand.was_timed => earlier,
+                    (None | Some((_, 0)), Drawn::Passed) => Drawn::Unproven,
+                    _ => Drawn::Missed,
+                };
         }
         self.demand.was_timed = is_timed;
         self.demand.requested = self.demand.requested.saturating_sub(1);

@@ -230,14 +230,15 @@ fn a_request_and_a_higher_speed_bring_a_challenge_but_do_not_replace_the_drawn_o
 fn an_announced_repeat_does_not_make_up_for_the_drawn_challenge() {
     for (vote, has_lease, has_missed) in [
         (Vote::Excused, true, [false, true]),
-        (NOT_READY, false, [true, true]),
+        (NOT_READY, false, [false, true]),
+        (LACKS_MEMORY, false, [true, true]),
         (Vote::Excused, false, [false, false]),
     ] {
         let mut market = Market::new();
         market.end_slot(|_| Vote::Passed);
         for (era, has_missed) in has_missed.into_iter().enumerate() {
             let terms = market.until_drawn().terms.unwrap();
-            assert_eq!(terms.needs_pass, era == 1 && (has_lease || vote == NOT_READY), "{vote:?}");
+            assert_eq!(terms.needs_pass, era == 1 && (has_lease || vote != Vote::Excused), "{vote:?}");
             market.fixture.set_leased(1, has_lease.into());
             market.fixture.set_leased(1, 0);
             market.challenges(&[vote, Vote::Passed]);
@@ -253,7 +254,7 @@ fn a_time_without_a_speed_does_not_make_up_for_the_drawn_challenge() {
     let mut market = Market::new();
     market.end_slot(|_| Vote::Passed);
     market.until_drawn();
-    market.challenges(&[NOT_READY, Vote::Passed]);
+    market.challenges(&[LACKS_MEMORY, Vote::Passed]);
     market.fixture.register_speed(1, 0);
     (0..24).for_each(|_| market.end_slot(|_| Vote::Passed));
     assert!(!market.has_missed_drawn(), "it earns as the slowest do");
