@@ -102,7 +102,7 @@ pub(super) async fn operators(context: &Context) -> Result<Report> {
             weight_next.to_string(),
             seats.seats.to_string(),
             seats.agreed(),
-            response.map_or_else(|| "–".to_owned(), |time| format!("{} ms", time.millis)),
+            response.map_or_else(|| "–".to_owned(), |time| format_response(time.millis)),
             if operator.ejected { "ejected".to_owned() } else { operator.endpoint.clone() },
         ]);
         operators.push(OperatorSummary {
@@ -219,5 +219,9 @@ fn describe_response(response: ResponseTime) -> String {
         0 => "too slow for any tier".to_owned(),
         tier => format!("fast enough for tier {tier}"),
     };
-    format!("{} ms, {} ago: {tiers}", response.millis, time::format_span(response.age_seconds))
+    format!("{}, {} ago: {tiers}", format_response(response.millis), time::format_span(response.age_seconds))
+}
+
+fn format_response(millis: u16) -> String {
+    if millis == u16::MAX { "no answer".to_owned() } else { format!("{millis} ms") }
 }

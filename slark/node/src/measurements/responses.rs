@@ -17,18 +17,23 @@ const AT_ONCE: usize = 16;
 /// For one request; far above the bound of any tier.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The times of all members that answer. Each operator takes them at a moment of its own, so that a line which is busy
+/// The times of all other members. Each operator takes them at a moment of its own, so that a line which is busy
 /// for some seconds, as in a network test, does not move the median.
 pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32, times: GpuTimes) -> Vec<ResponseEntry> {
     sleep_until(rand::random_range(times.fills_at..=times.asks_at)).await;
     let others = slot.set.members.iter().map(|member| member.operator).filter(|operator| *operator != own);
-    let timings: Vec<_> = others.map(|operator| time(node, operator)).collect();
-    let times: Vec<_> = stream::iter(timings).buffer_unordered(AT_ONCE).collect().await;
-    times.into_iter().flatten().collect()
+    // Otherwise a slow operator would avoid its limit by not answering.
+    let entry =
+        async |operator| ResponseEntry { operator, millis: time(node, operator).await.unwrap_or(u16::MAX) };
+    let timings: Vec<_> = others.map(entry).collect();
+    let entries: Vec<_> = stream::iter(timings).buffer_unordered(AT_ONCE).collect().await;
+    let as_slowest = entries.iter().filter(|entry| entry.millis == u16::MAX).count();
+    tracing::debug!(as_slowest, "response times are noted");
+    entries
 }
 
-/// A refusal takes as long as an answer, so nobody avoids a measurement by refusing.
-async fn time(node: &Node, operator: u32) -> Option<ResponseEntry> {
+/// In milliseconds. A refusal takes as long as an answer.
+async fn time(node: &Node, operator: u32) -> Option<u16> {
     let (endpoint, mut times) = (node.endpoint_of(operator)?, Vec::new());
     for _ in 0..REQUESTS {
         let started = Instant::now();
@@ -37,6 +42,5 @@ async fn time(node: &Node, operator: u32) -> Option<ResponseEntry> {
             _ => break,
         }
     }
-    let millis = u16::try_from(times.into_iter().min()?.as_millis()).unwrap_or(u16::MAX);
-    Some(ResponseEntry { operator, millis })
+    u16::try_from(times.into_iter().min()?.as_millis()).ok()
 }

@@ -14,6 +14,7 @@ async fn only_the_submitter_gets_a_signature_and_only_for_enough_ballots_of_a_li
     let market = Market::new().await;
     let (node, daemon, plan, (_, submitter)) = among_peers(&market).await;
     daemon.logged("has its measurements", TIMEOUT).await.unwrap();
+    assert!(daemon.logs().contains("as_slowest=3"), "no other operator answers: {}", daemon.logs());
     let peer = |number| Peer { number, domain: market.deployment.domain, plan: &plan };
     let contract = market.net.book.measurements.unwrap();
     let domain = Domain { chain_id: market.deployment.domain.chain_id, contract };
