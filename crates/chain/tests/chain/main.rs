@@ -4,6 +4,7 @@
 
 mod added_contracts;
 mod follower;
+mod l1_fee;
 mod public_rpc;
 mod sender;
 mod support;
