@@ -10,16 +10,17 @@ use tempfile::TempDir;
 
 use crate::repo_root;
 
-/// The RPC endpoint and the address book in the pages' commands.
-const RPC: &str = "http://127.0.0.1:8545";
-const BOOK: &str = "target/devnet.json";
+/// The RPC endpoint in the pages' commands.
+pub const RPC: &str = "http://127.0.0.1:8545";
+/// The address book in the pages' commands.
+pub const BOOK: &str = "target/devnet.json";
 
-/// The blocks between "```sh run" and "```".
-fn blocks(text: &str) -> Vec<String> {
-    let mut found = Vec::new();
+/// The blocks between "```LANGUAGE run" and "```".
+fn blocks(text: &str, language: &str) -> Vec<String> {
+    let (mut found, start) = (Vec::new(), format!("```{language} run"));
     let mut lines = text.lines();
     while let Some(line) = lines.next() {
-        if line.trim() == "```sh run" {
+        if line.trim() == start {
             found.push(lines.by_ref().take_while(|line| line.trim() != "```").collect::<Vec<_>>().join("\n"));
         }
     }
@@ -29,6 +30,7 @@ fn blocks(text: &str) -> Vec<String> {
 /// A page of the manual, with a folder for its commands and the programs that they call.
 pub struct Guide {
     page: String,
+    text: String,
     /// The blocks of commands in the page.
     pub blocks: Vec<String>,
     folder: TempDir,
@@ -43,13 +45,24 @@ impl Guide {
     pub fn open(page: &str, replaced: &[(&str, &str)]) -> Result<Self> {
         let root = repo_root()?;
         let text = std::fs::read_to_string(root.join(page)).with_context(|| format!("cannot read {page}"))?;
-        let blocks = blocks(&text);
+        let blocks = blocks(&text, "sh");
         ensure!(!blocks.is_empty(), "{page} has no block marked `sh run`");
         let folder = tempfile::tempdir()?;
         symlink(root.join("examples"), folder.path().join("examples"))?;
         std::fs::create_dir(folder.path().join("bin"))?;
         let replaced = replaced.iter().map(|(old, new)| ((*old).to_owned(), (*new).to_owned())).collect();
-        Ok(Self { page: page.to_owned(), blocks, folder, replaced })
+        Ok(Self { page: page.to_owned(), text, blocks, folder, replaced })
+    }
+
+    /// The blocks marked `LANGUAGE run` in the section with this heading of the second level, as one text.
+    ///
+    /// # Errors
+    /// When there are none.
+    pub fn section(&self, heading: &str, language: &str) -> Result<String> {
+        let section = self.text.split("\n## ").find(|section| section.lines().next() == Some(heading));
+        let blocks = blocks(section.unwrap_or_default(), language);
+        ensure!(!blocks.is_empty(), "{} has no block marked `{language} run` under `{heading}`", self.page);
+        Ok(blocks.join("\n"))
     }
 
     /// The working directory of the commands.

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod addresses;
+mod any_wallet;
 mod challenges;
 mod client;
 mod diagnostics;
