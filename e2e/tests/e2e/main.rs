@@ -15,6 +15,7 @@ mod identity;
 mod lease;
 mod light_node;
 mod manifests;
+mod monitoring;
 mod portal;
 mod provider_guide;
 mod quorum;

@@ -1,0 +1,91 @@
+# Alert rules of Prometheus for the daemons: docs/monitoring.md.
+# A counter does not exist before its first event, which `increase` therefore misses. `unless … offset` finds it.
+groups:
+  - name: ionosphere-daemons
+    rules:
+      - alert: IonosphereDaemonDown
+        expr: up{job=~"ionosphere-.+"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The daemon does not answer. Read its log.
+      - alert: IonosphereNoNewBlocks
+        expr: up{job=~"ionosphere-(provider|matchmaker|slark|fizz)"} == 1 unless changes(iono_chain_cursor[3m]) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The daemon reads no new blocks. Its /readyz has the reason.
+      - alert: IonosphereBehindChain
+        expr: iono_chain_head - iono_chain_cursor > 50
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The daemon is {{ $value }} blocks behind. Give it a faster RPC endpoint.
+      - alert: IonosphereRpcFails
+        expr: rate(iono_rpc_failures_total[5m]) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Requests to {{ $labels.endpoint }} keep failing. Check its quota, or add another endpoint.
+      - alert: IonosphereGasLow
+        # The default of `chain.sender.low_balance_gwei`.
+        expr: iono_sender_balance_gwei < 10000000
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The hot key has little left for gas. Send it native tokens.
+      - alert: IonosphereKeyUsedElsewhere
+        expr: |
+          increase(iono_sender_stray_transactions_total[1h]) > 0
+            or (iono_sender_stray_transactions_total unless iono_sender_stray_transactions_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: Another program has sent with the hot key. If it was none of yours, replace the key.
+
+  - name: ionosphere-providers
+    rules:
+      - alert: IonosphereNotBidding
+        expr: iono_provider_not_bidding{dimension!="owner"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The provider bids on nothing ({{ $labels.dimension }}). `provider status` has the reason.
+      - alert: IonospherePricingScriptFails
+        expr: rate(iono_host_scripts_total{result!~"price|decline"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The pricing script fails repeatedly ({{ $labels.result }}). Read the daemon's log.
+      - alert: IonosphereChallengeFailed
+        expr: |
+          increase(iono_host_challenges_total{result!~"solved|lease_first"}[1h]) > 0
+            or (iono_host_challenges_total{result!~"solved|lease_first"} unless iono_host_challenges_total offset 1h)
+        labels: {severity: critical}
+        annotations:
+          summary: A challenge has failed ({{ $labels.result }}). More failures can cost stake. Read the daemon's log.
+
+  - name: ionosphere-operators
+    rules:
+      - alert: IonosphereMatchmakerFails
+        expr: rate(iono_matchmaker_failed_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The matchmaker's transactions keep failing. Read its log.
+      - alert: IonosphereSlotWithoutReport
+        expr: |
+          increase(iono_slark_slots_lost_total[1h]) > 0
+            or (iono_slark_slots_lost_total unless iono_slark_slots_lost_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: A slot got no report. Check that this node and the other operators reach each other.
+      - alert: IonosphereKeeperFails
+        expr: increase(iono_slark_keeper_failures_total[1h]) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: The Slark node fails repeatedly as a keeper. Read its log, since rewards depend on closed eras.
+      - alert: IonosphereEraDiffers
+        expr: iono_slark_era_differs == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: A quorum signed other records than this node derived. Compare versions and address books.
