@@ -13,13 +13,12 @@ use url::Url;
 pub struct ChainConfig {
     /// HTTP endpoints, the preferred one first; the others are used while it fails.
     pub rpc: Vec<Url>,
-    /// Optional WebSocket endpoint that announces new blocks, so that the follower need not wait for its next
-    /// poll.
+    /// Optional WebSocket endpoint that announces new blocks; while it does, the head is not polled.
     #[serde(default)]
     pub ws: Option<Url>,
     /// JSON file with the contracts' addresses, written by the deployment.
     pub address_book: PathBuf,
-    /// Milliseconds between polls of the chain's head.
+    /// Least milliseconds between polls of the chain's head. A chain with regular blocks is polled when one is due.
     #[serde(default = "ChainConfig::default_poll")]
     pub poll_ms: u64,
     /// Milliseconds after which an endpoint counts as failing.

@@ -2,30 +2,23 @@
 //! near the head block by block and by hash, so that every log belongs to the chain that the headers form.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use alloy::eips::BlockNumberOrTag;
-use alloy::primitives::{Address, B256, Bloom, BloomInput, Bytes, LogData, U64};
+use alloy::primitives::{Address, B256, Bloom, Bytes, LogData, U64};
 use alloy::providers::{DynProvider, Provider};
-use alloy::rpc::types::Filter;
+use alloy::rpc::types::{Filter, Header};
 use alloy::transports::{TransportError, TransportErrorKind};
 use futures::{StreamExt, TryStreamExt, stream};
 use iono_store::{BlockRef, StoredLog};
 use serde::Deserialize;
 
-use crate::Rpc;
 use crate::error::FetchError;
 use crate::logs::LogReader;
+use crate::recent_blocks::RecentBlocks;
+use crate::{Rpc, bloom};
 
 /// Parallel requests near the head.
 const PARALLEL_REQUESTS: usize = 16;
-/// Wait before logs are requested again. Nodes announce a block before they have indexed its logs: the header's
-/// bloom filter then contains a contract of ours, but the endpoint returns no logs of it.
-const LOG_RETRY_DELAY: Duration = Duration::from_millis(250);
-/// Retries when the bloom filter is reliable, and when it often gives false positives.
-const MAX_LOG_RETRIES: (u32, u32) = (8, 1);
-/// Up to this rate of false positives a bloom filter counts as reliable.
-const MAX_FALSE_POSITIVE_RATE: f64 = 0.02;
 
 /// The fields of a block's header that are used here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +26,19 @@ pub(crate) struct BlockHeader {
     pub(crate) block: BlockRef,
     pub(crate) parent: B256,
     pub(crate) timestamp: u64,
-    bloom: Bloom,
+    /// `None` when it is empty although the block has transactions: some chains do not fill it.
+    bloom: Option<Bloom>,
+}
+
+impl From<&Header> for BlockHeader {
+    fn from(header: &Header) -> Self {
+        Self {
+            block: BlockRef { number: header.number, hash: header.hash },
+            parent: header.parent_hash,
+            timestamp: header.timestamp,
+            bloom: (header.logs_bloom != Bloom::ZERO || header.gas_used == 0).then_some(header.logs_bloom),
+        }
+    }
 }
 
 /// Blocks and logs of a range.
@@ -51,21 +56,18 @@ pub(crate) struct Fetcher {
     provider: DynProvider,
     contracts: Arc<[Address]>,
     reader: LogReader,
+    recent: Arc<RecentBlocks>,
 }
 
 impl Fetcher {
-    pub(crate) fn new(provider: DynProvider, reader: LogReader, contracts: Vec<Address>) -> Self {
-        Self { provider, contracts: contracts.into(), reader }
+    pub(crate) fn new(rpc: &Rpc, contracts: &[Address]) -> Self {
+        let (provider, reader) = (rpc.provider().clone(), rpc.logs().clone());
+        Self { provider, contracts: contracts.into(), reader, recent: rpc.recent_blocks().clone() }
     }
 
-    /// Reads the same contracts over another RPC.
-    pub(crate) fn over(&self, rpc: &Rpc) -> Self {
-        Self::new(rpc.provider().clone(), rpc.logs().clone(), self.contracts.to_vec())
-    }
-
-    /// Reads other contracts over the same RPC.
+    /// Reads some of its contracts.
     pub(crate) fn of(&self, contracts: Vec<Address>) -> Self {
-        Self::new(self.provider.clone(), self.reader.clone(), contracts)
+        Self { contracts: contracts.into(), ..self.clone() }
     }
 
     /// The contracts that it reads.
@@ -79,12 +81,7 @@ impl Fetcher {
         number: BlockNumberOrTag,
     ) -> Result<Option<BlockHeader>, TransportError> {
         let block = self.provider.get_block_by_number(number).await?;
-        Ok(block.map(|block| BlockHeader {
-            block: BlockRef { number: block.header.number, hash: block.header.hash },
-            parent: block.header.parent_hash,
-            timestamp: block.header.timestamp,
-            bloom: block.header.logs_bloom,
-        }))
+        Ok(block.map(|block| (&block.header).into()))
     }
 
     /// The header of a block below the head; an error when the endpoint does not have it.
@@ -97,14 +94,11 @@ impl Fetcher {
         self.reader.range_end(from, last)
     }
 
-    fn filter(&self) -> Filter {
-        Filter::new().address(self.contracts.to_vec())
-    }
-
     /// Logs of blocks `from` to `to`, or to an earlier block when the endpoint refuses that many; with the last
     /// block.
     pub(crate) async fn logs(&self, from: u64, to: u64) -> Result<(Vec<StoredLog>, u64), TransportError> {
-        let (logs, last) = self.reader.read_up_to::<RpcLog>(&self.filter(), from, to).await?;
+        let filter = Filter::new().address(self.contracts.to_vec());
+        let (logs, last) = self.reader.read_up_to::<RpcLog>(&filter, from, to).await?;
         Ok((to_stored(logs)?, last))
     }
 
@@ -133,7 +127,7 @@ impl Fetcher {
             .map(|number| async move {
                 let block =
                     if number == head.block.number { head } else { self.existing_header(number).await? };
-                Ok::<_, FetchError>((block, self.block_logs(&block).await?))
+                Ok::<_, FetchError>((block, self.block_logs(block).await?))
             })
             .buffered(PARALLEL_REQUESTS)
             .try_collect()
@@ -145,44 +139,62 @@ impl Fetcher {
         Ok(FetchedRange { from, blocks, logs: logs.into_iter().flatten().collect() })
     }
 
-    /// Logs of one block by its hash; requested again while its bloom filter says that some are missing.
-    async fn block_logs(&self, head: &BlockHeader) -> Result<Vec<StoredLog>, TransportError> {
-        let filter = self.filter().at_block_hash(head.block.hash);
-        let mut retries = 0;
+    /// Blocks `from` to the given head without a request, if another follower has read them all.
+    pub(crate) fn already_read(&self, from: u64, head: BlockHeader) -> Option<FetchedRange> {
+        let (mut read, mut hash) = (Vec::new(), head.block.hash);
+        for number in (from..=head.block.number).rev() {
+            let found = self.recent.get(hash, &self.contracts);
+            let (header, logs) = found.filter(|(header, _)| header.block.number == number)?;
+            hash = header.parent;
+            read.push((header, logs));
+        }
+        let (blocks, logs): (Vec<BlockHeader>, Vec<_>) = read.into_iter().rev().unzip();
+        Some(FetchedRange { from, blocks, logs: logs.into_iter().flatten().collect() })
+    }
+
+    /// Records that an endpoint had kept logs back.
+    pub(crate) fn note_late_logs(&self) {
+        self.recent.note_late_logs();
+    }
+
+    /// Logs of one block. Those of the other followers are read with them.
+    async fn block_logs(&self, header: BlockHeader) -> Result<Vec<StoredLog>, TransportError> {
+        if let Some((_, logs)) = self.recent.get(header.block.hash, &self.contracts) {
+            return Ok(logs);
+        }
+        let contracts = self.recent.contracts();
+        let mut logs = self.request_logs(&header, &contracts).await?;
+        self.recent.insert(header, contracts, logs.clone());
+        logs.retain(|stored| self.contracts.contains(&stored.log.address));
+        Ok(logs)
+    }
+
+    /// Requests a block's logs by its hash, unless its bloom filter excludes them, and again while that says that some
+    /// are missing.
+    async fn request_logs(
+        &self,
+        header: &BlockHeader,
+        contracts: &[Address],
+    ) -> Result<Vec<StoredLog>, TransportError> {
+        if header.bloom.is_some_and(|bloom| !bloom::may_have_logs(&bloom, contracts)) {
+            return Ok(Vec::new());
+        }
+        let filter = Filter::new().address(contracts.to_vec()).at_block_hash(header.block.hash);
+        let (bloom, mut retries) = (header.bloom.unwrap_or_default(), 0);
         loop {
             let logs: Vec<RpcLog> = self.provider.raw_request("eth_getLogs".into(), (&filter,)).await?;
             let logs = to_stored(logs)?;
-            if !self.lacks_logs(head, &logs) {
-                return Ok(logs);
-            }
-            let (reliable, unreliable) = MAX_LOG_RETRIES;
-            let wrong = false_positive_rate(&head.bloom) * (self.contracts.len() as f64);
-            if retries == if wrong < MAX_FALSE_POSITIVE_RATE { reliable } else { unreliable } {
-                return Ok(logs);
-            }
+            let delays = bloom::retry_delays(&bloom, contracts, &logs, self.recent.had_late_logs());
+            let Some(delay) = delays.get(retries) else { return Ok(logs) };
             retries += 1;
             tracing::debug!(
-                block = head.block.number,
+                block = header.block.number,
                 retries,
                 "the header tells of logs that the RPC does not have yet"
             );
-            tokio::time::sleep(LOG_RETRY_DELAY).await;
+            tokio::time::sleep(*delay).await;
         }
     }
-
-    /// Whether the bloom filter contains one of our contracts of which there are no logs.
-    fn lacks_logs(&self, head: &BlockHeader, logs: &[StoredLog]) -> bool {
-        self.contracts.iter().any(|contract| {
-            head.bloom.contains_input(BloomInput::Raw(contract.as_slice()))
-                && logs.iter().all(|log| log.log.address != *contract)
-        })
-    }
-}
-
-/// Probability that a bloom filter matches a value that it does not contain: three of its bits are compared.
-fn false_positive_rate(bloom: &Bloom) -> f64 {
-    let set_bits: u32 = bloom.iter().map(|byte| byte.count_ones()).sum();
-    (f64::from(set_bits) / (8.0 * Bloom::len_bytes() as f64)).powi(3)
 }
 
 fn to_stored(logs: Vec<RpcLog>) -> Result<Vec<StoredLog>, TransportError> {

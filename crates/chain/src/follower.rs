@@ -2,9 +2,9 @@
 //! [`Follower::next`] returns an update and [`Follower::commit`] stores it together with the caller's own changes;
 //! a process that dies in between receives the update again.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::eips::BlockNumberOrTag;
 use alloy::primitives::Address;
 use iono_store::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
@@ -13,8 +13,9 @@ use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
 use crate::fetch::{BlockHeader, FetchedRange, Fetcher};
 use crate::final_ranges::FinalRanges;
-use crate::poll_timer::PollTimer;
+use crate::heads::{Heads, SeenHead};
 use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
+use crate::reorg::{is_on_chain, last_common_block};
 use crate::store_binding::bind_store;
 use crate::{ChainError, Rpc};
 
@@ -61,13 +62,15 @@ impl Update {
     }
 }
 
-/// Reads one chain into one store.
+/// Reads one chain into one store. Followers over one [`Rpc`] share their requests for new blocks.
 pub struct Follower {
     fetcher: Fetcher,
     store: SharedStore,
     start: u64,
     finality_depth: u64,
-    poll_timer: PollTimer,
+    heads: Arc<Heads>,
+    /// The head of the last read.
+    seen: Option<SeenHead>,
     cursor: Option<BlockRef>,
     final_ranges: FinalRanges,
     recheck: Recheck,
@@ -96,16 +99,18 @@ impl Follower {
     ) -> Result<Self, ChainError> {
         let contract = contracts.first().copied().unwrap_or_default();
         let cursor = store.cursor().await?;
-        let fetcher = Fetcher::new(rpc.provider().clone(), rpc.logs().clone(), contracts);
+        rpc.recent_blocks().add_contracts(&contracts);
+        let fetcher = Fetcher::new(rpc, &contracts);
         Ok(Self {
             final_ranges: FinalRanges::new(fetcher.clone()),
             fetcher,
             store,
             start,
             finality_depth: config.finality_depth,
-            poll_timer: PollTimer::new(config.poll(), config.ws.clone()),
+            heads: rpc.heads().clone(),
+            seen: None,
             cursor,
-            recheck: Recheck::new(config.finality_depth),
+            recheck: Recheck::new(config.finality_depth, rpc.heads().clone()),
             retry_delay: RETRY_DELAY.0,
             reported_head: false,
             is_shown: true,
@@ -131,7 +136,7 @@ impl Follower {
 
     /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
     pub fn backfill_in_background(&mut self, rpc: &Rpc) {
-        self.final_ranges = FinalRanges::new(self.fetcher.over(&rpc.in_background()));
+        self.final_ranges = FinalRanges::new(Fetcher::new(&rpc.in_background(), self.fetcher.contracts()));
     }
 
     /// Ends [`Follower::backfill_in_background`].
@@ -158,10 +163,7 @@ impl Follower {
                     self.reported_head |= update.is_caught_up();
                     return Ok(update);
                 }
-                Ok(None) => {
-                    self.retry_delay = RETRY_DELAY.0;
-                    self.poll_timer.wait().await;
-                }
+                Ok(None) => self.retry_delay = RETRY_DELAY.0,
                 Err(FollowError::Store(error)) => return Err(error),
                 Err(FollowError::Fetch(error)) => {
                     match error {
@@ -224,6 +226,7 @@ impl Follower {
         }
         self.cursor = self.store.cursor().await?;
         self.final_ranges.clear();
+        self.heads.note_rollback();
         if let Some(coverage) = &mut self.coverage {
             (coverage.restart, coverage.is_complete) = (None, true);
         }
@@ -242,7 +245,7 @@ impl Follower {
         self.cursor.map_or(self.start, |cursor| cursor.number + 1)
     }
 
-    /// Reads the chain once; `None` when there is nothing new.
+    /// Reads the chain once, at the head after a wait; `None` when there is nothing new.
     async fn read_next(&mut self) -> Result<Option<Update>, FollowError> {
         let from = self.next_block();
         if self.final_ranges.begin_at(from) {
@@ -255,29 +258,65 @@ impl Follower {
         {
             return Ok(Some(Update::Rollback { to }));
         }
-        let head = self.fetcher.header(BlockNumberOrTag::Latest).await.map_err(FetchError::from)?;
-        let head = head.ok_or(FetchError::Inconsistent)?;
-        self.show("iono_chain_head", head.block.number);
-        if let Some(to) = self.find_reorg(head).await? {
-            return Ok(Some(Update::Rollback { to }));
-        }
+        let seen = match self.seen.filter(|seen| seen.header.block.number < from) {
+            Some(seen) => {
+                if let Some(to) = self.recheck_between_blocks(seen.header.block.number).await? {
+                    return Ok(Some(Update::Rollback { to }));
+                }
+                self.heads.after(seen).await?
+            }
+            None => self.heads.request().await?,
+        };
+        self.seen = Some(seen);
+        self.show("iono_chain_head", seen.header.block.number);
+        self.read_up_to(from, seen.header).await
+    }
+
+    /// A failed request is repeated after the next poll. New blocks wait for it only when [`RECHECK_SLACK`] is used up.
+    async fn recheck_between_blocks(&mut self, head: u64) -> Result<Option<u64>, FollowError> {
         let cursor = self.cursor.map(|cursor| cursor.number);
-        if head.block.number < from {
-            let missed = self.recheck.run(&self.fetcher, &self.store, cursor, head.block.number, 0).await?;
-            return Ok(missed.map(|to| Update::Rollback { to }).or_else(|| self.first_caught_up(head)));
+        match self.recheck.run(&self.fetcher, &self.store, cursor, head, 0).await {
+            Err(FollowError::Fetch(error)) => {
+                tracing::debug!(?error, "recent blocks cannot be read again yet");
+                Ok(None)
+            }
+            missed => missed,
         }
-        let last_final = head.block.number.saturating_sub(self.finality_depth);
+    }
+
+    /// Reads the next blocks towards `head`.
+    async fn read_up_to(&mut self, from: u64, head: BlockHeader) -> Result<Option<Update>, FollowError> {
+        let (last, has_new_blocks) = (head.block.number, head.block.number >= from);
+        let already_read = self.fetcher.already_read(from, head);
+        // Then the parent hash of the first new block shows a re-org without another request.
+        let is_near = has_new_blocks && (already_read.is_some() || last - from <= NEAR_HEAD_BLOCKS);
+        if let Some(cursor) = self.cursor.filter(|_| !is_near)
+            && !is_on_chain(&self.fetcher, &self.store, cursor, head.block).await?
+        {
+            return self.reorg(cursor, last).await.map(Some);
+        }
+        if !has_new_blocks {
+            return Ok(self.first_caught_up(head));
+        }
+        let last_final = last.saturating_sub(self.finality_depth);
         // A few final blocks are read together with the later ones. Otherwise, with a slow endpoint, as many would
         // become final during each read, and the head would never be reached.
-        if from + self.finality_depth <= last_final {
+        if !is_near && from + self.finality_depth <= last_final {
             self.recheck.reset();
             self.final_ranges.start(from, last_final);
             return self.next_final_range().await.map(Some);
         }
-        let (missed, fetched) = tokio::join!(
-            self.recheck.run(&self.fetcher, &self.store, cursor, head.block.number, RECHECK_SLACK),
-            fetch_recent(&self.fetcher, from, head),
-        );
+        // Another follower has read each of them when it was new.
+        let head_when_read = if already_read.is_some() { from } else { last };
+        let (fetcher, cursor) = (&self.fetcher, self.cursor.map(|cursor| cursor.number));
+        let fetch = async {
+            match already_read {
+                Some(fetched) => Ok(fetched),
+                None => fetch_recent(fetcher, from, head).await,
+            }
+        };
+        let (missed, fetched) =
+            tokio::join!(self.recheck.run(fetcher, &self.store, cursor, last, RECHECK_SLACK), fetch);
         if let Some(to) = missed? {
             return Ok(Some(Update::Rollback { to }));
         }
@@ -286,10 +325,10 @@ impl Follower {
             && first.block.number == from
             && first.parent != cursor.hash
         {
-            return Err(FetchError::Inconsistent.into());
+            return self.reorg(cursor, last).await.map(Some);
         }
-        self.recheck.schedule(from, head.block.number);
-        Ok(Some(to_update(fetched, head.block.number)?))
+        self.recheck.schedule(from, head_when_read);
+        Ok(Some(to_update(fetched, last)?))
     }
 
     async fn next_final_range(&mut self) -> Result<Update, FollowError> {
@@ -320,48 +359,10 @@ impl Follower {
         })
     }
 
-    /// The highest stored block that is still on the chain, when a re-org removed the cursor's block.
-    async fn find_reorg(&mut self, head: BlockHeader) -> Result<Option<u64>, FollowError> {
-        let Some(cursor) = self.cursor else { return Ok(None) };
-        let same = match head.block.number.cmp(&cursor.number) {
-            std::cmp::Ordering::Equal => head.block.hash == cursor.hash,
-            // The parent hash of the next block shows it without another request.
-            std::cmp::Ordering::Greater if head.block.number == cursor.number + 1 => {
-                head.parent == cursor.hash
-            }
-            std::cmp::Ordering::Greater => self.is_canonical(cursor).await?,
-            // A shorter chain, or an endpoint that lags behind: only a different hash is a re-org.
-            std::cmp::Ordering::Less => {
-                let stored = self.store.blocks().await.map_err(ChainError::from)?;
-                match stored.iter().find(|block| block.number == head.block.number) {
-                    Some(block) => block.hash == head.block.hash,
-                    None => true,
-                }
-            }
-        };
-        if same {
-            return Ok(None);
-        }
-        for block in self.store.blocks().await.map_err(ChainError::from)? {
-            if block.number < cursor.number
-                && block.number <= head.block.number
-                && self.is_canonical(block).await?
-            {
-                tracing::warn!(from = cursor.number, to = block.number, "the chain was re-organised");
-                return Ok(Some(block.number));
-            }
-        }
-        tracing::warn!(
-            from = cursor.number,
-            "the chain was re-organised deeper than is remembered; reading it again"
-        );
-        Ok(Some(self.start.saturating_sub(1)))
-    }
-
-    /// Whether a block is still on the chain. An endpoint that does not have the block is behind, which is an
-    /// error here.
-    async fn is_canonical(&self, block: BlockRef) -> Result<bool, FollowError> {
-        Ok(self.fetcher.existing_header(block.number).await?.block.hash == block.hash)
+    /// The rollback after a re-org has removed the cursor's block.
+    async fn reorg(&self, cursor: BlockRef, head: u64) -> Result<Update, FollowError> {
+        let common = last_common_block(&self.fetcher, &self.store, cursor.number, head).await?;
+        Ok(Update::Rollback { to: common.unwrap_or(self.start.saturating_sub(1)) })
     }
 }
 

@@ -25,17 +25,20 @@
 //! ```
 
 mod announced_offer;
+mod bloom;
 mod config;
 mod coverage;
 mod error;
 mod fetch;
 mod final_ranges;
 mod follower;
+mod heads;
 mod http;
 mod l1_fee;
 mod logs;
-mod poll_timer;
+mod recent_blocks;
 mod recheck;
+mod reorg;
 mod rpc;
 mod sender;
 mod store_binding;

@@ -49,6 +49,10 @@ pub enum Fault {
     FalseReverts,
     /// `eth_feeHistory` names a tip of this many gwei.
     HighTips(u64),
+    /// A request takes this long: half of it on the way to the chain, half on the way back.
+    Latency(Duration),
+    /// Every header has this byte in all of its bloom filter: 0 as on chains without one, 255 as on the busiest.
+    Blooms(u8),
 }
 
 /// A running endpoint; it is stopped when this is dropped.
@@ -252,6 +256,19 @@ impl Endpoint {
             Fault::HighTips(gwei) if method == "eth_feeHistory" => {
                 let mut answer = self.forward(request).await?;
                 answer["result"]["reward"] = json!([[format!("{:#x}", u128::from(gwei) * 1_000_000_000)]]);
+                Some(Outcome::Answer(answer))
+            }
+            Fault::Latency(round_trip) => {
+                tokio::time::sleep(round_trip / 2).await;
+                let answer = self.forward(request).await?;
+                tokio::time::sleep(round_trip / 2).await;
+                Some(Outcome::Answer(answer))
+            }
+            Fault::Blooms(byte) if method == "eth_getBlockByNumber" => {
+                let mut answer = self.forward(request).await?;
+                if let Some(bloom) = answer.pointer_mut("/result/logsBloom") {
+                    *bloom = json!(format!("0x{}", format!("{byte:02x}").repeat(256)));
+                }
                 Some(Outcome::Answer(answer))
             }
             _ => None,

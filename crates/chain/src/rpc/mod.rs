@@ -17,7 +17,9 @@ use alloy::transports::{TransportError, TransportErrorKind, TransportFut};
 use alloy_json_rpc::{RequestPacket, ResponsePacket};
 use iono_telemetry::Check;
 
+use crate::heads::Heads;
 use crate::logs::LogReader;
+use crate::recent_blocks::RecentBlocks;
 use crate::{ChainConfig, ChainError};
 use endpoint::Endpoint;
 use monotonic::MonotonicReads;
@@ -35,6 +37,8 @@ pub struct Rpc {
     pool: Pool,
     provider: DynProvider,
     logs: LogReader,
+    heads: Arc<Heads>,
+    recent_blocks: Arc<RecentBlocks>,
     config: Arc<ChainConfig>,
 }
 
@@ -63,9 +67,10 @@ impl Rpc {
     /// The same endpoints for reads that can wait: they use only a small part of a rate limit.
     pub(crate) fn in_background(&self) -> Self {
         let pool = self.pool.clone();
-        Self::over(pool.clone(), &self.config, move |request| {
+        let background = Self::over(pool.clone(), &self.config, move |request| {
             Box::pin(pool.clone().send_in_background(request))
-        })
+        });
+        Self { provider: background.provider, logs: background.logs, ..self.clone() }
     }
 
     fn over(
@@ -76,7 +81,8 @@ impl Rpc {
         let client = RpcClient::new(tower::service_fn(send), false);
         let provider = ProviderBuilder::new().disable_recommended_fillers().connect_client(client).erased();
         let logs = LogReader::new(provider.clone(), config.max_range);
-        Self { pool, provider, logs, config: Arc::new(config.clone()) }
+        let heads = Arc::new(Heads::new(provider.clone(), config));
+        Self { pool, provider, logs, heads, recent_blocks: Arc::default(), config: Arc::new(config.clone()) }
     }
 
     /// An alloy provider over all endpoints, also for contract instances.
@@ -95,6 +101,21 @@ impl Rpc {
     #[must_use]
     pub fn chain_id(&self) -> u64 {
         self.pool.chain_id
+    }
+
+    /// The wait of a task that reads the chain regularly: at least this time, and this number of blocks once a
+    /// follower knows the block time. So its requests per block are limited on slow chains too.
+    #[must_use]
+    pub fn interval(&self, (time, blocks): (Duration, u32)) -> Duration {
+        time.max(self.heads.block_time().unwrap_or_default() * blocks)
+    }
+
+    pub(crate) fn heads(&self) -> &Arc<Heads> {
+        &self.heads
+    }
+
+    pub(crate) fn recent_blocks(&self) -> &Arc<RecentBlocks> {
+        &self.recent_blocks
     }
 
     pub(crate) fn config(&self) -> &ChainConfig {

@@ -28,7 +28,6 @@ pub(super) struct Account {
 
 /// The account's nonces at the head.
 pub(super) struct Nonces {
-    pub(super) head: u64,
     /// Nonces below this are used by mined transactions.
     pub(super) latest: u64,
     /// Nonces below this are used by transactions that the node knows.
@@ -55,11 +54,14 @@ impl Account {
         self.provider.get_balance(self.address()).await
     }
 
+    pub(super) async fn head(&self) -> Result<u64, TransportError> {
+        self.provider.get_block_number().await
+    }
+
     pub(super) async fn nonces(&self) -> Result<Nonces, TransportError> {
         let count = || self.provider.get_transaction_count(self.address());
-        let (head, latest, pending) =
-            tokio::try_join!(self.provider.get_block_number(), count(), count().pending())?;
-        Ok(Nonces { head, latest, pending: pending.max(latest) })
+        let (latest, pending) = tokio::try_join!(count(), count().pending())?;
+        Ok(Nonces { latest, pending: pending.max(latest) })
     }
 
     /// As [`transaction_with_nonce`].

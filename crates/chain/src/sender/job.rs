@@ -1,6 +1,7 @@
 //! The body of an intent in the journal: the call, every transaction that was sent for it, and its outcome.
 
 use alloy::primitives::{Address, B256, Bytes, U256};
+use alloy::rpc::types::TransactionReceipt;
 use iono_bindings::DecodedRevert;
 use iono_store::{Intent, StoreError};
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,9 @@ pub(crate) struct Job {
     pub(crate) mined: Option<MinedTransaction>,
     #[serde(default)]
     pub(crate) failure: Option<Failure>,
+    /// A transaction with an earlier nonce was mined, and failed for lack of gas.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) ran_out_of_gas: bool,
 }
 
 /// One signed transaction. Signing it again with the job and the nonce gives the same hash.
@@ -46,7 +50,15 @@ pub(crate) struct Failure {
 
 impl Job {
     pub(crate) fn new(to: Address, data: Bytes) -> Self {
-        Self { to, data, value: U256::ZERO, attempts: Vec::new(), mined: None, failure: None }
+        Self {
+            to,
+            data,
+            value: U256::ZERO,
+            attempts: Vec::new(),
+            mined: None,
+            failure: None,
+            ran_out_of_gas: false,
+        }
     }
 
     pub(crate) fn to_json(&self) -> Result<serde_json::Value, StoreError> {
@@ -59,6 +71,11 @@ impl Job {
             what: format!("journal {}", intent.key),
             reason: error.to_string(),
         })
+    }
+
+    /// Whether a transaction used nearly its whole gas limit. Each nested call keeps a 64th back.
+    pub(crate) fn has_used_its_gas(&self, receipt: &TransactionReceipt) -> bool {
+        self.attempts.last().is_some_and(|attempt| receipt.gas_used >= attempt.gas - attempt.gas / 16)
     }
 
     pub(crate) fn fail(&mut self, why: &DecodedRevert) {

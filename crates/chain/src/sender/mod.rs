@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use alloy::primitives::{Address, B256, Bytes};
+use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::signers::local::PrivateKeySigner;
 use iono_store::{Intent, IntentState, SharedStore};
 use iono_telemetry::{Health, Shutdown, fail_point};
@@ -61,6 +61,7 @@ struct Shared {
     journal: tokio::sync::Mutex<()>,
     /// Number of changes; wakes the worker and waiting callers.
     changed: watch::Sender<u64>,
+    balance: watch::Sender<U256>,
     shutdown: Shutdown,
     _lock: KeyLock,
 }
@@ -93,6 +94,7 @@ impl Sender {
             open: Mutex::new(open),
             journal: tokio::sync::Mutex::default(),
             changed: watch::Sender::new(0),
+            balance: watch::Sender::default(),
             shutdown: shutdown.clone(),
             _lock: lock,
         });
@@ -105,6 +107,12 @@ impl Sender {
     #[must_use]
     pub fn address(&self) -> Address {
         self.shared.address
+    }
+
+    /// Changes with the account's balance in wei, which is read after each transaction and now and then.
+    #[must_use]
+    pub fn balance(&self) -> watch::Receiver<U256> {
+        self.shared.balance.subscribe()
     }
 
     /// Sends `data` to `to` once for `key`, and waits until it is mined. If the journal has the key already,

@@ -6,5 +6,6 @@ mod added_contracts;
 mod follower;
 mod l1_fee;
 mod public_rpc;
+mod requests;
 mod sender;
 mod support;

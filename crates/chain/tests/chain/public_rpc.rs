@@ -10,10 +10,10 @@ use iono_chain::{ChainError, Update};
 use iono_store::StoreError;
 use iono_testkit::{Anvil, Fault, PublicRpc, eventually};
 
-use crate::support::{Rig, catch_up};
+use crate::support::{Rig, catch_up, catch_up_with_chain};
 
 /// A rig that reaches its chain through an endpoint with faults.
-async fn rig() -> (Rig, PublicRpc) {
+pub(crate) async fn rig() -> (Rig, PublicRpc) {
     let mut rig = Rig::new(Anvil::start().await.unwrap()).await;
     let endpoint = PublicRpc::to(&rig.anvil.url()).await.unwrap();
     rig.config.rpc = vec![endpoint.url().parse().unwrap()];
@@ -74,17 +74,42 @@ async fn logs_that_were_missed_are_found_when_blocks_are_read_again() {
 }
 
 #[tokio::test]
+async fn logs_are_read_on_a_chain_without_bloom_filters() {
+    let (rig, endpoint) = rig().await;
+    endpoint.misbehave(&[Fault::Blooms(0)]);
+    let mut follower = rig.follower().await;
+    catch_up(&mut follower).await;
+    rig.emit("a").await;
+    assert_eq!(rollbacks(&follow_all(&rig, &mut follower).await), 0);
+}
+
+#[tokio::test]
+async fn with_full_bloom_filters_logs_are_requested_again_once_some_were_late() {
+    let (rig, endpoint) = rig().await;
+    let mut follower = rig.follower().await;
+    catch_up(&mut follower).await;
+    endpoint.misbehave(&[Fault::Blooms(255), Fault::LateLogs]);
+    rig.emit("a").await;
+    catch_up(&mut follower).await;
+    rig.anvil.mine(6).await.unwrap();
+    assert_eq!(rollbacks(&follow_all(&rig, &mut follower).await), 1);
+    catch_up_with_chain(&rig, &mut follower).await;
+    rig.emit("b").await;
+    assert_eq!(rollbacks(&follow_all(&rig, &mut follower).await), 0);
+}
+
+#[tokio::test]
 async fn a_block_that_is_missing_once_is_no_reorg() {
     let (rig, endpoint) = rig().await;
     let mut follower = rig.follower().await;
     rig.emit("a").await;
     catch_up(&mut follower).await;
     endpoint.misbehave(&[Fault::LostBlock]);
-    // The last block that was the newest one is asked for again when two others follow.
+    // The last block that was the newest one is asked for again when many others follow.
     rig.emit("b").await;
     follow_all(&rig, &mut follower).await;
+    rig.anvil.mine(6).await.unwrap();
     rig.emit("c").await;
-    rig.emit("d").await;
     let updates = follow_all(&rig, &mut follower).await;
     assert_eq!((rollbacks(&updates), endpoint.fault_count()), (0, 1));
 }

@@ -169,6 +169,22 @@ async fn a_dropped_transaction_is_sent_again() {
 }
 
 #[tokio::test]
+async fn a_call_that_became_dearer_than_its_margin_is_estimated_again() {
+    let rig = Rig::new(Anvil::start().await.unwrap()).await;
+    let (sender, provider) = (rig.sender().await, rig.anvil.provider());
+    provider.anvil_set_auto_mine(false).await.unwrap();
+    let task = submit(&rig, &sender, "dearer");
+    mempool_holds(&rig, 1).await;
+    // Writes a new storage slot.
+    provider.anvil_set_code(rig.echo, alloy::primitives::bytes!("60015f5500")).await.unwrap();
+    rig.anvil.mine(1).await.unwrap();
+    mempool_holds(&rig, 1).await;
+    rig.anvil.mine(1).await.unwrap();
+    tokio::time::timeout(TIMEOUT, task).await.unwrap().unwrap().unwrap();
+    assert_eq!(provider.get_transaction_count(sender.address()).await.unwrap(), 2);
+}
+
+#[tokio::test]
 async fn a_cheap_transaction_is_replaced() {
     let mut rig = Rig::new(Anvil::start().await.unwrap()).await;
     rig.config.sender.bump_after_s = 1;

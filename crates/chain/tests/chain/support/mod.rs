@@ -117,3 +117,11 @@ pub(crate) async fn catch_up(follower: &mut Follower) -> Vec<Update> {
         }
     }
 }
+
+/// Commits updates until the follower has the block that is the newest now.
+pub(crate) async fn catch_up_with_chain(rig: &Rig, follower: &mut Follower) {
+    let head = rig.anvil.provider().get_block_number().await.unwrap();
+    while follower.cursor().is_none_or(|cursor| cursor.number < head) {
+        catch_up(follower).await;
+    }
+}

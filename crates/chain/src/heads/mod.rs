@@ -1,0 +1,146 @@
+//! The chain's newest block, read once for all followers and senders of a daemon: from a WebSocket while that announces
+//! blocks, otherwise by polling when the next block is due.
+
+mod pace;
+mod socket;
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use alloy::eips::BlockNumberOrTag;
+use alloy::providers::{DynProvider, Provider as _};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+use crate::ChainConfig;
+use crate::error::FetchError;
+use crate::fetch::BlockHeader;
+use pace::Pace;
+use socket::Socket;
+
+/// A WebSocket may be silent for this long on a chain without a block time. Then the chain is polled once.
+const MAX_SILENCE: Duration = Duration::from_secs(5);
+
+/// The newest block at some time.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SeenHead {
+    pub(crate) header: BlockHeader,
+    at: Instant,
+}
+
+/// Has no task of its own: the follower that waits for a head reads it for all.
+pub(crate) struct Heads {
+    provider: DynProvider,
+    poll: Duration,
+    pace: Mutex<Pace>,
+    latest: watch::Sender<Option<SeenHead>>,
+    /// Locked by the follower that waits.
+    socket: tokio::sync::Mutex<Socket>,
+    newer_block: Notify,
+    rollbacks: AtomicU64,
+}
+
+impl Heads {
+    pub(crate) fn new(provider: DynProvider, config: &ChainConfig) -> Self {
+        Self {
+            provider,
+            poll: config.poll(),
+            pace: Mutex::new(Pace::new(config.poll(), Instant::now())),
+            latest: watch::Sender::default(),
+            socket: Socket::new(config.ws.clone()).into(),
+            newer_block: Notify::new(),
+            rollbacks: AtomicU64::new(0),
+        }
+    }
+
+    /// `None` unless the last blocks came at regular times.
+    pub(crate) fn block_time(&self) -> Option<Duration> {
+        self.pace.lock().block_time()
+    }
+
+    /// The usual time between two reads of the head.
+    pub(crate) fn interval(&self) -> Duration {
+        self.block_time().unwrap_or_default().max(self.poll)
+    }
+
+    /// The head, if a follower has read it lately.
+    pub(crate) fn recent(&self) -> Option<SeenHead> {
+        let latest = *self.latest.borrow();
+        latest.filter(|head| head.at.elapsed() < 2 * self.interval())
+    }
+
+    /// Changes when a follower sees another head.
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Option<SeenHead>> {
+        self.latest.subscribe()
+    }
+
+    /// Ends the wait for the next poll if this block is newer than the head.
+    pub(crate) fn note_block(&self, number: u64) {
+        if self.latest.borrow().is_some_and(|head| head.header.block.number < number) {
+            self.newer_block.notify_one();
+        }
+    }
+
+    pub(crate) fn note_rollback(&self) {
+        self.rollbacks.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// How often followers have rolled back.
+    pub(crate) fn rollbacks(&self) -> u64 {
+        self.rollbacks.load(Ordering::Relaxed)
+    }
+
+    /// Requests the head now.
+    pub(crate) async fn request(&self) -> Result<SeenHead, FetchError> {
+        let sent = Instant::now();
+        let block = self.provider.get_block_by_number(BlockNumberOrTag::Latest).await?;
+        Ok(self.publish((&block.ok_or(FetchError::Inconsistent)?.header).into(), sent))
+    }
+
+    /// Waits for a head that is read later than `seen`; it may be the same block. May be cancelled.
+    pub(crate) async fn after(&self, seen: SeenHead) -> Result<SeenHead, FetchError> {
+        let read_by_another = || self.recent().filter(|head| head.at > seen.at);
+        if let Some(head) = read_by_another() {
+            return Ok(head);
+        }
+        let mut socket = self.socket.lock().await;
+        if let Some(head) = read_by_another() {
+            return Ok(head);
+        }
+        let latest = self.latest.borrow().unwrap_or(seen);
+        match self.wait(&mut socket, latest).await {
+            Some(announced) => Ok(self.publish(announced, Instant::now())),
+            None => self.request().await,
+        }
+    }
+
+    /// Waits until the socket announces the child of `latest`, or until a poll is due (`None`). Any other announcement
+    /// causes a poll, so a socket that lags or skips blocks costs requests and never a log.
+    async fn wait(&self, socket: &mut Socket, latest: SeenHead) -> Option<BlockHeader> {
+        let block = latest.header.block;
+        loop {
+            let due = if socket.last_block() == Some(block) {
+                latest.at + self.block_time().map_or(MAX_SILENCE, |time| 2 * time).max(self.poll)
+            } else {
+                self.pace.lock().next_poll()
+            };
+            let announced = tokio::select! {
+                biased;
+                announced = socket.changed() => announced,
+                () = self.newer_block.notified() => return None,
+                () = tokio::time::sleep_until(due.into()) => return None,
+            };
+            if let Some(header) = announced.filter(|header| header.block != block) {
+                let is_child = header.parent == block.hash && header.block.number == block.number + 1;
+                return is_child.then_some(header);
+            }
+        }
+    }
+
+    fn publish(&self, header: BlockHeader, requested: Instant) -> SeenHead {
+        self.pace.lock().record(requested, header.block.number, header.timestamp);
+        let head = SeenHead { header, at: Instant::now() };
+        self.latest.send_if_modified(|latest| latest.replace(head).is_none_or(|old| old.header != header));
+        head
+    }
+}

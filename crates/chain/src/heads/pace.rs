@@ -1,0 +1,172 @@
+//! When to poll the head. On a chain with regular blocks, that is when the next block is due: a little earlier each time,
+//! until a poll finds no new block. Other chains are polled at a fixed interval.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+/// The fewest and the most heads from which the block time is computed.
+const SAMPLES: (usize, usize) = (4, 9);
+/// Longer gaps are those of a chain that mines on demand.
+const MAX_BLOCK_SECONDS: u64 = 30;
+/// Timestamps that are further apart are not believed.
+const MAX_GAP_SECONDS: u64 = 3_600;
+/// A poll is earlier than the last by this part of the fixed interval. So about one in this many finds no new block.
+const ADVANCE_DIVISOR: u32 = 10;
+/// After more polls in a row that found a new block, the polls are late and advance faster.
+const LATE_AFTER_HITS: u32 = 12;
+
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    number: u64,
+    timestamp: u64,
+    seen: Instant,
+}
+
+#[derive(Debug)]
+pub(super) struct Pace {
+    /// The fixed interval, and the shortest one.
+    poll: Duration,
+    samples: VecDeque<Sample>,
+    block_time: Option<Duration>,
+    next_poll: Instant,
+    /// When the block after the head was due.
+    expected: Instant,
+    /// Polls in a row that have found a new block.
+    hits: u32,
+}
+
+impl Pace {
+    pub(super) fn new(poll: Duration, now: Instant) -> Self {
+        Self { poll, samples: VecDeque::new(), block_time: None, next_poll: now, expected: now, hits: 0 }
+    }
+
+    pub(super) fn block_time(&self) -> Option<Duration> {
+        self.block_time
+    }
+
+    pub(super) fn next_poll(&self) -> Instant {
+        self.next_poll
+    }
+
+    /// Records the head that was requested at `sent`.
+    pub(super) fn record(&mut self, sent: Instant, number: u64, timestamp: u64) {
+        // The chain was reset, or an endpoint had named a false number.
+        if self.samples.front().is_some_and(|oldest| number < oldest.number) {
+            self.samples.clear();
+        }
+        let last = self.samples.back().copied();
+        if last.is_some_and(|last| number <= last.number) {
+            return self.record_miss(sent);
+        }
+        if self.samples.len() == SAMPLES.1 {
+            self.samples.pop_front();
+        }
+        self.samples.push_back(Sample { number, timestamp, seen: sent });
+        let was_regular = self.block_time.is_some();
+        self.block_time = regular_gap(self.samples.make_contiguous());
+        self.hits = self.hits.saturating_add(1);
+        let time = self.block_time.unwrap_or_default();
+        // A late block, or a poll that a busy machine has delayed, moves the later polls by one interval at most.
+        let gap = last.map_or(0, |last| timestamp.saturating_sub(last.timestamp).min(MAX_GAP_SECONDS));
+        let latest =
+            self.expected + Duration::from_secs(gap).max(time) + self.poll * u32::from(self.hits == 1);
+        let due = if was_regular { latest.min(sent + time) } else { sent + time };
+        let advance = self.poll / if self.hits > LATE_AFTER_HITS { 2 } else { ADVANCE_DIVISOR };
+        self.next_poll = (due - advance.min(time)).max(sent + self.poll);
+        self.expected = self.next_poll;
+    }
+
+    /// The longer a block is overdue, the longer the waits, up to a quarter of the block time.
+    fn record_miss(&mut self, sent: Instant) {
+        if sent >= self.next_poll {
+            let overdue = sent.saturating_duration_since(self.expected);
+            let wait = overdue.min(self.block_time.unwrap_or_default()) / 4;
+            (self.next_poll, self.hits) = (sent + wait.max(self.poll), 0);
+        }
+    }
+}
+
+/// The shortest time between two blocks, if at least half of them have it and this machine's clock agrees: test chains
+/// set their timestamps freely.
+fn regular_gap(samples: &[Sample]) -> Option<Duration> {
+    let gap = |pair: &[Sample]| {
+        pair[1].timestamp.saturating_sub(pair[0].timestamp) / (pair[1].number - pair[0].number)
+    };
+    let gaps: Vec<u64> = samples.windows(2).map(gap).collect();
+    let seconds = gaps.iter().copied().min().filter(|seconds| (1..=MAX_BLOCK_SECONDS).contains(seconds))?;
+    let is_usual = 2 * gaps.iter().filter(|gap| **gap == seconds).count() >= gaps.len();
+    let (first, last) = (samples.first()?, samples.last()?);
+    let by_timestamps = Duration::from_secs(seconds.saturating_mul(last.number - first.number));
+    let is_real = last.seen.saturating_duration_since(first.seen) >= by_timestamps / 4 * 3;
+    (samples.len() >= SAMPLES.0 && is_usual && is_real).then_some(Duration::from_secs(seconds))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const POLL_MS: u64 = 500;
+
+    /// Follows blocks, each with its timestamp and the millisecond of its arrival. Returns the polls per block, and the
+    /// mean and the longest delay in milliseconds.
+    fn follow(blocks: &[(u64, u64)]) -> (f64, u64, u64) {
+        let start = Instant::now();
+        let mut pace = Pace::new(Duration::from_millis(POLL_MS), start);
+        let (mut polls, mut delays) = (0, Vec::new());
+        while delays.len() < blocks.len() {
+            let sent = pace.next_poll();
+            let now = (sent - start).as_millis() as u64;
+            let arrived = blocks.partition_point(|(_, arrival)| *arrival <= now);
+            let new = &blocks[delays.len()..arrived];
+            delays.extend(new.iter().map(|(_, arrival)| now - arrival));
+            pace.record(sent, arrived as u64, arrived.checked_sub(1).map_or(0, |last| blocks[last].0));
+            polls += 1;
+        }
+        let mean = delays.iter().sum::<u64>() / delays.len() as u64;
+        (f64::from(polls) / blocks.len() as f64, mean, delays.into_iter().max().unwrap())
+    }
+
+    /// A fixed number below `limit` that looks random.
+    fn scatter(index: u64, limit: u64) -> u64 {
+        (index.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33) % limit
+    }
+
+    #[test]
+    fn regular_blocks_take_little_more_than_one_poll_and_are_seen_soon() {
+        for (seconds, jitter) in [(1, 1), (2, 1), (2, 300), (12, 1)] {
+            let block = |index| (index * seconds, index * seconds * 1_000 + 130 + scatter(index, jitter));
+            let (polls, mean, longest) = follow(&(1..2_000).map(block).collect::<Vec<_>>());
+            assert!(polls < 1.2 && mean < 400 && longest <= POLL_MS + jitter, "{polls} {mean} {longest}");
+        }
+    }
+
+    #[test]
+    fn missed_slots_and_late_blocks_cost_few_polls() {
+        let slots = (1..2_000).filter(|slot| slot % 100 != 0);
+        let block = |slot| (slot * 12, slot * 12_000 + scatter(slot, 3_000));
+        let (polls, mean, _) = follow(&slots.map(block).collect::<Vec<_>>());
+        assert!(polls < 1.6 && mean < 2_500, "{polls} {mean}");
+    }
+
+    #[test]
+    fn one_late_block_does_not_delay_the_next_ones() {
+        let block = |slot: u64| (slot * 12, slot * 12_000 + if slot == 20 { 8_000 } else { 0 });
+        let (_, mean, _) = follow(&(1..40).map(block).collect::<Vec<_>>());
+        assert!(mean < POLL_MS, "{mean}");
+    }
+
+    #[test]
+    fn blocks_on_demand_are_seen_within_the_fixed_interval() {
+        let chains: [fn(u64) -> (u64, u64); 3] = [
+            // Bursts of transactions.
+            |index| (index / 3 * 7, index / 3 * 7_000 + index % 3 * 20),
+            // Each block is a second, or an hour, later by its timestamp only.
+            |index| (index, index * 300),
+            |index| (index * 3_600, index * 700),
+        ];
+        for block in chains {
+            let (_, _, longest) = follow(&(1..200).map(block).collect::<Vec<_>>());
+            assert!(longest <= POLL_MS, "{longest}");
+        }
+    }
+}

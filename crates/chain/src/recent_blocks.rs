@@ -1,0 +1,76 @@
+//! The newest blocks with their logs, kept for all followers of a daemon. The first that needs a block reads the logs of
+//! everybody's contracts.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use alloy::primitives::{Address, B256};
+use iono_store::StoredLog;
+use parking_lot::Mutex;
+
+use crate::fetch::BlockHeader;
+
+/// A follower that is further behind reads ranges.
+const MAX_BLOCKS: usize = 128;
+
+/// Blocks are found by their hash, so a re-org makes none of them wrong.
+#[derive(Default)]
+pub(crate) struct RecentBlocks(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    contracts: Arc<[Address]>,
+    blocks: VecDeque<Block>,
+    had_late_logs: bool,
+}
+
+struct Block {
+    header: BlockHeader,
+    /// Those whose logs were read.
+    contracts: Arc<[Address]>,
+    logs: Vec<StoredLog>,
+}
+
+impl RecentBlocks {
+    /// From now on the logs of these contracts are read too.
+    pub(crate) fn add_contracts(&self, added: &[Address]) {
+        let mut state = self.0.lock();
+        let mut contracts = [&*state.contracts, added].concat();
+        contracts.sort_unstable();
+        contracts.dedup();
+        state.contracts = contracts.into();
+    }
+
+    /// The contracts of all followers.
+    pub(crate) fn contracts(&self) -> Arc<[Address]> {
+        self.0.lock().contracts.clone()
+    }
+
+    pub(crate) fn insert(&self, header: BlockHeader, contracts: Arc<[Address]>, logs: Vec<StoredLog>) {
+        let blocks = &mut self.0.lock().blocks;
+        if blocks.len() == MAX_BLOCKS {
+            blocks.pop_front();
+        }
+        blocks.push_back(Block { header, contracts, logs });
+    }
+
+    /// A block with its logs of `contracts`, if they were read.
+    pub(crate) fn get(&self, hash: B256, contracts: &[Address]) -> Option<(BlockHeader, Vec<StoredLog>)> {
+        let state = self.0.lock();
+        let block = state.blocks.iter().rfind(|block| block.header.block.hash == hash)?;
+        let logs = block.logs.iter().filter(|stored| contracts.contains(&stored.log.address));
+        let is_complete = contracts.iter().all(|contract| block.contracts.contains(contract));
+        is_complete.then(|| (block.header, logs.cloned().collect()))
+    }
+
+    /// Records that a recheck has found logs that were missed, and drops the blocks, which may lack them.
+    pub(crate) fn note_late_logs(&self) {
+        let mut state = self.0.lock();
+        state.had_late_logs = true;
+        state.blocks.clear();
+    }
+
+    pub(crate) fn had_late_logs(&self) -> bool {
+        self.0.lock().had_late_logs
+    }
+}
