@@ -46,7 +46,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     if let Some(operator) = &operator {
         let stake_sync = StakeSync {
             key: operator.secret.public_key(),
-            provider: rpc.provider().clone(),
+            rpc: rpc.clone(),
             book: book.clone(),
             sender: sender.clone(),
             store: store.clone(),

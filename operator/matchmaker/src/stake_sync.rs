@@ -4,23 +4,23 @@
 use std::time::Duration;
 
 use alloy::primitives::{U256, keccak256};
-use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, IOperatorRegistry, IStakingManager};
 use iono_bls::PublicKey;
-use iono_chain::Sender;
+use iono_chain::{Rpc, Sender};
 use iono_store::{Change, Document, SharedStore};
 use tokio_util::sync::CancellationToken;
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// Least time and blocks between two checks.
+const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
 /// Namespace and key of the document with the stake of the last `sync`.
 const LAST_SYNCED: (&str, &str) = ("stake", "told");
 
 /// The task that keeps the registry up to date.
 pub(crate) struct StakeSync {
     pub(crate) key: PublicKey,
-    pub(crate) provider: DynProvider,
+    pub(crate) rpc: Rpc,
     pub(crate) book: AddressBook,
     pub(crate) sender: Sender,
     pub(crate) store: SharedStore,
@@ -37,19 +37,19 @@ impl StakeSync {
                 );
             }
             tokio::select! {
-                () = tokio::time::sleep(CHECK_INTERVAL) => {}
+                () = tokio::time::sleep(self.rpc.interval(CHECK_INTERVAL)) => {}
                 () = token.cancelled() => return,
             }
         }
     }
 
     async fn sync_if_changed(&self) -> Result<()> {
-        let registry = IOperatorRegistry::new(self.book.operator_registry, &self.provider);
+        let registry = IOperatorRegistry::new(self.book.operator_registry, self.rpc.provider());
         let operator = registry.operatorOf(keccak256(self.key.to_bytes())).call().await?;
         if operator.is_zero() {
             return Ok(());
         }
-        let stakes = IStakingManager::new(self.book.operator_staking, &self.provider);
+        let stakes = IStakingManager::new(self.book.operator_staking, self.rpc.provider());
         let counted = stakes.stakeOf(operator).call().await?.counted;
         let synced = self.store.document(LAST_SYNCED.0, LAST_SYNCED.1).await?;
         let synced: Option<U256> = synced.as_ref().map(Document::parse).transpose()?;

@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 /// Delay between attempts to read the keys at the start.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
-/// How often the keys are read again.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
+/// Least time and blocks until the keys are read again.
+const REFRESH_INTERVAL: (Duration, u32) = (Duration::from_secs(30), 15);
 
 /// The keys, kept up to date. While the chain is out of reach, the keys of the last run are used. `None` when the
 /// daemon shuts down meanwhile.
@@ -54,7 +54,7 @@ pub(crate) async fn follow(
     tokio::spawn(async move {
         loop {
             tokio::select! {
-                () = tokio::time::sleep(REFRESH_INTERVAL) => {}
+                () = tokio::time::sleep(reader.interval(REFRESH_INTERVAL)) => {}
                 () = token.cancelled() => return,
             }
             if let Ok(keys) = read(reader.clone()).await {

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{Address, U256};
-use alloy::providers::Provider as _;
+use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Result, ensure};
 use iono_chain::{Rpc, Sender};
@@ -12,12 +11,11 @@ use iono_primitives::money::format_decimal;
 use iono_store::SharedStore;
 use iono_telemetry::{Health, Shutdown};
 
+use crate::gas::Work;
 use crate::registration;
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 
-/// Most gas that the transactions of a command may take together.
-const MAX_COMMAND_GAS: u64 = 1_000_000;
 /// Time for a pending transaction when the command ends.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -69,9 +67,9 @@ impl ChainClient {
     /// # Errors
     /// When it cannot: the amount that it may take, and the address that needs it.
     pub async fn ensure_gas(&self) -> Result<()> {
-        let (account, price) = (self.sender.address(), self.reader.provider().get_gas_price().await?);
-        let (has, needed) =
-            (self.reader.native_balance(account).await?, U256::from(price) * U256::from(MAX_COMMAND_GAS));
+        let account = self.sender.address();
+        let has = self.reader.native_balance(account).await?;
+        let needed = Work::COMMAND.cost(&self.reader, account).await?;
         let whole = |wei| format_decimal(wei, 18);
         ensure!(
             has >= needed,

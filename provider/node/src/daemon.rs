@@ -224,7 +224,7 @@ fn start_tasks(
     shutdown.spawn("leases", reconciler.run());
     shutdown.spawn("settlement", settlement::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("stake", stake::run(Arc::clone(node), sender.clone(), token()));
-    shutdown.spawn("gas", gas::run(Arc::clone(node), sender.address(), token()));
+    shutdown.spawn("gas", gas::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("vitals", health_checks::run(Arc::clone(node), checks.disk, checks.clock, token()));
     let reloaded = reload::ReloadChecks { config: checks.config, certificates: checks.certificates };
     shutdown.spawn("reload", reload::run(Arc::clone(node), source.clone(), reloaded, token()));

@@ -13,8 +13,8 @@ use iono_host::market::reader::ReadError;
 use iono_host::node::HostNode;
 use tokio_util::sync::CancellationToken;
 
-/// How often profile and stake are compared.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// Least time and blocks between two comparisons of profile and stake.
+const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
 
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
@@ -27,11 +27,12 @@ enum SyncError {
 /// Works until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
     loop {
-        let wait = if node.view().caught_up {
-            if let Err(error) = sync_profile(&node, &sender).await {
+        let view = node.view();
+        let wait = if view.caught_up && view.profile.id != 0 {
+            if let Err(error) = sync_profile(&node, &sender, &view.profile).await {
                 tracing::warn!(%error, "the stake cannot be brought up to date; trying again");
             }
-            CHECK_INTERVAL
+            node.reader.interval(CHECK_INTERVAL)
         } else {
             Duration::from_secs(1)
         };
@@ -42,12 +43,11 @@ pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) 
     }
 }
 
-async fn sync_profile(node: &HostNode, sender: &Sender) -> Result<(), SyncError> {
+async fn sync_profile(node: &HostNode, sender: &Sender, profile: &ProfileWord) -> Result<(), SyncError> {
     let (reader, me) = (&node.reader, node.host_id.provider);
-    let profile = reader.profile(me).await?;
     let (_, counted, wanted) = reader.stake_of(me, profile.trust_tier).await?;
-    let marks = reader.slash_marks(me, &profile).await?;
-    if is_current(&profile, counted, wanted) && marks == profile.slashes {
+    let marks = reader.slash_marks(me, profile).await?;
+    if is_current(profile, counted, wanted) && marks == profile.slashes {
         return Ok(());
     }
     tracing::info!(%counted, marks, "stake or marks of slashes have changed with the era; telling the registry");

@@ -11,6 +11,7 @@ mod tokens;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use alloy::primitives::{Address, U256};
@@ -57,6 +58,7 @@ pub struct Head {
 /// Reads the contracts of one deployment.
 #[derive(Clone)]
 pub struct ChainReader {
+    rpc: Rpc,
     provider: DynProvider,
     logs: LogReader,
     address_book: AddressBook,
@@ -77,7 +79,7 @@ impl ChainReader {
     #[must_use]
     pub fn new(rpc: &Rpc, address_book: AddressBook) -> Self {
         let (provider, logs) = (rpc.provider().clone(), rpc.logs().clone());
-        Self { provider, logs, address_book, block: StateBlock::Followed(Arc::default()) }
+        Self { rpc: rpc.clone(), provider, logs, address_book, block: StateBlock::Followed(Arc::default()) }
     }
 
     /// Sets the block at which this reader and its clones read. `None` means the newest one; it is used while past
@@ -135,6 +137,12 @@ impl ChainReader {
     #[must_use]
     pub fn logs(&self) -> &LogReader {
         &self.logs
+    }
+
+    /// As [`Rpc::interval`].
+    #[must_use]
+    pub fn interval(&self, at_least: (Duration, u32)) -> Duration {
+        self.rpc.interval(at_least)
     }
 
     /// The newest block.
