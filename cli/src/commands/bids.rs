@@ -2,6 +2,7 @@
 
 use iono_client::Result;
 use iono_client::providers::format_rating;
+use iono_primitives::OrderState;
 
 use crate::args::market::Bids;
 use crate::context::Context;
@@ -29,6 +30,9 @@ pub(crate) async fn run(context: &Context, args: &Bids) -> Result<Report> {
         let rows = declined.iter().map(|entry| vec![entry.provider.to_string(), entry.reason.clone()]);
         text.push_str("\n\n");
         text.push_str(&table(&["NO BID", "WHY"], rows));
+    }
+    if bids.is_empty() && found.state != OrderState::Open && declined.iter().any(|entry| entry.was_late()) {
+        text.push_str("\n\nA provider was too late, so the same order may get a bid if you place it again.");
     }
     Ok(Report::new(&found, text))
 }

@@ -78,6 +78,17 @@ pub struct DecliningProvider {
     pub dimensions: Vec<String>,
 }
 
+/// The dimension of a provider that was too late.
+const TOO_LATE: &str = "time";
+
+impl DecliningProvider {
+    /// Whether it saw the order too late, or its bid has not arrived.
+    #[must_use]
+    pub fn was_late(&self) -> bool {
+        self.dimensions.iter().any(|dimension| dimension == TOO_LATE)
+    }
+}
+
 impl Order {
     /// The order's bids. Providers without one have `timeout` to say why.
     pub async fn bids(&self, timeout: Duration) -> Result<Bids> {
@@ -229,10 +240,11 @@ async fn ask_provider(
 }
 
 fn describe_answer(answer: &BidAnswer) -> (String, Vec<String>) {
-    let dimensions = answer.reasons.iter().map(|reason| reason.dimension.clone()).collect();
+    let mut dimensions: Vec<String> = answer.reasons.iter().map(|reason| reason.dimension.clone()).collect();
+    dimensions.extend((answer.decision == BidDecision::Bid).then(|| TOO_LATE.to_owned()));
     let reasons: Vec<&str> = answer.reasons.iter().map(|reason| reason.message.as_str()).collect();
     let text = match answer.decision {
-        BidDecision::Bid => "it decided to bid, but its bid did not arrive in time".to_owned(),
+        BidDecision::Bid => "it decided to bid, but its bid has not arrived".to_owned(),
         BidDecision::Pending => "it has not decided yet".to_owned(),
         BidDecision::Unknown => "it has not seen this order".to_owned(),
         BidDecision::NoBid if reasons.is_empty() => "it gives no reason".to_owned(),
@@ -264,6 +276,7 @@ mod tests {
         assert_eq!(dimensions, ["memory", "memory"]);
         assert_eq!(describe_answer(&answer(BidDecision::NoBid, &[])).0, "it gives no reason");
         assert!(describe_answer(&answer(BidDecision::Unknown, &[])).0.contains("has not seen"));
+        assert_eq!(describe_answer(&answer(BidDecision::Bid, &[])).1, [TOO_LATE]);
     }
 
     #[test]

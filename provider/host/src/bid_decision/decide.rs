@@ -12,6 +12,9 @@ use crate::pricing::{Allocation, NoPrice, to_rate};
 use crate::reason::Reason;
 use crate::values::Dollars;
 
+/// The dimension of the reason for a late bid.
+pub const TOO_LATE: &str = "time";
+
 /// Everything except the order that the decision depends on.
 pub struct BidContext<'a> {
     /// This provider's profile in the registry.
@@ -69,9 +72,7 @@ fn bid(
     let token = context.token.ok_or_else(not_enabled)?;
     let allocation = place(order)?;
     if context.head >= words.close_block {
-        let message =
-            format!("bidding closes with block {}, the newest is {}", words.close_block, context.head);
-        return Err(Reason::new("time", message));
+        return Err(too_late(words.close_block, context.head));
     }
     let Some(hourly) = price(&allocation, &token) else { return Ok(None) };
     let rate = hourly
@@ -82,6 +83,14 @@ fn bid(
         return Err(Reason::new("price", format!("{rate} tokens asked here, the order pays at most {most}")));
     }
     Ok(Some(rate))
+}
+
+/// The reason for an order that is decided on when `head` is the newest block, and no later one takes bids.
+#[must_use]
+pub fn too_late(close_block: u64, head: u64) -> Reason {
+    let message =
+        format!("too late: bidding closed with block {close_block}, and it decided after block {head}");
+    Reason::new(TOO_LATE, message)
 }
 
 fn check_owner_rules(order: &Order, context: &BidContext<'_>) -> Result<(), Reason> {
@@ -210,7 +219,7 @@ mod tests {
             (decision(&order(), |v| v.rules.deny_wallets = vec![1]), "wallet 1"),
             (decision(&order(), |v| v.rules.allow_wallets = vec![2]), "wallet 1"),
             (decision(&order(), |v| v.held = 200), "all 200 lease places"),
-            (decision(&order(), |v| v.head = 12), "time: bidding closes"),
+            (decision(&order(), |v| v.head = 12), "time: too late: bidding closed"),
             (decision(&order(), |v| v.token = None), "not enabled"),
             (decision(&order(), |v| v.blocker = Some("the container engine is down")), "engine is down"),
             (decision(&order(), |v| v.profile = ProfileWord::default()), "not approved"),

@@ -15,11 +15,13 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::late;
 use super::not_bidding::{self, ReasonGauge};
 use super::outcome::{change_order, follow_up};
 use super::script_pricer::ScriptPricer;
 use crate::gateway::{Gateway, SubnetAnswer};
 use crate::transactor::send;
+use iono_host::bid_decision::decide::{TOO_LATE, too_late};
 use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use iono_host::node::HostNode;
 use iono_host::order::Decision;
@@ -151,7 +153,7 @@ impl BidEngine {
         let ready: Vec<OrderId> = book
             .orders()
             .values()
-            .filter(undecided)
+            .filter(|tracked| undecided(tracked) || (late::was_missed(tracked) && !in_time(tracked)))
             // While there is time to bid, the obstacle can disappear and the script can answer.
             .filter(|tracked| {
                 !in_time(tracked) || (obstacle.is_none() && !self.pricer.is_pending(tracked.order.id))
@@ -162,7 +164,9 @@ impl BidEngine {
         for id in ready {
             let Some(tracked) = book.orders().get(&id) else { continue };
             let close_block = tracked.order.words.close_block;
-            let verdict = self.node.decide(&book, tracked, obstacle.as_deref(), |request| {
+            // What prevents bids now says nothing about an order that is over.
+            let obstacle = obstacle.as_deref().filter(|_| !tracked.is_over());
+            let verdict = self.node.decide(&book, tracked, obstacle, |request| {
                 self.pricer.answer(&request).or_else(|| {
                     to_price.push((request, close_block));
                     None
@@ -201,15 +205,20 @@ impl BidEngine {
         let (Some(Decision::Decline { reason }), Some(gateway)) = (&own, &self.gateway) else {
             return Some((own, current));
         };
-        if order.words.flags & order_flags::FIZZ == 0 || head >= order.words.close_block {
+        if order.words.flags & order_flags::FIZZ == 0 {
             return Some((own, current));
+        }
+        // For an order that takes light nodes only, the own machines' reason does not matter.
+        let is_for_light_nodes = reason.dimension == "mode";
+        if head >= order.words.close_block {
+            let late = Decision::Decline { reason: too_late(order.words.close_block, head) };
+            return Some((if is_for_light_nodes { Some(late) } else { own }, current));
         }
         match gateway.subnet_answer(order, self.pricer.time_limit(order.words.close_block - head)) {
             SubnetAnswer::Pending => None,
             SubnetAnswer::Bid { light_node, rate } => Some((Some(Decision::Bid { rate }), light_node)),
             SubnetAnswer::Declined(why) => {
-                // The order takes light nodes only, so the own machines' reason does not matter.
-                let reason = if reason.dimension == "mode" { why } else { combine_reasons(reason, &why) };
+                let reason = if is_for_light_nodes { why } else { combine_reasons(reason, &why) };
                 Some((Some(Decision::Decline { reason }), current))
             }
         }
@@ -222,7 +231,8 @@ impl BidEngine {
         for tracked in self.node.market().orders().values() {
             let id = tracked.order.id;
             match (&tracked.outcome, &tracked.bid, &tracked.decision) {
-                (Outcome::Open, BidStage::Reserved, Some(Decision::Bid { rate })) => send.push((id, *rate)),
+                // For an order that is over, the sender tells whether the bid was in time.
+                (_, BidStage::Reserved, Some(Decision::Bid { rate })) => send.push((id, *rate)),
                 (Outcome::Open, BidStage::Placed, _)
                     if head > tracked.order.words.ready_block() + KEEPER_GRACE_BLOCKS =>
                 {
@@ -262,8 +272,7 @@ impl BidEngine {
                 BidStage::Placed
             }
             Err(SendError::Reverted(why)) => {
-                tracing::info!(%order, %why, "bid refused");
-                BidStage::Gone { reason: Reason::new("refused", why.to_string()) }
+                BidStage::Gone { reason: late::report_refusal(&self.node, order, &why) }
             }
             Err(SendError::ShuttingDown) => return,
             Err(error) => {
@@ -293,7 +302,11 @@ fn log_decision(order: OrderId, verdict: &Decision) {
         Decision::Decline { reason } => {
             metrics::counter!("iono_provider_declined_total", "dimension" => reason.dimension.clone())
                 .increment(1);
-            tracing::info!(%order, %reason, "not bidding");
+            if reason.dimension == TOO_LATE {
+                late::report(order, "decision", reason);
+            } else {
+                tracing::info!(%order, %reason, "not bidding");
+            }
         }
     }
 }

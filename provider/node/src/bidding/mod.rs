@@ -1,6 +1,7 @@
 //! The bid engine: decides on each order, reserves capacity, bids, and stores the reasons (SP-27).
 
 pub mod engine;
+mod late;
 pub mod lost_bid;
 pub mod not_bidding;
 mod outcome;
