@@ -112,6 +112,8 @@ async fn a_reorg_of_the_first_block_begins_the_slot_again() {
         market.until("the slot", &daemons, has_begun).await
     };
     let first = until_begun().await;
+    // No transaction may be mined while Anvil replaces the blocks.
+    daemons[0].logged("keep-alive", TIMEOUT).await.unwrap();
     anvil.reorg(anvil.provider().get_block_number().await.unwrap() - before).await.unwrap();
     // Anvil has undone the change of its clock as well.
     anvil.set_time(market.deployment.slots.times(slot).answers_at).await.unwrap();
