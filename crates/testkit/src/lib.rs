@@ -15,6 +15,7 @@ pub mod events;
 pub mod faults;
 pub mod guide;
 pub mod http;
+pub mod idle;
 pub mod installed_unit;
 pub mod lab;
 mod leases;

@@ -7,4 +7,5 @@ mod install;
 mod keeper;
 mod kills;
 mod quorum;
+mod requests;
 mod support;

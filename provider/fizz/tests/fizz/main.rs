@@ -6,4 +6,5 @@ mod common;
 mod image;
 mod install;
 mod light;
+mod requests;
 mod secrecy;

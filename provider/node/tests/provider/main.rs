@@ -15,4 +15,5 @@ mod outages;
 mod pricing;
 mod public_rpc;
 mod record;
+mod requests;
 mod unit;

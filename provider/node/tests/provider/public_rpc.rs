@@ -34,7 +34,7 @@ async fn market() -> (Market, PublicRpc) {
 }
 
 /// Registers room for a hundred leases: the chain counts whole cores, and each of these takes a hundredth.
-async fn register_room(market: &Market) {
+pub(crate) async fn register_room(market: &Market) {
     let (book, id) = (&market.devnet.book, U256::from(market.me.0));
     let registry = IProviderRegistry::new(book.provider_registry, market.devnet.anvil.provider());
     let capacity = Resources { cpu: 1_000_000, memory: 1 << 20, storage: 1 << 24, ..Resources::default() };

@@ -8,6 +8,7 @@ mod install;
 mod keepers;
 mod kills;
 mod measurements;
+mod requests;
 mod rounds;
 mod slots;
 mod support;
