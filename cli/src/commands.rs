@@ -2,6 +2,7 @@
 
 mod admin;
 mod admin_challenges;
+mod admin_check;
 mod admin_deploy;
 mod admin_foundation;
 mod admin_governance;

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use iono_client::store::DirectoryStore;
-use iono_client::{Error, ErrorContext, ErrorKind, Result, files};
+use iono_client::{AddressBook, Error, ErrorContext, ErrorKind, Result, files};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -69,6 +69,11 @@ impl Home {
     /// Client certificates and manifests of leases.
     pub(crate) fn store(&self) -> DirectoryStore {
         DirectoryStore::new(&self.root)
+    }
+
+    /// An address book that `iono init` has found by an address or a URL.
+    pub(crate) fn address_book(&self, book: &AddressBook) -> PathBuf {
+        self.root.join(format!("markets/{}-{:#x}.json", book.chain_id, book.escrow))
     }
 
     /// The page that opens the portal in the browser.

@@ -11,7 +11,6 @@ mod operator_sets;
 mod operators;
 mod output;
 mod portal;
-mod temporary_folder;
 
 use std::process::ExitCode;
 

@@ -9,16 +9,17 @@ import {Parameters} from "./Parameters.sol";
 
 /// @title  AddressBook: writes the JSON file with the addresses of the contracts
 abstract contract AddressBook is Deployer, Parameters {
-    /// @param startBlock the block before the deployment
-    /// @param wasDeployed whether the market existed before: then the start block of the present file is kept
-    function _writeAddressBook(uint256 startBlock, bool wasDeployed) internal {
+    /// @param wasBegun whether an earlier run deployed something: then the start block of the present file is kept.
+    ///        Without one it is 0, for which programs look up the true one.
+    function _writeAddressBook(bool wasBegun) internal {
         string memory path = addressBook();
-        if (wasDeployed) startBlock = vm.exists(path) ? _earlierStart(path, startBlock) : 0;
+        uint256 startBlock = block.number + 1;
+        if (wasBegun) startBlock = vm.exists(path) ? _earlierStart(path, block.number) : 0;
         string memory book = "book";
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[35] memory names = [
+        string[36] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -53,7 +54,8 @@ abstract contract AddressBook is Deployer, Parameters {
             "EraManager",
             "Timelock",
             "NetworkGovernor",
-            "Guardian"
+            "Guardian",
+            "Faucet"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

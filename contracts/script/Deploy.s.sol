@@ -34,6 +34,7 @@ import {SPON} from "../src/token/SPON.sol";
 import {BlsVerifier} from "../src/verify/BlsVerifier.sol";
 import {AddressBook} from "./AddressBook.sol";
 import {DeployEras} from "./DeployEras.sol";
+import {DeployLaunch} from "./DeployLaunch.sol";
 import {DeploySlark} from "./DeploySlark.sol";
 
 /// @title  Deploy: deploys the whole market, and skips contracts that exist already
@@ -41,24 +42,24 @@ import {DeploySlark} from "./DeploySlark.sol";
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
-contract Deploy is DeploySlark, DeployEras, AddressBook {
+contract Deploy is DeploySlark, DeployLaunch, DeployEras, AddressBook {
     function run() external {
         vm.startBroadcast();
         _setUpDeployer();
-        bool wasDeployed = _addr("Escrow").code.length != 0;
-        if (!wasDeployed) checkDelays();
-        uint256 startBlock = block.number;
+        bool wasBegun = _addr("AccessManager").code.length != 0;
+        if (_addr("Escrow").code.length == 0) checkDelays();
         _deployAll();
         _setUpDevnet();
         if (_canSeize()) {
             _deploySlark(_addr("AccessManager"));
+            _launch();
             _deployRewards();
             _deployGovernance();
         }
         _transferRoles();
         vm.stopBroadcast();
         _printRoles();
-        _writeAddressBook(startBlock, wasDeployed);
+        _writeAddressBook(wasBegun);
     }
 
     /// @dev Contracts whose constructors call others are deployed after them. The rest only need addresses.

@@ -28,6 +28,11 @@ abstract contract Parameters is CommonBase {
             "UNBONDING must exceed VOTING_DELAY + VOTING_PERIOD + OBJECTION_PERIOD + TIMELOCK_DELAY, "
             "or a provider can withdraw its stake before a vote slashes it"
         );
+        require(
+            (responseEras() + 1) * eraLength() + challengeWindow() < unbonding(),
+            "UNBONDING must exceed (RESPONSE_ERAS + 1) * ERA_LENGTH + CHALLENGE_WINDOW, "
+            "or an operator can withdraw its stake before a wrong match is challenged"
+        );
         if (isDevnet()) return;
         require(judgeDelay() > unbonding(), "JUDGE_DELAY must exceed UNBONDING, so that stakers can leave before");
         require(

@@ -14,6 +14,24 @@ use super::slark::AdminSlark;
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admin {
     Deploy(Deploy),
+    /// What the market lacks, and who holds which role
+    ///
+    /// Exits with 3 if something cannot work.
+    #[command(after_help = "Examples:\n  iono admin check\n  iono admin check --json")]
+    Check,
+    Verify(Verify),
+    /// Create SPON, within the mint limit (minter)
+    #[command(after_help = "\
+Examples:
+  iono admin mint 5000 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8
+  iono gov propose --title Grant 'admin mint 5000 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8'")]
+    Mint {
+        /// Whole SPON
+        amount: String,
+        /// Who gets them
+        #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
+        to: Address,
+    },
     /// Payment tokens: enable, disable, price, list
     #[command(subcommand)]
     Token(Token),
@@ -247,25 +265,18 @@ fn change(text: &str) -> Result<Change, String> {
 
 /// Deploy all contracts to a chain and write its address book
 ///
-/// Runs the repository's Foundry script. Addresses depend on the deployer alone (CREATE3), and what is there
-/// already is left alone. The market's first parameters are taken from the environment: HOLDBACK (3 hours),
-/// CONFIRM_WINDOW (60 s), MAX_PAUSE (7 days), FAULT_DELAY (5 minutes), JUDGE_DELAY (14 days), ERA_LENGTH (1 day),
-/// UNBONDING (7 days), COMMISSION (2000 bp), PAYER_FEE and RECEIVER_FEE (200 bp), BID_BLOCKS (2), BRACKET (1500
-/// cents), MATCH_FEE (5 cents), MIN_DEPOSIT (500 cents), FOUNDATION_THRESHOLD (5000 bp), FOUNDATION_TERM (180
-/// days), RESPONSE_ERAS (2), CHALLENGE_WINDOW (1 day), OPERATOR_CAPACITY (100), MIN_OPERATOR_WEIGHT (10^21 wei),
-/// SLARK_CAPACITY (100), SLARK_LOCK (1 year), SLASH_BP (1000 bp), REPEAT_BP (200 bp), SLASH_LIMIT (2000 bp),
-/// SLARK_MIN_OPERATORS (5), SLARK_MIN_WEIGHT (500),
-/// EIGENLAYER with EIGENLAYER_STRATEGIES and EIGENLAYER_TOKENS (none), DRAND (false) with DRAND_KEY, DRAND_GENESIS
-/// and DRAND_PERIOD (quicknet's) and DRAND_DELAY (15 s), SUBNET_VOTING (3 days), SUBNET_GRACE (7 days),
-/// SUBNET_THRESHOLD (100 bp), SUBNET_QUORUM (3000 bp), EMISSION (8,640 SPON a day), VOTING_DELAY (1 day),
-/// VOTING_PERIOD (3 days), OBJECTION_PERIOD (1 day), TIMELOCK_DELAY (1 day), VOTING_GRACE (14 days), VOTING_QUORUM
-/// (200 bp), PROPOSAL_THRESHOLD (10^22 wei), GUARDIAN (ADMIN), ADMIN and FOUNDATION (the deployer).
+/// Checks the chain, shows the cost, and sends what is missing, so it can be run again at any point. Addresses depend on
+/// the deployer alone. docs/deploy.md has the plan's keys. Without a plan, parameters come from the environment, under
+/// the same names in capitals.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   iono admin deploy --rpc http://127.0.0.1:8545 --out target/devnet.json --dev
-  iono admin deploy --rpc https://rpc.example.org --key treasury --address-book book.json")]
+  iono admin deploy --rpc https://rpc.example.org --plan network.toml --out book.json --dry-run")]
 pub(crate) struct Deploy {
+    /// The network: roles, first balances, tokens, the sale of licenses, delays
+    #[arg(long, value_name = "FILE")]
+    pub(crate) plan: Option<PathBuf>,
     /// Where the address book is written; the global --address-book if left out
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
@@ -278,6 +289,26 @@ pub(crate) struct Deploy {
     /// Hex key file of the deployer, instead of one in the keystore
     #[arg(long, value_name = "FILE")]
     pub(crate) private_key_file: Option<PathBuf>,
+}
+
+/// Write the contracts' sources as standard JSON for Sourcify and Etherscan
+///
+/// Compares the code on the chain with that of the repository. `contracts.json` lists each contract with its address,
+/// compiler and the arguments of its constructor.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  iono admin verify --out sources\n  iono admin verify escrow --out sources"
+)]
+pub(crate) struct Verify {
+    /// Contracts as the address book names them; all if left out
+    #[arg(value_name = "NAME")]
+    pub(crate) names: Vec<String>,
+    /// The folder for the files
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: PathBuf,
+    /// The repository with contracts/ and node_modules/ [default: found upwards from here]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) repository: Option<PathBuf>,
 }
 
 /// Payment tokens that governance enabled.

@@ -8,11 +8,13 @@ use clap_complete::Shell;
 /// Write the configuration: which chain, which contracts
 ///
 /// Checks that the RPC answers and that the contracts of the address book are there. The chain itself is named by
-/// the global options --rpc (may be repeated: the first that answers is used) and --address-book.
+/// the global options --rpc (may be repeated: the first that answers is used) and --address-book. Here that may also be
+/// the address that deployed the market, or a URL; the book is then kept in IONO_HOME.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json
+  iono init --rpc https://rpc.example.org --address-book 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
   iono init --rpc https://rpc.example.org --rpc https://spare.example.org --address-book book.json --token DUSD")]
 pub(crate) struct Init {
     /// Payment token used when a command names none: symbol, number or address
@@ -21,6 +23,9 @@ pub(crate) struct Init {
     /// Escrow wallet used when a command names none
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
+    /// Keep the address book in this file, such as for a daemon
+    #[arg(long, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
 }
 
 /// Keys that sign: make, import, list, show
@@ -87,10 +92,10 @@ pub(crate) struct ImportSource {
     pub(crate) keystore_file: Option<PathBuf>,
 }
 
-/// Get test money on a devnet
+/// Get test money on a devnet or a testnet
 ///
-/// Mints the devnet's test token to your key. SPON cannot be minted by anybody: on an Anvil devnet the deployer's
-/// is sent. There an account that cannot pay for gas is given one ether as well.
+/// A testnet's faucet gives its dollar and SPON up to a limit for each day. A devnet mints its dollar and sends the
+/// deployer's SPON; there an account that cannot pay for gas is given one ether as well.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

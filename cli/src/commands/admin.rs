@@ -16,8 +16,8 @@ use serde::Serialize;
 
 use super::sent::send_only;
 use super::{
-    admin_challenges, admin_foundation, admin_governance, admin_judge, admin_limits, admin_rewards,
-    admin_slark, admin_terms, cash_out,
+    admin_challenges, admin_check, admin_foundation, admin_governance, admin_judge, admin_limits,
+    admin_rewards, admin_slark, admin_terms, cash_out,
 };
 use crate::args::admin::{Admin, Policy, Provider, Terms, Token as Args, Weights as WeightArgs};
 use crate::context::Context;
@@ -26,6 +26,9 @@ use crate::output::{Report, table};
 pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
     match args {
         Admin::Deploy(deploy) => super::admin_deploy::run(context, &deploy).await,
+        Admin::Check => admin_check::check(context).await,
+        Admin::Verify(args) => admin_check::verify(context, &args).await,
+        Admin::Mint { amount, to } => admin_limits::mint(context, &amount, to).await,
         Admin::Token(args) => token(context, &args).await,
         Admin::AutoApproval { state } => auto_approval(context, state.as_deref()).await,
         Admin::Policy(Policy::List) => policies(context).await,

@@ -1,14 +1,14 @@
-//! `iono admin judge limit`, `mint-limit` and `min-version`: limits whose tightening or raising has a delay.
+//! `iono admin judge limit`, `mint-limit` and `min-version`: limits whose tightening or raising has a delay. Also `mint`.
 
-use alloy::primitives::U256;
-use iono_bindings::{IArbiter, IERC20, IMintLimit, IRewardRules};
-use iono_client::Result;
+use alloy::primitives::{Address, U256};
+use iono_bindings::{IArbiter, IERC20, IMintLimit, IMintable, IRewardRules};
 use iono_client::chain::{CallContext, Chain};
 use iono_client::eras::{Eras, deployed, hundredths};
 use iono_client::spon::Spon;
 use iono_client::time::format_span;
 use iono_client::token::Tokens;
 use iono_client::tx::Step;
+use iono_client::{Error, ErrorKind, Result};
 use serde::Serialize;
 
 use super::sent::send_only;
@@ -76,6 +76,24 @@ pub(super) async fn mint_limit(context: &Context, next: Option<&str>) -> Result<
     let when = if tokens > read.tokens { "after 30 days" } else { "from now on" };
     let text = format!("{when}, {}", show(&tokens.into()));
     send_only(context, set_mint_limit(&chain, tokens), LimitSet { next: Spon::from(tokens) }, text).await
+}
+
+#[derive(Serialize)]
+struct Minted {
+    to: Address,
+    amount: Spon,
+}
+
+pub(super) async fn mint(context: &Context, amount: &str, to: Address) -> Result<Report> {
+    let chain = context.chain().await?;
+    let amount = Tokens::load(&chain).await?.by_id(0)?.parse(amount)?;
+    if amount.is_zero() {
+        return Err(Error::new(ErrorKind::Usage, "the amount is above zero"));
+    }
+    let spon = Spon::from(amount);
+    let step =
+        Step::new("mint", format!("mint {spon} SPON"), chain.book.spon, &IMintable::mintCall { to, amount });
+    send_only(context, step, Minted { to, amount: spon }, format!("{to} got {spon} new SPON")).await
 }
 
 /// The step that sets the first mint limit; `None` if there is one, or the market cannot have one.

@@ -1,4 +1,4 @@
-//! `iono faucet`: test money on a devnet.
+//! `iono faucet`: test money on a devnet or a testnet.
 
 use iono_client::tx::PlannedStep;
 use iono_client::{Error, Result};

@@ -62,7 +62,7 @@ async fn plan(context: &Context, command: &str) -> Result<Vec<PlannedStep>> {
         )
     })?;
     let ended = match parsed.program {
-        Program::Command(Command::Admin(Admin::Deploy(_) | Admin::HandOver { .. })) => {
+        Program::Command(Command::Admin(Admin::Deploy(_) | Admin::Verify(_) | Admin::HandOver { .. })) => {
             return Err(not_by_vote());
         }
         Program::Command(Command::Admin(args)) => admin::run(context, args).await,

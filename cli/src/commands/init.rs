@@ -18,6 +18,7 @@ use crate::output::{Report, format_pairs};
 #[derive(Serialize)]
 struct Configured<'a> {
     config: &'a Path,
+    address_book: &'a Path,
     chain_id: u64,
     rpc: &'a Url,
     tokens: &'a [&'a str],
@@ -29,16 +30,24 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
         return Err(Error::new(ErrorKind::Usage, "--rpc and --address-book are needed")
             .hint("iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json"));
     };
-    let book = std::path::absolute(book).or_fail(ErrorKind::Setup, "cannot find the address book")?;
-    let chain = Chain::connect(rpc, load_book(&book)?).await?;
+    let found = iono_launch::find_book(rpc, &book.to_string_lossy()).await?;
+    let file = args.out.clone().or_else(|| found.as_ref().map(|found| context.home.address_book(found)));
+    let mut chain = Chain::connect(rpc, found.map_or_else(|| load_book(book), Ok)?).await?;
     contracts_exist(&chain).await?;
+    let book = std::path::absolute(file.as_deref().unwrap_or(book));
+    let book = book.or_fail(ErrorKind::Setup, "cannot find the address book")?;
+    if file.is_some() {
+        iono_slots::correct_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
+        iono_launch::write_book(&book, &chain.book)?;
+        context.output.note(&format!("wrote {}", book.display()));
+    }
     let tokens = Tokens::load(&chain).await?;
     if let Some(token) = &args.token {
         tokens.find(token)?;
     }
     let config = Config {
         rpc: rpc.to_vec(),
-        address_book: Some(book),
+        address_book: Some(book.clone()),
         keystore: context.config.keystore.clone(),
         wallet: args.wallet.or(context.config.wallet),
         token: args.token.clone().or_else(|| context.config.token.clone()),
@@ -51,8 +60,13 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     }
     let symbols: Vec<&str> =
         tokens.0.iter().filter(|token| token.enabled).map(|token| token.symbol.as_str()).collect();
-    let result =
-        Configured { config: &path, chain_id: chain.book.chain_id, rpc: &chain.url, tokens: &symbols };
+    let result = Configured {
+        config: &path,
+        address_book: &book,
+        chain_id: chain.book.chain_id,
+        rpc: &chain.url,
+        tokens: &symbols,
+    };
     let text = format_pairs(&[
         ("chain", chain.book.chain_id.to_string()),
         ("rpc", chain.url.to_string()),

@@ -1,42 +1,207 @@
-//! `iono admin deploy` on an empty chain.
+//! `iono admin deploy` on an empty chain, and the commands around it.
 
-use std::process::Command;
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
 
+use alloy::primitives::{Address, U256, address};
 use alloy::providers::Provider as _;
-use iono_bindings::AddressBook;
-use iono_testkit::Anvil;
+use alloy::providers::ext::AnvilApi as _;
+use iono_bindings::{AddressBook, IERC20};
+use iono_testkit::{Anvil, Devnet, forge_environment};
+use rand::{Rng as _, SeedableRng as _};
+use serde_json::{Value, json};
 
-use crate::person::{Person, repository, run};
+use crate::person::{Person, Run, market, repository, run};
+
+const SPON: u128 = 10_u128.pow(18);
+const CREATE2_FACTORY: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
+
+/// The command of account 0, which writes `book.json`.
+async fn deploy(anvil: &Anvil, deployer: &Person, more: &[&str]) -> Command {
+    let key = deployer.write("deployer.key", &alloy::hex::encode(anvil.key(0).to_bytes()));
+    let mut command = deployer.command(&["admin", "deploy", "--rpc", &anvil.url()]);
+    command.args(more).arg("--private-key-file").arg(key).arg("--out").arg(deployer.path("book.json"));
+    command.envs(forge_environment(deployer.home.path()).await.unwrap());
+    command
+}
+
+fn succeeds(mut command: Command) -> Run {
+    let run = run(command.output().unwrap());
+    assert_eq!(run.code, 0, "{}", run.stderr);
+    run
+}
+
+/// Kills the command when it has begun to send so many transactions.
+fn interrupt(mut command: Command, transactions: usize) {
+    let mut child = command.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let (mut seen, start) = (Vec::new(), format!("{transactions} of "));
+    assert!(
+        lines.by_ref().inspect(|line| seen.push(line.clone())).any(|line| line.starts_with(&start)),
+        "{seen:#?}"
+    );
+    child.kill().unwrap();
+    child.wait().unwrap();
+}
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_market_is_deployed_once() {
+async fn a_devnet_is_deployed_once() {
     let (anvil, admin) = (Anvil::start().await.unwrap(), Person::unconfigured());
-    let key = admin.write("deployer.key", &alloy::hex::encode(anvil.key(0).to_bytes()));
-    let out = admin.path("book.json");
-    // With the output of tools/contracts and its index forge compiles nothing.
-    assert!(Command::new(repository("tools/contracts")).status().unwrap().success());
-    let index = "solidity-files-cache.json";
-    std::fs::copy(repository(&format!("cache/script/{index}")), admin.path(index)).unwrap();
-    let deploy = || {
-        let mut command = admin.command(&["admin", "deploy", "--dev", "--rpc", &anvil.url()]);
-        command.arg("--private-key-file").arg(&key).arg("--out").arg(&out);
-        command.env("FOUNDRY_OUT", "out").env("FOUNDRY_CACHE_PATH", admin.home.path());
-        command.env("FOUNDRY_BROADCAST", admin.path("broadcast")).env("FOUNDRY_OFFLINE", "true");
-        let run = run(command.output().unwrap());
-        assert_eq!(run.code, 0, "{}", run.stderr);
+    let deploy = async || {
+        let run = succeeds(deploy(&anvil, &admin, &["--dev"]).await);
         let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
         assert!(run.stderr.contains(&minters), "{}", run.stderr);
-        AddressBook::load(&out).unwrap()
+        AddressBook::load(admin.path("book.json")).unwrap()
     };
 
-    let (book, chain) = (deploy(), anvil.provider());
+    let (book, chain) = (deploy().await, anvil.provider());
     assert_eq!(book.chain_id, chain.get_chain_id().await.unwrap());
     assert_eq!(book.tokens.len(), 2, "SPON and the test dollar");
-    for (name, address) in book.contracts() {
-        assert!(!chain.get_code_at(address).await.unwrap().is_empty(), "{name} has no code");
-    }
-
     let blocks = chain.get_block_number().await.unwrap();
-    assert_eq!(deploy(), book);
+    assert_eq!(deploy().await, book);
     assert_eq!(chain.get_block_number().await.unwrap(), blocks, "the second run sent a transaction");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
+    let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
+    let [first, admin, guardian, holder] = [0, 1, 2, 3].map(|index| anvil.key(index).address());
+    let plan = format!(
+        "roles = {{ admin = '{admin}', guardian = '{guardian}' }}\nbalances = {{ {holder} = 700, deployer = '0.5' }}\n\
+         faucet = {{ spon = 10, dollars = 5, accounts_per_day = 3, days = 10 }}\n\
+         licenses = [{{ tier = 2, count = 50, price = 1, token = 'spon' }}]"
+    );
+    let plan = deployer.write("plan.toml", &plan).display().to_string();
+    anvil.provider().anvil_set_block_timestamp_interval(12).await.unwrap();
+    anvil.mine(150).await.unwrap();
+    // The launch has more than 65 transactions.
+    let seed = if std::env::var_os("REPLAY_ALL").is_some() { rand::random() } else { 1 };
+    let mut random = rand::rngs::StdRng::seed_from_u64(seed);
+    for _ in 0..5 {
+        interrupt(deploy(&anvil, &deployer, &["--plan", &plan]).await, random.random_range(3..=13));
+    }
+    succeeds(deploy(&anvil, &deployer, &["--plan", &plan]).await);
+
+    let (book, chain) = (AddressBook::load(deployer.path("book.json")).unwrap(), anvil.provider());
+    assert_eq!(book.escrow, market().await.book.escrow, "as in any deployment of this key");
+    for (block, has_code) in [(book.start_block - 1, false), (book.start_block, true)] {
+        let code = chain.get_code_at(book.access_manager).number(block).await.unwrap();
+        assert_eq!(!code.is_empty(), has_code, "seed {seed}");
+    }
+    let spon = IERC20::new(book.spon, chain);
+    for (owner, wei) in [(holder, 700 * SPON), (first, SPON / 2), (book.faucet.unwrap(), 300 * SPON)] {
+        assert_eq!(spon.balanceOf(owner).call().await.unwrap(), U256::from(wei), "seed {seed}");
+    }
+    assert_eq!(spon.totalSupply().call().await.unwrap(), U256::from(1_000 * SPON + SPON / 2), "seed {seed}");
+
+    let user = Person::unconfigured();
+    let joined = user.json(&["init", "--rpc", &anvil.url(), "--address-book", &first.to_string()]);
+    assert_eq!(AddressBook::load(joined["address_book"].as_str().unwrap()).unwrap(), book);
+    let checked = user.json(&["admin", "check"]);
+    let holders = |role: &Value| {
+        let name = |one: &Value| one["name"].as_str().map_or_else(|| one["address"].clone(), Value::from);
+        let mut names: Vec<Value> = role["holders"].as_array().unwrap().iter().map(name).collect();
+        names.sort_by_key(Value::to_string);
+        names
+    };
+    let roles: Vec<_> = checked["roles"].as_array().unwrap().iter().map(holders).collect();
+    let expected = json!([
+        [admin],
+        [admin, "arbiter"],
+        [admin, "eraManager"],
+        [admin, "eraManager"],
+        [admin, "guardian"],
+        [guardian],
+        ["deployer"]
+    ]);
+    assert_eq!(json!(roles), expected, "seed {seed}");
+
+    user.json(&["wallet", "new"]);
+    assert_eq!(user.json(&["faucet", "--amount", "4"])["token"], "TESTUSD");
+    let message = user.fails(6, &["faucet", "--amount", "2"]);
+    assert!(message.contains("5 TESTUSD a day, and has 1 TESTUSD left"), "{message}");
+    user.json(&["faucet", "--amount", "10", "--token", "SPON"]);
+    user.fails(5, &["admin", "mint", "1", "--to", &holder.to_string()]);
+    assert_verifiable(&anvil, &deployer).await;
+}
+
+/// The compiler makes the deployed code from the standard JSON.
+async fn assert_verifiable(anvil: &Anvil, deployer: &Person) {
+    let mut verify = deployer.command(&["admin", "verify", "faucet", "--json", "--rpc", &anvil.url()]);
+    verify.arg("--address-book").arg(deployer.path("book.json")).arg("--out").arg(deployer.path("sources"));
+    verify.envs(forge_environment(deployer.home.path()).await.unwrap());
+    let source = serde_json::from_str::<Value>(&succeeds(verify).stdout).unwrap()[0].take();
+    // Not `tools/solc`, which adds to the input.
+    let mut solc = Command::new("node");
+    let script = "fs.writeFileSync(1, require('solc').compile(fs.readFileSync(0, 'utf8')))";
+    solc.args(["--eval", script]).current_dir(repository(""));
+    solc.stdin(std::fs::File::open(source["input"].as_str().unwrap()).unwrap());
+    let compiled: Value = serde_json::from_str(&succeeds(solc).stdout).unwrap();
+    let (path, name) = source["contract"].as_str().unwrap().split_once(':').unwrap();
+    let code = compiled["contracts"][path][name]["evm"]["bytecode"]["object"].as_str().unwrap();
+    let creation = alloy::hex::decode(code.to_owned() + &source["arguments"].as_str().unwrap()[2..]).unwrap();
+    let request = alloy::network::TransactionBuilder::with_deploy_code(
+        alloy::rpc::types::TransactionRequest::default(),
+        creation,
+    );
+    let deployed = anvil.provider().get_code_at(source["address"].as_str().unwrap().parse().unwrap()).await;
+    assert_eq!(anvil.provider().call(request).await.unwrap(), deployed.unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_sent_on_a_chain_or_with_a_balance_that_is_not_enough() {
+    let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
+    let fails = async |code, more: &[&str], why: &str| {
+        let run = run(deploy(&anvil, &deployer, more).await.output().unwrap());
+        assert!(run.code == code && run.stderr.contains(why), "{}: {}", run.code, run.stderr);
+    };
+    anvil.fund(anvil.key(0).address(), SPON / 100).await.unwrap();
+    fails(6, &[], "has 0.010000000000000000 ether, and needs about").await;
+    fails(2, &["--plan", repository("deploy/network.toml").to_str().unwrap()], "but the RPC serves chain")
+        .await;
+    anvil.provider().anvil_set_code(CREATE2_FACTORY, Default::default()).await.unwrap();
+    fails(5, &[], "it has no CREATE2 factory").await;
+    assert_eq!(anvil.provider().get_transaction_count(anvil.key(0).address()).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_check_names_what_a_market_lacks_and_a_minter_mints() {
+    let devnet = market().await;
+    let (admin, to) = (Person::admin(&devnet), Address::repeat_byte(7));
+    admin.json(&["admin", "guardian", "pause"]);
+    let run = admin.run(&["admin", "check"]);
+    assert!(run.code == 3 && run.stderr.contains("entry, licenses"), "{}\n{}", run.stdout, run.stderr);
+    assert!(run.stdout.contains("`iono admin slark sale`"), "{}", run.stdout);
+
+    admin.json(&["admin", "mint", "2.5", "--to", &to.to_string()]);
+    let balance = IERC20::new(devnet.book.spon, devnet.anvil.provider()).balanceOf(to).call().await;
+    assert_eq!(balance.unwrap(), U256::from(5 * SPON / 2));
+    let message = admin.fails(5, &["admin", "mint", "1000000000", "--to", &to.to_string()]);
+    assert!(message.contains("no more than 1000000000 SPON"), "{message}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_book_comes_from_a_url_and_its_start_block_0_is_corrected() {
+    let devnet: Devnet = market().await;
+    let mut book = json!(AddressBook { start_block: 0, ..devnet.book.clone() });
+    book["laterKey"] = json!(1);
+    let (listener, text) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), book.to_string());
+    let (url, user, rpc) =
+        (format!("http://{}", listener.local_addr().unwrap()), Person::unconfigured(), devnet.anvil.url());
+    let file = user.write("old.json", &text).display().to_string();
+    tokio::spawn(
+        axum::serve(listener, axum::Router::new().route("/book", axum::routing::get(text))).into_future(),
+    );
+
+    let out = user.path("for-a-daemon.json").display().to_string();
+    user.json(&["init", "--rpc", &rpc, "--address-book", &format!("{url}/book"), "--out", &out]);
+    // Block 1 has the factory of addresses.
+    assert_eq!(AddressBook::load(&out).unwrap(), AddressBook { start_block: 2, ..devnet.book.clone() });
+    assert!(user.fails(3, &["init", "--address-book", &format!("{url}/other")]).contains("404"));
+    let stranger = Address::repeat_byte(7).to_string();
+    assert!(user.fails(7, &["init", "--address-book", &stranger]).contains("has deployed no market"));
+
+    user.json(&["admin", "token", "list", "--address-book", &file]);
+    book["startBlock"] = json!(2);
+    assert_eq!(serde_json::from_slice::<Value>(&std::fs::read(file).unwrap()).unwrap(), book);
 }

@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::{SolCall as _, SolValue as _};
-use iono_bindings::{IDevDollar, INetworkGovernor, IProviderRegistry, ProviderRecord};
+use iono_bindings::{IERC20, INetworkGovernor, IProviderRegistry, ProviderRecord};
 use iono_testkit::{Devnet, ProviderSetup};
 use serde_json::json;
 
@@ -27,14 +27,14 @@ fn propose<'a>(title: &'a str, commands: &[&'a str]) -> Vec<&'a str> {
     [&["gov", "propose", "--title", title], commands].concat()
 }
 
-/// Proposes to mint, which `iono` would refuse.
-async fn propose_to_mint(devnet: &Devnet, description: &str) {
+/// Proposes a call for which `iono` has no command.
+async fn propose_a_transfer(devnet: &Devnet, description: &str) {
     let ann = devnet.anvil.key(7);
-    let mint = IDevDollar::mintCall { to: ann.address(), amount: U256::from(7) };
+    let transfer = IERC20::transferCall { to: ann.address(), amount: U256::from(7) };
     let call = INetworkGovernor::proposeWithParamsCall {
         targets: vec![devnet.book.spon],
         values: vec![U256::ZERO],
-        calldatas: vec![mint.abi_encode().into()],
+        calldatas: vec![transfer.abi_encode().into()],
         description: description.to_owned(),
         params: vec![U256::ONE].abi_encode().into(),
     };
@@ -110,6 +110,7 @@ async fn voters_read_what_would_be_executed() {
         ("admin rules set bonus-bp=2000 compute=1,2,3", "compute 20,40,60 → 1,2,3"),
         ("admin emission set STASpace --from-era 9000", "46080 SPON an era from era 9000"),
         ("admin provider attest 1 --storage NVMe --compliance soc2", "storage nvme, compliance soc2"),
+        ("admin mint 2.5 --to 0x0707070707070707070707070707070707070707", "mint 2.5 SPON for 0x0707"),
         ("admin provider punish 2 12.5% --evidence 'read the logs'", "slash 12.5% of provider 2"),
         ("admin provider tier 1 2", "provider 1 into trust tier 2"),
         ("admin tier-stake 1 900", "900 SPON of stake in trust tier 1"),
@@ -151,7 +152,7 @@ async fn voters_read_what_would_be_executed() {
     }
     ann.fails(7, &["gov", "vote", "0", "yes"]);
 
-    propose_to_mint(&devnet, "Ann's fees\nchange  lower fees\x1b[8m").await;
+    propose_a_transfer(&devnet, "Ann's fees\nchange  lower fees\x1b[8m").await;
     let text = ann.run(&["gov", "list"]).stdout;
     assert!(
         text.contains(r"Ann's fees\nchange  lower fees\u{1b}[8m") && text.contains("UNKNOWN call"),
@@ -164,7 +165,7 @@ async fn proposals_from_before_the_hand_over_do_not_take_over() {
     let devnet = quick_market().await;
     let (admin, (ann, bob)) = (Person::admin(&devnet), voters(&devnet).await);
     for title in ["First", "Second"] {
-        propose_to_mint(&devnet, title).await;
+        propose_a_transfer(&devnet, title).await;
     }
     // An hour before the end of the vote.
     devnet.anvil.advance(4 * DAY - 3_600).await.unwrap();
@@ -178,7 +179,7 @@ async fn proposals_from_before_the_hand_over_do_not_take_over() {
     devnet.anvil.advance(16 * DAY).await.unwrap();
     assert_eq!(ann.json(&["gov", "list"])[1]["state"], "expired");
 
-    propose_to_mint(&devnet, "Third").await;
+    propose_a_transfer(&devnet, "Third").await;
     assert!(bob.fails(5, &["gov", "cancel", "3"]).contains("cannot cancel"));
     assert_eq!(admin.json(&["gov", "cancel", "3"])["state"], "cancelled");
     admin.json(&["admin", "hand-over"]);

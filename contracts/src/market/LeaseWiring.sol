@@ -20,12 +20,6 @@ import {CloseReason} from "../lib/Types.sol";
 /// @title  LeaseWiring: contracts that LeaseBook calls, and the notifications when a lease ends
 /// @notice These notifications are guarded: a lease ends even when registry or staking fail.
 abstract contract LeaseWiring is ILeaseBook {
-    uint256 private constant SLASH_GAS = 400_000;
-    uint256 private constant ARBITER_GAS = 800_000;
-    uint256 private constant REGISTRY_GAS = 100_000;
-    uint256 private constant SHARE_GAS = 50_000;
-    uint256 private constant ORDER_GAS = 100_000;
-
     address internal immutable ORDER_BOOK;
     IEscrow internal immutable ESCROW;
     IPaymentTokens internal immutable PAYMENT_TOKENS;
@@ -90,7 +84,7 @@ abstract contract LeaseWiring is ILeaseBook {
     /// @dev An unknown light node has no share, and its gateway earns the whole net amount.
     function _fizzShare(uint256 provider, uint256 fizz) internal view returns (address payee, uint256 share) {
         (bool ok, uint256 a, uint256 b) =
-            Guarded.tryView2(FIZZ_SHARES, SHARE_GAS, abi.encodeCall(IFizzShares.shareOf, (provider, fizz)));
+            Guarded.tryView2(FIZZ_SHARES, Guarded.GAS, abi.encodeCall(IFizzShares.shareOf, (provider, fizz)));
         // Escrow would treat an address below 2^32 as a provider's id.
         // forge-lint: disable-next-line(unsafe-typecast)
         if (ok && a > type(uint32).max && a <= type(uint160).max && b <= BP) return (address(uint160(a)), b);
@@ -102,16 +96,16 @@ abstract contract LeaseWiring is ILeaseBook {
 
     function _releaseCapacity(Lease0 w0, Lease1 w1) internal {
         bytes memory call = abi.encodeCall(IProviderRegistry.give, (w0.provider(), w0.size(w1), w0.gpus()));
-        Guarded.tryCall(address(REGISTRY), REGISTRY_GAS, call);
+        Guarded.tryCall(address(REGISTRY), Guarded.GAS, call);
     }
 
     function _bar(uint256 provider, uint256 lease) internal {
-        Guarded.tryCall(address(REGISTRY), REGISTRY_GAS, abi.encodeCall(IProviderRegistry.bar, (provider, lease)));
+        Guarded.tryCall(address(REGISTRY), Guarded.GAS, abi.encodeCall(IProviderRegistry.bar, (provider, lease)));
     }
 
     /// @dev Tells OrderBook that a lease ended before it was confirmed, which restores the quorum's limit.
     function _reportNeverRan(uint256 lease, uint256 matchedAt) internal {
-        Guarded.tryCall(ORDER_BOOK, ORDER_GAS, abi.encodeCall(IOrderBook.neverRan, (lease, matchedAt)));
+        Guarded.tryCall(ORDER_BOOK, Guarded.GAS, abi.encodeCall(IOrderBook.neverRan, (lease, matchedAt)));
     }
 
     /// @dev Slashes the penalty that was valid when the lease began. It is set in cents and taken in SPON, within
@@ -121,8 +115,8 @@ abstract contract LeaseWiring is ILeaseBook {
         if (penalty == 0) return;
         uint256 first = Math.min(penalty, FIRST_PENALTY);
         bytes memory call = abi.encodeCall(IArbiter.limitPenalty, (provider, first, penalty - first));
-        (bool ok, uint256 allowed) = Guarded.tryCallFor(ARBITER, first == penalty ? SLASH_GAS : ARBITER_GAS, call);
+        (bool ok, uint256 allowed) = Guarded.tryCallFor(ARBITER, Guarded.GAS, call);
         call = abi.encodeCall(IStakingManager.slash, (provider, ok ? allowed : first, bytes32(uint256(reason))));
-        Guarded.tryCall(STAKING, SLASH_GAS, call);
+        Guarded.tryCall(STAKING, Guarded.GAS, call);
     }
 }

@@ -22,7 +22,6 @@ abstract contract SlashLimit is IArbiter, AccessManaged {
     uint256 private constant PARTS_PER_BP = RateLimit.WHOLE / BP;
     /// A provider is barred when less than a quarter of the limit is left.
     uint256 private constant BAR_DIVISOR = 4;
-    uint256 private constant BAR_GAS = 100_000;
 
     IStakingManager internal immutable STAKING;
     address internal immutable REGISTRY;
@@ -72,7 +71,7 @@ abstract contract SlashLimit is IArbiter, AccessManaged {
         if (_left(usages[provider]) * BAR_DIVISOR >= _limit.present()) return (tokens, stake);
         uint256 until = block.timestamp + RateLimit.longestAge(window);
         if (IProviderRegistry(REGISTRY).barredUntil(provider) >= until) return (tokens, stake);
-        Guarded.tryCall(REGISTRY, BAR_GAS, abi.encodeCall(IProviderRegistry.barUntil, (provider, until)));
+        Guarded.tryCall(REGISTRY, Guarded.INNER_GAS, abi.encodeCall(IProviderRegistry.barUntil, (provider, until)));
     }
 
     function _left(Usage usage) private view returns (uint256) {

@@ -31,7 +31,6 @@ contract EraManager is EraBudgets {
 
     uint256 private constant WORST_TRUST_TIER = 7;
     uint256 private constant BEST_LICENSE_TIER = 6;
-    uint256 private constant TIER_GAS = 500_000;
     /// Indices of `EraRules.streaks`.
     uint256 private constant PROVIDER_PROMOTION = 0;
     uint256 private constant PROVIDER_DEMOTION = 1;
@@ -159,7 +158,7 @@ contract EraManager is EraBudgets {
         private
         returns (uint256)
     {
-        if (Guarded.tryCall(registry, TIER_GAS, call)) {
+        if (Guarded.tryCall(registry, Guarded.GAS, call)) {
             (p.tier, p.above, p.below) = (tier.toUint8(), 0, 0);
         }
         return p.tier;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {LibBitmap} from "solady/utils/LibBitmap.sol";
 
 import {IArbiter} from "../interfaces/IArbiter.sol";
@@ -28,7 +27,7 @@ abstract contract Standings is IChallengeManager {
     struct Batch {
         uint256 slot;
         uint256 gasBefore; // left when the call began
-        uint256[] down; // providers whose leases are not billed
+        uint256[] down; // providers whose leases are not billed, until that is recorded
         uint256 count; // of them
     }
 
@@ -44,12 +43,10 @@ abstract contract Standings is IChallengeManager {
     /// Limits the work of `standingOf`.
     uint256 private constant MAX_SILENT = 24;
 
-    /// Leaves room below a transaction's 16.7 million (EIP-7825) for calldata, one more result and the sender's margin.
+    /// Leaves room below a transaction's 16.7 million (EIP-7825) for calldata, one more result and its downtime.
     uint256 private constant BATCH_GAS = 10_000_000;
-    /// For each provider in `recordDowntime`.
-    uint256 private constant DOWNTIME_GAS = 24_000;
-    uint256 private constant REGISTRY_GAS = 150_000;
-    uint256 private constant SLASH_GAS = 700_000;
+    /// Providers in one call of `recordDowntime`. So its gas is measured, whatever storage costs.
+    uint256 private constant DOWNTIME_CHUNK = 16;
     bytes32 private constant SLASH_REASON = "failed challenges";
 
     address internal immutable ARBITER;
@@ -90,7 +87,7 @@ abstract contract Standings is IChallengeManager {
     function _apply(Batch memory batch, bytes calldata results, uint256 from) internal returns (uint256) {
         uint256 start = IArbiter(ARBITER).judgeFrom(address(this));
         if (start == 0 || block.timestamp < start) return results.length;
-        batch.down = new uint256[](Math.min(results.length / SlotResults.RESULT_BYTES, BATCH_GAS / DOWNTIME_GAS + 1));
+        batch.down = new uint256[](DOWNTIME_CHUNK);
         uint256 group = type(uint256).max;
         uint256 standings; // of the group
         while (from < results.length) {
@@ -109,7 +106,8 @@ abstract contract Standings is IChallengeManager {
                 standings ^= changes << _shiftOf(r.provider());
                 _standings[group] = standings;
             }
-            if (batch.gasBefore - gasleft() + batch.count * DOWNTIME_GAS > BATCH_GAS) break;
+            if (batch.count == DOWNTIME_CHUNK) _recordDowntime(batch);
+            if (batch.gasBefore - gasleft() > BATCH_GAS) break;
         }
         _recordDowntime(batch);
         return from;
@@ -132,6 +130,7 @@ abstract contract Standings is IChallengeManager {
     function _recordDowntime(Batch memory batch) private {
         (uint256[] memory down, uint256 count) = (batch.down, batch.count);
         if (count == 0) return;
+        batch.count = 0;
         assembly ("memory-safe") {
             mstore(down, count)
         }
@@ -188,7 +187,7 @@ abstract contract Standings is IChallengeManager {
         uint256 tokens = IStakingManager(STAKING).slashableOf(provider) * SLASH_BP / BP;
         bytes memory call = abi.encodeCall(IStakingManager.seize, (provider, tokens, SLASH_REASON, true));
         uint256 before = IStakingManager(STAKING).seizedOf(provider);
-        _tryExecute(STAKING, SLASH_GAS, call);
+        _tryExecute(STAKING, call);
         // The slash limit may allow less.
         tokens = IStakingManager(STAKING).seizedOf(provider) - before;
         if (tokens != 0) emit ProviderPunished(provider, slot, FAILURES, tokens);
@@ -203,15 +202,15 @@ abstract contract Standings is IChallengeManager {
     }
 
     function _setSuspended(uint256 provider, bool on) private returns (bool) {
-        return _tryExecute(REGISTRY, REGISTRY_GAS, abi.encodeCall(IProviderRegistry.setSuspended, (provider, on)));
+        return _tryExecute(REGISTRY, abi.encodeCall(IProviderRegistry.setSuspended, (provider, on)));
     }
 
     function _setVerified(uint256 provider, uint256 marks) private returns (bool) {
-        return _tryExecute(REGISTRY, REGISTRY_GAS, abi.encodeCall(IProviderRegistry.setVerified, (provider, marks)));
+        return _tryExecute(REGISTRY, abi.encodeCall(IProviderRegistry.setVerified, (provider, marks)));
     }
 
-    function _tryExecute(address target, uint256 gasLimit, bytes memory call) private returns (bool) {
-        return Guarded.tryCall(ARBITER, gasLimit, abi.encodeCall(IArbiter.execute, (target, call)));
+    function _tryExecute(address target, bytes memory call) private returns (bool) {
+        return Guarded.tryCall(ARBITER, Guarded.GAS, abi.encodeCall(IArbiter.execute, (target, call)));
     }
 
     function _shiftOf(uint256 provider) private pure returns (uint256) {

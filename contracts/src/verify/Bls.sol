@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Guarded} from "../lib/Guarded.sol";
+
 import {IBlsVerifier} from "../interfaces/IBlsVerifier.sol";
 import {HashToG1} from "./HashToG1.sol";
 
@@ -22,8 +24,8 @@ library Bls {
 
     /// Two pairs of a point in G1 and one in G2.
     uint256 private constant INPUT_LENGTH = 2 * (G1_LENGTH + G2_LENGTH);
-    /// EIP-2537: 37,700 + 32,600 for each of two pairs.
-    uint256 private constant PAIRING_GAS = 102_900;
+    /// Nearly seven times its price in EIP-2537.
+    uint256 private constant PAIRING_GAS = Guarded.INNER_GAS;
 
     /// The generator of G2 with y negated (y → p − y), in EIP-2537's encoding: x.c0, x.c1, y.c0, y.c1.
     bytes private constant NEGATED_G2 = hex"00000000000000000000000000000000024aa2b2f08f0a91260805272dc51051c6e47ad4fa403b02b4510b647ae3d1770bac0326a805bbefd48056c8c121bdb8"
@@ -54,16 +56,17 @@ library Bls {
         returns (bool holds)
     {
         bytes memory negated = NEGATED_G2;
-        // A call gets at most 63/64 of the remaining gas. With less a valid signature would look invalid.
-        if (gasleft() < PAIRING_GAS + PAIRING_GAS / 63 + 3000) revert Bls_OutOfGas();
+        (uint256 limit, uint256 had) = (PAIRING_GAS, gasleft());
+        bool ran;
         assembly ("memory-safe") {
             mcopy(add(input, 0xa0), add(key, 0x20), 256)
             mcopy(add(input, 0x1a0), add(signature, 0x20), 128)
             mcopy(add(input, 0x220), add(negated, 0x20), 256)
             mstore(0x00, 0)
-            holds := staticcall(PAIRING_GAS, 0x0f, add(input, 0x20), 768, 0x00, 0x20)
-            holds := and(holds, and(eq(returndatasize(), 0x20), eq(mload(0x00), 1)))
+            ran := staticcall(limit, 0x0f, add(input, 0x20), 768, 0x00, 0x20)
+            holds := and(ran, and(eq(returndatasize(), 0x20), eq(mload(0x00), 1)))
         }
+        if (!ran && !Guarded.wasEnough(had, limit)) revert Bls_OutOfGas();
     }
 
     function _verify(bytes memory key, bytes memory message, bytes memory signature, bytes memory domain)

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {IFizzRegistry} from "../../src/interfaces/IFizzRegistry.sol";
 import {IFizzShares} from "../../src/interfaces/IFizzShares.sol";
 import {IOrderBook} from "../../src/interfaces/IOrderBook.sol";
+import {Guarded} from "../../src/lib/Guarded.sol";
 import {LeaseState} from "../../src/lib/Types.sol";
 import {FizzBase} from "../fizz/FizzBase.sol";
 
@@ -185,7 +186,7 @@ contract FizzAttack is FizzBase {
             uint256 before = gasleft();
             vm.prank(keeper);
             orders.resolve(order);
-            assertLt(before - gasleft(), 260_000);
+            assertLt(before - gasleft(), Guarded.GAS + 210_000);
             assertEq(uint8(_state(order)), uint8(LeaseState.Pending));
             assertEq(_w0(order).fizzShare(), 0);
             _confirmBy(GATEWAY, order);

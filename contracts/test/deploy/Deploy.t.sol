@@ -22,6 +22,7 @@ contract DeployTest is Test {
         vm.setEnv("ADDRESS_BOOK", BOOK);
         vm.setEnv("DEVNET", "false");
         _assertRefused("VOTING_PERIOD", 4 days, 3 days);
+        _assertRefused("CHALLENGE_WINDOW", 5 days, 1 days);
         _assertRefused("JUDGE_DELAY", 7 days, 7 days + 1);
         _assertRefused("HOLDBACK", 2 hours, 2 hours + 1);
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Proxy} from "@openzeppelin/contracts/proxy/Proxy.sol";
+
 import {IEscrow} from "../../src/interfaces/IEscrow.sol";
 import {ILeaseBook} from "../../src/interfaces/ILeaseBook.sol";
 import {Guarded} from "../../src/lib/Guarded.sol";
@@ -205,9 +207,9 @@ contract LeaseEndTest is MarketBase {
             vm.etch(address(registry), hostile[i]);
             vm.etch(address(staking), hostile[i]);
             skip(CONFIRM_WINDOW + 1);
-            leases.expire{gas: 2_000_000}(pending);
+            leases.expire{gas: 1 << 24}(pending);
             vm.prank(tenant);
-            leases.close{gas: 2_000_000}(active);
+            leases.close{gas: 1 << 24}(active);
             skip(HOLDBACK + 1);
             leases.settle(active);
             uint256 free = _free();
@@ -235,8 +237,20 @@ contract LeaseEndTest is MarketBase {
     function test_penalty_tooLittleGasIsSaid() public {
         uint256 lease = _pending();
         skip(CONFIRM_WINDOW + 1);
+        vm.etch(address(staking), hex"5f5ffd");
         vm.expectPartialRevert(Guarded.Guarded_TooLittleGas.selector);
-        leases.expire{gas: 150_000}(lease);
+        leases.expire{gas: 2_000_000}(lease);
+    }
+
+    /// As if each call of registry and staking cost a million gas more.
+    function test_penalty_withDearerGas() public {
+        uint256 lease = _pending();
+        skip(CONFIRM_WINDOW + 1);
+        _makeDearer(address(registry), registry.bar.selector);
+        _makeDearer(address(staking), staking.slash.selector);
+        leases.expire{gas: 1 << 24}(lease);
+        assertEq(_slashed(), 5e18);
+        assertTrue(registry.profileOf(_hotKey(1)).flags() & ProfileFlags.BARRED != 0);
     }
 
     /// What a lower price of SPON adds is the arbiter's to take, and this market has none.
@@ -258,6 +272,12 @@ contract LeaseEndTest is MarketBase {
         return 10_000_000e18 - spon.totalSupply();
     }
 
+    function _makeDearer(address peer, bytes4 selector) private {
+        address copy = address(uint160(peer) + 1);
+        vm.etch(copy, peer.code);
+        vm.etch(peer, address(new Dearer(copy, selector)).code);
+    }
+
     function _closeByProvider(uint256 lease, CloseReason reason) private {
         vm.prank(_hotKey(1));
         leases.closeByProvider(lease, reason);
@@ -268,5 +288,21 @@ contract LeaseEndTest is MarketBase {
         vm.expectRevert(abi.encodeWithSelector(ILeaseBook.LeaseBook_BadReason.selector, reason));
         vm.prank(hot);
         leases.closeByProvider(lease, reason);
+    }
+}
+
+/// Runs a contract's code, after it has used a million gas for one of its functions.
+contract Dearer is Proxy {
+    address private immutable CODE;
+    bytes4 private immutable SELECTOR;
+
+    constructor(address code, bytes4 selector) {
+        (CODE, SELECTOR) = (code, selector);
+    }
+
+    function _implementation() internal view override returns (address) {
+        uint256 before = gasleft();
+        while (msg.sig == SELECTOR && before - gasleft() < 1_000_000) {}
+        return CODE;
     }
 }

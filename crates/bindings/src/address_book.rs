@@ -105,6 +105,9 @@ pub struct AddressBook {
     /// Pauses entry into the market; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guardian: Option<Address>,
+    /// Gives a testnet's tokens away; other markets have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub faucet: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -115,7 +118,7 @@ pub struct AddressBook {
 pub enum AddressBookError {
     /// The file cannot be read.
     #[error(
-        "cannot read the address book {path}: {source}; ask for it who deployed the contracts with `iono admin deploy`"
+        "cannot read the address book {path}: {source}; `iono init --address-book ADDRESS --out FILE` writes it, as does `iono admin deploy`"
     )]
     Read {
         /// The file.
@@ -240,6 +243,7 @@ impl AddressBook {
             ("networkGovernor", self.network_governor),
             ("timelock", self.timelock),
             ("guardian", self.guardian),
+            ("faucet", self.faucet),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

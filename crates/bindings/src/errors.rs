@@ -17,12 +17,12 @@ use alloy::transports::{RpcError, TransportErrorKind};
 use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
     IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IDrandRandomness, IEraManager, IEscrow,
-    IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy,
-    IMatchTaskManager, IMeasurements, IMintLimit, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties,
-    IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry,
-    IStakeRewards, IStakingManager, ISubnetGovernor,
+    IFaucet, IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards,
+    IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, IOperatorRegistry, IOrderBook,
+    IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules,
+    ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager, ISubnetGovernor,
 };
-use crate::tokens::{IERC20, IERC721};
+use crate::tokens::{IERC20, IERC721, IMintable};
 
 /// A decoded revert.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -145,6 +145,8 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         ILicenseRewards::ILicenseRewardsErrors => |_| None,
         IPenalties::IPenaltiesErrors => eras::penalties,
         IMintLimit::IMintLimitErrors => eras::mint_limit,
+        IMintable::IMintableErrors => eras::cap,
+        IFaucet::IFaucetErrors => |_| None,
         IGuardian::IGuardianErrors => eras::guardian,
         INetworkGovernor::INetworkGovernorErrors => eras::governor,
         IAccessManager::IAccessManagerErrors => eras::roles,

@@ -43,6 +43,8 @@ alloy::sol! {
     /// Roles that may call the functions of governance.
     #[sol(rpc)]
     interface IAccessManager {
+        event RoleGranted(uint64 indexed role, address indexed account, uint32 delay, uint48 since, bool newMember);
+
         error AccessManagerUnauthorizedAccount(address caller, uint64 role);
 
         function grantRole(uint64 role, address account, uint32 delay) external;

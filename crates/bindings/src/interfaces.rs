@@ -498,6 +498,14 @@ alloy::sol! {
         function withdraw(uint256 wallet, uint256 token, uint256 amount, address to) external;
     }
     #[sol(rpc)]
+    interface IFaucet {
+        error Faucet_Limit(uint256 amount, uint256 left);
+        event Taken(address indexed account, address indexed token, uint256 amount);
+        function leftFor(address account, address token) external view returns (uint256);
+        function limitOf(address token) external view returns (uint256);
+        function take(address token, uint256 amount) external;
+    }
+    #[sol(rpc)]
     interface IFizzRegistry {
         error FizzRegistry_BadRecord(string what);
         error FizzRegistry_BadShare(uint256 asked, uint256 given);

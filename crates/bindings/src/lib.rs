@@ -73,6 +73,13 @@ mod tokens {
             error ERC721InvalidReceiver(address receiver);
         }
 
+        /// SPON, for holders of the minter's role.
+        interface IMintable {
+            error ERC20ExceededCap(uint256 increasedSupply, uint256 cap);
+
+            function mint(address to, uint256 amount) external;
+        }
+
         /// The devnet's test dollar: anyone may mint; `faucet` gives a small fixed sum.
         #[sol(rpc)]
         interface IDevDollar {

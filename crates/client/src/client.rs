@@ -112,7 +112,8 @@ impl ClientBuilder {
 
     /// Connects to the chain.
     pub async fn connect(self) -> Result<Client> {
-        let chain = Chain::connect(&self.rpc, self.book).await?;
+        let mut chain = Chain::connect(&self.rpc, self.book).await?;
+        iono_slots::correct_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
         Ok(Client { chain: Arc::new(chain), settings: Arc::new(self.settings), funds: Arc::default() })
     }
 }

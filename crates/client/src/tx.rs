@@ -29,8 +29,8 @@ pub use crate::step::{Plan, PlannedStep, Step};
 /// Gas limit in percent of the estimate: the state may change between estimate and block.
 const GAS_MARGIN: u64 = 130;
 /// Added to that limit: a bill that is zero at the estimate may be positive a second later, and then writes up to
-/// two new ledger slots. Unused gas is not paid.
-const GAS_EXTRA: u64 = 50_000;
+/// two new ledger slots, which cost 100,000 each under EIP-8037. Unused gas is not paid.
+const GAS_EXTRA: u64 = 250_000;
 /// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
 /// that reports "already known" means this very transaction.
 const GAS_JITTER: u64 = 10_000;

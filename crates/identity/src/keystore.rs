@@ -31,10 +31,17 @@ pub async fn import_key(
     private_key: &str,
     passphrase: &Passphrase,
 ) -> Result<PrivateKeySigner, IdentityError> {
+    store(path, parse_key(private_key)?, passphrase).await
+}
+
+/// Reads a private key of 64 hex digits.
+///
+/// # Errors
+/// [`IdentityError`] when it is invalid.
+pub fn parse_key(private_key: &str) -> Result<PrivateKeySigner, IdentityError> {
     let bad = || IdentityError::invalid("the private key", "expected 64 hex digits below the curve's order");
     let bytes = Zeroizing::new(private_key.trim().parse::<B256>().map_err(|_| bad())?.0);
-    let signer = PrivateKeySigner::from_slice(bytes.as_slice()).map_err(|_| bad())?;
-    store(path, signer, passphrase).await
+    PrivateKeySigner::from_slice(bytes.as_slice()).map_err(|_| bad())
 }
 
 /// Imports the key at `m/44'/60'/0'/0/index` of an English BIP-39 phrase. Letter case and white space do not

@@ -47,13 +47,14 @@ impl Daemon {
         iono_telemetry::serve(settings.telemetry(), &health, &shutdown).await?;
 
         let chain = settings.chain().clone();
-        let book = chain.address_book()?;
+        let mut book = chain.address_book()?;
         let key = settings.keys().open().await?;
         let store = settings.open_store().await?;
         let rpc = Rpc::connect(&chain, book.chain_id, health.check("rpc"))?;
         let sender = Sender::start(&rpc, store.clone(), key, &chain.sender, &health, &shutdown).await?;
         // After the lock of the key, whose error names the other process.
         store.claim().await?;
+        iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
         Ok(Self { book, store, rpc, sender, health, follower_check, shutdown, chain })
     }
 

@@ -35,6 +35,7 @@ mod stakes;
 pub use anvil::Anvil;
 pub use clock::SlotClock;
 pub use daemon::Daemon;
+pub use deployment::script::forge_environment;
 pub use devnet::{Devnet, ProviderSetup};
 pub use disk::SmallDisk;
 pub use lab::{Lab, Link};

@@ -6,6 +6,7 @@ mod addresses;
 mod any_wallet;
 mod challenges;
 mod client;
+mod deploy_guide;
 mod diagnostics;
 mod eras;
 mod examples;

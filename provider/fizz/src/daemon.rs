@@ -57,10 +57,11 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let [chain, engine_check, disk, clock, settings, certificates] = checks;
 
     startup::create_private_dir(&config.data_dir)?;
-    let book = config.chain.address_book()?;
+    let mut book = config.chain.address_book()?;
     let store = iono_store::connect(&config.store_url(), "light node").await?;
     store.claim().await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
+    iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
     iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
     let identity = ServerIdentity::load_or_create(&key_path(&config.data_dir))?;

@@ -49,7 +49,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let checks = Checks::new(&health);
 
     startup::create_private_dir(&config.data_dir)?;
-    let book = config.chain.address_book()?;
+    let mut book = config.chain.address_book()?;
     let hot_key = hot_key::open(&config).await?;
     let store = iono_store::connect(&config.store_url(), "provider").await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, checks.rpc.clone())?;
@@ -58,6 +58,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     store.claim().await?;
     // The key's lock comes first, so that a second daemon reports the lock and not an address in use.
     iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
+    iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
     let Some(me) = registration::find_provider(
         &store,

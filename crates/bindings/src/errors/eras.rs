@@ -8,6 +8,7 @@ use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
     IArbiter, IEraManager, IGuardian, IMintLimit, IPenalties, IRewardRules, IStakeRewards,
 };
+use crate::tokens::IMintable;
 
 const STAKE_HINT: &str = "SPON that is staked with a provider votes from the next era on";
 
@@ -67,6 +68,11 @@ pub(super) fn mint_limit(error: &IMintLimit::IMintLimitErrors) -> Option<Message
     let IMintLimit::IMintLimitErrors::SPON_MintLimit(e) = error;
     let what = format!("only {} SPON can be minted now", format_decimal(e.mintable, 18));
     Some((what, "`iono admin mint-limit` shows the limit"))
+}
+
+pub(super) fn cap(error: &IMintable::IMintableErrors) -> Option<Message> {
+    let IMintable::IMintableErrors::ERC20ExceededCap(e) = error;
+    Some((format!("there can be no more than {} SPON", format_decimal(e.cap, 18)), ""))
 }
 
 pub(super) fn rules(error: &IRewardRules::IRewardRulesErrors) -> Option<Message> {

@@ -1,4 +1,5 @@
-//! Test money on a devnet. The test dollar is minted; SPON is sent from the deployer's account.
+//! Test money. A testnet's faucet has a limit for each day. On a devnet the test dollar is minted, and SPON is sent from the
+//! deployer's account.
 
 use std::time::Duration;
 
@@ -9,11 +10,11 @@ use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall as _;
-use iono_bindings::{IDevDollar, IERC20};
+use iono_bindings::{IDevDollar, IERC20, IFaucet};
 use serde::Serialize;
 
 use crate::amount::Amount;
-use crate::chain::Chain;
+use crate::chain::{CallContext as _, Chain};
 use crate::client::Client;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
@@ -44,7 +45,8 @@ pub struct Funded {
 }
 
 impl Client {
-    /// Gives whole tokens to the account, and ether if it cannot pay for gas. Works on a devnet only.
+    /// Gives whole tokens to the account, and ether if it cannot pay for gas. Works on a devnet, and without the
+    /// ether on a testnet with a faucet.
     pub async fn faucet(&self, amount: &str, token: Option<&str>) -> Result<Funded> {
         let chain = self.chain();
         let tokens = self.tokens().await?;
@@ -53,7 +55,9 @@ impl Client {
         let sender = self.sender().await?;
         let account = sender.address();
         let gift = give_ether(self, account).await?;
-        let sent = if token.spon {
+        let sent = if let Some(step) = from_faucet(chain, account, token, amount).await? {
+            sender.send_last(step).await?
+        } else if token.spon {
             let transfer = IERC20::transferCall { to: account, amount };
             if self.is_dry_run() {
                 let step = PlannedStep {
@@ -73,7 +77,8 @@ impl Client {
             match sender.send_last(step).await {
                 Ok(sent) => sent,
                 Err(failure) if failure.kind == ErrorKind::Refused => {
-                    let hint = "there are faucets on devnets only; `iono admin token list` shows the tokens";
+                    let hint =
+                        "only devnets and testnets have faucets; `iono admin token list` shows the tokens";
                     let why = format!("{} is no test token: nobody can mint it", token.symbol);
                     return Err(Error::new(ErrorKind::Refused, why).hint(hint));
                 }
@@ -95,6 +100,28 @@ impl Client {
     pub async fn is_devnet(&self) -> bool {
         self.chain().rpc.get_client_version().await.is_ok_and(|version| version.starts_with("anvil/"))
     }
+}
+
+/// The step that takes tokens from the market's faucet; `None` if it has none for this token.
+async fn from_faucet(chain: &Chain, account: Address, token: &Token, amount: U256) -> Result<Option<Step>> {
+    let Some(at) = chain.book.faucet else { return Ok(None) };
+    let (faucet, unread) = (IFaucet::new(at, &chain.rpc), "cannot read the faucet");
+    let limit = faucet.limitOf(token.asset).call().await.or_call(unread)?;
+    if limit.is_zero() {
+        return Ok(None);
+    }
+    let left = faucet.leftFor(account, token.asset).call().await.or_call(unread)?;
+    if amount > left {
+        let why = format!(
+            "the faucet gives an account {} a day, and has {} left for yours",
+            token.show(limit),
+            token.show(left)
+        );
+        let hint = if left.is_zero() { "its day begins at 00:00 UTC" } else { "ask for less with --amount" };
+        return Err(Error::new(ErrorKind::Funds, why).hint(hint));
+    }
+    let call = IFaucet::takeCall { token: token.asset, amount };
+    Ok(Some(Step::new("take", format!("take {} from the faucet", token.symbol), at, &call)))
 }
 
 /// The deployer, who holds a devnet's SPON.

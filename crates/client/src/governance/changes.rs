@@ -15,7 +15,9 @@ use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, Prov
 use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet};
 use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
-use iono_bindings::{AddressBook, IMatchPolicy, IMintLimit, IPenalties, IStakingManager, TermsWord};
+use iono_bindings::{
+    AddressBook, IMatchPolicy, IMintLimit, IMintable, IPenalties, IStakingManager, TermsWord,
+};
 use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
 
@@ -83,6 +85,10 @@ impl Changes {
             "challengeRules" => challenge_rules(&ChallengeRules::abi_decode(data).ok()?)?,
             "slarkLicense" => self.licenses(Licenses::abi_decode(data).ok()?)?,
             "penalties" => punishment(&IPenalties::punishCall::abi_decode(data).ok()?),
+            "spon" if data.starts_with(&IMintable::mintCall::SELECTOR) => {
+                let call = IMintable::mintCall::abi_decode(data).ok()?;
+                format!("mint {} SPON for {}", Spon::from(call.amount).exact(), call.to)
+            }
             "spon" => {
                 let call = IMintLimit::setMintLimitCall::abi_decode(data).ok()?;
                 format!("limit minting to {} SPON in 30 days", Spon::from(call.tokens))

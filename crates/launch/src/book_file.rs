@@ -1,0 +1,35 @@
+//! Writes files that anybody may read: address books, and what belongs to them.
+
+use std::path::Path;
+
+use iono_bindings::AddressBook;
+use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use serde::Serialize;
+use serde_json::Value;
+
+const READABLE: u32 = 0o644;
+
+/// Replaces an address book in one step.
+pub fn write_book(path: &Path, book: &AddressBook) -> Result<()> {
+    write_json(path, book)
+}
+
+/// Replaces a start block of 0, and keeps keys of later releases. Returns whether the file had 0.
+pub fn set_start_block(path: &Path, block: u64) -> Result<bool> {
+    let doing = format!("cannot read {}", path.display());
+    let text = files::read_bytes(path, ErrorKind::Setup)?;
+    let mut book: Value = serde_json::from_slice(&text).or_fail(ErrorKind::Setup, &doing)?;
+    if book["startBlock"] != 0 {
+        return Ok(false);
+    }
+    book["startBlock"] = block.into();
+    write_json(&path.canonicalize().or_fail(ErrorKind::Setup, doing)?, &book).map(|()| true)
+}
+
+pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<()> {
+    let write = || {
+        path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        iono_files::replace(path, READABLE, (serde_json::to_string_pretty(value)? + "\n").as_bytes())
+    };
+    write().or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))
+}

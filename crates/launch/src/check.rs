@@ -1,0 +1,257 @@
+//! What a market lacks before people can use it, and what its administrator has still to decide.
+
+use alloy::primitives::U256;
+use iono_bindings::{IChallengeRules, IERC20, IGuardian, IMintLimit, TermsWord};
+use iono_client::chain::{CallContext as _, Chain};
+use iono_client::spon::Spon;
+use iono_client::time::format_span;
+use iono_client::token::Tokens;
+use iono_client::{Result, slark};
+use serde::Serialize;
+
+use crate::addresses::{address_of, deployed, key_of, names_in_book};
+use crate::preflight;
+use crate::roles::{self, Role};
+
+/// Of a license of the highest tier.
+const MAX_LICENSE_WEIGHT: u64 = 20;
+const UNREAD: &str = "cannot check the market";
+
+/// How things are with one subject.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    /// Nothing is to do.
+    Ok,
+    /// The market works, and something is still to come.
+    Later,
+    /// Something cannot work.
+    Lacks,
+}
+
+/// One subject of the check.
+#[derive(Debug, Serialize)]
+pub struct Finding {
+    /// The subject.
+    pub name: &'static str,
+    /// The result.
+    pub state: State,
+    /// What was found, and what to do.
+    pub detail: String,
+}
+
+/// The result of [`check`].
+#[derive(Debug, Serialize)]
+pub struct MarketCheck {
+    /// Whether it lacks nothing.
+    pub ok: bool,
+    /// By subject.
+    pub findings: Vec<Finding>,
+    /// Who holds which role.
+    pub roles: Vec<Role>,
+}
+
+/// Checks a market; sends nothing.
+pub async fn check(chain: &Chain) -> Result<MarketCheck> {
+    let (mut findings, mut roles) = (vec![contracts(chain).await?], Vec::new());
+    if findings[0].state != State::Lacks {
+        roles = roles::read(chain).await?;
+        findings.extend([supply(chain).await?, tokens(chain).await?, bid_window(chain).await?]);
+        // The first release has none of the rest.
+        if chain.book.guardian.is_some() {
+            findings.extend([entry(chain).await?, rights(chain, &roles), governance(chain, &roles).await?]);
+        }
+        if chain.book.challenge_manager.is_some() {
+            findings.extend([licenses(chain).await?, judges(chain).await?]);
+        }
+        findings.extend(speeds(chain).await?);
+    }
+    Ok(MarketCheck { ok: findings.iter().all(|finding| finding.state != State::Lacks), findings, roles })
+}
+
+fn finding(name: &'static str, state: State, detail: impl Into<String>) -> Finding {
+    Finding { name, state, detail: detail.into() }
+}
+
+async fn contracts(chain: &Chain) -> Result<Finding> {
+    let found = |state, detail: String| Ok(finding("contracts", state, detail));
+    let Some(deployer) = chain.book.deployer else {
+        return found(
+            State::Later,
+            "the address book names no deployer: `iono admin deploy` writes one that does".into(),
+        );
+    };
+    let present = deployed(chain, deployer, names_in_book()).await?;
+    let is_in_book = |name: &&str| chain.book.name_of(address_of(deployer, name)).is_some();
+    let those = |is_it: &dyn Fn(&&str) -> bool| {
+        names_in_book().filter(is_it).map(key_of).collect::<Vec<_>>().join(", ")
+    };
+    let gone = those(&|name| is_in_book(name) && !present.contains(name));
+    let unlisted = those(&|name| !is_in_book(name) && present.contains(name));
+    let missing = those(&|name| *name != "Faucet" && !present.contains(name));
+    if !gone.is_empty() {
+        found(
+            State::Lacks,
+            format!("the chain has no {gone}: is this its address book? `iono admin deploy` continues"),
+        )
+    } else if !unlisted.is_empty() {
+        found(
+            State::Lacks,
+            format!("the address book lacks {unlisted}: `iono init --address-book {deployer}` has all"),
+        )
+    } else if !missing.is_empty() {
+        found(
+            State::Later,
+            format!("there is no {missing}: `iono admin deploy` adds what this market can have"),
+        )
+    } else {
+        found(State::Ok, format!("{} since block {}", present.len(), chain.book.start_block))
+    }
+}
+
+async fn supply(chain: &Chain) -> Result<Finding> {
+    let supply = IERC20::new(chain.book.spon, &chain.rpc).totalSupply().call().await.or_call(UNREAD)?;
+    Ok(if supply.is_zero() {
+        finding("spon", State::Lacks, "there is none, so nobody can stake: `iono admin mint`")
+    } else {
+        finding("spon", State::Ok, format!("{} exist", Spon::from(supply)))
+    })
+}
+
+async fn tokens(chain: &Chain) -> Result<Finding> {
+    let tokens = Tokens::load(chain).await?.0;
+    let enabled: Vec<&str> =
+        tokens.iter().filter(|token| token.enabled).map(|token| token.symbol.as_str()).collect();
+    Ok(if enabled.is_empty() {
+        finding("tokens", State::Lacks, "none pays for leases: `iono admin token enable`")
+    } else {
+        finding("tokens", State::Ok, enabled.join(", "))
+    })
+}
+
+async fn bid_window(chain: &Chain) -> Result<Finding> {
+    let blocks = TermsWord::read([chain.tokens().termsWord().call().await.or_call(UNREAD)?]).bid_blocks;
+    let Some(time) = preflight::block_time(chain).await? else {
+        return Ok(finding(
+            "bid window",
+            State::Later,
+            format!("{blocks} blocks; the chain has too few to show their time"),
+        ));
+    };
+    let (needed, present) = (preflight::bid_blocks(time), format!("{blocks} blocks of {time:?}"));
+    // The measured time varies, so only a window that is clearly too short counts.
+    Ok(if u64::from(blocks) * 4 < needed * 3 {
+        let advice = format!("`iono admin terms set bid-blocks={needed}`");
+        finding(
+            "bid window",
+            State::Lacks,
+            format!("{present} are too short for providers with a slow RPC: {advice}"),
+        )
+    } else {
+        finding("bid window", State::Ok, present)
+    })
+}
+
+async fn entry(chain: &Chain) -> Result<Finding> {
+    let guardian = IGuardian::new(chain.book.guardian.unwrap_or_default(), &chain.rpc);
+    Ok(if guardian.paused().call().await.or_call(UNREAD)? {
+        finding("entry", State::Lacks, "it is paused: `iono admin guardian resume`")
+    } else if chain.registry().autoApproval().call().await.or_call(UNREAD)? {
+        finding("entry", State::Ok, "open")
+    } else {
+        finding("entry", State::Ok, "open; new providers wait for `iono provider approve`")
+    })
+}
+
+/// Contracts that act by a role.
+fn rights(chain: &Chain, roles: &[Role]) -> Finding {
+    let book = &chain.book;
+    let needed = [(1, book.arbiter), (2, book.era_manager), (3, book.era_manager), (4, book.guardian)];
+    let lacking = needed.into_iter().filter(|(role, contract)| !roles[*role].is_held_by(*contract));
+    let describe = |(role, contract): (usize, Option<_>)| {
+        Some(format!("{} is no {}", book.name_of(contract?)?, roles[role].role))
+    };
+    let mut lacks: Vec<String> = lacking.filter_map(describe).collect();
+    lacks.extend(roles[0].holders.is_empty().then(|| "nobody is the administrator".to_owned()));
+    if lacks.is_empty() {
+        finding("rights", State::Ok, "all contracts have their roles")
+    } else {
+        finding("rights", State::Lacks, lacks.join("; "))
+    }
+}
+
+async fn governance(chain: &Chain, roles: &[Role]) -> Result<Finding> {
+    let limit = IMintLimit::new(chain.book.spon, &chain.rpc).mintLimit().call().await;
+    let unlimited =
+        if limit.is_ok_and(|limit| limit.from.is_zero()) { ", and minting has no limit" } else { "" };
+    Ok(if !roles[0].is_held_by(chain.book.timelock) {
+        finding("votes", State::Later, format!("they decide nothing yet{unlimited}: `iono admin hand-over`"))
+    } else if roles[0].holders.len() > 1 {
+        finding(
+            "votes",
+            State::Later,
+            "an administrator governs beside them: `iono admin hand-over --renounce`",
+        )
+    } else {
+        finding("votes", State::Ok, "they govern alone")
+    })
+}
+
+async fn licenses(chain: &Chain) -> Result<Finding> {
+    let (contract, mut for_sale) = (slark::licenses(chain)?, 0_u64);
+    let issued: u64 = contract.licenseCount().call().await.or_call(UNREAD)?.saturating_to();
+    for tier in 1..=6 {
+        for_sale += u64::from(contract.saleOf(U256::from(tier)).call().await.or_call(UNREAD)?.left);
+    }
+    // Markets of `6f3f8b0` need one operator.
+    let smallest = slark::registry(chain)?.smallestSet().call().await;
+    let needed = smallest.map_or(1, |set| {
+        set.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT).max(set.size.saturating_to())
+    });
+    let present = format!("{issued} are issued and {for_sale} for sale");
+    Ok(if issued + for_sale < needed {
+        finding(
+            "licenses",
+            State::Lacks,
+            format!("{present}, but checks of providers need {needed}: `iono admin slark sale`"),
+        )
+    } else {
+        finding("licenses", State::Ok, present)
+    })
+}
+
+async fn judges(chain: &Chain) -> Result<Finding> {
+    let (arbiter, mut latest) = (chain.arbiter()?, 0);
+    for judge in [chain.book.challenge_manager, chain.book.penalties].into_iter().flatten() {
+        let from: u64 = arbiter.judgeFrom(judge).call().await.or_call(UNREAD)?.saturating_to();
+        if from == 0 {
+            let name = chain.book.name_of(judge).unwrap_or_default();
+            return Ok(finding(
+                "judges",
+                State::Lacks,
+                format!("{name} is none: `iono admin judge appoint {judge}`"),
+            ));
+        }
+        latest = latest.max(from);
+    }
+    Ok(match latest.saturating_sub(chain.head().await?.1) {
+        0 => finding("judges", State::Ok, "results of challenges count"),
+        left => {
+            finding("judges", State::Later, format!("results of challenges count in {}", format_span(left)))
+        }
+    })
+}
+
+async fn speeds(chain: &Chain) -> Result<Option<Finding>> {
+    let Some(at) = chain.book.challenge_rules else { return Ok(None) };
+    let from = IChallengeRules::new(at, &chain.rpc).speedRequiredFrom().call().await.or_call(UNREAD)?;
+    Ok(Some(if from == 0 {
+        finding(
+            "speeds",
+            State::Later,
+            "providers may keep the easier puzzles: `iono admin challenge-rules require-speed`",
+        )
+    } else {
+        finding("speeds", State::Ok, format!("providers need one from era {from} on"))
+    }))
+}

@@ -1,0 +1,119 @@
+//! The file that describes a network; `deploy/network.toml` is an example.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+
+use alloy::primitives::{Address, U256};
+use iono_client::{Error, ErrorKind, Result, files};
+use iono_primitives::money::parse_decimal;
+use iono_primitives::parse_address;
+use serde::Deserialize;
+
+/// A network before its launch.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Plan {
+    /// Any chain if left out.
+    pub(crate) chain_id: Option<u64>,
+    pub(crate) roles: Roles,
+    /// Whole SPON by account.
+    pub(crate) balances: BTreeMap<String, Amount>,
+    pub(crate) tokens: Vec<Token>,
+    pub(crate) faucet: Option<Faucet>,
+    pub(crate) licenses: Vec<Sale>,
+    pub(crate) delays: BTreeMap<String, toml::Value>,
+    pub(crate) parameters: BTreeMap<String, toml::Value>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Roles {
+    pub(crate) admin: Option<String>,
+    pub(crate) guardian: Option<String>,
+    pub(crate) foundation: Option<String>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Token {
+    pub(crate) address: String,
+    /// Dollars for a whole token.
+    pub(crate) price: Amount,
+}
+
+/// `spon` and `dollars` are for one account and day. It holds enough for `days` on which all is taken.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Faucet {
+    #[serde(default)]
+    pub(crate) spon: Amount,
+    #[serde(default)]
+    pub(crate) dollars: Amount,
+    pub(crate) accounts_per_day: u32,
+    pub(crate) days: u32,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Sale {
+    pub(crate) tier: u8,
+    pub(crate) count: u32,
+    pub(crate) price: Amount,
+    /// `SPON`, `TESTUSD` or an address.
+    pub(crate) token: String,
+}
+
+/// Whole tokens.
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "an amount is a whole number, or a decimal in quotes such as \"0.25\"")]
+pub(crate) enum Amount {
+    Whole(u64),
+    Decimal(String),
+}
+
+impl Default for Amount {
+    fn default() -> Self {
+        Self::Whole(0)
+    }
+}
+
+impl Amount {
+    /// In the token's smallest unit. `key` names it in the plan.
+    pub(crate) fn units(&self, decimals: u8, key: &str) -> Result<U256> {
+        let text = match self {
+            Self::Whole(whole) => &whole.to_string(),
+            Self::Decimal(text) => text,
+        };
+        parse_decimal(text.trim(), decimals).map_err(|error| wrong(key, error))
+    }
+}
+
+impl Plan {
+    /// Reads a file.
+    pub fn read(path: &Path) -> Result<Self> {
+        let text = files::read_text(path, ErrorKind::Usage)?;
+        toml::from_str(&text).map_err(|error| {
+            Error::new(
+                ErrorKind::Usage,
+                format!("{} is no plan: {}", path.display(), error.to_string().trim()),
+            )
+            .hint("docs/deploy.md has its keys")
+        })
+    }
+}
+
+/// An address, or the word `deployer`.
+pub(crate) fn account(text: &str, deployer: Address, key: &str) -> Result<Address> {
+    if text.trim().eq_ignore_ascii_case("deployer") { Ok(deployer) } else { address(text, key) }
+}
+
+pub(crate) fn address(text: &str, key: &str) -> Result<Address> {
+    let address = parse_address(text.trim()).map_err(|error| wrong(key, error))?;
+    if address.is_zero() { Err(wrong(key, "nobody has the zero address")) } else { Ok(address) }
+}
+
+/// The error for a value of the plan.
+pub(crate) fn wrong(key: &str, why: impl fmt::Display) -> Error {
+    Error::new(ErrorKind::Usage, format!("`{key}` of the plan: {why}")).hint("nothing was sent")
+}

@@ -1,0 +1,102 @@
+//! What a chain must have, and what it charges. It is checked before anything is compiled or sent.
+
+use std::time::Duration;
+
+use alloy::network::TransactionBuilder as _;
+use alloy::primitives::{Address, Bytes, U256, address, hex};
+use alloy::providers::Provider as _;
+use alloy::rpc::types::TransactionRequest;
+use iono_client::chain::Chain;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+
+const CREATE2_FACTORY: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
+/// Largest accepted difference between the two block numbers, which are read one after the other.
+const MAX_BLOCK_DIFFERENCE: u64 = 1_000;
+/// The least and the most blocks over which the block time is taken.
+const SAMPLE: (u64, u64) = (10, 100);
+/// In this time a provider with a slow RPC sees an order and gets its bid into a block.
+const BID_TIME: Duration = Duration::from_secs(10);
+/// The least and the most blocks of bidding.
+const BID_BLOCKS: (u64, u64) = (2, 200);
+/// Creates a contract of 8 KiB, and the gas for that under Osaka's rules.
+const STORAGE_PROBE: ([u8; 5], u64) = (hex!("6120005ff3"), 1_692_400);
+
+/// Refuses a chain on which the market would not work, with all that it lacks.
+pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
+    let refuse = |why: &str| {
+        let message = format!("no market can run on chain {}: {why}", chain.book.chain_id);
+        Err(Error::new(ErrorKind::Refused, message)
+            .hint("nothing was sent; docs/deploy.md says which chains work"))
+    };
+    let mut lacks = Vec::new();
+    let followed = chain.block_number().await?;
+    // number, push 0, tstore, push 0, tload, push 0, mstore, push 32, push 0, return
+    let seen =
+        call(chain, TransactionRequest::default().with_deploy_code(hex!("435f5d5f5c5f5260205ff3"))).await?;
+    match seen.and_then(|seen| U256::try_from_be_slice(&seen)) {
+        None => lacks.push("it has no transient storage (Cancun)".to_owned()),
+        // As on Arbitrum, where contracts see the number of another chain.
+        Some(seen) if seen.abs_diff(U256::from(followed)) > U256::from(MAX_BLOCK_DIFFERENCE) => {
+            return refuse(&format!(
+                "its contracts see block {seen} while its newest is {followed}: no order could be bid on"
+            ));
+        }
+        Some(_) => {}
+    }
+    // The pairing of the points at infinity is one.
+    let pairing = TransactionRequest::default().with_to(Address::with_last_byte(0x0f)).with_input([0; 384]);
+    if call(chain, pairing).await?.is_none_or(|answer| answer.last() != Some(&1)) {
+        lacks.push("it has no precompiles for BLS12-381 (EIP-2537, Prague)".to_owned());
+    }
+    let factory = chain.rpc.get_code_at(CREATE2_FACTORY).await;
+    if factory.or_fail(ErrorKind::Rpc, "cannot look for the CREATE2 factory")?.is_empty() {
+        lacks.push(format!("it has no CREATE2 factory at {CREATE2_FACTORY}"));
+    }
+    if lacks.is_empty() { Ok(()) } else { refuse(&lacks.join("; ")) }
+}
+
+/// `None` if the chain's EVM fails on it.
+async fn call(chain: &Chain, request: TransactionRequest) -> Result<Option<Bytes>> {
+    match chain.rpc.call(request).await {
+        Err(error) if error.as_error_resp().is_some() => Ok(None),
+        answer => answer.map(Some).or_fail(ErrorKind::Rpc, "cannot test the chain's EVM"),
+    }
+}
+
+/// The average of the latest blocks; `None` if there are too few. That of block 0 is often made up.
+pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
+    let (head, time) = chain.head().await?;
+    let blocks = head.saturating_sub(1).min(SAMPLE.1);
+    if blocks < SAMPLE.0 {
+        return Ok(None);
+    }
+    let seconds = time.saturating_sub(chain.time_of(head - blocks).await?);
+    Ok(Some(Duration::from_millis(seconds.saturating_mul(1_000) / blocks)))
+}
+
+/// Blocks of bidding that providers need.
+pub(crate) fn bid_blocks(block_time: Duration) -> u64 {
+    (BID_TIME.as_millis().div_ceil(block_time.as_millis().max(1)) as u64).clamp(BID_BLOCKS.0, BID_BLOCKS.1)
+}
+
+/// What the chain charges for new contracts, in percent of what forge expects; 100 at least.
+pub(crate) async fn storage_price(chain: &Chain, deployer: Address) -> Result<u64> {
+    let probe = TransactionRequest::default().with_from(deployer).with_deploy_code(STORAGE_PROBE.0);
+    let gas = chain
+        .rpc
+        .estimate_gas(probe)
+        .await
+        .or_fail(ErrorKind::Rpc, "cannot estimate the gas of a contract")?;
+    Ok((gas.saturating_mul(100) / STORAGE_PROBE.1).max(100))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bidding_takes_ten_seconds_and_two_blocks_at_least() {
+        let blocks = [12_000, 2_000, 1_000, 250, 0].map(|ms| bid_blocks(Duration::from_millis(ms)));
+        assert_eq!(blocks, [2, 5, 10, 40, 200]);
+    }
+}

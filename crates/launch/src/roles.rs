@@ -1,0 +1,62 @@
+//! Who holds which role of a market.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::Address;
+use iono_bindings::{IAccessManager, IGuardian};
+use iono_client::Result;
+use iono_client::chain::{CallContext as _, Chain};
+use iono_client::governance::ROLES;
+use serde::Serialize;
+
+/// A role with all who have it.
+#[derive(Debug, Serialize)]
+pub struct Role {
+    /// Such as `minter`.
+    pub role: &'static str,
+    /// In the order of their addresses.
+    pub holders: Vec<Holder>,
+}
+
+/// An account or a contract.
+#[derive(Debug, Serialize)]
+pub struct Holder {
+    /// Its address.
+    pub address: Address,
+    /// Its key in the address book, if it has one.
+    pub name: Option<String>,
+}
+
+impl Role {
+    pub(crate) fn is_held_by(&self, address: Option<Address>) -> bool {
+        self.holders.iter().any(|holder| Some(holder.address) == address)
+    }
+}
+
+/// Those of [`ROLES`], then the guardian and the foundation. The `AccessManager` lists no members, so they come from its logs.
+pub(crate) async fn read(chain: &Chain) -> Result<Vec<Role>> {
+    let (book, unread) = (&chain.book, "cannot read the roles");
+    let holder = |address| {
+        let name = book.name_of(address).or((book.deployer == Some(address)).then_some("deployer"));
+        Holder { address, name: name.map(str::to_owned) }
+    };
+    let grants = chain.all_events::<IAccessManager::RoleGranted>(book.access_manager, [None; 3]).await?;
+    let grants: BTreeSet<_> = grants.into_iter().map(|(grant, _)| (grant.role, grant.account)).collect();
+    let (manager, mut roles) = (IAccessManager::new(book.access_manager, &chain.rpc), Vec::new());
+    for (number, role) in (0..).zip(ROLES) {
+        let mut holders = Vec::new();
+        for (_, account) in grants.iter().filter(|(granted, _)| *granted == number) {
+            if manager.hasRole(number, *account).call().await.or_call(unread)?.isMember {
+                holders.push(holder(*account));
+            }
+        }
+        roles.push(Role { role, holders });
+    }
+    if let Some(at) = book.guardian {
+        let guardian = IGuardian::new(at, &chain.rpc).guardian().call().await.or_call(unread)?;
+        roles.push(Role { role: "guardian", holders: vec![holder(guardian)] });
+    }
+    let foundation = chain.escrow().wiring().call().await.or_call(unread)?.foundation;
+    roles.push(Role { role: "foundation", holders: vec![holder(foundation)] });
+    Ok(roles)
+}

@@ -1,0 +1,85 @@
+//! Has the Foundry script simulate what is missing of a deployment. Forge gets no key, and sends nothing.
+
+use alloy::primitives::{Address, Bytes, U64};
+use iono_bindings::AddressBook;
+use iono_client::chain::{Chain, load_book, redacted};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use serde::Deserialize;
+
+use crate::parameters::{self, Parameters};
+use crate::repository::{Repository, SCRIPT, run};
+
+/// The only folder in the repository to which Foundry lets scripts write.
+const WRITABLE_FOLDER: &str = "target";
+
+/// The market as it will be, and the way there.
+pub(crate) struct Simulation {
+    pub(crate) book: AddressBook,
+    pub(crate) transactions: Vec<Transaction>,
+    /// A line for each role.
+    pub(crate) roles: Vec<String>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Transaction {
+    pub(crate) to: Address,
+    pub(crate) input: Bytes,
+    /// At the prices of forge's own EVM.
+    pub(crate) gas: U64,
+}
+
+/// Forge's file of a run.
+#[derive(Deserialize)]
+struct Run {
+    transactions: Vec<Entry>,
+}
+
+#[derive(Deserialize)]
+struct Entry {
+    transaction: Transaction,
+}
+
+/// Compiles the contracts if they have changed, which takes minutes.
+pub(crate) async fn simulate(
+    repository: &Repository,
+    chain: &Chain,
+    deployer: Address,
+    parameters: &Parameters,
+) -> Result<Simulation> {
+    let writable = repository.root.join(WRITABLE_FOLDER);
+    let folder = std::fs::create_dir_all(&writable).and_then(|()| tempfile::tempdir_in(&writable));
+    let folder = folder.or_fail(ErrorKind::Setup, format_args!("cannot write to {}", writable.display()))?;
+    let (book, mut forge) = (folder.path().join("book.json"), repository.forge());
+    for name in parameters::names() {
+        forge.env_remove(name);
+    }
+    // The URL may have a key, and arguments are visible to all.
+    forge.envs(parameters).env("FOUNDRY_ETH_RPC_URL", chain.url.as_str());
+    forge.env("ADDRESS_BOOK", &book).env("FOUNDRY_BROADCAST", folder.path());
+    forge.args(["script", SCRIPT, "--no-storage-caching", "--gas-estimate-multiplier", "100"]);
+    forge.args(["--sender", &deployer.to_string()]);
+    let printed = run(&mut forge, "plan the deployment").await.map_err(|failure| {
+        let message = failure.message.replace(chain.url.as_str(), &redacted(&chain.url));
+        Error {
+            message,
+            hint: failure.hint.clone().or_else(|| Some("nothing was sent".to_owned())),
+            ..failure
+        }
+    })?;
+
+    let file = folder.path().join(format!("Deploy.s.sol/{}/dry-run/run-latest.json", chain.book.chain_id));
+    let entries = match std::fs::read(file) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
+        read => {
+            let doing = "cannot read the transactions that forge planned";
+            let text = read.or_fail(ErrorKind::Setup, doing)?;
+            serde_json::from_slice::<Run>(&text).or_fail(ErrorKind::Setup, doing)?.transactions
+        }
+    };
+    let roles = printed.lines().map(str::trim).filter(|line| line.starts_with("role "));
+    Ok(Simulation {
+        book: load_book(book)?,
+        transactions: entries.into_iter().map(|entry| entry.transaction).collect(),
+        roles: roles.map(str::to_owned).collect(),
+    })
+}
