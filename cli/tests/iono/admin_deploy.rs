@@ -159,6 +159,7 @@ async fn nothing_is_sent_on_a_chain_or_with_a_balance_that_is_not_enough() {
     fails(6, &[], "has 0.010000000000000000 ether, and needs about").await;
     fails(2, &["--plan", repository("deploy/network.toml").to_str().unwrap()], "but the RPC serves chain")
         .await;
+    fails(2, &["--plan", deployer.write("plan.toml", "# later").to_str().unwrap()], "is empty").await;
     anvil.provider().anvil_set_code(CREATE2_FACTORY, Default::default()).await.unwrap();
     fails(5, &[], "it has no CREATE2 factory").await;
     assert_eq!(anvil.provider().get_transaction_count(anvil.key(0).address()).await.unwrap(), 0);

@@ -93,6 +93,10 @@ impl Plan {
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self> {
         let text = files::read_text(path, ErrorKind::Usage)?;
+        // What is deployed with defaults by mistake cannot be changed.
+        if text.parse::<toml::Table>().is_ok_and(|table| table.is_empty()) {
+            return Err(Error::new(ErrorKind::Usage, format!("the plan {} is empty", path.display())));
+        }
         toml::from_str(&text).map_err(|error| {
             Error::new(
                 ErrorKind::Usage,
