@@ -4,42 +4,22 @@
 use std::sync::Arc;
 
 use alloy::eips::BlockNumberOrTag;
-use alloy::primitives::{Address, B256, Bloom, Bytes, LogData, U64};
+use alloy::primitives::{Address, B256, Bytes, LogData, U64};
 use alloy::providers::{DynProvider, Provider};
-use alloy::rpc::types::{Filter, Header};
+use alloy::rpc::types::Filter;
 use alloy::transports::{TransportError, TransportErrorKind};
 use futures::{StreamExt, TryStreamExt, stream};
-use iono_store::{BlockRef, StoredLog};
+use iono_store::StoredLog;
 use serde::Deserialize;
 
 use crate::error::FetchError;
+use crate::header::BlockHeader;
 use crate::logs::LogReader;
 use crate::recent_blocks::RecentBlocks;
 use crate::{Rpc, bloom};
 
 /// Parallel requests near the head.
 const PARALLEL_REQUESTS: usize = 16;
-
-/// The fields of a block's header that are used here.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct BlockHeader {
-    pub(crate) block: BlockRef,
-    pub(crate) parent: B256,
-    pub(crate) timestamp: u64,
-    /// `None` when it is empty although the block has transactions: some chains do not fill it.
-    bloom: Option<Bloom>,
-}
-
-impl From<&Header> for BlockHeader {
-    fn from(header: &Header) -> Self {
-        Self {
-            block: BlockRef { number: header.number, hash: header.hash },
-            parent: header.parent_hash,
-            timestamp: header.timestamp,
-            bloom: (header.logs_bloom != Bloom::ZERO || header.gas_used == 0).then_some(header.logs_bloom),
-        }
-    }
-}
 
 /// Blocks and logs of a range.
 #[derive(Debug, Clone)]

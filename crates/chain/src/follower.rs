@@ -11,8 +11,9 @@ use iono_telemetry::fail_point;
 
 use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
-use crate::fetch::{BlockHeader, FetchedRange, Fetcher};
+use crate::fetch::{FetchedRange, Fetcher};
 use crate::final_ranges::FinalRanges;
+use crate::header::BlockHeader;
 use crate::heads::{Heads, SeenHead};
 use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
 use crate::reorg::{is_on_chain, last_common_block};

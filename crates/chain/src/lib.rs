@@ -32,6 +32,7 @@ mod error;
 mod fetch;
 mod final_ranges;
 mod follower;
+mod header;
 mod heads;
 mod http;
 mod l1_fee;

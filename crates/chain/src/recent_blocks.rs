@@ -8,7 +8,7 @@ use alloy::primitives::{Address, B256};
 use iono_store::StoredLog;
 use parking_lot::Mutex;
 
-use crate::fetch::BlockHeader;
+use crate::header::BlockHeader;
 
 /// A follower that is further behind reads ranges.
 const MAX_BLOCKS: usize = 128;

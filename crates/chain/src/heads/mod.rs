@@ -14,7 +14,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::ChainConfig;
 use crate::error::FetchError;
-use crate::fetch::BlockHeader;
+use crate::header::BlockHeader;
 use pace::Pace;
 use socket::Socket;
 

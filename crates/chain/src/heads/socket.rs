@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use url::Url;
 
-use crate::fetch::BlockHeader;
+use crate::header::BlockHeader;
 
 /// The shortest and the longest wait before the WebSocket is opened again.
 const RECONNECT_DELAY: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(60));
