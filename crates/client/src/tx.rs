@@ -14,7 +14,7 @@ use alloy::rpc::types::{Log, TransactionRequest};
 use alloy::sol_types::SolEvent;
 use alloy::transports::{RpcError, TransportErrorKind};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use iono_bindings::errors;
+use iono_bindings::{IERC20, errors};
 use iono_chain::transaction_with_nonce;
 use iono_primitives::with_causes;
 use parking_lot::Mutex;
@@ -28,9 +28,10 @@ pub use crate::step::{Plan, PlannedStep, Step};
 
 /// Gas limit in percent of the estimate: the state may change between estimate and block.
 const GAS_MARGIN: u64 = 130;
-/// Added to that limit: a bill that is zero at the estimate may be positive a second later, and then writes up to
-/// two new ledger slots, which cost 100,000 each under EIP-8037. Unused gas is not paid.
-const GAS_EXTRA: u64 = 250_000;
+/// The least that is added to that limit; see [`Sender::extra_gas`].
+const GAS_EXTRA: u64 = 50_000;
+/// Of a transaction that does nothing.
+const BASE_GAS: u64 = 21_000;
 /// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
 /// that reports "already known" means this very transaction.
 const GAS_JITTER: u64 = 10_000;
@@ -131,9 +132,11 @@ impl Sender {
     /// Simulates, signs and sends a transaction.
     pub(crate) async fn submit(&self, step: &Step) -> Result<SentTransaction> {
         let (rpc, request) = (&self.chain.rpc, self.request(step));
-        let gas = match rpc.estimate_gas(request.clone()).await {
+        let (estimate, extra) =
+            tokio::join!(rpc.estimate_gas(request.clone()).into_future(), self.extra_gas());
+        let gas = match estimate {
             Ok(gas) => {
-                let margin = gas.saturating_mul(GAS_MARGIN - 100) / 100 + GAS_EXTRA;
+                let margin = gas.saturating_mul(GAS_MARGIN - 100) / 100 + extra;
                 iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER))
             }
             Err(error) if error.as_error_resp().is_none() => {
@@ -145,6 +148,15 @@ impl Sender {
             Err(error) => return Err(self.explain(step, &error).await),
         };
         self.account.send(&self.chain, step, request.with_gas_limit(gas)).await
+    }
+
+    /// What two new storage slots cost on this chain. A bill that is zero at the estimate may be positive a second later,
+    /// and then writes them in the ledger. Unused gas is not paid.
+    async fn extra_gas(&self) -> u64 {
+        // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
+        let spon = IERC20::new(self.chain.book.spon, &self.chain.rpc);
+        let probe = spon.approve(self.address(), U256::ONE).from(self.address()).estimate_gas().await;
+        probe.unwrap_or(0).saturating_sub(BASE_GAS).clamp(GAS_EXTRA / 2, GAS_EXTRA * 10) * 2
     }
 
     /// Sends an operation's last step. A dry run ends here.
