@@ -20,11 +20,11 @@ pub(crate) enum Admin {
     #[command(after_help = "Examples:\n  iono admin check\n  iono admin check --json")]
     Check,
     Verify(Verify),
-    /// Create SPON, within the mint limit (minter)
+    /// Create SPON, within the mint limit (minter, or a vote)
     #[command(after_help = "\
 Examples:
   iono admin mint 5000 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8
-  iono gov propose --title Grant 'admin mint 5000 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8'")]
+  iono admin mint 0.5 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --dry-run")]
     Mint {
         /// Whole SPON
         amount: String,

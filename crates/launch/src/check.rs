@@ -141,7 +141,7 @@ async fn bid_window(chain: &Chain) -> Result<Finding> {
     let (needed, present) = (preflight::bid_blocks(time), format!("{blocks} blocks of {time:?}"));
     // The measured time varies, so only a window that is clearly too short counts.
     Ok(if u64::from(blocks) * 4 < needed * 3 {
-        let advice = format!("`iono admin terms set bid-blocks={needed}`");
+        let advice = format!("set bid-blocks={needed} with `iono admin terms set`");
         finding(
             "bid window",
             State::Lacks,
@@ -229,7 +229,7 @@ async fn judges(chain: &Chain) -> Result<Finding> {
             return Ok(finding(
                 "judges",
                 State::Lacks,
-                format!("{name} is none: `iono admin judge appoint {judge}`"),
+                format!("{name} is none: appoint {judge} with `iono admin judge appoint`"),
             ));
         }
         latest = latest.max(from);
