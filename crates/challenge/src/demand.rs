@@ -83,6 +83,10 @@ impl Demand {
         self.requested = REQUEST_REPORTS;
     }
 
+    pub(crate) fn needs_next_pass(&self) -> bool {
+        self.drawn != Drawn::Passed
+    }
+
     pub(crate) fn is_overdue(&self) -> bool {
         self.missed.is_some_and(|missed| missed.slots >= EXCUSED_SLOTS)
     }
@@ -154,7 +158,7 @@ impl ListedProvider {
 
     /// Whether an excuse in this slot would cost its rewards. `draw` is the plan's, unused.
     pub(crate) fn needs_pass(&self, slots: &Slots, slot: u64, mut draw: Draw) -> bool {
-        self.demand.drawn != Drawn::Passed && self.has_lot(slots, slot, &mut draw)
+        self.demand.needs_next_pass() && self.has_lot(slots, slot, &mut draw)
     }
 
     /// Capacity that is no longer registered need not be proven.

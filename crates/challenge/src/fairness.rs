@@ -243,6 +243,7 @@ fn an_announced_repeat_does_not_make_up_for_the_drawn_challenge() {
             market.fixture.set_leased(1, 0);
             market.challenges(&[vote, Vote::Passed]);
             assert_eq!(market.has_missed_drawn(), has_missed, "{vote:?}");
+            assert_eq!(market.target().terms.unwrap().needs_next_pass, has_lease || vote != Vote::Excused);
         }
         (0..48).for_each(|_| market.end_slot(|_| Vote::Passed));
         assert!(!market.has_missed_drawn());

@@ -68,6 +68,8 @@ pub struct Terms {
     pub is_overdue: bool,
     /// If a lease excuses this task, its capacity earns at most its fees.
     pub needs_pass: bool,
+    /// That holds for its next drawn challenge, whenever it comes.
+    pub needs_next_pass: bool,
 }
 
 impl SlotPlan {
@@ -142,6 +144,7 @@ impl Network {
                 },
                 max_parts: provider.capacity.cpu.div_ceil(1_000).clamp(1, MAX_PARTS),
                 is_overdue: provider.demand.is_overdue(),
+                needs_next_pass: provider.demand.needs_next_pass(),
                 needs_pass: provider.needs_pass(slots, slot, Draw::new(seed, id.0)),
             };
             (id, Target { seats, task, failures, terms: Some(terms) })

@@ -9,6 +9,7 @@ use alloy::primitives::B256;
 use iono_placement::NodeCapacity;
 use iono_primitives::{Group, Resources};
 use iono_puzzle::Size;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -18,6 +19,8 @@ use crate::reason::Reason;
 
 /// The longest wait for the end of a challenge.
 const MAX_WAIT: Duration = Duration::from_secs(30);
+/// Seconds after the start of a slot until its plan is known.
+const PLAN_DELAY: u64 = 180;
 
 /// The room that a challenge or a trial holds on this host. `free` always is what leases leave free.
 #[derive(Default)]
@@ -25,6 +28,8 @@ pub struct ChallengeRoom {
     held: watch::Sender<Option<Held>>,
     /// Shared with each challenge that goes before new leases.
     priority: Arc<()>,
+    /// The start of a slot whose challenge may go first, in unix seconds, and that of the one before.
+    possible_starts: Mutex<[u64; 2]>,
 }
 
 /// Checks that a challenge fits.
@@ -108,6 +113,20 @@ impl ChallengeRoom {
     /// No lease is to begin or grow until the result is dropped.
     pub(super) fn go_first(&self) -> impl Send + use<> {
         Arc::clone(&self.priority)
+    }
+
+    /// Notes that a challenge which goes first may begin at this time.
+    pub(super) fn expect_at(&self, start: u64) {
+        let mut starts = self.possible_starts.lock();
+        *starts = [start, starts[0]];
+    }
+
+    /// Why no lease should get another size by a quote that is valid in this time.
+    #[must_use]
+    pub fn blocks_quote(&self, now: u64, expiry: u64) -> Option<&'static str> {
+        let is_near = |start: &u64| (now.saturating_sub(PLAN_DELAY)..=expiry).contains(start);
+        let may_begin = self.possible_starts.lock().iter().any(is_near);
+        self.blocker().or(may_begin.then_some("a challenge that goes first may be about to begin"))
     }
 
     /// Why no lease should begin or grow at present.
@@ -239,6 +258,15 @@ mod tests {
         assert!(room.blocker().is_some());
         drop(next);
         assert_eq!(room.blocker(), None);
+    }
+
+    #[test]
+    fn no_quote_reaches_into_a_challenge_that_may_go_first() {
+        let room = ChallengeRoom::default();
+        [3_600, 7_200].into_iter().for_each(|start| room.expect_at(start));
+        let blocked =
+            [3_299, 3_300, 3_780, 3_781, 7_000].map(|now| room.blocks_quote(now, now + 300).is_some());
+        assert_eq!(blocked, [false, true, true, false, true]);
     }
 
     #[test]

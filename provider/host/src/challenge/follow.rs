@@ -201,6 +201,9 @@ impl ChainFollower {
         tracing::debug!(slot = assignment.slot, is_challenged, "a slot begins");
         let token = challenges.token.child_token();
         let slot = Arc::new(ActiveSlot::open(assignment, challenges.store.clone(), token).await?);
+        if slot.assignment.terms().is_some_and(|terms| terms.needs_next_pass) {
+            challenges.node.challenge_room.expect_at(slot.times.end);
+        }
         challenges.set_current(Some(Arc::clone(&slot)));
         if is_challenged {
             tokio::spawn(Arc::clone(challenges).work(slot));

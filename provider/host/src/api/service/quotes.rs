@@ -36,6 +36,10 @@ impl LeaseApiService {
         }
         let expiry = self.node.view().head.timestamp.max(unix_now())
             + self.node.config().money.quote_expiry.0.as_secs();
+        let blocked = self.node.challenge_room.blocks_quote(unix_now(), expiry);
+        if let Some(why) = blocked.filter(|_| spec.resources != facts.spec.resources) {
+            return Err(ApiError::conflict("no_quote", why, "change the lease's size in half an hour"));
+        }
         let terms = quote::QuoteTerms {
             lease,
             version: facts.words.manifest_version,
@@ -57,11 +61,6 @@ impl LeaseApiService {
         max_rate: Option<Rate>,
     ) -> Result<Rate, ApiError> {
         let no_quote = |why: String| ApiError::conflict("no_quote", why, "ask for less, or order elsewhere");
-        if let Some(why) =
-            self.node.challenge_room.blocker().filter(|_| spec.resources != facts.spec.resources)
-        {
-            return Err(ApiError::conflict("no_quote", why, "change the lease's size in half an hour"));
-        }
         let (config, words) = (self.node.config(), &facts.words);
         let free = self.node.free_capacity(&self.node.market(), Some(lease.0));
         let allocation = free.place(spec).map_err(|reason| no_quote(reason.to_string()))?;
