@@ -8,8 +8,10 @@ import {GovernorTimelockControl} from "@openzeppelin/contracts/governance/extens
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {BP} from "../lib/Bill.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {SPON} from "../token/SPON.sol";
 import {ObjectionPeriod} from "./ObjectionPeriod.sol";
@@ -21,7 +23,7 @@ import {ObjectionPeriod} from "./ObjectionPeriod.sol";
 ///         votes twice. Proposals expire, and an administrator can cancel them: one that passed while votes decided
 ///         nothing cannot take over later. Other settings require a new governor, which a vote makes the timelock's
 ///         proposer.
-contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
+contract NetworkGovernor is IEventBlocks, ObjectionPeriod, GovernorTimelockControl {
     struct Settings {
         uint32 votingDelay; // seconds
         uint32 votingPeriod; // seconds
@@ -44,6 +46,7 @@ contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
     uint256 private immutable ERA_LENGTH;
 
     Settings private _settings;
+    EventBlocks.Index private _eventBlocks;
 
     constructor(SPON token, IStakingManager staking, EraClock eras, TimelockController timelock_, Settings memory s)
         Governor("Ionosphere")
@@ -109,6 +112,22 @@ contract NetworkGovernor is ObjectionPeriod, GovernorTimelockControl {
         if (current != ProposalState.Succeeded && current != ProposalState.Queued) return current;
         uint256 since = current == ProposalState.Queued ? proposalEta(id) : proposalDeadline(id);
         if (clock() > since + _settings.grace) return ProposalState.Expired;
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
+    }
+
+    function _propose(
+        address[] memory targets,
+        uint256[] memory values,
+        bytes[] memory calldatas,
+        string memory description,
+        address proposer
+    ) internal override returns (uint256) {
+        EventBlocks.add(_eventBlocks, 0);
+        return super._propose(targets, values, calldatas, description, proposer);
     }
 
     function _validateCancel(uint256 id, address caller) internal view override returns (bool) {

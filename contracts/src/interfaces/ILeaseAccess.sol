@@ -16,6 +16,12 @@ interface ILeaseAccess {
 
     /// @return until 0 when `account` is no delegate of the wallet's current owner
     function delegateOf(uint256 wallet, address account) external view returns (uint256 until, bool write);
+    /// @notice Wallets of which an account was ever made a delegate. One that changed its owner may be listed again.
+    /// @param from position of the first to return, from 0
+    /// @return wallets at most 512, and fewer at the end of the list
+    function delegatedWallets(address account, uint256 from) external view returns (uint256[] memory wallets);
+    /// @notice The same for the accounts that were ever made delegates of a wallet.
+    function walletDelegates(uint256 wallet, uint256 from) external view returns (address[] memory accounts);
     function nonceOf(uint256 wallet) external view returns (uint256);
     /// @notice Rights of an account and the wallet's nonce in one call.
     function access(uint256 wallet, address account) external view returns (bool read, bool write, uint256 nonce);

@@ -140,6 +140,14 @@ interface ILeaseBook {
     /// @notice Settled seconds at the lease's present rate, which decide whether it may be rated (SP-9). Refunded
     ///         seconds and those before an update do not count.
     function paidSeconds(uint256 lease) external view returns (uint256);
+    /// @return updatedIn block of the lease's latest `LeaseUpdated`; 0 for none
+    /// @return manifestChangedIn block of its latest `ManifestChanged`; 0 for none
+    /// @return paidBefore price of the seconds before that update, with the payer's fee. Payments round otherwise, so
+    ///         their sum may differ by some of the token's smallest units
+    function changesOf(uint256 lease)
+        external
+        view
+        returns (uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore);
     /// @return payee of the light node's share; zero when there is none
     function payeeOf(uint256 lease) external view returns (address);
     function wasDown(uint256 provider, uint256 hour) external view returns (bool);

@@ -71,6 +71,14 @@ struct ProviderView {
     uint256 owed; // wei that the owner must stake before a bar is lifted
 }
 
+/// @notice One page of a search through ascending ids. It ends after 10,000 ids, after 512 matches, or when the call
+///         has little gas left.
+struct Found {
+    uint256[] ids; // the matches
+    uint256 next; // the first id that was not searched: `from` of the next page
+    bool more; // whether that id exists
+}
+
 /// @title  MarketLens: decodes the market's packed words into structs, for indexers and clients
 /// @notice Read only. A page has `count` entries starting with id `from`; the last page may have fewer.
 interface IMarketLens {
@@ -78,4 +86,15 @@ interface IMarketLens {
     function bids(uint256 order) external view returns (BidView[] memory);
     function leases(uint256 from, uint256 count) external view returns (LeaseView[] memory);
     function providers(uint256 from, uint256 count) external view returns (ProviderView[] memory);
+
+    /// @notice The escrow wallets that an account owns.
+    function walletsOf(address owner, uint256 from) external view returns (Found memory);
+    /// @notice The orders of these wallets. A lease has the number of its order.
+    /// @param wallets ascending
+    function ordersOf(uint256[] calldata wallets, uint256 from) external view returns (Found memory);
+    /// @notice The pools up to `last` in which an account has or had shares.
+    /// @param staking StakingManager or OperatorStaking
+    function poolsOf(address staking, address staker, uint256 from, uint256 last) external view returns (Found memory);
+    /// @notice An account's unbonding requests, also those that were withdrawn.
+    function requestsOf(address staking, address staker, uint256 from) external view returns (Found memory);
 }

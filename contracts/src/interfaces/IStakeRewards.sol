@@ -44,5 +44,10 @@ interface IStakeRewards {
     function claimable(uint256 provider, address staker) external view returns (uint256 tokens, bool more);
     /// @return bp 1,000 unless the owner has set another
     function commissionAt(uint256 provider, uint256 era) external view returns (uint256 bp);
+    /// @notice The commissions that begin after `era`, the latest first.
+    function commissionsAfter(uint256 provider, uint256 era)
+        external
+        view
+        returns (uint256[] memory fromEras, uint256[] memory bps);
     function autoClaimOf(uint256 provider, address staker) external view returns (AutoClaim);
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {ILeaseAccess} from "../interfaces/ILeaseAccess.sol";
 
@@ -11,13 +13,18 @@ contract LeaseAccess is ILeaseAccess {
     struct Grant {
         uint40 until; // unix seconds, exclusive
         bool write;
+        bool isListed;
     }
+
+    uint256 private constant PAGE = 512;
 
     IEscrow private immutable ESCROW;
 
     mapping(uint256 wallet => mapping(address owner => mapping(address delegate => Grant))) private _grants;
     /// @inheritdoc ILeaseAccess
     mapping(uint256 wallet => uint256) public nonceOf;
+    mapping(address delegate => uint256[]) private _wallets;
+    mapping(uint256 wallet => address[]) private _delegates;
 
     modifier onlyWalletOwner(uint256 wallet) {
         if (msg.sender != ESCROW.ownerOf(wallet)) revert LeaseAccess_NotOwner(wallet, msg.sender);
@@ -30,7 +37,11 @@ contract LeaseAccess is ILeaseAccess {
 
     /// @inheritdoc ILeaseAccess
     function setDelegate(uint256 wallet, address delegate, uint40 until, bool write) external onlyWalletOwner(wallet) {
-        _grants[wallet][msg.sender][delegate] = Grant(until, write);
+        if (!_grants[wallet][msg.sender][delegate].isListed) {
+            _wallets[delegate].push(wallet);
+            _delegates[wallet].push(delegate);
+        }
+        _grants[wallet][msg.sender][delegate] = Grant(until, write, true);
         emit DelegateSet(wallet, delegate, until, write);
     }
 
@@ -46,6 +57,22 @@ contract LeaseAccess is ILeaseAccess {
     }
 
     /// @inheritdoc ILeaseAccess
+    function delegatedWallets(address account, uint256 from) external view returns (uint256[] memory wallets) {
+        wallets = new uint256[](_pageLength(_wallets[account].length, from));
+        for (uint256 i; i < wallets.length; ++i) {
+            wallets[i] = _wallets[account][from + i];
+        }
+    }
+
+    /// @inheritdoc ILeaseAccess
+    function walletDelegates(uint256 wallet, uint256 from) external view returns (address[] memory accounts) {
+        accounts = new address[](_pageLength(_delegates[wallet].length, from));
+        for (uint256 i; i < accounts.length; ++i) {
+            accounts[i] = _delegates[wallet][from + i];
+        }
+    }
+
+    /// @inheritdoc ILeaseAccess
     function access(uint256 wallet, address account) external view returns (bool read, bool write, uint256 nonce) {
         nonce = nonceOf[wallet];
         address owner = ESCROW.ownerOf(wallet);
@@ -53,5 +80,9 @@ contract LeaseAccess is ILeaseAccess {
         Grant memory grant = _grants[wallet][owner][account];
         read = block.timestamp < grant.until;
         write = read && grant.write;
+    }
+
+    function _pageLength(uint256 length, uint256 from) private pure returns (uint256) {
+        return Math.min(Math.saturatingSub(length, from), PAGE);
     }
 }

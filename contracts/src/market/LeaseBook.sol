@@ -32,6 +32,10 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         address payee;
         /// Time from which `paidSeconds` counts; 0 for the start of the lease.
         uint40 countedFrom;
+        /// Only for `changesOf`.
+        uint40 updatedIn;
+        uint40 manifestChangedIn;
+        uint216 paidBefore;
     }
 
     mapping(uint256 lease => Lease) private _leases;
@@ -182,6 +186,10 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         _settleUntil(lease, block.timestamp);
         w1 = _leases[lease].word1;
         uint256 held = _lockOf(w0, w1, _payableSeconds(w0, w1));
+        _leases[lease].updatedIn = uint40(block.number);
+        // A rate has 80 bits and a time 40.
+        // forge-lint: disable-next-line(unsafe-typecast)
+        _leases[lease].paidBefore += uint216(_lockOf(w0, w1, paidSeconds(lease)));
 
         REGISTRY.give(w0.provider(), w0.size(w1), w0.gpus());
         w0 = w0.withUnits(size.units, size.gpus).withNextVersion();
@@ -208,6 +216,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         _onlyTenant(lease, w0);
         w0 = w0.withNextVersion();
         _leases[lease].word0 = w0;
+        _leases[lease].manifestChangedIn = uint40(block.number);
         emit ManifestChanged(lease, manifestHash, w0.version());
     }
 
@@ -281,11 +290,17 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
     }
 
     /// @inheritdoc ILeaseBook
-    function paidSeconds(uint256 lease) external view returns (uint256) {
+    function paidSeconds(uint256 lease) public view returns (uint256) {
         (Lease0 w0, Lease1 w1) = _load(lease);
         uint256 from = _countedFrom(lease, w0, w1);
         uint256 to = w1.settledTo() == 0 ? 0 : w1.settledTo() + w1.unbilled();
         return to > from ? to - from : 0;
+    }
+
+    /// @inheritdoc ILeaseBook
+    function changesOf(uint256 lease) external view returns (uint256, uint256, uint256) {
+        Lease storage l = _leases[lease];
+        return (l.updatedIn, l.manifestChangedIn, l.paidBefore);
     }
 
     /// @inheritdoc ILeaseBook

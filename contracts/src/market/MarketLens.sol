@@ -5,7 +5,7 @@ import {LibBit} from "solady/utils/LibBit.sol";
 
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
-import {BidView, IMarketLens, LeaseView, OrderView, ProviderView} from "../interfaces/IMarketLens.sol";
+import {BidView, Found, IMarketLens, LeaseView, OrderView, ProviderView} from "../interfaces/IMarketLens.sol";
 import {IOrderBook} from "../interfaces/IOrderBook.sol";
 import {IProviderAccount, IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
@@ -14,10 +14,12 @@ import {Lease0, Lease1} from "../lib/LeaseWord.sol";
 import {Order0, Order1} from "../lib/OrderWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {Bid, LeaseState, Profile} from "../lib/Types.sol";
+import {LensSearch} from "./LensSearch.sol";
 
 /// @title  MarketLens: decodes the market's packed words, see IMarketLens
 contract MarketLens is IMarketLens {
     using BidWord for Bid;
+    using LensSearch for Found;
     using ProfileWord for Profile;
 
     IOrderBook private immutable ORDERS;
@@ -96,6 +98,57 @@ contract MarketLens is IMarketLens {
             (v.ownStake, v.countedStake) = STAKING.stakeOf(v.provider);
             (v.marks, v.owed) = (STAKING.marksOf(v.provider), STAKING.owedOf(v.provider));
         }
+    }
+
+    /// @inheritdoc IMarketLens
+    function walletsOf(address owner, uint256 from) external view returns (Found memory found) {
+        uint256 last = ESCROW.walletCount();
+        found = LensSearch.start(from);
+        while (found.continues(from, found.next <= last)) found.advance(ESCROW.ownerOf(found.next) == owner);
+    }
+
+    /// @inheritdoc IMarketLens
+    function ordersOf(uint256[] calldata wallets, uint256 from) external view returns (Found memory found) {
+        uint256 last = ORDERS.orderCount();
+        found = LensSearch.start(from);
+        while (found.continues(from, found.next <= last)) {
+            (Order0 w0,,) = ORDERS.orderWords(found.next);
+            found.advance(_contains(wallets, w0.wallet()));
+        }
+    }
+
+    /// @inheritdoc IMarketLens
+    function poolsOf(address staking, address staker, uint256 from, uint256 last)
+        external
+        view
+        returns (Found memory found)
+    {
+        found = LensSearch.start(from);
+        while (found.continues(from, found.next <= last)) {
+            found.advance(IStakingManager(staking).checkpointOf(found.next, staker, 0).era != 0);
+        }
+    }
+
+    /// @inheritdoc IMarketLens
+    function requestsOf(address staking, address staker, uint256 from) external view returns (Found memory found) {
+        found = LensSearch.start(from);
+        while (true) {
+            address holder = IStakingManager(staking).historyOf(found.next).staker;
+            if (!found.continues(from, holder != address(0))) break;
+            found.advance(holder == staker);
+        }
+    }
+
+    /// @dev By bisection, so that the gas for an order hardly depends on the number of wallets.
+    function _contains(uint256[] calldata ascending, uint256 id) private pure returns (bool) {
+        (uint256 low, uint256 high) = (0, ascending.length);
+        while (low < high) {
+            uint256 middle = (low + high) / 2;
+            if (ascending[middle] == id) return true;
+            if (ascending[middle] < id) low = middle + 1;
+            else high = middle;
+        }
+        return false;
     }
 
     /// @dev Ids start at 1.

@@ -5,14 +5,16 @@ import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManage
 import {IERC20Metadata} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Metadata.sol";
 
 import {IEntryPause} from "../interfaces/IEntryPause.sol";
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IMatchPolicy} from "../interfaces/IMatching.sol";
 import {IPaymentTokens} from "../interfaces/IPaymentTokens.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {TokenWord} from "../lib/TokenWord.sol";
 import {MarketTerms} from "./MarketTerms.sol";
 
 /// @title  PaymentTokens: payment tokens that governance enabled, and their prices (SP-18)
 /// @notice Disabling a token blocks only deposits and orders; balances can still be withdrawn. Immutable code.
-contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManaged {
+contract PaymentTokens is IPaymentTokens, IEntryPause, IEventBlocks, MarketTerms, AccessManaged {
     uint256 private constant MAX_TOKENS = 48; // number of bits in a profile's token mask
     uint256 private constant MAX_PRICE_FACTOR = 2;
     uint256 private constant PRICE_PERIOD = 1 days;
@@ -29,6 +31,7 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManage
     /// Token id + 1; 0 for an unknown token.
     mapping(address asset => uint256) private _idOf;
     uint256 private _count;
+    EventBlocks.Index private _eventBlocks;
 
     /// @param spon becomes token 0
     /// @param sponPrice 1e-8 dollars per whole SPON
@@ -37,6 +40,7 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManage
         AccessManaged(authority)
     {
         _setTermsWord(terms);
+        EventBlocks.add(_eventBlocks, 0);
         _listToken(spon, sponPrice, TokenWord.ENABLED | TokenWord.SPON);
     }
 
@@ -84,6 +88,7 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManage
     /// @inheritdoc IPaymentTokens
     function setTerms(uint256 terms) external restricted {
         _setTermsWord(terms);
+        EventBlocks.add(_eventBlocks, 0);
         // Updates the fees in each token's units, at most 48 slots. A disabled token is updated when it is enabled.
         for (uint256 token; token < _count; ++token) {
             uint256 word = _words[token];
@@ -116,6 +121,11 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, MarketTerms, AccessManage
     /// @inheritdoc IPaymentTokens
     function missPenaltyAt(uint256 time) external view returns (uint256 cents) {
         return _missPenaltyAt(time);
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
     }
 
     /// @inheritdoc IPaymentTokens

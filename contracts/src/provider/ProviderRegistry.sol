@@ -2,9 +2,11 @@
 pragma solidity ^0.8.37;
 
 import {IEntryPause} from "../interfaces/IEntryPause.sol";
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IProviderAccount, IProviderRegistry, ProviderRecord} from "../interfaces/IProviderRegistry.sol";
 import {IStakeRegistry} from "../interfaces/IStakeRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {ResourcesWord} from "../lib/ResourcesWord.sol";
 import {Profile, ProfileFlags, Resources} from "../lib/Types.sol";
@@ -18,7 +20,7 @@ import {LibClone} from "solady/utils/LibClone.sol";
 /// @title  ProviderRegistry: registration, records and profiles of providers
 /// @notice The profile word is stored under the provider's hot key, so that a bid reads one slot. Peers find it through
 ///         the record's first slot, which has the hot key. The constructor fixes these peers.
-contract ProviderRegistry is IProviderRegistry, IEntryPause, LeasedCapacity, AccessManaged {
+contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, LeasedCapacity, AccessManaged {
     using ProfileWord for Profile;
     using ResourcesWord for Resources;
 
@@ -56,6 +58,7 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, LeasedCapacity, Acc
     mapping(uint256 provider => uint256) public barredUntil;
     /// @inheritdoc IProviderRegistry
     mapping(uint256 provider => uint32) public versionOf;
+    EventBlocks.Index private _eventBlocks;
 
     modifier onlyPeer(address peer) {
         if (msg.sender != peer) revert ProviderRegistry_NotPeer(msg.sender);
@@ -95,6 +98,7 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, LeasedCapacity, Acc
             Proposal storage pending = _proposals[proposal];
             pending.owner = msg.sender;
             pending.record = record_;
+            EventBlocks.add(_eventBlocks, proposal);
         }
     }
 
@@ -292,6 +296,11 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, LeasedCapacity, Acc
     function ownerOf(uint256 provider) public view returns (address) {
         if (_records[provider].hotKey == address(0)) revert ProviderRegistry_UnknownProvider(provider);
         return IProviderAccount(accountOf(provider)).owner();
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
     }
 
     /// @inheritdoc IProviderRegistry

@@ -76,6 +76,7 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         _summary = summary;
         (uint256 minted, uint256 foundation) = _fund(summary);
         emit EraClosed(era, summary, _funds, foundation, minted, unpaid);
+        _addEventBlock(era);
         TOKEN.burn(unpaid);
         TOKEN.mint(address(this), minted);
         TOKEN.safeTransfer(FOUNDATION, foundation);
@@ -92,6 +93,9 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     function latest() external view returns (EraSummary memory, uint128[3] memory, uint128[3] memory, uint256) {
         return (_summary, _funds, _left, _pending);
     }
+
+    /// @dev Lists the present block as one with events of this era.
+    function _addEventBlock(uint256 era) internal virtual;
 
     /// @dev Encoded records of both kinds and pairs of hashes all differ in length, so none can pass for another.
     function _accept(bytes memory record, bytes32[] calldata proof) internal {

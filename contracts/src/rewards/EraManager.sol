@@ -6,6 +6,7 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {IEraManager, LicenseEra, ProviderEra, TierProgress} from "../interfaces/IEraManager.sol";
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {ILicenseRewards} from "../interfaces/ILicenseRewards.sol";
 import {IPenalties} from "../interfaces/IPenalties.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
@@ -13,6 +14,7 @@ import {EraRules} from "../interfaces/IRewardRules.sol";
 import {ISlarkRegistry} from "../interfaces/ISlarkRegistry.sol";
 import {IStakeRewards} from "../interfaces/IStakeRewards.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {Guarded} from "../lib/Guarded.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {Profile} from "../lib/Types.sol";
@@ -23,7 +25,7 @@ import {RewardMath} from "./RewardMath.sol";
 /// @title  EraManager: turns the records of an era into rewards, penalties and tiers (SP-7, SP-46 to SP-50)
 /// @notice See IEraManager. Immutable code, wired by constructor. Changes of tiers are guarded: a license without consent
 ///         or without a free place, or a role that governance withdrew, stops no reward.
-contract EraManager is EraBudgets {
+contract EraManager is IEventBlocks, EraBudgets {
     using ProfileWord for Profile;
     using RewardMath for EraRules;
     using SafeCast for uint256;
@@ -45,6 +47,7 @@ contract EraManager is EraBudgets {
 
     mapping(uint256 provider => TierProgress) private _providers;
     mapping(uint256 license => TierProgress) private _licenses;
+    EventBlocks.Index private _eventBlocks;
 
     constructor(Wiring memory w) EraBudgets(w) {
         (REGISTRY, STAKING) = (IProviderRegistry(w.registry), IStakingManager(w.staking));
@@ -64,6 +67,7 @@ contract EraManager is EraBudgets {
             _applyProvider(rules, records[i]);
             ++applied;
         }
+        if (applied != 0) _addEventBlock(era);
         _payTips(applied);
     }
 
@@ -79,6 +83,7 @@ contract EraManager is EraBudgets {
             _applyLicense(rules, records[i]);
             ++applied;
         }
+        if (applied != 0) _addEventBlock(era);
         _payTips(applied);
     }
 
@@ -96,6 +101,15 @@ contract EraManager is EraBudgets {
     /// @inheritdoc IEraManager
     function licenseProgress(uint256 license) external view returns (TierProgress memory) {
         return _licenses[license];
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
+    }
+
+    function _addEventBlock(uint256 era) internal override {
+        EventBlocks.add(_eventBlocks, era);
     }
 
     function _applyProvider(EraRules memory rules, ProviderEra calldata r) private {

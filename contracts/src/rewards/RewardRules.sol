@@ -5,14 +5,16 @@ import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManage
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {Checkpoints} from "@openzeppelin/contracts/utils/structs/Checkpoints.sol";
 
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {EmissionStep, EraRules, IRewardRules} from "../interfaces/IRewardRules.sol";
 import {BP} from "../lib/Bill.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {Eras} from "../staking/Eras.sol";
 
 /// @title  RewardRules: tables of tiers, parameters of rewards, and the emission schedule (SP-5, SP-6, SP-46, SP-49)
 /// @notice See IRewardRules.
-contract RewardRules is IRewardRules, Eras, AccessManaged {
+contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
     using Checkpoints for Checkpoints.Trace208;
     using SafeCast for uint256;
 
@@ -32,6 +34,7 @@ contract RewardRules is IRewardRules, Eras, AccessManaged {
     mapping(uint256 provider => uint16) public attested;
     /// By era.
     Checkpoints.Trace208 private _minVersions;
+    EventBlocks.Index private _eventBlocks;
 
     /// @param perEra wei of emission until governance sets a schedule
     constructor(address authority, EraClock clock, uint96 perEra) Eras(clock) AccessManaged(authority) {
@@ -122,10 +125,16 @@ contract RewardRules is IRewardRules, Eras, AccessManaged {
         return _emission;
     }
 
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
+    }
+
     function _store(uint256 fromEra, EraRules memory rules) private {
         _versions.push(fromEra.toUint48(), fromEra.toUint208());
         _rules[fromEra] = rules;
         emit RulesSet(fromEra, rules);
+        EventBlocks.add(_eventBlocks, 0);
     }
 
     function _require(bool holds, string memory what) private pure {

@@ -123,6 +123,23 @@ contract StakeRewards is IStakeRewards, Eras {
         return stored == 0 ? DEFAULT_COMMISSION : stored - 1;
     }
 
+    /// @inheritdoc IStakeRewards
+    function commissionsAfter(uint256 provider, uint256 era)
+        external
+        view
+        returns (uint256[] memory fromEras, uint256[] memory bps)
+    {
+        Checkpoints.Trace208 storage all = _commissions[provider];
+        uint32 length = all.length().toUint32();
+        uint32 count;
+        while (count < length && all.pos(length - 1 - count)._key > era) ++count;
+        (fromEras, bps) = (new uint256[](count), new uint256[](count));
+        for (uint32 i; i < count; ++i) {
+            Checkpoints.Checkpoint208 memory stored = all.pos(length - 1 - i);
+            (fromEras[i], bps[i]) = (stored._key, stored._value - 1);
+        }
+    }
+
     /// @dev The staker's account with the rewards of the eras since its last claim. The shares of a checkpoint earn from
     ///      the era after it up to that of the next checkpoint, in which those that were unstaked earn nothing.
     function _count(Ledger storage ledger, uint256 provider, address staker)

@@ -3,14 +3,16 @@ pragma solidity ^0.8.37;
 
 import {EIP712} from "@openzeppelin/contracts/utils/cryptography/EIP712.sol";
 
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IMeasurements} from "../interfaces/IMeasurements.sol";
 import {IOperatorSets, Quorum} from "../interfaces/IOperatorSets.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
 
 /// @title  Measurements: speeds of GPUs and response times of operators, signed by a quorum of Slark operators
 ///         (SP-41, SP-46, ST-2)
 /// @notice See IMeasurements. A report's content is in its event; only its hash is stored.
-contract Measurements is IMeasurements, EIP712 {
+contract Measurements is IMeasurements, IEventBlocks, EIP712 {
     uint256 private constant GPU_BYTES = 40;
     uint256 private constant RESPONSE_BYTES = 6;
     uint256 private constant SLOTS_PER_ERA = 24;
@@ -22,6 +24,7 @@ contract Measurements is IMeasurements, EIP712 {
 
     /// @inheritdoc IMeasurements
     mapping(uint256 slot => bytes32 digest) public reportOf;
+    EventBlocks.Index private _eventBlocks;
 
     /// @param clock whose eras have a multiple of 24 seconds
     constructor(EraClock clock, IOperatorSets operators) EIP712("Ionosphere Measurements", "1") {
@@ -39,11 +42,17 @@ contract Measurements is IMeasurements, EIP712 {
         OPERATORS.checkQuorum(digest, quorum);
         reportOf[slot] = digest;
         emit Measured(slot, gpus, responses);
+        EventBlocks.add(_eventBlocks, slot / SLOTS_PER_ERA);
     }
 
     /// @inheritdoc IMeasurements
     function reportDigest(uint256 slot, bytes calldata gpus, bytes calldata responses) public view returns (bytes32) {
         return _hashTypedDataV4(keccak256(abi.encode(REPORT_TYPEHASH, slot, keccak256(gpus), keccak256(responses))));
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
     }
 
     /// @dev The era in which the slot starts; 0 before the first.

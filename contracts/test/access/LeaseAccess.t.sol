@@ -46,6 +46,21 @@ contract LeaseAccessTest is Test {
         assertTrue(write);
     }
 
+    function test_delegates_areListedOnce_inPages() public {
+        vm.startPrank(owner);
+        leaseAccess.setDelegate(WALLET, helper, expiry, false);
+        leaseAccess.setDelegate(WALLET, helper, 0, false);
+        leaseAccess.setDelegate(WALLET, helper, expiry, true);
+        assertEq(abi.encodePacked(leaseAccess.delegatedWallets(helper, 0)), abi.encode(WALLET));
+        assertEq(leaseAccess.delegatedWallets(helper, 2).length, 0);
+        for (uint160 account = 1; account <= 512; ++account) {
+            leaseAccess.setDelegate(WALLET, address(account), expiry, false);
+        }
+        address[] memory first = leaseAccess.walletDelegates(WALLET, 0);
+        assertEq(abi.encode(first.length, first[0], first[511]), abi.encode(512, helper, 511));
+        assertEq(abi.encodePacked(leaseAccess.walletDelegates(WALLET, 512)), abi.encode(512));
+    }
+
     function test_delegate_expires() public {
         vm.prank(owner);
         leaseAccess.setDelegate(WALLET, helper, expiry, true);

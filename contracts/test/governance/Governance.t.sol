@@ -74,6 +74,12 @@ contract GovernanceTest is EraBase {
         votes.cancel(targets, new uint256[](1), calls, keccak256(""));
     }
 
+    function test_theBlockOfAProposalIsListed() public {
+        assertEq(votes.eventBlocks(0, 0).length, 0);
+        _propose();
+        assertEq(abi.encodePacked(votes.eventBlocks(0, 0)), abi.encode(vm.getBlockNumber()));
+    }
+
     function test_SP52_aMajorityDecidesAfterTheTimelock() public {
         uint256 id = _propose();
         assertEq(_cast(id, alice, 1), 300_000e18);

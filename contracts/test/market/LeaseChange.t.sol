@@ -293,6 +293,30 @@ contract LeaseChangeTest is MarketBase {
 
     // ---------------------------------------------------------------- helpers
 
+    function test_changesOf_hasTheLatestBlocks_andWhatEarlierTermsCost() public {
+        _assertChanges(0, 0, 0);
+        uint256 paid = _lock(RATE, 1000);
+        for (uint256 i; i < 2; ++i) {
+            skip(1000);
+            vm.roll(5000 + i);
+            Quote memory q = _quote(_spec());
+            q.oldRate = uint80(_w1(lease).rate());
+            bytes memory signature = _sign(q);
+            vm.prank(tenant);
+            leases.update(q, _spec(), signature);
+            _assertChanges(5000 + i, 0, paid + i * _lock(NEW_RATE, 1000));
+        }
+        vm.roll(6000);
+        vm.prank(tenant);
+        leases.setManifestHash(lease, "other");
+        _assertChanges(5001, 6000, paid + _lock(NEW_RATE, 1000));
+    }
+
+    function _assertChanges(uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore) private view {
+        (uint256 updated, uint256 changed, uint256 paid) = leases.changesOf(lease);
+        assertEq(abi.encode(updated, changed, paid), abi.encode(updatedIn, manifestChangedIn, paidBefore));
+    }
+
     function _quote(Spec memory spec) private view returns (Quote memory) {
         return Quote({
             lease: lease,

@@ -62,6 +62,21 @@ contract StakeRewardsTest is EraBase {
         assertApproxEqAbs(_claimable(alice), 8 * HALF, 1);
     }
 
+    function test_commissionsAfter_listsTheAnnouncedOnes() public {
+        uint256 first = clock.current() + 8;
+        vm.startPrank(_owner(1));
+        rewards.setCommission(1, 300);
+        rewards.setCommission(1, 0);
+        vm.stopPrank();
+        _nextEra();
+        vm.prank(_owner(1));
+        rewards.setCommission(1, 500);
+        (uint256[] memory fromEras, uint256[] memory bps) = rewards.commissionsAfter(1, clock.current());
+        assertEq(abi.encodePacked(fromEras, bps), abi.encode(first + 1, first, 500, 0));
+        (fromEras, bps) = rewards.commissionsAfter(1, first);
+        assertEq(abi.encodePacked(fromEras, bps), abi.encode(first + 1, 500));
+    }
+
     function test_SP4_autoStakingDelegatesAllButDust() public {
         vm.prank(alice);
         rewards.setAutoClaim(1, AutoClaim.Restake);

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
 
 import {IChallengeRules} from "../../src/interfaces/IChallengeRules.sol";
+import {IEventBlocks} from "../../src/interfaces/IEventBlocks.sol";
 import {IMeasurements} from "../../src/interfaces/IMeasurements.sol";
 import {IOperatorSets, Quorum} from "../../src/interfaces/IOperatorSets.sol";
 import {Built} from "../Built.sol";
@@ -122,6 +123,7 @@ contract ChallengeRulesTest is ChallengeBase {
         emit IMeasurements.Measured(slot, gpus, responses);
         measurements.report(slot, gpus, responses, all);
         assertEq(measurements.reportOf(slot), digest);
+        assertEq(IEventBlocks(address(measurements)).eventBlocks(slot / 24, 0)[0], vm.getBlockNumber());
         vm.expectPartialRevert(IMeasurements.Measurements_Reported.selector);
         measurements.report(slot, gpus, responses, all);
     }

@@ -67,6 +67,12 @@ alloy::sol! {
         uint64 gpu;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct Found {
+        uint256[] ids;
+        uint256 next;
+        bool more;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Harm {
         uint64 lease;
         uint32 secs;
@@ -498,6 +504,10 @@ alloy::sol! {
         function withdraw(uint256 wallet, uint256 token, uint256 amount, address to) external;
     }
     #[sol(rpc)]
+    interface IEventBlocks {
+        function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory blocks);
+    }
+    #[sol(rpc)]
     interface IFaucet {
         error Faucet_Limit(uint256 amount, uint256 left);
         event Taken(address indexed account, address indexed token, uint256 amount);
@@ -594,9 +604,11 @@ alloy::sol! {
         event DelegateSet(uint256 indexed wallet, address indexed delegate, uint256 until, bool write);
         function access(uint256 wallet, address account) external view returns (bool read, bool write, uint256 nonce);
         function delegateOf(uint256 wallet, address account) external view returns (uint256 until, bool write);
+        function delegatedWallets(address account, uint256 from) external view returns (uint256[] memory wallets);
         function nonceOf(uint256 wallet) external view returns (uint256);
         function revokeAuthorisations(uint256 wallet) external;
         function setDelegate(uint256 wallet, address delegate, uint40 until, bool write) external;
+        function walletDelegates(uint256 wallet, uint256 from) external view returns (address[] memory accounts);
     }
     #[sol(rpc)]
     interface ILeaseBook {
@@ -646,6 +658,7 @@ alloy::sol! {
         event LeaseSettled(uint256 indexed lease, uint256 indexed provider, uint256 settledTo, uint256 net, uint256 fee, uint256 fizz);
         event LeaseUpdated(uint256 indexed lease, uint256 rate, uint256 version, Spec spec);
         event ManifestChanged(uint256 indexed lease, bytes32 manifestHash, uint256 version);
+        function changesOf(uint256 lease) external view returns (uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore);
         function close(uint256 lease) external;
         function closeByProvider(uint256 lease, uint8 reason) external;
         function confirm(uint256 lease) external;
@@ -688,7 +701,11 @@ alloy::sol! {
         function bids(uint256 order) external view returns (BidView[] memory);
         function leases(uint256 from, uint256 count) external view returns (LeaseView[] memory);
         function orders(uint256 from, uint256 count) external view returns (OrderView[] memory);
+        function ordersOf(uint256[] memory wallets, uint256 from) external view returns (Found memory);
+        function poolsOf(address staking, address staker, uint256 from, uint256 last) external view returns (Found memory);
         function providers(uint256 from, uint256 count) external view returns (ProviderView[] memory);
+        function requestsOf(address staking, address staker, uint256 from) external view returns (Found memory);
+        function walletsOf(address owner, uint256 from) external view returns (Found memory);
     }
     #[sol(rpc)]
     interface IMatchPolicy {
@@ -1203,6 +1220,7 @@ alloy::sol! {
         function claim(uint256 provider, address staker) external returns (uint256 tokens);
         function claimable(uint256 provider, address staker) external view returns (uint256 tokens, bool more);
         function commissionAt(uint256 provider, uint256 era) external view returns (uint256 bp);
+        function commissionsAfter(uint256 provider, uint256 era) external view returns (uint256[] memory fromEras, uint256[] memory bps);
         function setAutoClaim(uint256 provider, uint8 mode) external;
         function setCommission(uint256 provider, uint256 bp) external;
         function share(uint256 provider, uint256 era, uint256 tokens) external;
