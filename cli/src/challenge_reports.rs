@@ -1,6 +1,6 @@
 //! Reports of the latest slots: results of providers, and votes of Slark operators (SP-42, SP-45).
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::U256;
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_challenge::{OperatorVotes, ProviderResult, SLOTS_PER_ERA};
 use iono_client::chain::{CallContext, Chain};
@@ -32,8 +32,9 @@ impl SlotReport {
 pub(crate) async fn recent(chain: &Chain) -> Result<Vec<SlotReport>> {
     let manager = slark::challenges(chain)?;
     let now: u64 = manager.currentSlot().call().await.or_call("cannot read the slot")?.saturating_to();
-    let slots =
-        (now.saturating_sub(RECENT_ERAS * SLOTS_PER_ERA)..now).map(|slot| B256::from(U256::from(slot)));
-    let events = chain.events_of::<SlotReported>(*manager.address(), slots.collect()).await?;
-    Ok(events.iter().map(|(event, _)| SlotReport::new(event)).collect())
+    let length: u64 = manager.slotLength().call().await.or_call("cannot read the slots")?.saturating_to();
+    let first = now.saturating_sub(RECENT_ERAS * SLOTS_PER_ERA);
+    let events = chain.events_since::<SlotReported>(*manager.address(), first.saturating_mul(length)).await?;
+    let recent = events.iter().filter(|(event, _)| event.slot >= U256::from(first));
+    Ok(recent.map(|(event, _)| SlotReport::new(event)).collect())
 }

@@ -84,6 +84,7 @@ impl Context {
         };
         let mut builder = Client::builder(urls.to_vec(), load_book(book)?)
             .store(self.home.store())
+            .cache(self.home.cache())
             .receipt_timeout(self.global.receipt_timeout)
             .dry_run(self.global.dry_run);
         if let Some(token) = &self.config.token {

@@ -71,6 +71,11 @@ impl Home {
         DirectoryStore::new(&self.root)
     }
 
+    /// What took many requests to read from the chain.
+    pub(crate) fn cache(&self) -> PathBuf {
+        self.root.join("cache")
+    }
+
     /// An address book that `iono init` has found by an address or a URL.
     pub(crate) fn address_book(&self, book: &AddressBook) -> PathBuf {
         self.root.join(format!("markets/{}-{:#x}.json", book.chain_id, book.escrow))

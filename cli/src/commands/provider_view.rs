@@ -8,7 +8,7 @@ use iono_client::chain::{CallContext, Chain};
 use iono_client::cpu_speeds::CpuSpeed;
 use iono_client::measurements::{GpuCheck, Measurements};
 use iono_client::offers::{self, ListPrices, OfferSummary, ProviderOffer};
-use iono_client::providers::{self, Provider, ProviderSummary, format_rating};
+use iono_client::providers::{Provider, ProviderSummary, format_rating};
 use iono_client::token::Tokens;
 use iono_client::{Error, Result};
 use iono_identity::Pin;
@@ -94,8 +94,7 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
     let account = registry.accountOf(number).call().await.or_call("cannot read the provider's account")?;
     let payout = chain.escrow().payoutOf(number).call().await.or_call("cannot read the provider's payout")?;
     let stake = chain.staking().stakeOf(number).call().await.or_call("cannot read the provider's stake")?;
-    let pins: Vec<String> =
-        providers::pins(&chain, &provider).await?.into_iter().map(|pin| Pin(pin).to_string()).collect();
+    let pins: Vec<String> = provider.pins().into_iter().map(|pin| Pin(pin).to_string()).collect();
     let tokens = Tokens::load(&chain).await?;
     let escrow = chain.escrow();
     let ledgers = tokens.0.iter().map(async |token| {
@@ -106,7 +105,7 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
     let earned = ledgers.into_iter().filter(|(_, net)| !net.is_zero());
     let earned: BTreeMap<_, _> =
         earned.map(|(token, net)| (token.symbol.clone(), token.plain(net))).collect();
-    let offer = offers::fetch(&chain, [&provider], offers::ANSWER_TIMEOUT).await.remove(&id);
+    let offer = offers::fetch([&provider], offers::ANSWER_TIMEOUT).await.remove(&id);
     if let Some(Err(why)) = &offer {
         context.output.note(&format!("it does not say its prices: {why}"));
     }

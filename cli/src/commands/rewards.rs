@@ -78,6 +78,9 @@ fn show(context: &Context, statement: &RewardStatement, count: u32) -> Report {
     if liquid.0 + to_delegate.0 != 0 {
         parts.push(format!("licenses: {liquid} SPON to pay out, {to_delegate} SPON to delegate"));
     }
+    if !parts.is_empty() {
+        parts.push(format!("{} SPON can be claimed", statement.claimable));
+    }
     if earned.is_empty() {
         context.output.note(&format!("{account} earned nothing in the last {count} eras"));
     } else {

@@ -1,11 +1,12 @@
 //! The contracts as Rust sees them: interfaces generated from the Solidity build, the packed words, the address book,
-//! reverts in words for people, the light nodes by pages, and one function for many ids.
+//! reverts in words for people, the light nodes by pages, and many calls in one request.
 
 pub mod address_book;
 pub mod errors;
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 mod governance;
 pub mod light_nodes;
+mod view_many;
 pub mod view_range;
 pub mod words;
 
@@ -15,6 +16,7 @@ pub use errors::{DecodedRevert, explain, revert_from_call, revert_from_rpc};
 pub use errors::{Explained, revert_in, revert_of};
 pub use governance::{IAccessManager, INetworkGovernor};
 pub use light_nodes::light_nodes;
+pub use view_many::view_many;
 pub use view_range::view_range;
 pub use words::{
     BidWord, LeaseWords, OrderWords, ProfileWord, TermsWord, TokenWord, order_flags, profile_flags,

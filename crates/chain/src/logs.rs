@@ -55,7 +55,7 @@ impl LogReader {
     ) -> Result<(), TransportError> {
         let mut last = to;
         while from <= last {
-            let first = last.saturating_sub(self.length.lock().next() - 1).max(from);
+            let first = last.saturating_sub(self.next_range() - 1).max(from);
             if found(&self.read(filter, first, last).await?) || first == 0 {
                 break;
             }
@@ -66,7 +66,7 @@ impl LogReader {
 
     /// Last block of a range that begins at `from`: as long as the endpoint accepts, but not beyond `last`.
     pub(crate) fn range_end(&self, from: u64, last: u64) -> u64 {
-        last.min(from.saturating_add(self.length.lock().next() - 1))
+        last.min(from.saturating_add(self.next_range() - 1))
     }
 
     /// Logs of blocks `from` to `to`, or to an earlier block when the endpoint refuses that many; with the last
@@ -78,27 +78,55 @@ impl LogReader {
         mut to: u64,
     ) -> Result<(Vec<T>, u64), TransportError> {
         loop {
-            let range = filter.clone().from_block(from).to_block(to);
-            let requested = to - from + 1;
-            match self.provider.raw_request("eth_getLogs".into(), (range,)).await {
-                Ok(logs) => {
-                    self.length.lock().accepted(requested);
-                    return Ok((logs, to));
-                }
-                // The pool handles rate limits, so an error here means that the range is too long.
-                Err(error @ RpcError::ErrorResp(_)) => {
-                    if requested == 1 {
-                        return Err(error);
-                    }
-                    self.length.lock().refused(requested);
-                    to = self.range_end(from, to - 1);
-                    tracing::debug!(%error, from, to, requested, "the RPC refused a range; asking for less");
-                }
-                // Perhaps a timeout, because the range was too long to search.
-                Err(error) => {
-                    self.length.lock().failed(requested);
+            if let Some(logs) = self.read_range(filter, from, to).await? {
+                return Ok((logs, to));
+            }
+            to = self.range_end(from, to - 1);
+        }
+    }
+
+    /// Number of blocks to request next.
+    #[must_use]
+    pub fn next_range(&self) -> u64 {
+        self.length.lock().next()
+    }
+
+    /// Number of blocks above which the endpoint is known to refuse a range.
+    #[must_use]
+    pub fn longest_range(&self) -> u64 {
+        let length = self.length.lock();
+        length.refused.saturating_sub(1).clamp(1, length.max)
+    }
+
+    /// Requests the logs of blocks `from` to `to` once; `None` when the endpoint refuses that many.
+    ///
+    /// # Errors
+    /// As [`LogReader::read`].
+    pub async fn read_range<T: RpcRecv>(
+        &self,
+        filter: &Filter,
+        from: u64,
+        to: u64,
+    ) -> Result<Option<Vec<T>>, TransportError> {
+        let (range, requested) = (filter.clone().from_block(from).to_block(to), to - from + 1);
+        match self.provider.raw_request("eth_getLogs".into(), (range,)).await {
+            Ok(logs) => {
+                self.length.lock().accepted(requested);
+                Ok(Some(logs))
+            }
+            // The pool handles rate limits, so an error here means that the range is too long.
+            Err(error @ RpcError::ErrorResp(_)) => {
+                if requested == 1 {
                     return Err(error);
                 }
+                self.length.lock().refused(requested);
+                tracing::debug!(%error, from, to, "the RPC refused a range; asking for less");
+                Ok(None)
+            }
+            // Perhaps a timeout, because the range was too long to search.
+            Err(error) => {
+                self.length.lock().failed(requested);
+                Err(error)
             }
         }
     }

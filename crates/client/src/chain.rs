@@ -1,30 +1,40 @@
-//! Access to the chain: a connected RPC, the contracts of the address book, and log queries.
+//! Access to the chain: a connected RPC, the contracts of the address book, their state and their events.
 
-use std::path::Path;
+mod block_ranges;
+mod cache;
+mod events;
+mod history;
+mod views;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::eips::BlockId;
-use alloy::primitives::{Address, B256, U256};
+use alloy::primitives::{B256, U256};
 use alloy::providers::{DynProvider, Provider as _, ProviderBuilder};
-use alloy::rpc::types::{Filter, Log};
-use alloy::sol_types::{SolCall, SolEvent};
 use iono_bindings::{
     AddressBook, IArbiter, IEscrow, IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy,
-    IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, OrderWords, errors, view_range,
+    IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, errors,
 };
 use iono_chain::{ChainConfig, LogReader, Rpc};
 use iono_primitives::with_causes;
 use iono_telemetry::Health;
 use url::Url;
 
+pub(crate) use self::block_ranges::BlockRanges;
+use self::cache::Cache;
+pub(crate) use self::events::{creation_blocks, filter};
+pub(crate) use self::history::{History, Limit, LogQuery};
+pub(crate) use self::views::Matches;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// How long one RPC URL may take to answer before the next is tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Widest range of one log query; narrowed when the RPC refuses it.
 const LOG_RANGE: u64 = 500_000;
-/// Largest number of blocks in which an order takes bids.
-const MAX_BID_WINDOW: u64 = 256;
+/// Entries in a full page of a contract's list.
+const LIST_PAGE: usize = 512;
 /// Number of records, such as providers, that are read at the same time.
 pub const CONCURRENT_READS: usize = 16;
 /// Poll interval of transactions that the node itself signs.
@@ -41,6 +51,17 @@ pub struct Chain {
     pub book: AddressBook,
     /// Reads logs in ranges that the RPC accepts.
     pub logs: LogReader,
+    cache: Option<Arc<Cache>>,
+    on_progress: Arc<dyn Fn(Progress) + Send + Sync>,
+}
+
+/// How far a long read is: in blocks, or in records if their number is unknown.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Progress {
+    pub(crate) done: u64,
+    pub(crate) total: Option<u64>,
+    /// Whether this is the first report of that read.
+    pub(crate) is_first: bool,
 }
 
 impl Chain {
@@ -61,7 +82,20 @@ impl Chain {
             return Err(connection_failure(urls, &book).await);
         }
         rpc.provider().client().set_poll_interval(POLL_INTERVAL);
-        Ok(Self { rpc: rpc.provider().clone(), url, logs: rpc.logs().clone(), book })
+        Ok(Self::new(rpc.provider().clone(), url, rpc.logs().clone(), book))
+    }
+
+    fn new(rpc: DynProvider, url: Url, logs: LogReader, book: AddressBook) -> Self {
+        Self { rpc, url, book, logs, cache: None, on_progress: Arc::new(drop) }
+    }
+
+    /// Keeps long reads from these RPCs in a folder.
+    pub(crate) fn cache_in(&mut self, folder: PathBuf, urls: Vec<Url>) {
+        self.cache = Some(Arc::new(Cache::new(folder, self.rpc.clone(), urls)));
+    }
+
+    pub(crate) fn on_progress(&mut self, handler: impl Fn(Progress) + Send + Sync + 'static) {
+        self.on_progress = Arc::new(handler);
     }
 
     async fn connect_websocket(urls: &[Url], book: AddressBook) -> Result<Self> {
@@ -70,7 +104,7 @@ impl Chain {
                 && id == book.chain_id
             {
                 let logs = LogReader::new(rpc.clone(), LOG_RANGE);
-                return Ok(Self { rpc, url: url.clone(), logs, book });
+                return Ok(Self::new(rpc, url.clone(), logs, book));
             }
         }
         Err(connection_failure(urls, &book).await)
@@ -160,88 +194,6 @@ impl Chain {
             self.rpc.get_block(id).await.or_fail(ErrorKind::Rpc, format_args!("cannot read block {id}"))?;
         let block = block.ok_or_else(|| Error::new(ErrorKind::Rpc, format!("the RPC has no block {id}")))?;
         Ok((block.header.number, block.header.timestamp))
-    }
-
-    /// All events `E` of a contract from block `from` on, filtered by up to three indexed values.
-    pub async fn events<E: SolEvent>(
-        &self,
-        contract: Address,
-        topics: [Option<B256>; 3],
-        from: u64,
-    ) -> Result<Vec<(E, Log)>> {
-        let mut filter = Filter::new().address(contract).event_signature(E::SIGNATURE_HASH);
-        let [first, second, third] = topics;
-        if let Some(topic) = first {
-            filter = filter.topic1(topic);
-        }
-        if let Some(topic) = second {
-            filter = filter.topic2(topic);
-        }
-        if let Some(topic) = third {
-            filter = filter.topic3(topic);
-        }
-        self.read_events(filter, from).await
-    }
-
-    /// All events `E` of a contract whose first indexed value is one of these.
-    pub async fn events_of<E: SolEvent>(&self, contract: Address, first: Vec<B256>) -> Result<Vec<(E, Log)>> {
-        let filter = Filter::new().address(contract).event_signature(E::SIGNATURE_HASH).topic1(first);
-        self.read_events(filter, self.book.start_block).await
-    }
-
-    async fn read_events<E: SolEvent>(&self, filter: Filter, from: u64) -> Result<Vec<(E, Log)>> {
-        let logs = self.read_logs(filter, from).await?;
-        let decode = |log: Log| {
-            let decoded = E::decode_log(&log.inner)
-                .or_fail(ErrorKind::Rpc, format_args!("the RPC returned a malformed {}", E::SIGNATURE))?;
-            Ok((decoded.data, log))
-        };
-        logs.into_iter().map(decode).collect()
-    }
-
-    /// All logs of a contract since it was deployed.
-    pub async fn logs(&self, contract: Address) -> Result<Vec<Log>> {
-        self.read_logs(Filter::new().address(contract), self.book.start_block).await
-    }
-
-    /// Logs from block `from` on, read in ranges that the RPC accepts.
-    async fn read_logs(&self, filter: Filter, from: u64) -> Result<Vec<Log>> {
-        let head = self.block_number().await?;
-        self.logs.read(&filter, from, head).await.or_fail(ErrorKind::Rpc, "cannot read the chain's logs")
-    }
-
-    /// All matching events. An order or lease is searched from its order's block on, everything else since the
-    /// contracts were deployed.
-    pub async fn all_events<E: SolEvent>(
-        &self,
-        contract: Address,
-        topics: [Option<B256>; 3],
-    ) -> Result<Vec<(E, Log)>> {
-        let order = topics[0].filter(|_| [self.book.order_book, self.book.lease_book].contains(&contract));
-        let from = match order {
-            Some(order) => self.block_before_order(order.into()).await?,
-            None => self.book.start_block,
-        };
-        self.events(contract, topics, from).await
-    }
-
-    /// A block shortly before an order was created.
-    async fn block_before_order(&self, order: U256) -> Result<u64> {
-        let words = self.order_book().orderWords(order).call().await.or_call("cannot read the order")?;
-        let closed = OrderWords::read([words.word0, words.word1]).close_block;
-        Ok(closed.saturating_sub(MAX_BID_WINDOW).max(self.book.start_block))
-    }
-
-    /// Calls a view function with each number from 1 to `last`; returns the first `N` words of each answer.
-    pub async fn view_each<C: SolCall, const N: usize>(
-        &self,
-        contract: Address,
-        last: U256,
-    ) -> Result<Vec<[U256; N]>> {
-        let last = last.saturating_to();
-        view_range::<C, N>(&self.rpc, contract, 1, last, BlockId::latest())
-            .await
-            .or_fail(ErrorKind::Rpc, "cannot read the contracts")
     }
 }
 

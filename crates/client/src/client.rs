@@ -1,6 +1,7 @@
 //! The client and its builder.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use url::Url;
 
 use crate::account::{Account, AccountSource};
-use crate::chain::Chain;
+use crate::chain::{Chain, Progress};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::local_account::LocalAccount;
@@ -35,6 +36,7 @@ pub struct Client {
 pub struct ClientBuilder {
     rpc: Vec<Url>,
     book: AddressBook,
+    cache: Option<PathBuf>,
     settings: Settings,
 }
 
@@ -69,6 +71,12 @@ impl ClientBuilder {
     /// Keeps manifests and certificates in this store instead of a [`MemoryStore`].
     pub fn store(mut self, store: impl Store + 'static) -> Self {
         self.settings.store = Box::new(store);
+        self
+    }
+
+    /// Keeps what takes many requests to read, such as old logs, in a folder of its own. It may be deleted at any time.
+    pub fn cache(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.cache = Some(folder.into());
         self
     }
 
@@ -114,7 +122,18 @@ impl ClientBuilder {
     pub async fn connect(self) -> Result<Client> {
         let mut chain = Chain::connect(&self.rpc, self.book).await?;
         iono_slots::correct_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
-        Ok(Client { chain: Arc::new(chain), settings: Arc::new(self.settings), funds: Arc::default() })
+        let (settings, is_cached) = (Arc::new(self.settings), self.cache.is_some());
+        if let Some(folder) = self.cache {
+            chain.cache_in(folder, self.rpc);
+        }
+        let reporter = Arc::clone(&settings);
+        chain.on_progress(move |Progress { done, total, is_first }| {
+            if is_first && is_cached && total.is_some() {
+                (reporter.on_event)(Event::LongHistory);
+            }
+            (reporter.on_event)(Event::ReadingHistory { done, total });
+        });
+        Ok(Client { chain: Arc::new(chain), settings, funds: Arc::default() })
     }
 }
 
@@ -131,7 +150,7 @@ impl Client {
             dry_run: false,
             public_only: false,
         };
-        ClientBuilder { rpc: rpc.into_iter().collect(), book, settings }
+        ClientBuilder { rpc: rpc.into_iter().collect(), book, cache: None, settings }
     }
 
     /// The chain, for reads that have no method here.

@@ -1,20 +1,21 @@
 //! The contracts of rewards, the records of closed eras, and what a provider would earn next.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::{Address, B256, U256};
 use alloy::providers::DynProvider;
-use iono_bindings::IEraManager::{IEraManagerInstance, ProviderEraApplied};
+use iono_bindings::IEraManager::{IEraManagerInstance, ProviderEraApplied, providerProgressCall};
 use iono_bindings::ILicenseRewards::ILicenseRewardsInstance;
 use iono_bindings::IRewardRules::IRewardRulesInstance;
 use iono_bindings::IStakeRewards::IStakeRewardsInstance;
+use iono_bindings::IStakingManager::poolOfCall;
 use iono_bindings::{EraRules, IProviderRegistry, ProviderEra};
 use iono_challenge::SLOTS_PER_ERA;
 use iono_primitives::money::format_decimal;
 use iono_rewards::math::{self, SPON};
 use iono_rewards::{Budget, Class, tiers};
 
-use crate::chain::{CallContext, Chain, topic};
+use crate::chain::{CallContext, Chain, filter, topic};
 use crate::providers::{self, Provider};
 use crate::spon::Spon;
 use crate::staking::StakingPools;
@@ -92,41 +93,58 @@ impl Eras {
         Ok(pools)
     }
 
-    /// `None` for a provider without any record.
-    pub(crate) async fn forecast(&self, rules: &EraRules, provider: &Provider) -> Result<Option<Forecast>> {
-        let of_provider = [topic(provider.id.into()), None, None];
-        let mut applied =
-            self.chain.all_events::<ProviderEraApplied>(*self.manager.address(), of_provider).await?;
-        let Some((latest, _)) = applied.pop() else { return Ok(None) };
-        let pool = self
-            .chain
-            .staking()
-            .poolOf(U256::from(provider.id))
-            .call()
-            .await
-            .or_call("cannot read the stake")?;
-        let record = ProviderEra {
-            tier: provider.profile.trust_tier,
-            stake: (pool.tokens / U256::from(SPON)).saturating_to(),
-            rating: tiers::rating(provider.profile.rating),
-            rewardedHours: SLOTS_PER_ERA as u8,
-            ..latest.record.clone()
-        };
-        let emission = self
-            .rules
-            .emissionAt(U256::from(self.era + 1))
-            .call()
-            .await
-            .or_call("cannot read the emission")?;
-        let mut totals =
-            self.manager.latest().call().await.or_call("cannot read the latest era")?.summary.totals;
-        let own =
-            [(Class::Liveness, math::liveness(rules, &record)), (Class::Bonus, math::bonus(rules, &record))];
-        for (class, part) in own {
-            totals[class as usize] = totals[class as usize].max(part);
+    /// Those of the providers that have a record, by id.
+    pub(crate) async fn forecasts(
+        &self,
+        rules: &EraRules,
+        providers: &[Provider],
+    ) -> Result<BTreeMap<u32, Forecast>> {
+        let mut latest = self.latest_records(providers).await?;
+        if latest.is_empty() {
+            return Ok(BTreeMap::new());
         }
-        let (funds, _) = Budget::default().close(rules, emission.saturating_to(), totals);
-        let reward = Spon(own.into_iter().map(|(class, part)| funds.scale(class, part)).sum());
-        Ok(Some(Forecast { latest, record, reward }))
+        let calls =
+            providers.iter().map(|provider| poolOfCall { provider: U256::from(provider.id) }).collect();
+        let pools = self.chain.view_all(self.chain.book.staking_manager, calls).await?;
+        let emission = self.rules.emissionAt(U256::from(self.era + 1)).call().await;
+        let emission = emission.or_call("cannot read the emission")?.saturating_to();
+        let totals = self.manager.latest().call().await.or_call("cannot read the latest era")?.summary.totals;
+        let forecasts = providers.iter().zip(pools).filter_map(|(provider, pool)| {
+            let latest = latest.remove(&provider.id)?;
+            let record = ProviderEra {
+                tier: provider.profile.trust_tier,
+                stake: (pool.tokens / U256::from(SPON)).saturating_to(),
+                rating: tiers::rating(provider.profile.rating),
+                rewardedHours: SLOTS_PER_ERA as u8,
+                ..latest.record.clone()
+            };
+            let reward = reward_of(rules, &record, emission, totals);
+            Some((provider.id, Forecast { latest, record, reward }))
+        });
+        Ok(forecasts.collect())
     }
+
+    async fn latest_records(&self, providers: &[Provider]) -> Result<BTreeMap<u32, ProviderEraApplied>> {
+        let (at, ids) =
+            (*self.manager.address(), Vec::from_iter(providers.iter().map(|provider| provider.id)));
+        let calls = ids.iter().map(|id| providerProgressCall { provider: U256::from(*id) }).collect();
+        let progress = self.chain.view_all(at, calls).await?;
+        let eras: BTreeSet<u64> =
+            progress.iter().map(|progress| progress.era.into()).filter(|era| *era != 0).collect();
+        let topics: Vec<B256> = ids.into_iter().filter_map(|id| topic(id.into())).collect();
+        let of_providers = filter::<ProviderEraApplied>(at, [None; 3]).topic1(topics);
+        let query = self.chain.listed_query(of_providers, at, eras, false).await?;
+        let applied = self.chain.history(&query).await?.events::<ProviderEraApplied>()?;
+        Ok(applied.into_iter().map(|(event, _)| (event.provider.saturating_to(), event)).collect())
+    }
+}
+
+/// `totals` are those of the latest closed era.
+fn reward_of(rules: &EraRules, record: &ProviderEra, emission: u128, mut totals: [u128; 3]) -> Spon {
+    let own = [(Class::Liveness, math::liveness(rules, record)), (Class::Bonus, math::bonus(rules, record))];
+    for (class, part) in own {
+        totals[class as usize] = totals[class as usize].max(part);
+    }
+    let (funds, _) = Budget::default().close(rules, emission, totals);
+    Spon(own.into_iter().map(|(class, part)| funds.scale(class, part)).sum())
 }

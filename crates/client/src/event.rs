@@ -118,6 +118,14 @@ pub enum Event {
     Voted { votes: Spon },
     /// The status of a light node lacks its announced prices.
     AnnouncementUnreadable { reason: String },
+    /// Logs take many requests, and are cached as they are read.
+    LongHistory,
+    /// Blocks of `total` are read. Without a total, records of the contracts are searched.
+    ReadingHistory { done: u64, total: Option<u64> },
+    /// Only the newest logs were read for a list.
+    OlderLogsSkipped { what: &'static str },
+    /// The sum of a statement of rewards, before its history is read.
+    Claimable { spon: Spon },
 }
 
 /// How to show an event.
@@ -150,6 +158,7 @@ impl Event {
             | Self::CopyingRunner
             | Self::Filling { .. }
             | Self::MeasuringGpus
+            | Self::ReadingHistory { .. }
             | Self::Starting { .. } => Level::Waiting,
             Self::Ordered { .. }
             | Self::Matched { .. }
@@ -280,6 +289,18 @@ impl fmt::Display for Event {
             Self::AnnouncementUnreadable { reason } => {
                 write!(f, "the announced prices are not shown: {reason}")
             }
+            Self::LongHistory => {
+                write!(f, "reading the chain's history; if you interrupt this, the next command continues it")
+            }
+            Self::ReadingHistory { done, total: Some(total) } => write!(f, "read {done} of {total} blocks"),
+            Self::ReadingHistory { done, total: None } => write!(f, "searched {done} records"),
+            Self::OlderLogsSkipped { what } => {
+                write!(
+                    f,
+                    "older {what} are left out, since the RPC gives few blocks at once; each run adds some"
+                )
+            }
+            Self::Claimable { spon } => write!(f, "{spon} SPON can be claimed"),
             Self::Reconnecting => write!(f, "the provider is gone for the moment; waiting for it"),
             Self::LeaseClosed { lease, reason } => {
                 write!(f, "lease {lease} is closed: {}", reason.map_or("unknown", CloseReason::describe))

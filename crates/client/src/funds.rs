@@ -9,6 +9,7 @@ use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::IEscrow;
+use iono_bindings::IMarketLens::walletsOfCall;
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -16,7 +17,7 @@ pub use self::delegates::{Access, Grant, Granted, Revoked};
 pub use self::escrow::{DepositTarget, Deposited, Transferred, Withdrawn};
 pub use self::faucet::Funded;
 use crate::amount::Amount;
-use crate::chain::{CallContext, Chain};
+use crate::chain::{CallContext, Chain, Matches};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::token::{Token, ether};
@@ -102,12 +103,21 @@ impl Client {
     pub async fn wallets(&self) -> Result<Vec<EscrowWallet>> {
         let (chain, owner, tokens) = (self.chain(), self.address().await?, self.tokens().await?);
         let (mut wallets, mut is_first) = (Vec::new(), true);
-        for wallet in wallets_of(chain, owner).await? {
-            let held = holdings::of_wallet(chain, wallet).await?;
-            let free = try_join_all(tokens.0.iter().map(|token| free_balance(chain, wallet, token))).await?;
+        let owned = wallets_of(chain, owner).await?;
+        let held = holdings::of_wallets(chain, &owned).await?;
+        let calls = owned.iter().flat_map(|wallet| {
+            let call = |token: &Token| IEscrow::balanceOfCall {
+                wallet: U256::from(*wallet),
+                token: U256::from(token.id),
+            };
+            tokens.0.iter().map(call)
+        });
+        let calls = calls.collect();
+        let mut free = chain.view_all(chain.book.escrow, calls).await?.into_iter();
+        for wallet in owned {
             let mut balances = Vec::new();
-            for (token, free) in tokens.0.iter().zip(free) {
-                let (reserved, locked) = held.get(&token.id).copied().unwrap_or_default();
+            for (token, free) in tokens.0.iter().zip(&mut free) {
+                let (reserved, locked) = held.get(&(wallet, token.id)).copied().unwrap_or_default();
                 let has_funds = [free, reserved, locked] != [U256::ZERO; 3];
                 // A list of empty wallets still shows one token.
                 if has_funds || (is_first && token.enabled && !token.spon) {
@@ -151,6 +161,9 @@ impl Client {
 
 /// The escrow wallets that an account owns now, lowest number first.
 pub(crate) async fn wallets_of(chain: &Chain, owner: Address) -> Result<Vec<u64>> {
+    if let Some(owned) = chain.search(|from| walletsOfCall { owner, from }, Matches::Changing).await? {
+        return Ok(owned);
+    }
     let count = chain.escrow().walletCount().call().await.or_call("cannot read the number of wallets")?;
     let owners = chain.view_each::<IEscrow::ownerOfCall, 1>(chain.book.escrow, count).await?;
     let owned = (1..).zip(owners).filter(|(_, [holder])| *holder == U256::from_be_slice(owner.as_slice()));

@@ -7,15 +7,14 @@ pub mod terms;
 
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy::sol_types::{SolCall, SolValue as _};
-use futures::stream::{self, StreamExt, TryStreamExt};
 use iono_bindings::INetworkGovernor::{self, ProposalCreated};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use self::changes::{Changes, PRESENT, one_line};
 pub use self::proposals::{Call, State};
-use self::proposals::{Proposal, governor};
-use crate::chain::{CONCURRENT_READS, CallContext, Chain};
+use self::proposals::{Proposal, Standing, governor};
+use crate::chain::Chain;
 use crate::spon::Spon;
 use crate::staking::StakingPools;
 use crate::time::format_span;
@@ -36,7 +35,6 @@ const MAX_TITLE: usize = 500;
 pub struct Governance {
     client: Client,
     governor: Address,
-    changes: Changes,
 }
 
 /// A vote, with the number that the governor has for it.
@@ -112,23 +110,19 @@ pub struct ProposalChanged {
 impl Client {
     /// The network's governor; an error if the market has none.
     pub async fn governance(&self) -> Result<Governance> {
-        let governor = *governor(self.chain())?.address();
-        Ok(Governance { client: self.clone(), governor, changes: Changes::load(self.chain()).await? })
+        Ok(Governance { client: self.clone(), governor: governor(self.chain())? })
     }
 }
 
 impl Governance {
     /// All proposals, the newest first.
     pub async fn proposals(&self) -> Result<Vec<NetworkProposal>> {
-        let chain = self.client.chain();
-        let (proposals, (_, now)) = (Proposal::all(chain).await?, chain.head().await?);
-        let read = stream::iter(proposals.into_iter().rev()).map(|proposal| self.read(proposal, now));
-        read.buffered(CONCURRENT_READS).try_collect().await
+        self.read(Proposal::all(self.client.chain()).await?.into_iter().rev().collect()).await
     }
 
     /// Proposes that the timelock makes these calls.
     pub async fn propose(&self, title: Title, calls: Vec<Call>) -> Result<ProposalChanged> {
-        self.announce(&calls);
+        self.announce(&calls).await?;
         let (targets, values, calldatas) =
             calls.into_iter().map(|call| (call.to, call.ether, call.data)).collect();
         let params = self.pools().await?;
@@ -146,7 +140,7 @@ impl Governance {
     /// Votes with all SPON that the account has staked with providers.
     pub async fn vote(&self, number: usize, choice: Choice) -> Result<ProposalChanged> {
         let proposal = Proposal::load(self.client.chain(), number).await?;
-        self.announce(&proposal.calls());
+        self.announce(&proposal.calls()).await?;
         let call = INetworkGovernor::castVoteWithReasonAndParamsCall {
             id: proposal.created.id,
             support: choice as u8,
@@ -185,14 +179,15 @@ impl Governance {
     }
 
     /// Reports the changes before anything is signed.
-    fn announce(&self, calls: &[Call]) {
-        for change in self.changes.describe(calls, PRESENT) {
+    async fn announce(&self, calls: &[Call]) -> Result<()> {
+        for change in Changes::load(self.client.chain(), calls).await?.describe(calls, PRESENT) {
             self.client.emit(Event::ProposedChange { change });
         }
+        Ok(())
     }
 
     async fn changed(&self, proposal: Proposal, sent: StepReceipt) -> Result<ProposalChanged> {
-        let proposal = self.read(proposal, self.client.chain().head().await?.1).await?;
+        let proposal = self.read(vec![proposal]).await?.remove(0);
         let votes = sent.event::<INetworkGovernor::VoteCastWithParams>().map(|cast| Spon::from(cast.weight));
         if let Some(votes) = votes {
             self.client.emit(Event::Voted { votes });
@@ -202,24 +197,24 @@ impl Governance {
 
     /// The pools in which the account has shares, as the governor takes them.
     async fn pools(&self) -> Result<Bytes> {
-        let (chain, account, mut held) = (self.client.chain(), self.client.address().await?, Vec::new());
-        for pool in StakingPools::of_providers(chain).joined_by(chain, account).await? {
-            let shares =
-                chain.staking().sharesOf(pool, account).call().await.or_call("cannot read your stake")?;
-            held.extend((!shares.is_zero()).then_some(pool));
-        }
-        Ok(held.abi_encode().into())
+        let (chain, account) = (self.client.chain(), self.client.address().await?);
+        let held = StakingPools::of_providers(chain).shares_of(chain, account).await?;
+        Ok(Vec::from_iter(held.into_iter().map(|(pool, _)| pool)).abi_encode().into())
     }
 
-    async fn read(&self, proposal: Proposal, now: u64) -> Result<NetworkProposal> {
-        let (governor, created) = (governor(self.client.chain())?, &proposal.created);
-        let (state, until) = proposal.state(&governor, now).await?;
-        let votes = governor.proposalVotes(created.id).call().await.or_call("cannot read the votes")?;
-        let quorum = if created.voteStart < U256::from(now) {
-            Some(governor.quorum(created.voteStart).call().await.or_call("cannot read the quorum")?.into())
-        } else {
-            None
-        };
+    async fn read(&self, proposals: Vec<Proposal>) -> Result<Vec<NetworkProposal>> {
+        let chain = self.client.chain();
+        let calls: Vec<Call> = proposals.iter().flat_map(Proposal::calls).collect();
+        let (changes, (_, now)) = tokio::try_join!(Changes::load(chain, &calls), chain.head())?;
+        let standings = Standing::of(chain, &proposals, now).await?;
+        let read = |(proposal, standing)| NetworkProposal::new(proposal, standing, &changes, now);
+        Ok(proposals.iter().zip(standings).map(read).collect())
+    }
+}
+
+impl NetworkProposal {
+    fn new(proposal: &Proposal, standing: Standing, changes: &Changes, now: u64) -> Self {
+        let (Standing { state, until, votes, quorum }, created) = (standing, &proposal.created);
         let left = format_span(until.unwrap_or(now).saturating_sub(now));
         let (status, block) = match state {
             State::Pending => (format!("the vote begins in {left}"), PRESENT),
@@ -235,20 +230,20 @@ impl Governance {
             State::Executed => ("executed".to_owned(), proposal.block),
             State::Expired => ("passed, but expired before it was executed".to_owned(), proposal.block),
         };
-        Ok(NetworkProposal {
+        Self {
             proposal: proposal.number,
             id: created.id,
             title: one_line(&created.description.chars().take(MAX_TITLE).collect::<String>()),
             proposer: created.proposer,
-            changes: self.changes.describe(&proposal.calls(), block),
+            changes: changes.describe(&proposal.calls(), block),
             state,
             until,
             status,
             yes: votes.yes.into(),
             no: votes.no.into(),
             abstain: votes.abstain.into(),
-            quorum,
-        })
+            quorum: quorum.map(Spon::from),
+        }
     }
 }
 

@@ -1,12 +1,44 @@
 //! Orders and leases as the contracts store them: their packed words, state and remaining time.
 
+use alloy::eips::BlockId;
 use alloy::primitives::U256;
-use iono_bindings::{ILeaseBook, LeaseWords, OrderWords};
+use iono_bindings::ILeaseBook::{LeaseSettled, changesOfCall, changesOfReturn, leaseWordsCall};
+use iono_bindings::IOrderBook::orderWordsCall;
+use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::MoneyWarning;
 use iono_primitives::{LeaseId, LeaseState};
 
-use crate::chain::{CallContext, Chain, topic};
+use crate::chain::{CallContext, Chain, Limit, LogQuery, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
+
+/// Ranges of logs that the exact cost of a lease may take.
+const MAX_SETTLEMENT_RANGES: u64 = 8;
+
+/// The number of orders up to a block.
+pub(crate) async fn order_count(chain: &Chain, block: BlockId) -> Result<u64> {
+    let count = chain.order_book().orderCount().block(block).call().await;
+    Ok(count.or_call("cannot read the number of orders")?.saturating_to())
+}
+
+/// Some orders with their packed words.
+pub(crate) async fn many_order_words(chain: &Chain, orders: Vec<u64>) -> Result<Vec<(u64, OrderWords)>> {
+    let calls = orders.iter().map(|order| orderWordsCall { order: U256::from(*order) }).collect();
+    let words = chain.view_all(chain.book.order_book, calls).await?.into_iter();
+    Ok(orders.into_iter().zip(words.map(|words| OrderWords::read([words.word0, words.word1]))).collect())
+}
+
+/// Some leases with their packed words.
+pub(crate) async fn many_lease_words(chain: &Chain, leases: Vec<u64>) -> Result<Vec<(u64, LeaseWords)>> {
+    let calls = leases.iter().map(|lease| leaseWordsCall { lease: U256::from(*lease) }).collect();
+    let words = chain.view_all(chain.book.lease_book, calls).await?.into_iter();
+    Ok(leases.into_iter().zip(words.map(|words| LeaseWords::read([words.word0, words.word1]))).collect())
+}
+
+/// The latest changes of a lease; `None` on markets of earlier releases.
+pub(crate) async fn changes_of(chain: &Chain, lease: u64) -> Result<Option<changesOfReturn>> {
+    let call = changesOfCall { lease: U256::from(lease) };
+    chain.view_if_present(chain.book.lease_book, call, BlockId::latest()).await
+}
 
 /// An order's packed words; its state is `None` when there is no such order.
 pub async fn order_words(chain: &Chain, order: u64) -> Result<OrderWords> {
@@ -62,18 +94,50 @@ pub struct Cost {
 }
 
 /// Adds what is settled, and what the time since then costs. `locked` is the money that the lease holds for the rest.
-pub async fn cost(chain: &Chain, lease: u64, words: &LeaseWords, locked: U256, now: u64) -> Result<Cost> {
-    let settled = chain
-        .all_events::<ILeaseBook::LeaseSettled>(chain.book.lease_book, [topic(lease), None, None])
-        .await?;
-    let settled: U256 = settled.iter().map(|(event, _)| event.net + event.fee + event.fizz).sum();
+/// `None` if neither the logs nor the state tell.
+pub async fn cost(
+    chain: &Chain,
+    lease: u64,
+    order: &OrderWords,
+    words: &LeaseWords,
+    locked: U256,
+    (head, now): (u64, u64),
+) -> Result<Option<Cost>> {
+    let filter = filter::<LeaseSettled>(chain.book.lease_book, [topic(lease), None, None]);
+    let query = LogQuery {
+        limit: Limit::IfWithin(MAX_SETTLEMENT_RANGES),
+        ..LogQuery::new(filter, order.close_block..=head)
+    };
+    let settled = match chain.history(&query).await {
+        Ok(history) if history.is_complete => Some(
+            history
+                .events::<LeaseSettled>()?
+                .iter()
+                .map(|(event, _)| event.net + event.fee + event.fizz)
+                .sum(),
+        ),
+        _ => price_of_paid_seconds(chain, lease, words).await?,
+    };
+    let Some(settled) = settled else { return Ok(None) };
     let until = if words.stopped_at == 0 { now } else { words.stopped_at }.min(words.end);
     let unsettled = match words.settled_to {
         0 => 0,
         settled_to => until.saturating_sub(settled_to + u64::from(words.unbilled)),
     };
     let since = words.rate().extension_cost(0, unsettled, words.decimals, words.payer_fee);
-    Ok(Cost { spent: settled + since, whole: settled + locked })
+    Ok(Some(Cost { spent: settled + since, whole: settled + locked }))
+}
+
+/// What was settled, but for the rounding of the payments: some of the token's smallest units.
+async fn price_of_paid_seconds(chain: &Chain, lease: u64, words: &LeaseWords) -> Result<Option<U256>> {
+    let before = match changes_of(chain, lease).await? {
+        Some(changes) => changes.paidBefore,
+        None if words.manifest_version == 0 => U256::ZERO,
+        None => return Ok(None),
+    };
+    let seconds = chain.lease_book().paidSeconds(U256::from(lease)).call().await;
+    let seconds = seconds.or_call("cannot read the lease's paid time")?.saturating_to();
+    Ok(Some(before + words.rate().extension_cost(0, seconds, words.decimals, words.payer_fee)))
 }
 
 /// The warning for a lease whose paid time runs out soon.

@@ -16,7 +16,7 @@ use ts_rs::TS;
 pub use self::check::{ManifestCheck, ManifestCost, ManifestSummary, ServiceImage};
 pub use self::eligibility::{Eligibility, TierEligibility};
 pub use self::quote::{ListedRange, PriceLists, Quote, QuoteOptions, RecentBids};
-use crate::chain::Chain;
+use crate::chain::Limit;
 use crate::client::Client;
 use crate::cpu_speeds::CpuSpeed;
 use crate::error::Result;
@@ -29,8 +29,8 @@ use crate::providers::{Provider, ProviderSummary};
 
 /// Number of past blocks whose bids count as recent, unless an option sets it.
 const RECENT_BLOCKS: u64 = 50_000;
-/// For the speeds of GPUs, whose logs of a week take long on an RPC with short ranges.
-const MEASUREMENTS_TIMEOUT: Duration = Duration::from_secs(20);
+/// For the speeds of GPUs, which have a log in each hour of a week.
+const MEASUREMENTS_LIMIT: Limit = Limit::Newest(6);
 
 /// Which part of the market to read.
 #[derive(Debug, Clone)]
@@ -117,17 +117,17 @@ impl Client {
         let chain = self.chain();
         let tokens = self.tokens().await?;
         let (all, prices) =
-            tokio::try_join!(Provider::all(chain), BidPrices::recent(chain, &tokens, query.blocks))?;
+            tokio::try_join!(Provider::all(chain), BidPrices::recent(self, &tokens, query.blocks))?;
         let candidates: Vec<&Provider> = all.iter().filter(|provider| may_fit(provider, query)).collect();
         self.emit(Event::AskingPrices);
-        let offers = offers::fetch(chain, candidates.clone(), query.timeout).await;
+        let offers = offers::fetch(candidates.clone(), query.timeout).await;
         let shown: Vec<&Provider> =
             candidates.into_iter().filter(|provider| fits(provider, query, &offers)).collect();
         // Some nodes lack old blocks. All else is shown without them.
         let history = prices.history(chain).await.unwrap_or_default();
         let gpus = free_gpus(&shown, &offers, query.gpu.as_ref());
         let speeds = CpuSpeed::all(chain, all.len() as u32).await?;
-        let measured = measurements(chain, &shown).await.unwrap_or_default();
+        let measured = measurements(self, &shown).await.unwrap_or_default();
         let listing =
             |provider: &&Provider| listing(provider, &offers, speeds.get(&provider.id).copied(), &measured);
         Ok(Market {
@@ -142,9 +142,13 @@ impl Client {
 }
 
 /// `None` when no provider has GPUs, or the RPC does not give the logs.
-async fn measurements(chain: &Chain, shown: &[&Provider]) -> Option<Measurements> {
+async fn measurements(client: &Client, shown: &[&Provider]) -> Option<Measurements> {
     shown.iter().find(|provider| provider.gpus() > 0)?;
-    tokio::time::timeout(MEASUREMENTS_TIMEOUT, Measurements::recent(chain)).await.ok()?.ok()
+    let (measured, is_complete) = Measurements::read(client.chain(), MEASUREMENTS_LIMIT).await.ok()?;
+    if !is_complete {
+        client.emit(Event::OlderLogsSkipped { what: "speeds of GPUs" });
+    }
+    Some(measured)
 }
 
 /// Whether a provider may match the filters, by the registry's data.

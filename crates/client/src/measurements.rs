@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::{Address, U256};
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::IMeasurements::Measured;
+use iono_bindings::IProviderRegistry::ownerOfCall;
 use iono_challenge::SLOTS_PER_ERA;
 use iono_measurements::{GpuEntry, GpuOutcome, REFERENCE_ERAS, References, Report};
 use iono_primitives::GpuModel;
@@ -12,8 +12,8 @@ use iono_puzzle_gpu::{Speed, VERSION};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::chain::{CONCURRENT_READS, CallContext as _, Chain};
-use crate::error::{Error, Result};
+use crate::chain::{CallContext as _, Chain, Limit, LogQuery, filter};
+use crate::error::Result;
 use crate::providers::Provider;
 use crate::{slark, time};
 
@@ -70,16 +70,22 @@ pub struct ResponseTime {
 impl Measurements {
     /// Reads them; there are none in a market without the contract.
     pub async fn recent(chain: &Chain) -> Result<Self> {
+        Ok(Self::read(chain, Limit::None).await?.0)
+    }
+
+    /// The newest within a limit, and whether those are all.
+    pub(crate) async fn read(chain: &Chain, limit: Limit) -> Result<(Self, bool)> {
         let (Some(contract), Ok(manager)) = (chain.book.measurements, slark::challenges(chain)) else {
-            return Ok(Self::default());
+            return Ok((Self::default(), true));
         };
         let length: u64 = manager.slotLength().call().await.or_call("cannot read the slots")?.saturating_to();
-        let (head, now) = chain.head().await?;
+        let (_, now) = chain.head().await?;
         let since = now.saturating_sub(length.saturating_mul(REFERENCE_ERAS * SLOTS_PER_ERA));
-        // A node without old blocks may still have their logs.
-        let from = iono_slots::first_block_since(&chain.rpc, since, chain.book.start_block, head).await;
-        let from = from.ok().flatten().unwrap_or(chain.book.start_block);
-        let events = chain.events::<Measured>(contract, [None; 3], from).await?;
+        let [first, last] = [since, now].map(|time| time / length.max(1) / SLOTS_PER_ERA);
+        let query =
+            chain.listed_query(filter::<Measured>(contract, [None; 3]), contract, first..=last, true).await?;
+        let history = chain.history(&LogQuery { limit, ..query }).await?;
+        let (is_complete, events) = (history.is_complete, history.events::<Measured>()?);
         let reports = events.iter().map(|(event, _)| {
             let end = event.slot.saturating_to::<u64>().saturating_add(1).saturating_mul(length);
             (end, Report::unpack(&event.gpus, &event.responses))
@@ -90,7 +96,7 @@ impl Measurements {
         let owners = owners(chain, measured.map(|entry| entry.provider.0).collect()).await?;
         let references =
             References::new(entries().filter_map(|entry| Some((*owners.get(&entry.provider.0)?, entry))));
-        Ok(Self { reports, references, now })
+        Ok((Self { reports, references, now }, is_complete))
     }
 
     /// The latest check of the model that a provider has now.
@@ -171,9 +177,6 @@ impl GpuSpeed {
 }
 
 async fn owners(chain: &Chain, providers: BTreeSet<u32>) -> Result<BTreeMap<u32, Address>> {
-    let owner = |provider: u32| async move {
-        let owner = chain.registry().ownerOf(U256::from(provider)).call().await;
-        Ok::<_, Error>((provider, owner.or_call("cannot read the owner of a provider")?))
-    };
-    stream::iter(providers).map(owner).buffered(CONCURRENT_READS).try_collect().await
+    let calls = providers.iter().map(|provider| ownerOfCall { id: U256::from(*provider) }).collect();
+    Ok(providers.into_iter().zip(chain.view_all(chain.book.provider_registry, calls).await?).collect())
 }

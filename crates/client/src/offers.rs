@@ -11,7 +11,6 @@ use iono_primitives::{GpuModel, Resources};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::chain::Chain;
 use crate::error::Result;
 use crate::prices::{format_dollars, gpu_label};
 use crate::providers::Provider;
@@ -88,18 +87,14 @@ pub struct OfferedGpus {
 }
 
 /// Queries many providers in parallel, each for at most `timeout`.
-pub async fn fetch<'p>(
-    chain: &Chain,
-    providers: impl IntoIterator<Item = &'p Provider>,
-    timeout: Duration,
-) -> Offers {
+pub async fn fetch<'p>(providers: impl IntoIterator<Item = &'p Provider>, timeout: Duration) -> Offers {
     // Collected first: a stream with a closure over references would not be `Send`.
-    let answers: Vec<_> = providers.into_iter().map(|provider| ask(chain, provider, timeout)).collect();
+    let answers: Vec<_> = providers.into_iter().map(|provider| ask(provider, timeout)).collect();
     stream::iter(answers).buffer_unordered(remote::CONCURRENT_REQUESTS).collect().await
 }
 
-async fn ask(chain: &Chain, provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOffer, String>) {
-    let answer = remote::query_provider(chain, provider, timeout, |api| async move { api.provider().await });
+async fn ask(provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOffer, String>) {
+    let answer = remote::query_provider(provider, timeout, |api| async move { api.provider().await });
     (provider.id, answer.await.map(|info| ProviderOffer::read(&info)))
 }
 

@@ -1,21 +1,23 @@
 //! Prices of recent bids in dollars an hour: per unit of capacity, and per GPU. A bid for a specific model
 //! (`h100-sxm-80gi`) also counts for each more general one (`h100`).
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod recent_orders;
 
-use iono_bindings::{BidWord, IOrderBook};
+use std::collections::{BTreeMap, BTreeSet};
+
 use iono_primitives::{GpuModel, Rate, Resources};
 use serde::Serialize;
 use ts_rs::TS;
 
+use self::recent_orders::RecentOrders;
 use crate::chain::Chain;
+use crate::client::Client;
 use crate::error::Result;
+use crate::event::Event;
 use crate::token::Tokens;
 
 /// Number of periods by which prices over time are shown.
 const PERIODS: u64 = 24;
-/// Largest number of bids that are evaluated, newest first.
-const MAX_BIDS: usize = 5_000;
 /// One dollar in the unit of governed prices, 1e-8 dollars.
 const PRICE_SCALE: f64 = 1e8;
 
@@ -80,28 +82,18 @@ pub(crate) fn gpu_label(model: &GpuModel) -> &str {
 }
 
 impl BidPrices {
-    /// Reads the bids of the newest `blocks` blocks.
-    pub(crate) async fn recent(chain: &Chain, tokens: &Tokens, blocks: u64) -> Result<Self> {
-        let head = chain.block_number().await?;
-        let from = head.saturating_sub(blocks).max(chain.book.start_block);
-        let none = [None, None, None];
-        let (orders, bids) = tokio::try_join!(
-            chain.events::<IOrderBook::OrderCreated>(chain.book.order_book, none, from),
-            chain.events::<IOrderBook::BidPlaced>(chain.book.order_book, none, from),
-        )?;
-        let orders: HashMap<_, _> = orders
-            .into_iter()
-            .filter_map(|(event, _)| {
-                let token = iono_bindings::OrderWords::read([event.word0, event.word1]).token;
-                Some((event.order, (Resources::from_word(event.spec.resources)?, token)))
-            })
-            .collect();
-        let mut prices = Self { blocks: (from.min(head), head), ..Self::default() };
-        for (event, log) in bids.iter().rev().take(MAX_BIDS) {
-            let Some((resources, token)) = orders.get(&event.order) else { continue };
-            let Ok(token) = tokens.by_id(*token) else { continue };
-            let rate = BidWord::read([event.bid]).rate();
-            prices.add(resources, dollars(rate, token.price), log.block_number.unwrap_or(head));
+    /// Reads the stored bids of the orders of the newest `blocks` blocks.
+    pub(crate) async fn recent(client: &Client, tokens: &Tokens, blocks: u64) -> Result<Self> {
+        let recent = RecentOrders::read(client.chain(), blocks).await?;
+        if !recent.has_all_models {
+            client.emit(Event::OlderLogsSkipped { what: "bids for GPUs" });
+        }
+        let mut prices = Self { blocks: recent.blocks, ..Self::default() };
+        for order in &recent.orders {
+            let Ok(token) = tokens.by_id(order.token) else { continue };
+            for rate in &order.rates {
+                prices.add(&order.size, dollars(*rate, token.price), order.block);
+            }
         }
         Ok(prices)
     }

@@ -1,14 +1,14 @@
 //! Registered providers: profile word, record and pins, read from the chain.
 
 use alloy::primitives::{Address, B256, U256};
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_bindings::IProviderRegistry::{accountOfCall, nextPinCall, ownerOfCall, profileCall, recordCall};
 use iono_bindings::{ProfileWord, ProviderRecord};
 use iono_matching::eligibility::{self, MachineKind, Standing};
 use iono_primitives::{Attributes, GpuModel, Region, Resources};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::chain::{CONCURRENT_READS, CallContext, Chain};
+use crate::chain::{CallContext, Chain};
 use crate::error::{Error, ErrorKind, Result};
 
 /// Largest number of providers that are read, since the chain's answer is not trusted.
@@ -25,6 +25,8 @@ pub struct Provider {
     pub record: ProviderRecord,
     /// Total capacity; `None` when the stored word is malformed.
     pub capacity: Option<Resources>,
+    /// Zero unless it is changing its key.
+    next_pin: B256,
 }
 
 /// What the registry says about a provider.
@@ -71,23 +73,38 @@ pub struct ProviderSummary {
 impl Provider {
     /// Reads one provider.
     pub async fn load(chain: &Chain, id: u32) -> Result<Self> {
-        let registry = chain.registry();
-        let number = U256::from(id);
-        let profile = registry.profile(number).call().await.or_call(&format!("cannot read provider {id}"))?;
-        let profile = ProfileWord::read([profile]);
-        if profile.id == 0 {
-            return Err(Error::new(ErrorKind::NotFound, format!("there is no provider {id}"))
-                .hint("`iono provider list` shows all"));
-        }
-        let record = registry.record(number).call().await.or_call(&format!("cannot read provider {id}"))?;
-        let capacity = Resources::from_word(record.capacity);
-        Ok(Self { id, profile, record, capacity })
+        Self::load_many(chain, [id]).await?.pop().ok_or_else(|| {
+            Error::new(ErrorKind::NotFound, format!("there is no provider {id}"))
+                .hint("`iono provider list` shows all")
+        })
     }
 
     /// Reads all providers, lowest id first.
     pub async fn all(chain: &Chain) -> Result<Vec<Self>> {
-        let count = count(chain).await?;
-        stream::iter(1..=count).map(|id| Self::load(chain, id)).buffered(CONCURRENT_READS).try_collect().await
+        Self::load_many(chain, 1..=count(chain).await?).await
+    }
+
+    /// Reads those of some providers that exist.
+    pub(crate) async fn load_many(chain: &Chain, ids: impl IntoIterator<Item = u32>) -> Result<Vec<Self>> {
+        let (at, ids) = (chain.book.provider_registry, Vec::from_iter(ids));
+        let numbers = || ids.iter().copied().map(U256::from);
+        let (profiles, records, next_pins) = tokio::try_join!(
+            chain.view_all(at, numbers().map(|provider| profileCall { id: provider }).collect()),
+            chain.try_view_all(at, numbers().map(|provider| recordCall { provider }).collect()),
+            chain.view_all(at, numbers().map(|provider| nextPinCall { provider }).collect()),
+        )?;
+        let read =
+            profiles.into_iter().zip(records).zip(next_pins).filter_map(|((profile, record), next_pin)| {
+                let (profile, record) = (ProfileWord::read([profile]), record?);
+                let capacity = Resources::from_word(record.capacity);
+                (profile.id != 0).then_some(Self { id: profile.id, profile, record, capacity, next_pin })
+            });
+        Ok(read.collect())
+    }
+
+    /// The pins of the keys that its lease API may use: the current and the next one.
+    pub fn pins(&self) -> Vec<B256> {
+        [self.record.pin, self.next_pin].into_iter().filter(|pin| !pin.is_zero()).collect()
     }
 
     /// Where its machines are.
@@ -178,17 +195,6 @@ pub fn format_rating(stored: u16) -> String {
     rating(stored).map_or_else(|| "–".to_owned(), |average| format!("{average:.2}"))
 }
 
-/// The pins of the keys that a provider's lease API may use: the current and the next one.
-pub async fn pins(chain: &Chain, provider: &Provider) -> Result<Vec<B256>> {
-    let next = chain
-        .registry()
-        .nextPin(U256::from(provider.id))
-        .call()
-        .await
-        .or_call(&format!("cannot read the pins of provider {}", provider.id))?;
-    Ok([provider.record.pin, next].into_iter().filter(|pin| !pin.is_zero()).collect())
-}
-
 /// Number of registered providers, up to a limit.
 pub async fn count(chain: &Chain) -> Result<u32> {
     let count = chain.registry().providerCount().call().await.or_call("cannot count the providers")?;
@@ -202,17 +208,14 @@ pub async fn find(chain: &Chain, name: &str) -> Result<u32> {
     }
     let unknown = || Error::new(ErrorKind::NotFound, format!("`{name}` is no provider's number or address"));
     let address: Address = name.parse().map_err(|_| unknown())?;
-    let registry = chain.registry();
-    for provider in Provider::all(chain).await? {
-        let number = U256::from(provider.id);
-        if provider.record.hotKey == address
-            || registry.ownerOf(number).call().await.or_call("cannot read a provider's owner")? == address
-            || registry.accountOf(number).call().await.or_call("cannot read a provider's account")? == address
-        {
-            return Ok(provider.id);
-        }
-    }
-    Err(unknown())
+    let (at, all) = (chain.book.provider_registry, Provider::all(chain).await?);
+    let numbers = || all.iter().map(|provider| U256::from(provider.id));
+    let owners = chain.view_all(at, numbers().map(|provider| ownerOfCall { id: provider }).collect()).await?;
+    let accounts = chain.view_all(at, numbers().map(|provider| accountOfCall { provider }).collect()).await?;
+    let mut named = all.iter().zip(owners.into_iter().zip(accounts));
+    let found = named
+        .find(|(provider, (owner, account))| [provider.record.hotKey, *owner, *account].contains(&address));
+    found.map(|(provider, _)| provider.id).ok_or_else(unknown)
 }
 
 #[cfg(test)]
@@ -236,6 +239,7 @@ mod tests {
                 endpoint: String::new(),
             },
             capacity: Some(Resources { gpus, gpu_model, ..Resources::default() }),
+            next_pin: B256::ZERO,
         }
     }
 

@@ -15,7 +15,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::leases::existing_lease;
 use crate::light_nodes;
-use crate::providers::{self, Provider};
+use crate::providers::Provider;
 
 /// Number of providers that are queried at the same time.
 pub(crate) const CONCURRENT_REQUESTS: usize = 64;
@@ -42,9 +42,20 @@ impl RemoteLease {
         let words = existing_lease(chain, lease).await?;
         let provider = Provider::load(chain, words.provider).await?;
         let identity = client_identity(client, words.wallet, permission).await?;
+        Self::new(client, lease, words, provider, &identity).await
+    }
+
+    /// For a lease, provider and certificate that are known.
+    pub(crate) async fn new(
+        client: &Client,
+        lease: u64,
+        words: LeaseWords,
+        provider: Provider,
+        identity: &ClientIdentity,
+    ) -> Result<Self> {
         let api = match words.fizz {
-            0 => provider_client(chain, &provider, Some(&identity)).await?,
-            fizz => light_node_client(chain, &provider, fizz, &identity).await?,
+            0 => provider_client(&provider, Some(identity))?,
+            fizz => light_node_client(client.chain(), &provider, fizz, identity).await?,
         };
         let api = if client.is_public_only() { api.public_only() } else { api };
         Ok(Self { api, lease: LeaseId(lease), words, provider })
@@ -52,12 +63,8 @@ impl RemoteLease {
 }
 
 /// A client for a provider's lease API; without an identity it can use public routes only.
-pub(crate) async fn provider_client(
-    chain: &Chain,
-    provider: &Provider,
-    identity: Option<&ClientIdentity>,
-) -> Result<ApiClient> {
-    let pins = providers::pins(chain, provider).await?.into_iter().map(Pin).collect();
+fn provider_client(provider: &Provider, identity: Option<&ClientIdentity>) -> Result<ApiClient> {
+    let pins = provider.pins().into_iter().map(Pin).collect();
     ApiClient::new(&provider.record.endpoint, pins, identity).or_fail(
         ErrorKind::Provider,
         format_args!("provider {} has an endpoint that cannot be used", provider.id),
@@ -82,13 +89,12 @@ async fn light_node_client(
 /// Sends one public request to a provider, without retries and for at most `timeout`; the error says why there is
 /// no answer.
 pub(crate) async fn query_provider<T, F: Future<Output = Result<T, ClientError>>>(
-    chain: &Chain,
     provider: &Provider,
     timeout: Duration,
     query: impl FnOnce(ApiClient) -> F,
 ) -> std::result::Result<T, String> {
     let answer = async {
-        let client = provider_client(chain, provider, None).await.map_err(|failure| failure.message)?;
+        let client = provider_client(provider, None).map_err(|failure| failure.message)?;
         query(client.once()).await.map_err(|error| error.to_string())
     };
     match tokio::time::timeout(timeout, answer).await {
@@ -97,7 +103,12 @@ pub(crate) async fn query_provider<T, F: Future<Output = Result<T, ClientError>>
     }
 }
 
-async fn client_identity(client: &Client, wallet: u64, permission: Permission) -> Result<ClientIdentity> {
+/// Makes or reuses the client certificate for a wallet's leases.
+pub(crate) async fn client_identity(
+    client: &Client,
+    wallet: u64,
+    permission: Permission,
+) -> Result<ClientIdentity> {
     let (chain, signer) = (client.chain(), client.account().await?);
     let account = signer.address();
     let access = chain

@@ -1,22 +1,29 @@
 //! Rewards of stakes and licenses: claims, settings of stakers and owners, and closed eras (SP-4, SP-47, SP-49).
 
+mod earned;
 mod statement;
 mod tiers;
 
 use alloy::primitives::{Address, B256, U256};
+use alloy::rpc::types::Log;
+use iono_bindings::IEraManager::EraClosed;
 use iono_bindings::enums::auto_claim;
-use iono_bindings::{IERC20, IEraManager, IFoundationDelegation, ILicenseRewards, IStakeRewards};
+use iono_bindings::{IERC20, IFoundationDelegation, ILicenseRewards, IStakeRewards};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use self::statement::{CommissionChange, Earned, LicenseEarnings, RewardPool, RewardStatement};
+pub use self::earned::Earned;
+pub use self::statement::{CommissionChange, LicenseEarnings, RewardPool, RewardStatement};
 pub use self::tiers::{LatestEra, NextEra, TierMove, TierStanding, TrustTier};
-use crate::chain::CallContext;
+use crate::chain::{BlockRanges, CallContext, LogQuery, filter};
 use crate::eras::Eras;
 use crate::providers::Provider;
 use crate::spon::Spon;
 use crate::tx::{Step, StepReceipt};
 use crate::{Client, Event, Result};
+
+/// Eras whose blocks are listed in one request.
+const ERAS_AT_ONCE: u32 = 64;
 
 /// The rewards of a market, as of the era in which this value was made.
 pub struct Rewards {
@@ -222,10 +229,9 @@ impl Rewards {
     /// The `last` closed eras.
     pub async fn closed_eras(&self, last: u32) -> Result<ClosedEras> {
         let eras = &self.eras;
-        let closed =
-            eras.chain.all_events::<IEraManager::EraClosed>(*eras.manager.address(), [None; 3]).await?;
-        let pending: u32 =
-            eras.manager.latest().call().await.or_call("cannot read the latest era")?.pending.saturating_to();
+        let latest = eras.manager.latest().call().await.or_call("cannot read the latest era")?;
+        let (pending, closed) =
+            (latest.pending.saturating_to(), self.closings(latest.summary.era, last).await?);
         let closed = closed.iter().rev().take(last as usize).map(|(event, _)| {
             let (era, records) = (event.summary.era, event.summary.records);
             let [liveness, bonus, licenses] = event.funds.map(Spon);
@@ -242,5 +248,21 @@ impl Rewards {
             }
         });
         Ok(ClosedEras { era: eras.era, pending, closed: closed.collect() })
+    }
+
+    /// At least the `count` closings up to the era `latest`. Some eras are never closed.
+    async fn closings(&self, mut latest: u32, count: u32) -> Result<Vec<(EraClosed, Log)>> {
+        let (chain, at, mut blocks) = (&self.eras.chain, *self.eras.manager.address(), Vec::new());
+        while latest > 0 && blocks.len() < count as usize {
+            let first = latest.saturating_sub(ERAS_AT_ONCE) + 1;
+            let Some(lists) = chain.event_blocks(at, (first.into()..=latest.into()).rev()).await? else {
+                return chain.all_events(at, [None; 3]).await;
+            };
+            blocks.extend(lists.iter().filter_map(|list| list.first().copied()));
+            latest = first - 1;
+        }
+        let blocks: BlockRanges = blocks.into_iter().take(count as usize).collect();
+        let query = LogQuery::new(filter::<EraClosed>(at, [None; 3]), blocks);
+        chain.history(&LogQuery { is_in_each_block: true, ..query }).await?.events()
     }
 }

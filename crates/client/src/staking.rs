@@ -14,7 +14,7 @@ use crate::permit::SignedPermit;
 use crate::spon::Spon;
 use crate::token::Token;
 use crate::tx::{Sender, Step, StepReceipt};
-use crate::{Client, Error, ErrorKind, Result, allowance, providers};
+use crate::{Client, Error, ErrorKind, Result, allowance};
 
 /// An account's stakes. Amounts are whole tokens, such as `12.5`.
 #[derive(Clone)]
@@ -103,19 +103,19 @@ impl Client {
     /// What the account has staked with providers, and what is unbonding.
     pub async fn stakes(&self) -> Result<Stakes> {
         let (chain, account) = (self.chain(), self.address().await?);
-        let mut stakes = Vec::new();
-        for provider in 1..=providers::count(chain).await? {
-            let id = U256::from(provider);
-            let shares =
-                chain.staking().sharesOf(id, account).call().await.or_call("cannot read your stake")?;
-            if shares.is_zero() {
-                continue;
-            }
-            let tokens =
-                chain.staking().tokensFor(id, shares).call().await.or_call("cannot read your stake")?;
-            stakes.push(Stake { provider, tokens: tokens.into(), shares: shares.to_string() });
-        }
-        let unbonding = StakingPools::of_providers(chain).unbonding_requests(chain, account).await?;
+        let pools = StakingPools::of_providers(chain);
+        let held = pools.shares_of(chain, account).await?;
+        let calls = held
+            .iter()
+            .map(|&(provider, shares)| IStakingManager::tokensForCall { provider, shares })
+            .collect();
+        let worth = chain.view_all(pools.address(), calls).await?;
+        let stakes = held.into_iter().zip(worth).map(|((provider, shares), tokens)| Stake {
+            provider: provider.saturating_to(),
+            tokens: tokens.into(),
+            shares: shares.to_string(),
+        });
+        let (stakes, unbonding) = (stakes.collect(), pools.unbonding_requests(chain, account).await?);
         Ok(Stakes { account, stakes, unbonding })
     }
 }

@@ -5,7 +5,8 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall;
-use futures::future::try_join_all;
+use futures::future::join_all;
+use iono_bindings::IPaymentTokens::{assetOfCall, tokenWordCall};
 use iono_bindings::{IERC20, TokenWord};
 use iono_primitives::Rate;
 use iono_primitives::money::{format_decimal, parse_decimal};
@@ -15,6 +16,8 @@ use crate::amount::{Amount, HourlyRate};
 use crate::chain::{CallContext, Chain};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
+/// Largest number of a market's tokens.
+const MAX_TOKENS: u64 = 48;
 /// Bits of a token word's flags.
 const ENABLED: u8 = 1;
 const SPON: u8 = 2;
@@ -48,7 +51,14 @@ impl Tokens {
         let contract = chain.tokens();
         let count: u64 =
             contract.tokenCount().call().await.or_call("cannot read the payment tokens")?.saturating_to();
-        try_join_all((0..count).map(|id| Token::load(chain, id))).await.map(Self)
+        let ids = || (0..count.min(MAX_TOKENS)).map(U256::from);
+        let (assets, words) = tokio::try_join!(
+            chain.view_all(*contract.address(), ids().map(|token| assetOfCall { token }).collect()),
+            chain.view_all(*contract.address(), ids().map(|token| tokenWordCall { token }).collect()),
+        )?;
+        let tokens = (0..).zip(assets).zip(words);
+        let tokens = tokens.map(|((id, asset), word)| Token::load(chain, id, asset, TokenWord::read([word])));
+        Ok(Self(join_all(tokens).await))
     }
 
     /// Finds a token by symbol (in any case), number or address.
@@ -101,26 +111,21 @@ impl Tokens {
 }
 
 impl Token {
-    async fn load(chain: &Chain, id: u64) -> Result<Self> {
-        let contract = chain.tokens();
-        let number = U256::from(id);
-        let asset = contract.assetOf(number).call().await.or_call("cannot read a payment token")?;
-        let word = contract.tokenWord(number).call().await.or_call("cannot read a payment token")?;
-        let word = TokenWord::read([word]);
+    async fn load(chain: &Chain, id: u16, asset: Address, word: TokenWord) -> Self {
         // The token's contract chooses its symbol, so it is shown only when it is short and plain.
         let symbol = IERC20::new(asset, &chain.rpc).symbol().call().await.unwrap_or_default();
         let plain = (1..=11).contains(&symbol.len())
             && symbol.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'.');
         let symbol = if plain && symbol.parse::<u16>().is_err() { symbol } else { format!("token-{id}") };
-        Ok(Self {
-            id: u16::try_from(id).unwrap_or(u16::MAX),
+        Self {
+            id,
             symbol,
             asset,
             decimals: word.decimals,
             enabled: word.flags & ENABLED != 0,
             spon: word.flags & SPON != 0,
             price: word.price,
-        })
+        }
     }
 
     /// Parses whole tokens, such as `12.5`, into the smallest unit.

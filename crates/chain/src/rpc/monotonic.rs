@@ -27,6 +27,8 @@ const STATE_METHODS: &[&str] = &["eth_call", "eth_estimateGas", "eth_getBalance"
 pub(super) struct MonotonicReads {
     pool: Pool,
     newest: Arc<Mutex<NewestBlock>>,
+    /// Held while the number is requested, so that concurrent calls share one request.
+    requesting: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -61,7 +63,7 @@ struct Receipt {
 
 impl MonotonicReads {
     pub(super) fn new(pool: Pool) -> Self {
-        Self { pool, newest: Arc::default() }
+        Self { pool, newest: Arc::default(), requesting: Arc::default() }
     }
 
     pub(super) async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
@@ -96,6 +98,7 @@ impl MonotonicReads {
     }
 
     async fn newest(&self) -> Result<u64, TransportError> {
+        let _requesting = self.requesting.lock().await;
         let known = *self.newest.lock();
         if known.requested.is_some_and(|requested| requested.elapsed() < MAX_AGE) {
             return Ok(known.number);

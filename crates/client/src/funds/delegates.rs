@@ -1,15 +1,15 @@
 //! Access of other accounts to a wallet's leases.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use alloy::primitives::aliases::U40;
 use alloy::primitives::{Address, U256};
-use iono_bindings::ILeaseAccess;
+use iono_bindings::ILeaseAccess::{self, DelegateSet};
 use serde::Serialize;
 use ts_rs::TS;
 
 use super::wallets_of;
-use crate::chain::{CallContext, Chain, topic};
+use crate::chain::{Chain, topic};
 use crate::client::Client;
 use crate::error::Result;
 use crate::tx::{Step, StepReceipt};
@@ -112,15 +112,11 @@ impl Client {
             None => wallets_of(chain, self.address().await?).await?,
         };
         let (_, now) = chain.head().await?;
-        let mut grants = Vec::new();
+        let mut pairs = Vec::new();
         for wallet in wallets {
-            for (delegate, (until, write)) in delegates(chain, wallet).await? {
-                if until > now {
-                    grants.push(Grant { wallet, delegate, until, write });
-                }
-            }
+            pairs.extend(delegates(chain, wallet).await?.into_iter().map(|delegate| (wallet, delegate)));
         }
-        Ok(grants)
+        grants(chain, pairs, now).await
     }
 
     /// Makes every client certificate of a wallet void.
@@ -139,41 +135,46 @@ impl Client {
 
 /// The wallets whose leases `account` may access as a delegate at `now` (unix seconds).
 pub(crate) async fn delegated_to(chain: &Chain, account: Address, now: u64) -> Result<Vec<(u64, Access)>> {
-    let by_account = [None, Some(account.into_word()), None];
-    let named = chain.all_events::<ILeaseAccess::DelegateSet>(chain.book.lease_access, by_account).await?;
-    let wallets: BTreeSet<u64> = named.into_iter().map(|(event, _)| event.wallet.saturating_to()).collect();
-    let mut found = Vec::new();
-    for wallet in wallets {
-        let (until, write) = current_grant(chain, wallet, account).await?;
-        if until > now {
-            found.push((wallet, if write { Access::Write } else { Access::Read }));
+    let at = chain.book.lease_access;
+    let listed =
+        chain.list(at, |from| ILeaseAccess::delegatedWalletsCall { account, from: U256::from(from) });
+    let wallets: BTreeSet<u64> = match listed.await? {
+        Some(wallets) => wallets.iter().map(U256::saturating_to).collect(),
+        None => {
+            let named = chain.all_events::<DelegateSet>(at, [None, Some(account.into_word()), None]).await?;
+            named.iter().map(|(event, _)| event.wallet.saturating_to()).collect()
         }
-    }
-    Ok(found)
+    };
+    let grants = grants(chain, wallets.into_iter().map(|wallet| (wallet, account)).collect(), now).await?;
+    let access = |grant: Grant| (grant.wallet, if grant.write { Access::Write } else { Access::Read });
+    Ok(grants.into_iter().map(access).collect())
 }
 
-/// The access granted by the wallet's current owner: its end in unix seconds, and whether it includes writing.
-async fn current_grant(chain: &Chain, wallet: u64, account: Address) -> Result<(u64, bool)> {
-    let grant = chain
-        .access()
-        .delegateOf(U256::from(wallet), account)
-        .call()
-        .await
-        .or_call("cannot read a delegate's rights")?;
-    Ok((grant.until.saturating_to(), grant.write))
+/// The grants of the wallets' present owners to these accounts that have not ended.
+async fn grants(chain: &Chain, pairs: Vec<(u64, Address)>, now: u64) -> Result<Vec<Grant>> {
+    let call = |&(wallet, account): &(u64, Address)| ILeaseAccess::delegateOfCall {
+        wallet: U256::from(wallet),
+        account,
+    };
+    let calls = pairs.iter().map(call).collect();
+    let stored = chain.view_all(chain.book.lease_access, calls).await?;
+    let grants = pairs.into_iter().zip(stored).map(|((wallet, delegate), stored)| Grant {
+        wallet,
+        delegate,
+        until: stored.until.saturating_to(),
+        write: stored.write,
+    });
+    Ok(grants.filter(|grant| grant.until > now).collect())
 }
 
-/// All accounts that were ever delegates, with the access that the current owner grants.
-async fn delegates(chain: &Chain, wallet: u64) -> Result<BTreeMap<Address, (u64, bool)>> {
-    let named = chain
-        .all_events::<ILeaseAccess::DelegateSet>(chain.book.lease_access, [topic(wallet), None, None])
-        .await?;
-    let mut found = BTreeMap::new();
-    for (event, _) in named {
-        if found.contains_key(&event.delegate) {
-            continue;
-        }
-        found.insert(event.delegate, current_grant(chain, wallet, event.delegate).await?);
+/// All accounts that were ever delegates of a wallet.
+async fn delegates(chain: &Chain, wallet: u64) -> Result<BTreeSet<Address>> {
+    let at = chain.book.lease_access;
+    let page =
+        |from| ILeaseAccess::walletDelegatesCall { wallet: U256::from(wallet), from: U256::from(from) };
+    if let Some(accounts) = chain.list(at, page).await? {
+        return Ok(accounts.into_iter().collect());
     }
-    Ok(found)
+    let named = chain.all_events::<DelegateSet>(at, [topic(wallet), None, None]).await?;
+    Ok(named.iter().map(|(event, _)| event.delegate).collect())
 }

@@ -1,56 +1,57 @@
 //! Funds that open orders reserve and leases lock, per wallet and token, read from the chain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use alloy::eips::BlockId;
 use alloy::primitives::U256;
-use iono_bindings::{ILeaseBook, IOrderBook, LeaseWords, OrderWords};
-use iono_primitives::{LeaseState, OrderState, Rate, money};
+use iono_bindings::ILeaseBook::lockedOfCall;
+use iono_bindings::IMarketLens::ordersOfCall;
+use iono_bindings::OrderWords;
+use iono_primitives::{OrderState, Rate, money};
 
-use crate::chain::{CallContext, Chain};
+use crate::chain::{Chain, Matches};
 use crate::error::Result;
-use crate::leases::{lease_words, order_words};
+use crate::leases::{many_order_words, order_count};
 
-/// (reserved, locked) by token id, in the smallest units.
-pub(crate) type Held = BTreeMap<u16, (U256, U256)>;
+/// Largest number of orders that are read on a market without the lens's searches, since the RPC is not trusted.
+const MAX_ORDERS: u64 = 10_000_000;
 
-/// The funds held by a wallet's orders and leases.
-pub(crate) async fn of_wallet(chain: &Chain, wallet: u64) -> Result<Held> {
-    let mut held = Held::new();
-    for order in orders_of(chain, wallet).await? {
-        let words = order_words(chain, order).await?;
-        if words.order_state() == Some(OrderState::Open) {
-            held.entry(words.token).or_default().0 += reserve_of(&words);
+/// (reserved, locked) by wallet and token id, in the smallest units.
+pub(crate) type Held = BTreeMap<(u64, u16), (U256, U256)>;
+
+/// The funds held by the orders and leases of some wallets.
+pub(crate) async fn of_wallets(chain: &Chain, wallets: &[u64]) -> Result<Held> {
+    let (mut held, mut matched) = (Held::new(), Vec::new());
+    for (order, words) in orders_of(chain, wallets).await? {
+        match words.order_state() {
+            Some(OrderState::Open) => {
+                held.entry((words.wallet, words.token)).or_default().0 += reserve_of(&words)
+            }
+            Some(OrderState::Matched) => matched.push((order, words)),
+            _ => {}
         }
     }
-    for lease in leases_of(chain, wallet).await? {
-        let words = lease_words(chain, lease).await?;
-        if words.lease_state() != Some(LeaseState::None) {
-            let locked = chain
-                .lease_book()
-                .lockedOf(U256::from(lease))
-                .call()
-                .await
-                .or_call("cannot read a lease's lock")?;
-            held.entry(words.token).or_default().1 += locked;
-        }
+    let calls = matched.iter().map(|(lease, _)| lockedOfCall { lease: U256::from(*lease) }).collect();
+    for ((_, words), locked) in matched.iter().zip(chain.view_all(chain.book.lease_book, calls).await?) {
+        held.entry((words.wallet, words.token)).or_default().1 += locked;
     }
     Ok(held)
 }
 
-/// All orders of a wallet, lowest number first.
-pub(crate) async fn orders_of(chain: &Chain, wallet: u64) -> Result<Vec<u64>> {
-    let count = chain.order_book().orderCount().call().await.or_call("cannot read the number of orders")?;
-    let words = chain.view_each::<IOrderBook::orderWordsCall, 2>(chain.book.order_book, count).await?;
-    let made = (1..).zip(words).filter(|(_, words)| OrderWords::read(*words).wallet == wallet);
-    Ok(made.map(|(order, _)| order).collect())
-}
-
-/// All leases of a wallet, lowest number first.
-pub(crate) async fn leases_of(chain: &Chain, wallet: u64) -> Result<Vec<u64>> {
-    let count = chain.order_book().orderCount().call().await.or_call("cannot read the number of orders")?;
-    let words = chain.view_each::<ILeaseBook::leaseWordsCall, 2>(chain.book.lease_book, count).await?;
-    let had = (1..).zip(words).filter(|(_, words)| LeaseWords::read(*words).wallet == wallet);
-    Ok(had.map(|(lease, _)| lease).collect())
+/// All orders of some wallets, lowest number first.
+pub(crate) async fn orders_of(chain: &Chain, wallets: &[u64]) -> Result<Vec<(u64, OrderWords)>> {
+    if wallets.is_empty() {
+        return Ok(Vec::new());
+    }
+    let wanted: BTreeSet<u64> = wallets.iter().copied().collect();
+    let page = |from| ordersOfCall { wallets: wanted.iter().copied().map(U256::from).collect(), from };
+    let orders = match chain.search(page, Matches::Fixed).await? {
+        Some(orders) => orders,
+        None => (1..=order_count(chain, BlockId::latest()).await?.min(MAX_ORDERS)).collect(),
+    };
+    let mut orders = many_order_words(chain, orders).await?;
+    orders.retain(|(_, words)| wanted.contains(&words.wallet));
+    Ok(orders)
 }
 
 /// The reserve of an open order: the bill for its whole duration at the highest rate, the payer's fee and the

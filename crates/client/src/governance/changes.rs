@@ -1,6 +1,6 @@
 //! The calls of a proposal in words. They are decoded from what will be executed, since a title can say anything.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, U256};
@@ -10,9 +10,9 @@ use iono_bindings::IAccessManager::IAccessManagerCalls as Roles;
 use iono_bindings::IArbiter::IArbiterCalls as Judges;
 use iono_bindings::IChallengeRules::IChallengeRulesCalls as ChallengeRules;
 use iono_bindings::IGuardian::IGuardianCalls as Guardian;
-use iono_bindings::IPaymentTokens::{IPaymentTokensCalls as Payments, TermsSet};
+use iono_bindings::IPaymentTokens::{IPaymentTokensCalls as Payments, TermsSet, setTermsCall};
 use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, ProviderProposed};
-use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet};
+use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet, setRulesCall};
 use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
 use iono_bindings::{
@@ -41,19 +41,30 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    pub(super) async fn load(chain: &Chain) -> Result<Self> {
+    /// Reads what these calls refer to.
+    pub(super) async fn load(chain: &Chain, calls: &[Call]) -> Result<Self> {
         let book = chain.book.clone();
-        let applicants = chain.all_events::<ProviderProposed>(book.provider_registry, [None; 3]).await?;
-        Ok(Self {
-            tokens: Tokens::load(chain).await?,
-            terms: chain.all_events(book.payment_tokens, [None; 3]).await?,
-            rules: match book.reward_rules {
-                Some(rules) => chain.all_events(rules, [None; 3]).await?,
-                None => Vec::new(),
-            },
-            applicants: applicants.into_iter().map(|(event, _)| (event.proposal, event)).collect(),
-            book,
-        })
+        let data_for = |to: Address| calls.iter().filter(move |call| call.to == to).map(|call| &call.data);
+        let subject_if =
+            |to, selector: [u8; 4]| data_for(to).any(|data| data.starts_with(&selector)).then_some(0);
+        let terms = subject_if(book.payment_tokens, setTermsCall::SELECTOR);
+        let rules_at = book.reward_rules.unwrap_or_default();
+        let rules = book.reward_rules.and_then(|at| subject_if(at, setRulesCall::SELECTOR));
+        let applicants =
+            data_for(book.provider_registry).filter_map(|data| match Providers::abi_decode(data) {
+                Ok(Providers::approve(call)) => Some(call.proposal.saturating_to()),
+                Ok(Providers::reject(call)) => Some(call.proposal.saturating_to()),
+                _ => None,
+            });
+        let applicants: BTreeSet<u64> = applicants.collect();
+        let (tokens, terms, rules, applicants) = tokio::try_join!(
+            Tokens::load(chain),
+            chain.listed_events(book.payment_tokens, terms),
+            chain.listed_events(rules_at, rules),
+            chain.listed_events::<ProviderProposed>(book.provider_registry, applicants),
+        )?;
+        let applicants = applicants.into_iter().map(|(event, _)| (event.proposal, event)).collect();
+        Ok(Self { book, tokens, terms, rules, applicants })
     }
 
     /// One line for each call. Terms and rules are compared with those of a block.

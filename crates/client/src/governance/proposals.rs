@@ -1,20 +1,20 @@
 //! Proposals of the network's governor (SP-52). Their ids are hashes; commands number them from 1.
 
 use alloy::primitives::{Address, Bytes, U256};
-use alloy::providers::DynProvider;
-use iono_bindings::INetworkGovernor::{INetworkGovernorInstance, ProposalCreated};
+use iono_bindings::INetworkGovernor::{
+    ProposalCreated, proposalDeadlineCall, proposalEtaCall, proposalVotesCall, proposalVotesReturn,
+    quorumCall, stateCall,
+};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::chain::{CallContext, Chain};
+use crate::chain::Chain;
 use crate::eras::deployed;
 use crate::{Error, ErrorKind, Result};
 
-pub(super) type Governor = INetworkGovernorInstance<DynProvider>;
-
 /// The governor; an error if the deployment has none.
-pub(super) fn governor(chain: &Chain) -> Result<Governor> {
-    Ok(Governor::new(deployed(chain.book.network_governor)?, chain.rpc.clone()))
+pub(super) fn governor(chain: &Chain) -> Result<Address> {
+    deployed(chain.book.network_governor)
 }
 
 /// A call that the timelock makes.
@@ -70,7 +70,7 @@ pub(super) struct Proposal {
 impl Proposal {
     /// The oldest first.
     pub(super) async fn all(chain: &Chain) -> Result<Vec<Self>> {
-        let events = chain.all_events::<ProposalCreated>(*governor(chain)?.address(), [None; 3]).await?;
+        let events = chain.listed_events::<ProposalCreated>(governor(chain)?, [0]).await?;
         Ok((1..)
             .zip(events)
             .map(|(number, (created, log))| Self { number, block: log.block_number.unwrap_or(0), created })
@@ -93,29 +93,48 @@ impl Proposal {
             .map(|((to, ether), data)| Call { to, ether, data })
             .collect()
     }
+}
 
-    /// Its state, and the unix time at which that ends by itself.
-    pub(super) async fn state(&self, governor: &Governor, now: u64) -> Result<(State, Option<u64>)> {
-        let ProposalCreated { id, voteStart: start, .. } = self.created;
-        // The numbers of OpenZeppelin's `ProposalState`.
-        Ok(match governor.state(id).call().await.or_call("cannot read a proposal")? {
-            0 => (State::Pending, Some(start.saturating_to())),
-            1 => {
-                let end = governor.proposalDeadline(id).call().await.or_call("cannot read a proposal")?;
-                (State::Open, Some(end.saturating_to()))
-            }
-            3 => (State::Defeated, None),
-            4 => (State::Passed, None),
-            5 => {
-                match governor.proposalEta(id).call().await.or_call("cannot read a proposal")?.saturating_to()
-                {
-                    ready if ready > now => (State::Queued, Some(ready)),
-                    _ => (State::Ready, None),
-                }
-            }
-            6 => (State::Expired, None),
-            7 => (State::Executed, None),
-            _ => (State::Cancelled, None),
-        })
+/// What the governor says about a proposal.
+pub(super) struct Standing {
+    pub(super) state: State,
+    /// The unix time at which the state ends by itself.
+    pub(super) until: Option<u64>,
+    pub(super) votes: proposalVotesReturn,
+    /// `None` before the vote.
+    pub(super) quorum: Option<U256>,
+}
+
+impl Standing {
+    /// One for each proposal.
+    pub(super) async fn of(chain: &Chain, proposals: &[Proposal], now: u64) -> Result<Vec<Self>> {
+        let at = governor(chain)?;
+        let ids = || proposals.iter().map(|proposal| proposal.created.id);
+        let starts = proposals.iter().map(|proposal| quorumCall { timepoint: proposal.created.voteStart });
+        let (states, deadlines, etas, votes, quorums) = tokio::try_join!(
+            chain.view_all(at, ids().map(|id| stateCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalDeadlineCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalEtaCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalVotesCall { id }).collect()),
+            chain.try_view_all(at, starts.collect()),
+        )?;
+        let standings = votes.into_iter().zip(quorums).enumerate().map(|(index, (votes, quorum))| {
+            let [start, end, ready] = [proposals[index].created.voteStart, deadlines[index], etas[index]]
+                .map(|time| time.saturating_to());
+            // The numbers of OpenZeppelin's `ProposalState`.
+            let (state, until) = match states[index] {
+                0 => (State::Pending, Some(start)),
+                1 => (State::Open, Some(end)),
+                3 => (State::Defeated, None),
+                4 => (State::Passed, None),
+                5 if ready > now => (State::Queued, Some(ready)),
+                5 => (State::Ready, None),
+                6 => (State::Expired, None),
+                7 => (State::Executed, None),
+                _ => (State::Cancelled, None),
+            };
+            Self { state, until, votes, quorum }
+        });
+        Ok(standings.collect())
     }
 }

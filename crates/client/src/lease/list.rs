@@ -1,28 +1,30 @@
 //! The orders and leases of an account, including those of wallets that were delegated to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use alloy::primitives::Address;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, stream};
 use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::{CrashWarning, LastExit, LeaseStatus, MoneyWarning, Problem, ServiceStatus};
 use iono_primitives::{CloseReason, LeaseState, OrderState, Rate};
 use serde::Serialize;
+use tokio::sync::OnceCell;
 use ts_rs::TS;
 
 use super::endpoints::WorkloadEndpoints;
 use super::problems::service_warning;
 use crate::amount::HourlyRate;
-use crate::chain::{CONCURRENT_READS, Chain};
+use crate::chain::Chain;
 use crate::client::Client;
 use crate::error::Result;
 use crate::event::Event;
 use crate::funds::delegates::delegated_to;
 use crate::funds::holdings::orders_of;
 use crate::funds::{Access, wallets_of};
-use crate::leases::{lease_words, money_warning, order_words, seconds_left, state_name};
-use crate::remote::{CONCURRENT_REQUESTS, Permission, RemoteLease};
+use crate::leases::{many_lease_words, money_warning, seconds_left, state_name};
+use crate::providers::Provider;
+use crate::remote::{CONCURRENT_REQUESTS, Permission, RemoteLease, client_identity};
 use crate::token::Token;
 
 /// Largest number of leases whose providers are queried.
@@ -123,14 +125,12 @@ impl Client {
         let entries = load_entries(self.chain(), account, now).await?;
         let (shown, omitted): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| with_ended || entry.is_live());
-        let mut asked: Vec<u64> =
-            shown.iter().filter(|entry| entry.needs_provider_status()).map(|entry| entry.order).collect();
+        let asked = shown.iter().filter(|entry| entry.needs_provider_status());
+        let mut asked: Vec<_> = asked.filter_map(|entry| Some((entry.order, entry.lease?))).collect();
         // Only the newest: providers forget leases that ended long ago.
         asked.drain(..asked.len().saturating_sub(MAX_STATUS_REQUESTS));
         self.emit(Event::AskingStatus);
-        let answers =
-            stream::iter(asked).map(|lease| async move { (lease, ask_provider(self, lease).await) });
-        let mut answers: BTreeMap<_, _> = answers.buffer_unordered(CONCURRENT_REQUESTS).collect().await;
+        let mut answers = ask_providers(self, asked).await?;
         // The newest record wins, since an update may have changed the name.
         let records = self.records().await?.into_iter();
         let mut names: BTreeMap<_, _> = records.filter_map(|record| record.order.zip(record.name)).collect();
@@ -154,16 +154,6 @@ struct Entry {
 }
 
 impl Entry {
-    async fn load(chain: &Chain, wallet: u64, access: Access, order: u64) -> Result<Self> {
-        let words = order_words(chain, order).await?;
-        let lease = if words.order_state() == Some(OrderState::Matched) {
-            Some(lease_words(chain, order).await?)
-        } else {
-            None
-        };
-        Ok(Self { order, wallet, access, words, lease })
-    }
-
     /// Open, pending, active or paused.
     fn is_live(&self) -> bool {
         match &self.lease {
@@ -239,33 +229,47 @@ impl Entry {
 
 /// All orders and leases that an account may access, lowest number first.
 async fn load_entries(chain: &Chain, account: Address, now: u64) -> Result<Vec<Entry>> {
-    let (own, mut delegated) =
-        tokio::try_join!(wallets_of(chain, account), delegated_to(chain, account, now))?;
-    // An owner may also be a delegate of its own wallet: list the wallet once.
-    delegated.retain(|(wallet, _)| !own.contains(wallet));
-    let wallets: Vec<_> = own.iter().map(|wallet| (*wallet, Access::Owner)).chain(delegated).collect();
-    let mut wanted = Vec::new();
-    for (wallet, access) in wallets {
-        wanted.extend(orders_of(chain, wallet).await?.into_iter().map(|order| (wallet, access, order)));
-    }
-    wanted.sort_by_key(|(_, _, order)| *order);
-    stream::iter(wanted)
-        .map(|(wallet, access, order)| Entry::load(chain, wallet, access, order))
-        .buffered(CONCURRENT_READS)
-        .try_collect()
-        .await
+    let (own, delegated) = tokio::try_join!(wallets_of(chain, account), delegated_to(chain, account, now))?;
+    // An owner may also be a delegate of its own wallet.
+    let mut access: BTreeMap<u64, Access> = delegated.into_iter().collect();
+    access.extend(own.into_iter().map(|wallet| (wallet, Access::Owner)));
+    let orders = orders_of(chain, &Vec::from_iter(access.keys().copied())).await?;
+    let matched = orders.iter().filter(|(_, words)| words.order_state() == Some(OrderState::Matched));
+    let matched = matched.map(|(order, _)| *order).collect();
+    let mut leases: BTreeMap<_, _> = many_lease_words(chain, matched).await?.into_iter().collect();
+    let entries = orders.into_iter().filter_map(|(order, words)| {
+        let (wallet, lease) = (words.wallet, leases.remove(&order));
+        Some(Entry { order, wallet, access: *access.get(&wallet)?, words, lease })
+    });
+    Ok(entries.collect())
 }
 
-/// A lease's status as its provider reports it, or why there is none.
-async fn ask_provider(client: &Client, lease: u64) -> Result<LeaseStatus, String> {
-    let answer = async {
-        let remote =
-            RemoteLease::open(client, lease, Permission::Read).await.map_err(|failure| failure.message)?;
-        remote.api.once().status(remote.lease).await.map_err(|error| error.to_string())
+/// The status of each lease as its provider reports it, or why there is none.
+async fn ask_providers(
+    client: &Client,
+    leases: Vec<(u64, LeaseWords)>,
+) -> Result<BTreeMap<u64, Result<LeaseStatus, String>>> {
+    let ids: BTreeSet<u32> = leases.iter().map(|(_, words)| words.provider).collect();
+    let providers = &Provider::load_many(client.chain(), ids).await?;
+    let identities: &BTreeMap<_, _> =
+        &leases.iter().map(|(_, words)| (words.wallet, OnceCell::new())).collect();
+    let ask = |(lease, words): (u64, LeaseWords)| async move {
+        let provider = providers.iter().find(|provider| provider.id == words.provider);
+        let answer = async {
+            let provider = provider.ok_or("its provider is not registered")?.clone();
+            let identity = || client_identity(client, words.wallet, Permission::Read);
+            let identity = identities[&words.wallet].get_or_init(identity).await;
+            let identity = identity.as_ref().map_err(|failure| failure.message.clone())?;
+            let remote = RemoteLease::new(client, lease, words, provider, identity).await;
+            let remote = remote.map_err(|failure| failure.message)?;
+            remote.api.once().status(remote.lease).await.map_err(|error| error.to_string())
+        };
+        let timed_out = |_| {
+            Err(format!("its provider did not answer within {}", humantime::format_duration(STATUS_TIMEOUT)))
+        };
+        (lease, tokio::time::timeout(STATUS_TIMEOUT, answer).await.unwrap_or_else(timed_out))
     };
-    let timed_out =
-        || Err(format!("its provider did not answer within {}", humantime::format_duration(STATUS_TIMEOUT)));
-    tokio::time::timeout(STATUS_TIMEOUT, answer).await.unwrap_or_else(|_| timed_out())
+    Ok(stream::iter(leases).map(ask).buffer_unordered(CONCURRENT_REQUESTS).collect().await)
 }
 
 /// Ready and desired replicas, summed over all services.

@@ -76,7 +76,8 @@ pub struct LeaseDetails {
     pub rate_per_hour: HourlyRate,
     /// What it holds for the time that is not settled.
     pub locked: Amount,
-    /// Its cost until now, with fees; `None` if the RPC gives no logs.
+    /// Its cost until now, with fees; exact if its logs take few requests, else but for some of the token's smallest
+    /// units. `None` for a changed lease on a market of an earlier release, without its logs.
     pub spent: Option<Amount>,
     /// The same until its end.
     pub spent_at_end: Option<Amount>,
@@ -132,7 +133,7 @@ impl Lease {
                 }));
             }
         };
-        let (_, now) = chain.head().await?;
+        let (head, now) = chain.head().await?;
         let token = tokens.by_id(words.token)?;
         let locked = chain
             .lease_book()
@@ -140,8 +141,7 @@ impl Lease {
             .call()
             .await
             .or_call("cannot read the lease's lock")?;
-        // Some nodes give no logs. All else is shown without them.
-        let cost = leases::cost(chain, self.id, &words, locked, now).await.ok();
+        let cost = leases::cost(chain, self.id, &order, &words, locked, (head, now)).await?;
         let provider = Provider::load(chain, words.provider).await?;
         let workload = self.provider_status().await;
         let ok = workload.as_ref().ok();

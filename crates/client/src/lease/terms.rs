@@ -1,13 +1,16 @@
 //! The current terms of a lease, read from its events: spec, manifest hash, and the blocks of order, lease and
 //! confirmation.
 
-use alloy::primitives::B256;
+use alloy::primitives::{B256, U256};
 use alloy::rpc::types::Log;
-use iono_bindings::{ILeaseBook, IOrderBook, Spec};
+use alloy::sol_types::SolEvent as _;
+use iono_bindings::ILeaseBook::{LeaseConfirmed, LeaseCreated, LeaseUpdated, ManifestChanged};
+use iono_bindings::IOrderBook::OrderCreated;
+use iono_bindings::Spec;
 
-use crate::chain::{Chain, topic};
-use crate::error::Result;
-use crate::leases::not_found;
+use crate::chain::{BlockRanges, Chain, LogQuery, creation_blocks, filter, topic};
+use crate::error::{ErrorContext as _, ErrorKind, Result};
+use crate::leases::{changes_of, not_found, order_words};
 
 /// The current terms.
 #[derive(Debug, Clone)]
@@ -24,13 +27,8 @@ pub(crate) struct LeaseTerms {
 
 /// Reads an order's spec and applies all later changes of its lease.
 pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
-    let id = topic(lease);
-    let (orders, updates, changes) = tokio::try_join!(
-        chain.all_events::<IOrderBook::OrderCreated>(chain.book.order_book, [id, None, None]),
-        chain.all_events::<ILeaseBook::LeaseUpdated>(chain.book.lease_book, [id, None, None]),
-        chain.all_events::<ILeaseBook::ManifestChanged>(chain.book.lease_book, [id, None, None]),
-    )?;
-    let (created, log) = orders.into_iter().next_back().ok_or_else(|| not_found("order", lease))?;
+    let ((created, log), (updates, changes)) =
+        tokio::try_join!(creation(chain, lease), latest_changes(chain, lease))?;
     let mut terms = LeaseTerms {
         manifest_hash: created.spec.manifestHash,
         wallet: created.wallet.saturating_to(),
@@ -54,6 +52,40 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
     Ok(terms)
 }
 
+/// Searches backwards from the end of the bidding.
+async fn creation(chain: &Chain, order: u64) -> Result<(OrderCreated, Log)> {
+    let blocks = creation_blocks(&order_words(chain, order).await?);
+    let last = chain.block_number().await?.min(*blocks.end());
+    let filter = filter::<OrderCreated>(chain.book.order_book, [topic(order), None, None]);
+    let mut found = None;
+    let search = chain.logs.search_back(&filter, *blocks.start(), last, |logs| {
+        found =
+            logs.last().and_then(|log| Some((OrderCreated::decode_log(&log.inner).ok()?.data, log.clone())));
+        found.is_some()
+    });
+    search.await.or_fail(ErrorKind::Rpc, "cannot read the chain's logs")?;
+    found.ok_or_else(|| not_found("order", order))
+}
+
+type Changes = (Vec<(LeaseUpdated, Log)>, Vec<(ManifestChanged, Log)>);
+
+/// At least the latest event of each kind.
+async fn latest_changes(chain: &Chain, lease: u64) -> Result<Changes> {
+    let (at, topics) = (chain.book.lease_book, [topic(lease), None, None]);
+    let Some(changes) = changes_of(chain, lease).await? else {
+        return tokio::try_join!(chain.all_events(at, topics), chain.all_events(at, topics));
+    };
+    let in_block = |filter, block: U256| {
+        let blocks: BlockRanges =
+            (!block.is_zero()).then(|| block.saturating_to::<u64>()).into_iter().collect();
+        LogQuery { is_in_each_block: true, ..LogQuery::new(filter, blocks) }
+    };
+    let updates = in_block(filter::<LeaseUpdated>(at, topics), changes.updatedIn);
+    let manifests = in_block(filter::<ManifestChanged>(at, topics), changes.manifestChangedIn);
+    let (updates, manifests) = tokio::try_join!(chain.history(&updates), chain.history(&manifests))?;
+    Ok((updates.events()?, manifests.events()?))
+}
+
 /// A log's block and its index there.
 pub(crate) fn log_position(log: &Log) -> (u64, u64) {
     (log.block_number.unwrap_or_default(), log.log_index.unwrap_or_default())
@@ -61,10 +93,11 @@ pub(crate) fn log_position(log: &Log) -> (u64, u64) {
 
 /// The blocks in which a lease was created and confirmed, as far as that happened.
 pub(crate) async fn lease_blocks(chain: &Chain, lease: u64) -> Result<(Option<u64>, Option<u64>)> {
-    let id = topic(lease);
+    let (at, topics) = (chain.book.lease_book, [topic(lease), None, None]);
+    let from = order_words(chain, lease).await?.close_block;
     let (made, confirmed) = tokio::try_join!(
-        chain.all_events::<ILeaseBook::LeaseCreated>(chain.book.lease_book, [id, None, None]),
-        chain.all_events::<ILeaseBook::LeaseConfirmed>(chain.book.lease_book, [id, None, None]),
+        chain.events::<LeaseCreated>(at, topics, from),
+        chain.events::<LeaseConfirmed>(at, topics, from),
     )?;
     let block = |log: &Log| log.block_number;
     Ok((made.last().and_then(|(_, log)| block(log)), confirmed.last().and_then(|(_, log)| block(log))))

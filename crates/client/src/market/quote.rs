@@ -125,7 +125,7 @@ impl Client {
         }
         let cost = draft.cost(chain).await?;
         let (prices, all) =
-            tokio::try_join!(BidPrices::recent(chain, &tokens, options.blocks), Provider::all(chain))?;
+            tokio::try_join!(BidPrices::recent(self, &tokens, options.blocks), Provider::all(chain))?;
         let (eligible, providers) = eligible_providers(&all, &draft);
         if eligible.is_empty() && !all.is_empty() {
             self.emit(Event::NoEligibleProvider);
@@ -135,7 +135,7 @@ impl Client {
         let price_lists = match (range, options.timeout) {
             (None, Some(timeout)) => {
                 self.emit(Event::AskingPrices);
-                Some(price_lists(&offers::fetch(chain, eligible, timeout).await, &resources))
+                Some(price_lists(&offers::fetch(eligible, timeout).await, &resources))
             }
             _ => None,
         };

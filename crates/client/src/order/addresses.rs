@@ -36,12 +36,12 @@ pub(super) async fn filter_providers(
         ProviderFilter::Denied(ids) => !ids.contains(&provider.id),
     };
     let bidders: Vec<&Provider> = all.iter().filter(may_bid).collect();
-    let mut offers = offers::fetch(chain, bidders.clone(), offers::ANSWER_TIMEOUT).await;
+    let mut offers = offers::fetch(bidders.clone(), offers::ANSWER_TIMEOUT).await;
     if with_addresses(&offers, wanted).is_empty() {
         // A slow answer does not mean that there are none.
         let is_silent = |provider: &&Provider| offers.get(&provider.id).is_some_and(Result::is_err);
         let silent: Vec<&Provider> = bidders.into_iter().filter(is_silent).collect();
-        offers.extend(offers::fetch(chain, silent, SLOW_ANSWER_TIMEOUT).await);
+        offers.extend(offers::fetch(silent, SLOW_ANSWER_TIMEOUT).await);
     }
     let mut candidates = with_addresses(&offers, wanted);
     if candidates.is_empty() {

@@ -73,7 +73,7 @@ async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: boo
     if !may_ask || draft.flags & order_flags::FIZZ != 0 {
         return Ok(Availability::Available);
     }
-    match offers::fetch(chain, [&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {
+    match offers::fetch([&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {
         Some(Ok(offer)) => offer.missing_capacity(resources).map_or(Ok(Availability::Available), unavailable),
         _ => Ok(Availability::Unknown),
     }

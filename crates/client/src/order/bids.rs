@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
 use futures::{StreamExt as _, stream};
-use iono_bindings::{IOrderBook, OrderWords};
+use iono_bindings::IOrderBook::{BidPlaced, OrderMatched};
+use iono_bindings::OrderWords;
 use iono_lease_api::{BidAnswer, BidDecision, Client as ApiClient};
 use iono_matching::eligibility::{Ineligible, why_not_any};
 use iono_matching::{Bid, ScoringTerms, Weights};
@@ -15,7 +16,7 @@ use serde::Serialize;
 
 use super::Order;
 use crate::amount::HourlyRate;
-use crate::chain::{CallContext, Chain, topic};
+use crate::chain::{CallContext, Chain, LogQuery, creation_blocks, filter, topic};
 use crate::draft::unpack_ids;
 use crate::error::Result;
 use crate::event::Event;
@@ -131,7 +132,7 @@ async fn scored_bids(chain: &Chain, id: u64, order: &OrderWords) -> Result<Vec<S
         max_rate: Rate(order.max_rate),
         region: Region(order.region),
     };
-    let (winner, seed) = outcome(chain, id).await?;
+    let (winner, seed) = outcome(chain, id, order).await?;
     let mut scored: Vec<ScoredBid> = bids
         .into_iter()
         .map(|word| {
@@ -159,10 +160,11 @@ async fn scored_bids(chain: &Chain, id: u64, order: &OrderWords) -> Result<Vec<S
 }
 
 /// Winner and seed, once they are known.
-async fn outcome(chain: &Chain, id: u64) -> Result<(Option<u32>, Option<B256>)> {
-    let matched =
-        chain.all_events::<IOrderBook::OrderMatched>(chain.book.order_book, [topic(id), None, None]).await?;
-    if let Some((event, _)) = matched.into_iter().next_back() {
+async fn outcome(chain: &Chain, id: u64, order: &OrderWords) -> Result<(Option<u32>, Option<B256>)> {
+    let matches = filter::<OrderMatched>(chain.book.order_book, [topic(id), None, None]);
+    if order.order_state() == Some(OrderState::Matched)
+        && let Some((event, _)) = chain.first_event::<OrderMatched>(matches, order.close_block).await?
+    {
         return Ok((Some(event.provider.saturating_to()), Some(event.seed)));
     }
     // The seed may decide the order before anybody has resolved it; without a seed this call reverts.
@@ -189,8 +191,9 @@ async fn declining_providers(
     timeout: Duration,
 ) -> Result<Vec<DecliningProvider>> {
     let bidders: BTreeSet<u32> = bids.iter().map(|bid| bid.provider).collect();
-    let placed =
-        chain.all_events::<IOrderBook::BidPlaced>(chain.book.order_book, [topic(id), None, None]).await?;
+    let bidding = *creation_blocks(order).start()..=order.close_block.min(chain.block_number().await?);
+    let placed = LogQuery::new(filter::<BidPlaced>(chain.book.order_book, [topic(id), None, None]), bidding);
+    let placed = chain.history(&placed).await?.events::<BidPlaced>()?;
     let replaced: BTreeSet<u32> =
         placed.into_iter().map(|(event, _)| event.provider.saturating_to()).collect();
     let listed = unpack_ids(terms::load(chain, id).await?.spec.providers);
@@ -206,7 +209,7 @@ async fn declining_providers(
         async move {
             match known {
                 Some(known) => known,
-                None => ask_provider(chain, &provider, id, timeout).await,
+                None => ask_provider(&provider, id, timeout).await,
             }
         }
     });
@@ -225,14 +228,9 @@ fn on_chain_reason(provider: &Provider, order: &OrderWords, listed: &[u32]) -> O
     Some(DecliningProvider { provider: provider.id, reason: why.to_string(), dimensions })
 }
 
-async fn ask_provider(
-    chain: &Chain,
-    provider: &Provider,
-    order: u64,
-    timeout: Duration,
-) -> DecliningProvider {
+async fn ask_provider(provider: &Provider, order: u64, timeout: Duration) -> DecliningProvider {
     let query = |api: ApiClient| async move { api.why_no_bid(OrderId(order)).await };
-    let (reason, dimensions) = match remote::query_provider(chain, provider, timeout, query).await {
+    let (reason, dimensions) = match remote::query_provider(provider, timeout, query).await {
         Ok(answer) => describe_answer(&answer),
         Err(why) => (format!("it does not say: {why}"), Vec::new()),
     };

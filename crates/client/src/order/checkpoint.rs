@@ -9,10 +9,11 @@ use alloy::primitives::B256;
 use alloy::providers::Provider as _;
 use iono_bindings::IOrderBook::OrderCreated;
 
-use super::find::{order_count, owner_at};
+use super::find::owner_at;
 use crate::chain::Chain;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::lease::terms::log_position;
+use crate::leases::order_count;
 use crate::store::DeploymentRecord;
 
 /// Number of attempts while the RPC is behind, and the time between them.

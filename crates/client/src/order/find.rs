@@ -2,13 +2,16 @@
 //! receipt. Anyone can copy its manifest hash into an order for another provider, who would then get the secrets. So an
 //! order counts only if the account owned the paying wallet when it was placed.
 
-use alloy::eips::BlockId;
-use alloy::primitives::{Address, U256};
-use iono_bindings::{IEscrow, IOrderBook};
+use std::collections::HashSet;
+
+use alloy::primitives::{Address, B256, U256};
+use iono_bindings::IEscrow;
+use iono_bindings::IOrderBook::OrderCreated;
 use iono_primitives::OrderState;
 
-use crate::chain::{CallContext as _, Chain, topic};
+use crate::chain::{BlockRanges, CallContext as _, Chain, LogQuery, creation_blocks, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
+use crate::funds::holdings::orders_of;
 use crate::funds::wallets_of;
 use crate::lease::terms::{self, log_position};
 use crate::leases::order_words;
@@ -33,40 +36,28 @@ pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
             Err(_) => {}
         }
     }
-    for wallet in wallets_of(chain, record.account).await? {
-        let topics = [None, topic(wallet), None];
-        let orders = chain.all_events::<IOrderBook::OrderCreated>(chain.book.order_book, topics).await?;
-        for (event, log) in orders {
-            if event.spec.manifestHash == record.hash
-                && owner_at(chain, wallet, log_position(&log)).await? == record.account
-            {
-                return Ok(Some(event.order.saturating_to()));
-            }
+    let wallets = wallets_of(chain, record.account).await?;
+    let orders = orders_of(chain, &wallets).await?;
+    let blocks: BlockRanges = orders.iter().map(|(_, words)| creation_blocks(words)).collect();
+    let blocks = blocks.within(&(0..=chain.block_number().await?));
+    let wallets: Vec<B256> = wallets.into_iter().filter_map(topic).collect();
+    let query =
+        LogQuery::new(filter::<OrderCreated>(chain.book.order_book, [None; 3]).topic2(wallets), blocks);
+    let logged = chain.history(&query).await?.events::<OrderCreated>()?;
+    for (event, log) in &logged {
+        if event.spec.manifestHash == record.hash
+            && owner_at(chain, event.wallet.saturating_to(), log_position(log)).await? == record.account
+        {
+            return Ok(Some(event.order.saturating_to()));
         }
     }
-    require_order_logs(chain).await?;
+    // Otherwise a missing log would prove nothing.
+    let logged: HashSet<u64> = logged.iter().map(|(event, _)| event.order.saturating_to()).collect();
+    if let Some((order, _)) = orders.iter().find(|(order, _)| !logged.contains(order)) {
+        chain.forget_history(&query.filter);
+        return Err(behind(format!("order {order} exists, but the RPC gives no logs of it")));
+    }
     Ok(None)
-}
-
-/// Fails unless the RPC gives the logs of the first and the newest order. Otherwise a missing log proves nothing.
-async fn require_order_logs(chain: &Chain) -> Result<()> {
-    let newest = order_count(chain, BlockId::latest()).await?;
-    if newest == 0 {
-        return Ok(());
-    }
-    let ends = [1, newest];
-    let topics = ends.into_iter().filter_map(topic).collect();
-    let logged = chain.events_of::<IOrderBook::OrderCreated>(chain.book.order_book, topics).await?;
-    match ends.into_iter().find(|order| !logged.iter().any(|(event, _)| event.order == U256::from(*order))) {
-        Some(order) => Err(behind(format!("order {order} exists, but the RPC gives no logs of it"))),
-        None => Ok(()),
-    }
-}
-
-/// The number of orders up to a block.
-pub(super) async fn order_count(chain: &Chain, block: BlockId) -> Result<u64> {
-    let count = chain.order_book().orderCount().block(block).call().await;
-    Ok(count.or_call("cannot read the number of orders")?.saturating_to())
 }
 
 /// Who owned a wallet at the position of a log.

@@ -1,28 +1,24 @@
 //! What an account can claim, earned in each era, and would earn in the next.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::future::ready;
 
 use alloy::primitives::{Address, U256};
-use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use iono_bindings::IEraManager::LicenseEraApplied;
-use iono_bindings::IStakeRewards::{CommissionSet, RewardsShared};
-use iono_bindings::{EraRules, ShareCheckpoint};
-use iono_rewards::math::{BP, mul_div, staker_share};
+use iono_bindings::IProviderRegistry::ownerOfCall;
+use iono_bindings::IStakeRewards::{
+    CommissionSet, autoClaimOfCall, claimableCall, commissionAtCall, commissionsAfterCall,
+};
+use iono_bindings::IStakingManager::{poolOfCall, sharesOfCall};
+use iono_rewards::math::{BP, mul_div};
 use serde::Serialize;
 use ts_rs::TS;
 
+use super::earned::{Earned, EarnedQuery};
 use super::{AutoClaim, Rewards};
-use crate::chain::CallContext;
+use crate::chain::{CallContext, topic};
 use crate::eras::Eras;
 use crate::providers::Provider;
 use crate::spon::Spon;
 use crate::{Event, Result};
-
-const CANNOT_READ: &str = "cannot read the rewards";
-/// Checkpoints that are read at the same time; most stakers have few.
-const CONCURRENT_CHECKPOINTS: usize = 4;
 
 /// The rewards of an account.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -32,6 +28,8 @@ pub struct RewardStatement {
     pub account: Address,
     /// The present era.
     pub era: u32,
+    /// What a claim would pay and delegate, from all pools and licenses.
+    pub claimable: Spon,
     /// The providers that it owns or stakes with.
     pub pools: Vec<RewardPool>,
     /// What its licenses have earned.
@@ -81,115 +79,122 @@ pub struct LicenseEarnings {
     pub provider: Option<u32>,
 }
 
-/// What an era brought, before later slashes.
-#[derive(Debug, Clone, Serialize, TS)]
-pub struct Earned {
-    /// The era.
-    pub era: u32,
-    /// `None` for licenses.
-    pub provider: Option<u32>,
-    /// The amount.
-    pub spon: Spon,
+/// An account's part in a pool.
+struct Holding {
+    provider: U256,
+    shares: u128,
+    claimable: Spon,
+    is_owner: bool,
 }
 
 impl Rewards {
-    /// The rewards of an account, with what it earned in the last `count` eras.
+    /// The rewards of an account, with what it earned in the last `count` eras. If that takes long, the claimable sum is
+    /// reported before.
     pub async fn statement(&self, account: Address, count: u32) -> Result<RewardStatement> {
         let eras = &self.eras;
-        let rules = eras.next_rules().await?;
-        let (mut pools, mut earned) = (Vec::new(), by_licenses(eras, account).await?);
-        for provider in eras.providers_of(account).await? {
-            pools.extend(pool(eras, &rules, provider, account).await?);
-            earned.extend(by_stake(eras, provider, account).await?);
-        }
-        earned.retain(|earned| earned.spon.0 != 0 && earned.era >= eras.era.saturating_sub(count));
-        earned.sort_by_key(|earned| Reverse(earned.era));
-        let earnings = eras.licenses.earningsOf(account).call().await.or_call(CANNOT_READ)?;
+        let providers = Vec::from_iter(eras.providers_of(account).await?);
+        let holdings = holdings(eras, &providers, account).await?;
+        let earnings = eras.licenses.earningsOf(account).call().await.or_call("cannot read the rewards")?;
         let [liquid, to_delegate] = [earnings.liquid, earnings.toDelegate].map(|wei| Spon(wei.to()));
         let provider = (earnings.provider != 0).then_some(earnings.provider);
+        let of_pools: u128 = holdings.iter().map(|holding| holding.claimable.0).sum();
+        let claimable = Spon(of_pools + liquid.0 + provider.map_or(0, |_| to_delegate.0));
+        let query = EarnedQuery::new(eras, account, providers, count).await?;
+        if query.is_long() {
+            self.client.emit(Event::Claimable { spon: claimable });
+        }
+        let (pools, earned) = (pools(eras, holdings, account).await?, query.read().await?);
         if provider.is_none() && liquid.0 + to_delegate.0 != 0 {
             self.client.emit(Event::EarningsWithoutProvider);
         }
         let licenses = LicenseEarnings { liquid, to_delegate, provider };
-        Ok(RewardStatement { account, era: eras.era, pools, licenses, earned })
+        Ok(RewardStatement { account, era: eras.era, claimable, pools, licenses, earned })
     }
 }
 
-/// `None` if the account has left it with all its rewards.
-async fn pool(eras: &Eras, rules: &EraRules, id: U256, account: Address) -> Result<Option<RewardPool>> {
-    let (chain, next) = (&eras.chain, U256::from(eras.era + 1));
-    let shares = chain.staking().sharesOf(id, account).call().await.or_call(CANNOT_READ)?.saturating_to();
-    let claimable = eras.stakes.claimable(id, account).call().await.or_call(CANNOT_READ)?;
-    let is_owner = chain.registry().ownerOf(id).call().await.or_call(CANNOT_READ)? == account;
-    if shares == 0 && claimable.tokens.is_zero() && !claimable.more && !is_owner {
-        return Ok(None);
-    }
-    let provider = Provider::load(chain, id.saturating_to()).await?;
-    let all = chain.staking().poolOf(id).call().await.or_call(CANNOT_READ)?;
-    let own_part = |amount| mul_div(amount, shares, all.shares.saturating_to());
-    let commission_bp: u16 =
-        eras.stakes.commissionAt(id, next).call().await.or_call(CANNOT_READ)?.saturating_to();
-    let next_era = eras.forecast(rules, &provider).await?.map(|forecast| {
-        let commission = mul_div(forecast.reward.0, commission_bp.into(), BP);
-        Spon(own_part(forecast.reward.0.saturating_sub(commission)) + if is_owner { commission } else { 0 })
+/// One call for each provider.
+fn each<C>(providers: &[U256], call: impl Fn(U256) -> C) -> Vec<C> {
+    providers.iter().copied().map(call).collect()
+}
+
+/// Leaves out the pools that the account has left with all its rewards.
+async fn holdings(eras: &Eras, ids: &[U256], staker: Address) -> Result<Vec<Holding>> {
+    let (chain, book) = (&eras.chain, &eras.chain.book);
+    let (shares, claims, owners) = tokio::try_join!(
+        chain.view_all(book.staking_manager, each(ids, |provider| sharesOfCall { provider, staker })),
+        chain.view_all(*eras.stakes.address(), each(ids, |provider| claimableCall { provider, staker })),
+        chain.view_all(book.provider_registry, each(ids, |provider| ownerOfCall { id: provider })),
+    )?;
+    let holdings = ids.iter().enumerate().filter_map(|(index, &provider)| {
+        let (shares, claim, is_owner) =
+            (shares[index].saturating_to(), &claims[index], owners[index] == staker);
+        let is_held = shares != 0 || !claim.tokens.is_zero() || claim.more || is_owner;
+        is_held.then(|| Holding { provider, shares, claimable: claim.tokens.into(), is_owner })
     });
-    let changes = chain.events_of::<CommissionSet>(*eras.stakes.address(), vec![id.into()]).await?;
-    let changes = changes.iter().filter(|(event, _)| event.fromEra > next);
-    // A later change in the same era replaces an earlier one.
-    let changes: BTreeMap<u32, u16> =
-        changes.map(|(event, _)| (event.fromEra.saturating_to(), event.bp.saturating_to())).collect();
-    let mode = eras.stakes.autoClaimOf(id, account).call().await.or_call(CANNOT_READ)?;
-    Ok(Some(RewardPool {
-        provider: provider.id,
-        tier: provider.profile.trust_tier,
-        staked: Spon(own_part(all.tokens.saturating_to())),
-        claimable: claimable.tokens.into(),
-        next_era,
-        commission_bp,
-        commission_changes: changes
-            .into_iter()
-            .map(|(from_era, bp)| CommissionChange { from_era, bp })
-            .collect(),
-        auto: [AutoClaim::Pay, AutoClaim::Restake]
-            .into_iter()
-            .find(|known| *known as u8 == mode)
-            .unwrap_or(AutoClaim::Off),
-    }))
+    Ok(holdings.collect())
 }
 
-async fn by_stake(eras: &Eras, provider: U256, account: Address) -> Result<Vec<Earned>> {
-    let staking = &eras.chain.staking();
-    let read = |position| async move {
-        staking.checkpointOf(provider, account, position).call().await.or_call(CANNOT_READ)
-    };
-    // There is at most one for each era.
-    let points = stream::iter(0..eras.era).map(read).buffered(CONCURRENT_CHECKPOINTS);
-    let points: Vec<ShareCheckpoint> =
-        points.try_take_while(|point| ready(Ok(!point.era.is_zero()))).try_collect().await?;
-    let earned = |event: &RewardsShared| {
-        let (before, later) = points.split_at(points.partition_point(|point| point.era < event.era));
-        let start =
-            before.last().filter(|point| point.nonce == event.nonce).map_or(U256::ZERO, |point| point.shares);
-        let unstaked =
-            later.first().filter(|point| point.era == event.era).map_or(U256::ZERO, |point| point.unstaked);
-        let [tokens, held, shares] =
-            [event.tokens, start.saturating_sub(unstaked), event.shares].map(|value| value.saturating_to());
-        let commission = if event.owner == account { event.commission.saturating_to() } else { 0 };
-        Earned {
-            era: event.era.saturating_to(),
-            provider: Some(provider.saturating_to()),
-            spon: Spon(staker_share(tokens, held, shares).saturating_add(commission)),
-        }
-    };
-    let shared = eras.chain.events_of::<RewardsShared>(*eras.stakes.address(), vec![provider.into()]).await?;
-    Ok(shared.iter().map(|(event, _)| earned(event)).collect())
+async fn pools(eras: &Eras, holdings: Vec<Holding>, staker: Address) -> Result<Vec<RewardPool>> {
+    let (chain, at, era) = (&eras.chain, *eras.stakes.address(), U256::from(eras.era + 1));
+    let ids = Vec::from_iter(holdings.iter().map(|holding| holding.provider));
+    let numbers = Vec::from_iter(ids.iter().map(U256::saturating_to));
+    let (rules, providers, totals, commissions, modes, changes) = tokio::try_join!(
+        eras.next_rules(),
+        Provider::load_many(chain, numbers),
+        chain.view_all(chain.book.staking_manager, each(&ids, |provider| poolOfCall { provider })),
+        chain.view_all(at, each(&ids, |provider| commissionAtCall { provider, era })),
+        chain.view_all(at, each(&ids, |provider| autoClaimOfCall { provider, staker })),
+        commission_changes(eras, &ids, era),
+    )?;
+    let forecasts = eras.forecasts(&rules, &providers).await?;
+    let tiers: BTreeMap<u32, u8> = providers.iter().map(|one| (one.id, one.profile.trust_tier)).collect();
+    let pools = holdings.into_iter().zip(changes).enumerate().filter_map(|(index, (holding, changes))| {
+        let (provider, all) = (holding.provider.saturating_to(), &totals[index]);
+        let own_part = |amount| mul_div(amount, holding.shares, all.shares.saturating_to());
+        let commission_bp: u16 = commissions[index].saturating_to();
+        let next_era = forecasts.get(&provider).map(|forecast| {
+            let commission = mul_div(forecast.reward.0, commission_bp.into(), BP);
+            let own_commission = if holding.is_owner { commission } else { 0 };
+            Spon(own_part(forecast.reward.0.saturating_sub(commission)) + own_commission)
+        });
+        let auto =
+            [AutoClaim::Pay, AutoClaim::Restake].into_iter().find(|known| *known as u8 == modes[index]);
+        Some(RewardPool {
+            provider,
+            tier: *tiers.get(&provider)?,
+            staked: Spon(own_part(all.tokens.saturating_to())),
+            claimable: holding.claimable,
+            next_era,
+            commission_bp,
+            commission_changes: changes
+                .into_iter()
+                .map(|(from_era, bp)| CommissionChange { from_era, bp })
+                .collect(),
+            auto: auto.unwrap_or(AutoClaim::Off),
+        })
+    });
+    Ok(pools.collect())
 }
 
-async fn by_licenses(eras: &Eras, account: Address) -> Result<Vec<Earned>> {
-    let of_owner = [None, None, Some(account.into_word())];
-    let mut sums: BTreeMap<u32, U256> = BTreeMap::new();
-    for (event, _) in eras.chain.all_events::<LicenseEraApplied>(*eras.manager.address(), of_owner).await? {
-        *sums.entry(event.era.saturating_to()).or_default() += event.reward;
+/// For each provider the commissions that begin after an era, by their first era.
+async fn commission_changes(eras: &Eras, ids: &[U256], era: U256) -> Result<Vec<BTreeMap<u32, u16>>> {
+    let (chain, at) = (&eras.chain, *eras.stakes.address());
+    let stored = chain.try_view_all(at, each(ids, |provider| commissionsAfterCall { provider, era })).await?;
+    let mut changes = Vec::new();
+    for (id, stored) in ids.iter().zip(stored) {
+        let pairs: Vec<(U256, U256)> = match stored {
+            Some(stored) => stored.fromEras.into_iter().zip(stored.bps).collect(),
+            None => {
+                let set =
+                    chain.all_events::<CommissionSet>(at, [topic(id.saturating_to()), None, None]).await?;
+                set.iter()
+                    .map(|(event, _)| (event.fromEra, event.bp))
+                    .filter(|(from, _)| *from > era)
+                    .collect()
+            }
+        };
+        // A later change in the same era replaces an earlier one.
+        changes.push(pairs.iter().map(|(from, bp)| (from.saturating_to(), bp.saturating_to())).collect());
     }
-    Ok(sums.into_iter().map(|(era, wei)| Earned { era, provider: None, spon: wei.into() }).collect())
+    Ok(changes)
 }

@@ -137,7 +137,7 @@ impl Rewards {
         let (rules, stakes) = (&eras.next_rules().await?, self.tier_stakes().await?);
         let provider = Provider::load(&eras.chain, id).await?;
         let tier = provider.profile.trust_tier.clamp(1, WORST);
-        let forecast = eras.forecast(rules, &provider).await?;
+        let forecast = eras.forecasts(rules, &[provider]).await?.remove(&id);
         let progress =
             eras.manager.providerProgress(U256::from(id)).call().await.or_call("cannot read the tier")?;
         let (above, below) = if progress.tier == tier { (progress.above, progress.below) } else { (0, 0) };

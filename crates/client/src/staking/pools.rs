@@ -5,14 +5,15 @@ use std::fmt;
 
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
-use iono_bindings::IStakingManager;
+use iono_bindings::IMarketLens::{poolsOfCall, requestsOfCall};
+use iono_bindings::{IOperatorRegistry, IStakingManager};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::chain::{CallContext, Chain};
+use crate::chain::{CallContext, Chain, Matches};
 use crate::spon::Spon;
 use crate::tx::StepReceipt;
-use crate::{Error, ErrorKind, Result, time};
+use crate::{Error, ErrorKind, Result, providers, time};
 
 /// Minimum number of accepted shares, in thousandths of the current rate: the pool may earn or be slashed before
 /// the transaction is mined.
@@ -115,8 +116,41 @@ impl StakingPools {
         Ok(self.shares_for(holder, tokens).await? * U256::from(MIN_SHARES_PERMILLE) / U256::from(1_000))
     }
 
+    /// The pools in which an account has shares, with their number.
+    pub(crate) async fn shares_of(&self, chain: &Chain, staker: Address) -> Result<Vec<(U256, U256)>> {
+        let count = self.count(chain).await?;
+        let pools =
+            self.search_pools(chain, staker, count).await?.unwrap_or_else(|| (1..=count.into()).collect());
+        let pools: Vec<U256> = pools.into_iter().map(U256::from).collect();
+        let calls =
+            pools.iter().map(|&provider| IStakingManager::sharesOfCall { provider, staker }).collect();
+        let shares = chain.view_all(self.address(), calls).await?;
+        Ok(pools.into_iter().zip(shares).filter(|(_, shares)| !shares.is_zero()).collect())
+    }
+
+    async fn search_pools(&self, chain: &Chain, staker: Address, count: u32) -> Result<Option<Vec<u64>>> {
+        let page = |from| poolsOfCall { staking: self.address(), staker, from, last: U256::from(count) };
+        chain.search(page, Matches::Changing).await
+    }
+
+    async fn count(&self, chain: &Chain) -> Result<u32> {
+        match (self.pool)(0) {
+            Pool::Provider(_) => providers::count(chain).await,
+            Pool::Operator(_) => {
+                let count = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc)
+                    .operatorCount()
+                    .call()
+                    .await;
+                Ok(count.or_call("cannot count the operators")?.saturating_to())
+            }
+        }
+    }
+
     /// The pools in which an account has or had shares.
     pub async fn joined_by(&self, chain: &Chain, account: Address) -> Result<BTreeSet<U256>> {
+        if let Some(pools) = self.search_pools(chain, account, self.count(chain).await?).await? {
+            return Ok(pools.into_iter().map(U256::from).collect());
+        }
         let by_account = [None, Some(account.into_word()), None];
         let staked = chain.all_events::<IStakingManager::Staked>(self.address(), by_account).await?;
         let delegated = chain.all_events::<IStakingManager::Delegated>(self.address(), by_account).await?;
@@ -129,25 +163,30 @@ impl StakingPools {
 
     /// An account's unbonding requests, oldest first.
     pub async fn unbonding_requests(&self, chain: &Chain, account: Address) -> Result<Vec<UnbondingRequest>> {
-        // Redelegations emit the same event and unbond in the same way.
-        let by_account = [None, Some(account.into_word()), None];
+        let requests = self.requests_of(chain, account).await?;
+        let calls = requests.iter().map(|&request| IStakingManager::requestOfCall { request }).collect();
+        let present = chain.view_all(self.address(), calls).await?;
+        let open = requests.into_iter().zip(present).filter(|(_, now)| now.staker == account);
+        let open = open.map(|(request, now)| UnbondingRequest {
+            request: request.saturating_to(),
+            provider: now.provider.saturating_to(),
+            target: now.target.saturating_to(),
+            tokens: now.tokens.into(),
+            until: now.until.saturating_to(),
+        });
+        Ok(open.collect())
+    }
+
+    /// All requests that an account has made, redelegations included.
+    async fn requests_of(&self, chain: &Chain, staker: Address) -> Result<Vec<U256>> {
+        let page = |from| requestsOfCall { staking: self.address(), staker, from };
+        if let Some(requests) = chain.search(page, Matches::Fixed).await? {
+            return Ok(requests.into_iter().map(U256::from).collect());
+        }
+        let by_account = [None, Some(staker.into_word()), None];
         let started =
             chain.all_events::<IStakingManager::UnbondingStarted>(self.address(), by_account).await?;
-        let mut found = Vec::new();
-        for (event, _) in started {
-            let now = self.staking.requestOf(event.request).call().await;
-            let now = now.or_call("cannot read an unbonding request")?;
-            if now.staker == account {
-                found.push(UnbondingRequest {
-                    request: event.request.saturating_to(),
-                    provider: now.provider.saturating_to(),
-                    target: now.target.saturating_to(),
-                    tokens: now.tokens.into(),
-                    until: now.until.saturating_to(),
-                });
-            }
-        }
-        Ok(found)
+        Ok(started.iter().map(|(event, _)| event.request).collect())
     }
 
     /// The request that a transaction made in a holder's pool.

@@ -1,0 +1,159 @@
+//! Reads events: from the blocks that contracts list for them, or from a range of blocks.
+
+use std::ops::RangeInclusive;
+
+use alloy::primitives::{Address, B256, U256};
+use alloy::rpc::types::{Filter, Log};
+use alloy::sol_types::SolEvent;
+use iono_bindings::IEventBlocks::eventBlocksCall;
+use iono_bindings::OrderWords;
+
+use super::{BlockRanges, CallContext as _, Chain, History, LIST_PAGE, LogQuery};
+use crate::error::{ErrorContext as _, ErrorKind, Result};
+
+/// Largest number of blocks in which an order takes bids.
+const MAX_BID_BLOCKS: u64 = 64;
+/// Blocks that a search for the first event reads at first; each further read has four times as many.
+const FIRST_SEARCH: u64 = 16;
+
+/// The filter for events `E` of a contract with up to three indexed values.
+pub(crate) fn filter<E: SolEvent>(contract: Address, topics: [Option<B256>; 3]) -> Filter {
+    let mut filter = Filter::new().address(contract).event_signature(E::SIGNATURE_HASH);
+    for (set, topic) in filter.topics[1..].iter_mut().zip(topics) {
+        *set = topic.into_iter().collect();
+    }
+    filter
+}
+
+/// The blocks of which one has an order's creation.
+pub(crate) fn creation_blocks(order: &OrderWords) -> RangeInclusive<u64> {
+    order.close_block.saturating_sub(MAX_BID_BLOCKS)..=order.close_block.saturating_sub(1)
+}
+
+impl History {
+    /// The logs as events `E`.
+    pub(crate) fn events<E: SolEvent>(self) -> Result<Vec<(E, Log)>> {
+        let decode = |log: Log| {
+            let decoded = E::decode_log(&log.inner)
+                .or_fail(ErrorKind::Rpc, format_args!("the RPC returned a malformed {}", E::SIGNATURE))?;
+            Ok((decoded.data, log))
+        };
+        self.logs.into_iter().map(decode).collect()
+    }
+}
+
+impl Chain {
+    /// All events `E` of a contract from block `from` on, filtered by up to three indexed values.
+    pub async fn events<E: SolEvent>(
+        &self,
+        contract: Address,
+        topics: [Option<B256>; 3],
+        from: u64,
+    ) -> Result<Vec<(E, Log)>> {
+        let blocks = from..=self.block_number().await?;
+        self.history(&LogQuery::new(filter::<E>(contract, topics), blocks)).await?.events()
+    }
+
+    /// All matching events. An order or lease is searched from its order's block on, everything else since the
+    /// contracts were deployed.
+    pub async fn all_events<E: SolEvent>(
+        &self,
+        contract: Address,
+        topics: [Option<B256>; 3],
+    ) -> Result<Vec<(E, Log)>> {
+        let mut from = self.book.start_block;
+        if let Some(order) =
+            topics[0].filter(|_| [self.book.order_book, self.book.lease_book].contains(&contract))
+        {
+            let words =
+                self.order_book().orderWords(order.into()).call().await.or_call("cannot read the order")?;
+            from = from.max(*creation_blocks(&OrderWords::read([words.word0, words.word1])).start());
+        }
+        self.events(contract, topics, from).await
+    }
+
+    /// The events `E` of a contract from a unix time on, and perhaps earlier ones.
+    pub async fn events_since<E: SolEvent>(&self, contract: Address, time: u64) -> Result<Vec<(E, Log)>> {
+        let (start, head) = self.all_blocks().await?.into_inner();
+        // A node without old blocks may still have their logs.
+        let from = iono_slots::first_block_since(&self.rpc, time, start, head).await.unwrap_or(Some(start));
+        self.events(contract, [None; 3], from.unwrap_or(head)).await
+    }
+
+    /// All logs of a contract since it was deployed.
+    pub async fn logs(&self, contract: Address) -> Result<Vec<Log>> {
+        let query = LogQuery::new(Filter::new().address(contract), self.all_blocks().await?);
+        Ok(self.history(&query).await?.logs)
+    }
+
+    /// The first matching event from block `from` on. It takes few requests if that is soon after.
+    pub(crate) async fn first_event<E: SolEvent>(
+        &self,
+        filter: Filter,
+        from: u64,
+    ) -> Result<Option<(E, Log)>> {
+        let (head, mut first, mut length) = (self.block_number().await?, from, FIRST_SEARCH);
+        while first <= head {
+            let last = head.min(first.saturating_add(length - 1));
+            let found = self.history(&LogQuery::new(filter.clone(), first..=last)).await?.events()?;
+            if !found.is_empty() {
+                return Ok(found.into_iter().next());
+            }
+            (first, length) = (last.saturating_add(1), length.saturating_mul(4));
+        }
+        Ok(None)
+    }
+
+    /// For each subject the blocks that a contract lists; `None` if it is of a release without such lists.
+    pub(crate) async fn event_blocks(
+        &self,
+        contract: Address,
+        subjects: impl IntoIterator<Item = u64>,
+    ) -> Result<Option<Vec<Vec<u64>>>> {
+        let call = |subject, from: usize| eventBlocksCall { subject, from: U256::from(from) };
+        let subjects: Vec<U256> = subjects.into_iter().map(U256::from).collect();
+        let calls: Vec<_> = subjects.iter().map(|subject| call(*subject, 0)).collect();
+        let mut lists = Vec::new();
+        for (subject, page) in subjects.into_iter().zip(self.try_view_all(contract, calls).await?) {
+            let Some(mut list) = page else { return Ok(None) };
+            if list.len() == LIST_PAGE {
+                let rest = self.list(contract, |from| call(subject, LIST_PAGE + from)).await?;
+                list.extend(rest.unwrap_or_default());
+            }
+            lists.push(list.iter().map(U256::saturating_to).collect());
+        }
+        Ok(Some(lists))
+    }
+
+    /// A query for the blocks that `contract` lists for these subjects; on markets without such lists, for all blocks.
+    /// `is_in_each_block` says whether the filter matches a log in each listed block.
+    pub(crate) async fn listed_query(
+        &self,
+        filter: Filter,
+        contract: Address,
+        subjects: impl IntoIterator<Item = u64>,
+        is_in_each_block: bool,
+    ) -> Result<LogQuery> {
+        Ok(match self.event_blocks(contract, subjects).await? {
+            Some(lists) => {
+                let blocks: BlockRanges = lists.into_iter().flatten().collect();
+                LogQuery { is_in_each_block, ..LogQuery::new(filter, blocks) }
+            }
+            None => LogQuery::new(filter, self.all_blocks().await?),
+        })
+    }
+
+    /// All events `E` of a contract that lists their blocks under these subjects.
+    pub(crate) async fn listed_events<E: SolEvent>(
+        &self,
+        contract: Address,
+        subjects: impl IntoIterator<Item = u64>,
+    ) -> Result<Vec<(E, Log)>> {
+        let query = self.listed_query(filter::<E>(contract, [None; 3]), contract, subjects, true).await?;
+        self.history(&query).await?.events()
+    }
+
+    async fn all_blocks(&self) -> Result<RangeInclusive<u64>> {
+        Ok(self.book.start_block..=self.block_number().await?)
+    }
+}

@@ -1,0 +1,99 @@
+//! The newest orders with their bids, from the contracts' state. Only the models of GPUs are in logs.
+
+use std::collections::HashMap;
+
+use alloy::eips::BlockId;
+use alloy::primitives::U256;
+use iono_bindings::IOrderBook::{OrderCreated, bidsOfCall};
+use iono_bindings::{BidWord, OrderWords, TermsWord};
+use iono_primitives::{Rate, Resources};
+
+use crate::chain::{BlockRanges, CallContext as _, Chain, Limit, LogQuery, filter};
+use crate::error::Result;
+use crate::leases::{many_order_words, order_count};
+
+/// Orders that are read in one request.
+const PAGE: u64 = 1_000;
+/// Largest numbers of orders and bids that are read.
+const MAX_ORDERS: u64 = 3_000;
+const MAX_BIDS: u32 = 5_000;
+/// Ranges of logs that the models of GPUs may take.
+const MAX_RANGES: u64 = 6;
+
+pub(super) struct RecentOrders {
+    /// Those with bids.
+    pub(super) orders: Vec<RecentOrder>,
+    /// The first and the last block that they are from.
+    pub(super) blocks: (u64, u64),
+    /// False if older orders of GPUs are left out.
+    pub(super) has_all_models: bool,
+}
+
+pub(super) struct RecentOrder {
+    /// Its GPUs, or without them a size of as many units.
+    pub(super) size: Resources,
+    pub(super) token: u16,
+    pub(super) block: u64,
+    pub(super) rates: Vec<Rate>,
+}
+
+impl RecentOrders {
+    pub(super) async fn read(chain: &Chain, blocks: u64) -> Result<Self> {
+        let terms =
+            async { chain.tokens().termsWord().call().await.or_call("cannot read the market's terms") };
+        let (head, count, terms) =
+            tokio::try_join!(chain.block_number(), order_count(chain, BlockId::latest()), terms)?;
+        // An order from before a change of this term has another block; its GPUs may then be left out.
+        let bid_blocks = u64::from(TermsWord::read([terms]).bid_blocks);
+        let block_of = |words: &OrderWords| words.close_block.saturating_sub(bid_blocks).min(head);
+        let from = head.saturating_sub(blocks).max(chain.book.start_block).min(head);
+        let (orders, first) = with_bids(chain, count, from, block_of).await?;
+
+        let of_gpus = orders.iter().filter(|(_, words)| words.gpus != 0);
+        let of_gpus: BlockRanges = of_gpus.map(|(_, words)| block_of(words)).collect();
+        let created = LogQuery::new(filter::<OrderCreated>(chain.book.order_book, [None; 3]), of_gpus);
+        let created = LogQuery { limit: Limit::Newest(MAX_RANGES), ..created };
+        let calls = orders.iter().map(|(order, _)| bidsOfCall { order: U256::from(*order) }).collect();
+        let (bids, created) =
+            tokio::try_join!(chain.view_all(chain.book.order_book, calls), chain.history(&created))?;
+        let has_all_models = created.is_complete;
+        let created = created.events::<OrderCreated>()?.into_iter();
+        let specs: HashMap<u64, U256> =
+            created.map(|(event, _)| (event.order.saturating_to(), event.spec.resources)).collect();
+
+        let orders = orders.into_iter().zip(bids).filter_map(|((order, words), bids)| {
+            let size = match words.gpus {
+                0 => Resources { cpu: u32::from(words.units) * 1_000, ..Resources::default() },
+                _ => Resources::from_word(*specs.get(&order)?)?,
+            };
+            let rates = bids.into_iter().map(|bid| BidWord::read([bid]).rate()).collect();
+            Some(RecentOrder { size, token: words.token, block: block_of(&words), rates })
+        });
+        Ok(Self { orders: orders.collect(), blocks: (first, head), has_all_models })
+    }
+}
+
+/// The orders up to number `count` that have bids, back to block `from` or to a limit; with the block that was reached.
+async fn with_bids(
+    chain: &Chain,
+    count: u64,
+    from: u64,
+    block_of: impl Fn(&OrderWords) -> u64,
+) -> Result<(Vec<(u64, OrderWords)>, u64)> {
+    let (mut found, mut bids, mut last) = (Vec::new(), 0, count);
+    while last > 0 {
+        let first = last.saturating_sub(PAGE) + 1;
+        for (order, words) in many_order_words(chain, (first..=last).rev().collect()).await? {
+            if block_of(&words) < from {
+                return Ok((found, from));
+            }
+            bids += words.occupancy.count_ones();
+            found.extend((words.occupancy != 0).then_some((order, words)));
+            if bids >= MAX_BIDS || count - order + 1 >= MAX_ORDERS {
+                return Ok((found, block_of(&words)));
+            }
+        }
+        last = first - 1;
+    }
+    Ok((found, from))
+}
