@@ -17,6 +17,7 @@ mod leases;
 mod market;
 mod money;
 mod network;
+mod old_chain;
 mod operators;
 mod payments;
 mod person;

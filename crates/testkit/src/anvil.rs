@@ -1,26 +1,25 @@
-//! A local chain: Anvil from npm with funded keys. Tests can change its clock and cause re-orgs.
+//! A local chain: Anvil from npm with funded keys. Tests can change its clock and cause re-orgs. Long tests can
+//! have Hardhat's node in its place: see [`Anvil::chosen`].
 
-use std::convert::Infallible;
+mod control;
+
 use std::fs::File;
 use std::time::Duration;
 
 use alloy::network::EthereumWallet;
 use alloy::node_bindings::{Anvil as Builder, AnvilInstance};
-use alloy::primitives::Address;
 use alloy::providers::ext::AnvilApi;
 use alloy::providers::{DynProvider, Provider, ProviderBuilder};
-use alloy::rpc::types::anvil::ReorgOptions;
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context, Result, ensure};
+use alloy::transports::http::reqwest::Url;
+use anyhow::{Result, ensure};
 
-use crate::{eventually, http, paths};
+use crate::{Daemon, eventually, hardhat, http, paths};
 
 /// Time to wait until another test releases the same chain.
 const CHAIN_LOCK_TIMEOUT: Duration = Duration::from_secs(300);
 /// Number of keys, which have 10,000 ether each.
 const KEY_COUNT: usize = 20;
-/// Seconds between empty blocks in [`Anvil::with_fewer_blocks`].
-const IDLE_BLOCK_SECONDS: u32 = 5;
 
 /// A random chain id. Daemons of parallel tests distinguish their containers by it.
 fn chain_id() -> u64 {
@@ -33,11 +32,29 @@ fn claim(chain_id: u64) -> Result<Option<File>> {
     paths::claim("chains", &chain_id.to_string())
 }
 
+fn free_chain_id() -> Result<(u64, File)> {
+    loop {
+        let chain_id = chain_id();
+        if let Some(claim) = claim(chain_id)? {
+            return Ok((chain_id, claim));
+        }
+    }
+}
+
 /// A running Anvil; it is stopped when this is dropped.
 pub struct Anvil {
-    instance: AnvilInstance,
+    process: Process,
+    port: u16,
+    url: Url,
+    keys: Vec<PrivateKeySigner>,
     provider: DynProvider,
     _claim: File,
+}
+
+#[expect(dead_code, reason = "a process ends when it is dropped")]
+enum Process {
+    Anvil(AnvilInstance),
+    Hardhat(Daemon),
 }
 
 impl Anvil {
@@ -55,6 +72,25 @@ impl Anvil {
     /// As [`Anvil::start`].
     pub async fn started_at(timestamp: u64) -> Result<Self> {
         Self::new_chain(&["--timestamp", &timestamp.to_string()]).await
+    }
+
+    /// As [`Anvil::started_at`], but Hardhat's node if `IONO_TEST_HARDHAT` names a fork. That causes no re-orgs.
+    ///
+    /// # Errors
+    /// As [`Anvil::start`].
+    pub async fn chosen(timestamp: u64) -> Result<Self> {
+        let Some(fork) = hardhat::chosen_fork() else { return Self::started_at(timestamp).await };
+        let (chain_id, claim) = free_chain_id()?;
+        let (node, port, keys) = hardhat::start(&fork, chain_id, timestamp).await?;
+        let chain = Self::new(Process::Hardhat(node), port, keys, claim)?;
+        hardhat::prepare(&chain.provider).await?;
+        Ok(chain)
+    }
+
+    /// Whether [`Anvil::chosen`] starts Hardhat's node.
+    #[must_use]
+    pub fn is_hardhat_chosen() -> bool {
+        hardhat::chosen_fork().is_some()
     }
 
     /// Starts a chain that mines a block every `block_time`.
@@ -76,12 +112,8 @@ impl Anvil {
     }
 
     async fn new_chain(args: &[&str]) -> Result<Self> {
-        loop {
-            let chain_id = chain_id();
-            if let Some(claim) = claim(chain_id)? {
-                return Self::spawn(chain_id, claim, args).await;
-            }
-        }
+        let (chain_id, claim) = free_chain_id()?;
+        Self::spawn(chain_id, claim, args).await
     }
 
     /// Restores a chain from a `state` that [`AnvilApi::anvil_dump_state`] wrote. Chain id and genesis are the
@@ -106,28 +138,33 @@ impl Anvil {
         // Loading a saved state is a large request.
         let builder = builder.arg("--no-request-size-limit").args(args.iter().copied());
         let instance = tokio::task::spawn_blocking(move || builder.try_spawn()).await??;
-        let provider =
-            ProviderBuilder::new().connect_reqwest(http::client(), instance.endpoint_url()).erased();
+        let (port, keys) = (instance.port(), instance.keys().iter().cloned().map(Into::into).collect());
+        Self::new(Process::Anvil(instance), port, keys, claim)
+    }
+
+    fn new(process: Process, port: u16, keys: Vec<PrivateKeySigner>, claim: File) -> Result<Self> {
+        let url: Url = format!("http://127.0.0.1:{port}").parse()?;
+        let provider = ProviderBuilder::new().connect_reqwest(http::client(), url.clone()).erased();
         provider.client().set_poll_interval(Duration::from_millis(50));
-        Ok(Self { instance, provider, _claim: claim })
+        Ok(Self { process, port, url, keys, provider, _claim: claim })
     }
 
     /// HTTP endpoint.
     #[must_use]
     pub fn url(&self) -> String {
-        self.instance.endpoint()
+        format!("http://127.0.0.1:{}", self.port)
     }
 
     /// WebSocket endpoint.
     #[must_use]
     pub fn ws_url(&self) -> String {
-        self.instance.ws_endpoint()
+        format!("ws://127.0.0.1:{}", self.port)
     }
 
     /// Port of both endpoints on 127.0.0.1.
     #[must_use]
     pub fn port(&self) -> u16 {
-        self.instance.port()
+        self.port
     }
 
     /// A provider that cannot sign; see [`Anvil::signing`].
@@ -142,7 +179,7 @@ impl Anvil {
     /// If `index` is 20 or more.
     #[must_use]
     pub fn key(&self, index: usize) -> PrivateKeySigner {
-        self.instance.nth_key(index).expect("tests use at most twenty keys").clone().into()
+        self.keys[index].clone()
     }
 
     /// A provider that signs with `key` and reads the nonce from the chain for each transaction.
@@ -151,100 +188,9 @@ impl Anvil {
         let provider = ProviderBuilder::new()
             .with_simple_nonce_management()
             .wallet(EthereumWallet::from(key.clone()))
-            .connect_reqwest(http::client(), self.instance.endpoint_url())
+            .connect_reqwest(http::client(), self.url.clone())
             .erased();
         provider.client().set_poll_interval(Duration::from_millis(50));
         provider
-    }
-
-    /// From now on, mines a block every `seconds` and none for single transactions. With 0 no blocks are mined.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn mine_every(&self, seconds: u64) -> Result<()> {
-        Ok(self.provider.anvil_set_interval_mining(seconds).await?)
-    }
-
-    /// Waits for `work` with fewer blocks: one a second only if a transaction waits, otherwise one in five seconds. So a
-    /// daemon on a busy machine meets a deadline in blocks. Changes nothing unless a block is mined every second.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn with_fewer_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
-        let interval: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
-        if interval != Some(1) {
-            return Ok(work.await);
-        }
-        self.mine_every(0).await?;
-        let result = tokio::select! {
-            done = work => Ok(done),
-            Err(error) = self.mine_when_needed() => Err(error),
-        };
-        self.mine_every(1).await?;
-        result
-    }
-
-    async fn mine_when_needed(&self) -> Result<Infallible> {
-        loop {
-            for _ in 0..IDLE_BLOCK_SECONDS {
-                tokio::time::sleep(Duration::from_secs(1)).await;
-                let pool: serde_json::Value = self.provider.raw_request("txpool_status".into(), ()).await?;
-                if pool["pending"] != "0x0" {
-                    break;
-                }
-            }
-            self.mine(1).await?;
-        }
-    }
-
-    /// Mines `blocks` blocks immediately.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn mine(&self, blocks: u64) -> Result<()> {
-        Ok(self.provider.anvil_mine(Some(blocks), None).await?)
-    }
-
-    /// Advances the clock by `seconds` and mines a block.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn advance(&self, seconds: u64) -> Result<()> {
-        self.provider.anvil_increase_time(seconds).await?;
-        self.mine(1).await
-    }
-
-    /// Sets the clock to `timestamp`, in unix seconds, and mines a block.
-    ///
-    /// # Errors
-    /// When Anvil does not answer, or its clock is already later.
-    pub async fn set_time(&self, timestamp: u64) -> Result<()> {
-        self.provider.anvil_set_next_block_timestamp(timestamp).await?;
-        self.mine(1).await
-    }
-
-    /// Causes a re-org that replaces the last `depth` blocks by empty ones.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn reorg(&self, depth: u64) -> Result<()> {
-        Ok(self.provider.anvil_reorg(ReorgOptions { depth, tx_block_pairs: Vec::new() }).await?)
-    }
-
-    /// Timestamp of the latest block in unix seconds.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn now(&self) -> Result<u64> {
-        let block = self.provider.get_block(alloy::eips::BlockId::latest()).await?;
-        Ok(block.context("Anvil has no block")?.header.timestamp)
-    }
-
-    /// Sets the balance of `address` to `wei`.
-    ///
-    /// # Errors
-    /// When Anvil does not answer.
-    pub async fn fund(&self, address: Address, wei: u128) -> Result<()> {
-        Ok(self.provider.anvil_set_balance(address, alloy::primitives::U256::from(wei)).await?)
     }
 }

@@ -3,7 +3,10 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use alloy::eips::BlockId;
+use alloy::providers::Provider as _;
 use anyhow::Result;
 use iono_challenge::Slots;
 
@@ -38,6 +41,25 @@ impl SlotClock {
         Ok(clock)
     }
 
+    /// A clock that follows the chain's newest block until the test ends.
+    ///
+    /// # Errors
+    /// As [`SlotClock::start`].
+    pub async fn following(dir: &Path, anvil: &Anvil, slots: Slots) -> Result<Self> {
+        let (clock, chain) = (Self { file: dir.join("clock"), slots }, anvil.provider().clone());
+        clock.set(anvil.now().await?)?;
+        let follower = Self { file: clock.file.clone(), slots };
+        tokio::spawn(async move {
+            while let Ok(Some(block)) = chain.get_block(BlockId::latest()).await {
+                if follower.now().is_ok_and(|now| now < block.header.timestamp) {
+                    let _ = follower.set(block.header.timestamp);
+                }
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        });
+        Ok(clock)
+    }
+
     /// Path of the file.
     #[must_use]
     pub fn file(&self) -> &Path {
@@ -65,7 +87,7 @@ impl SlotClock {
     /// # Errors
     /// When the file cannot be written.
     pub fn set(&self, time: u64) -> Result<()> {
-        let new = self.file.with_extension("new");
+        let new = self.file.with_extension(format!("{:x}", rand::random::<u64>()));
         fs::write(&new, time.to_string())?;
         Ok(fs::rename(new, &self.file)?)
     }

@@ -79,7 +79,14 @@ impl Devnet {
     /// # Errors
     /// When npm's packages are missing or the deployment fails.
     pub async fn start() -> Result<Self> {
-        let anvil = Anvil::start().await?;
+        Self::start_on(Anvil::start().await?).await
+    }
+
+    /// As [`Devnet::start`], on a new chain.
+    ///
+    /// # Errors
+    /// As [`Devnet::start`].
+    pub async fn start_on(anvil: Anvil) -> Result<Self> {
         let book = deployment::record::replay(&anvil).await?;
         Self::with_book(anvil, book).await
     }

@@ -14,6 +14,7 @@ pub mod docker;
 pub mod events;
 pub mod faults;
 pub mod guide;
+mod hardhat;
 pub mod http;
 pub mod idle;
 pub mod installed_unit;

@@ -53,6 +53,8 @@ pub enum Fault {
     Latency(Duration),
     /// Every header has this byte in all of its bloom filter: 0 as on chains without one, 255 as on the busiest.
     Blooms(u8),
+    /// `eth_call` gets this much gas.
+    CallGas(u64),
 }
 
 /// A running endpoint; it is stopped when this is dropped.
@@ -67,6 +69,7 @@ struct Endpoint {
     client: reqwest::Client,
     faults: Mutex<Faults>,
     request_count: AtomicUsize,
+    block_number_count: AtomicUsize,
     fault_count: AtomicUsize,
 }
 
@@ -94,6 +97,7 @@ impl PublicRpc {
             client: crate::http::client(),
             faults: Mutex::default(),
             request_count: AtomicUsize::new(0),
+            block_number_count: AtomicUsize::new(0),
             fault_count: AtomicUsize::new(0),
         });
         let app = Router::new().fallback(serve).with_state(Arc::clone(&state));
@@ -125,6 +129,12 @@ impl PublicRpc {
         self.state.request_count.load(Ordering::Relaxed)
     }
 
+    /// Number of the requests that were `eth_blockNumber`.
+    #[must_use]
+    pub fn block_number_count(&self) -> usize {
+        self.state.block_number_count.load(Ordering::Relaxed)
+    }
+
     /// Number of requests that were affected by a fault.
     #[must_use]
     pub fn fault_count(&self) -> usize {
@@ -150,6 +160,9 @@ async fn serve(State(endpoint): State<Arc<Endpoint>>, body: String) -> Response 
         return StatusCode::BAD_REQUEST.into_response();
     };
     endpoint.request_count.fetch_add(1, Ordering::Relaxed);
+    endpoint
+        .block_number_count
+        .fetch_add(usize::from(request["method"] == "eth_blockNumber"), Ordering::Relaxed);
     let id = request["id"].clone();
     let (status, answer) = match endpoint.answer(&mut request).await {
         Ok(Outcome::Answer(answer)) => (StatusCode::OK, answer),
@@ -225,6 +238,10 @@ impl Endpoint {
                     request["params"] = json!([call, before]);
                     self.fault_count.fetch_add(1, Ordering::Relaxed);
                 }
+                None
+            }
+            Fault::CallGas(gas) if method == "eth_call" => {
+                request["params"][0]["gas"] = json!(format!("{gas:#x}"));
                 None
             }
             Fault::LostBlock if method == "eth_getBlockByNumber" => {

@@ -4,13 +4,11 @@
 
 use std::fs::File;
 
-use alloy::primitives::{Address, U64};
-use alloy::providers::Provider as _;
-use anyhow::{Context as _, Result, ensure};
+use alloy::primitives::Address;
+use anyhow::{Context as _, Result};
 use flate2::read::GzDecoder;
 use iono_bindings::AddressBook;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 use crate::{Anvil, paths};
 
@@ -20,8 +18,6 @@ const FILE: &str = "crates/testkit/deployment.json.gz";
 const RECORDED_AT: u64 = 1_800_000_000;
 /// The first era starts with the slot of the deployment.
 const SLOT_SECONDS: u64 = 3_600;
-/// The most gas that a transaction may have (EIP-7825). An estimate would run each one many times.
-const GAS_LIMIT: u64 = 1 << 24;
 
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Record {
@@ -36,11 +32,6 @@ struct Transaction {
     input: String,
 }
 
-#[derive(Debug, Deserialize)]
-struct Receipt {
-    status: U64,
-}
-
 /// Deploys the market on a new chain that mines a block for every transaction.
 pub(crate) async fn replay(anvil: &Anvil) -> Result<AddressBook> {
     let record = load().with_context(|| format!("cannot read {FILE}: `make bindings` writes it"))?;
@@ -48,10 +39,8 @@ pub(crate) async fn replay(anvil: &Anvil) -> Result<AddressBook> {
     let [recorded, genesis] = [RECORDED_AT, now - now % SLOT_SECONDS].map(|time| format!("{time:064x}"));
     for (index, Transaction { to, input }) in record.transactions.into_iter().enumerate() {
         let input = input.replace(&recorded, &genesis);
-        let request = json!({ "from": from, "to": to, "input": input, "gas": U64::from(GAS_LIMIT) });
-        let receipt: Receipt =
-            anvil.provider().raw_request("eth_sendTransactionSync".into(), [request]).await?;
-        ensure!(receipt.status == U64::ONE, "transaction {index} of {FILE} reverted: run `make bindings`");
+        let sent = anvil.send_unsigned(from, to, alloy::hex::decode(input)?).await;
+        sent.with_context(|| format!("transaction {index} of {FILE} failed: run `make bindings`"))?;
     }
     Ok(record.book)
 }
@@ -64,6 +53,8 @@ fn load() -> Result<Record> {
 #[cfg(test)]
 mod tests {
     use alloy::consensus::Transaction as _;
+    use alloy::providers::Provider as _;
+    use anyhow::ensure;
     use flate2::Compression;
     use flate2::write::GzEncoder;
 

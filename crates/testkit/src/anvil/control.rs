@@ -1,0 +1,148 @@
+//! Controls a local chain: its blocks, its clock and its balances.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use alloy::primitives::{Address, B256, Bytes, U64, U256};
+use alloy::providers::Provider as _;
+use alloy::providers::ext::AnvilApi as _;
+use alloy::rpc::types::anvil::ReorgOptions;
+use anyhow::{Context as _, Result, ensure};
+use serde_json::{Value, json};
+
+use super::{Anvil, Process};
+
+/// The most gas that a transaction may have (EIP-7825).
+const MAX_GAS: u64 = 1 << 24;
+/// Seconds between empty blocks in [`Anvil::with_fewer_blocks`].
+const IDLE_BLOCK_SECONDS: u32 = 5;
+
+impl Anvil {
+    /// From now on, mines a block every `seconds` and none for single transactions. With 0 no blocks are mined.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn mine_every(&self, seconds: u64) -> Result<()> {
+        if let Process::Anvil(_) = self.process {
+            return Ok(self.provider.anvil_set_interval_mining(seconds).await?);
+        }
+        self.request("evm_setAutomine", json!([false])).await?;
+        self.request("evm_setIntervalMining", json!([seconds * 1_000])).await
+    }
+
+    /// Waits for `work` with fewer blocks: one a second only if a transaction waits, otherwise one in five seconds. So a
+    /// daemon on a busy machine meets a deadline in blocks. Changes nothing unless a block is mined every second.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn with_fewer_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
+        let interval: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
+        if interval != Some(1) {
+            return Ok(work.await);
+        }
+        self.mine_every(0).await?;
+        let result = tokio::select! {
+            done = work => Ok(done),
+            Err(error) = self.mine_when_needed() => Err(error),
+        };
+        self.mine_every(1).await?;
+        result
+    }
+
+    async fn mine_when_needed(&self) -> Result<Infallible> {
+        loop {
+            for _ in 0..IDLE_BLOCK_SECONDS {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                let pool: Value = self.provider.raw_request("txpool_status".into(), ()).await?;
+                if pool["pending"] != "0x0" {
+                    break;
+                }
+            }
+            self.mine(1).await?;
+        }
+    }
+
+    /// Mines `blocks` blocks immediately.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn mine(&self, blocks: u64) -> Result<()> {
+        match self.process {
+            Process::Anvil(_) => Ok(self.provider.anvil_mine(Some(blocks), None).await?),
+            Process::Hardhat(_) => self.mine_spaced(blocks, 0).await,
+        }
+    }
+
+    /// Mines `blocks` blocks immediately, each `seconds` after the one before.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn mine_spaced(&self, blocks: u64, seconds: u64) -> Result<()> {
+        self.request("hardhat_mine", json!([U64::from(blocks), U64::from(seconds)])).await
+    }
+
+    /// Has the node send a transaction for one of its keys, without an estimate. It must mine a block for each.
+    ///
+    /// # Errors
+    /// When the transaction fails.
+    pub async fn send_unsigned(&self, from: Address, to: Address, data: impl Into<Bytes>) -> Result<()> {
+        let request = [json!({ "from": from, "to": to, "data": data.into(), "gas": U64::from(MAX_GAS) })];
+        let receipt: Value = match self.process {
+            Process::Anvil(_) => self.provider.raw_request("eth_sendTransactionSync".into(), request).await?,
+            Process::Hardhat(_) => {
+                let hash: B256 = self.provider.raw_request("eth_sendTransaction".into(), request).await?;
+                self.provider.raw_request("eth_getTransactionReceipt".into(), [hash]).await?
+            }
+        };
+        ensure!(receipt["status"] == "0x1", "the transaction reverted");
+        Ok(())
+    }
+
+    /// Calls a method that both nodes have.
+    async fn request(&self, method: &'static str, params: Value) -> Result<()> {
+        Ok(self.provider.raw_request::<_, Value>(method.into(), params).await.map(drop)?)
+    }
+
+    /// Advances the clock by `seconds` and mines a block.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn advance(&self, seconds: u64) -> Result<()> {
+        self.request("evm_increaseTime", json!([seconds])).await?;
+        self.mine(1).await
+    }
+
+    /// Sets the clock to `timestamp`, in unix seconds, and mines a block.
+    ///
+    /// # Errors
+    /// When Anvil does not answer, or its clock is already later.
+    pub async fn set_time(&self, timestamp: u64) -> Result<()> {
+        self.request("evm_setNextBlockTimestamp", json!([timestamp])).await?;
+        self.mine(1).await
+    }
+
+    /// Causes a re-org that replaces the last `depth` blocks by empty ones.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn reorg(&self, depth: u64) -> Result<()> {
+        Ok(self.provider.anvil_reorg(ReorgOptions { depth, tx_block_pairs: Vec::new() }).await?)
+    }
+
+    /// Timestamp of the latest block in unix seconds.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn now(&self) -> Result<u64> {
+        let block = self.provider.get_block(alloy::eips::BlockId::latest()).await?;
+        Ok(block.context("Anvil has no block")?.header.timestamp)
+    }
+
+    /// Sets the balance of `address` to `wei`.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn fund(&self, address: Address, wei: u128) -> Result<()> {
+        self.request("hardhat_setBalance", json!([address, U256::from(wei)])).await
+    }
+}
