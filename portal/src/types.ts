@@ -134,7 +134,7 @@ export type ReplicaStatus = { index: number, state: ReplicaState, restarts: numb
 
 export type RewardPool = { provider: number, tier: number, staked: Spon, claimable: Spon, next_era: Spon | null, commission_bp: number, commission_changes: Array<CommissionChange>, auto: AutoClaim };
 
-export type RewardStatement = { account: string, era: number, pools: Array<RewardPool>, licenses: LicenseEarnings, earned: Array<Earned> };
+export type RewardStatement = { account: string, era: number, claimable: Spon, pools: Array<RewardPool>, licenses: LicenseEarnings, earned: Array<Earned> };
 
 export type ServiceImage = { name: string, image: string, count: number };
 
