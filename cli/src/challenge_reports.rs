@@ -32,9 +32,11 @@ impl SlotReport {
 pub(crate) async fn recent(chain: &Chain) -> Result<Vec<SlotReport>> {
     let manager = slark::challenges(chain)?;
     let now: u64 = manager.currentSlot().call().await.or_call("cannot read the slot")?.saturating_to();
-    let length: u64 = manager.slotLength().call().await.or_call("cannot read the slots")?.saturating_to();
-    let first = now.saturating_sub(RECENT_ERAS * SLOTS_PER_ERA);
-    let events = chain.events_since::<SlotReported>(*manager.address(), first.saturating_mul(length)).await?;
+    let era: u64 =
+        slark::registry(chain)?.currentEra().call().await.or_call("cannot read the era")?.saturating_to();
+    let (first, eras) =
+        (now.saturating_sub(RECENT_ERAS * SLOTS_PER_ERA), era.saturating_sub(RECENT_ERAS).max(1)..=era);
+    let events = chain.listed_events::<SlotReported>(*manager.address(), eras).await?;
     let recent = events.iter().filter(|(event, _)| event.slot >= U256::from(first));
     Ok(recent.map(|(event, _)| SlotReport::new(event)).collect())
 }

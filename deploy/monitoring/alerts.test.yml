@@ -34,6 +34,8 @@ tests:
       - {series: 'iono_provider_not_bidding{instance="bad", dimension="stake"}', values: 1x20}
       - {series: 'iono_provider_not_bidding{instance="good", dimension="owner"}', values: 1x20}
       - {series: 'iono_provider_not_bidding{instance="good", dimension="provider"}', values: 1 0x19}
+      - {series: 'iono_provider_late_bids_total{instance="bad", stage="decision"}', values: 1+1x20}
+      - {series: 'iono_provider_late_bids_total{instance="good", stage="decision"}', values: 1x17 2 2 2}
       - {series: 'iono_host_scripts_total{instance="bad", result="slow"}', values: 1+1x20}
       - {series: 'iono_host_scripts_total{instance="good", result="decline"}', values: 1+1x20}
       - {series: 'iono_matchmaker_failed_total{instance="bad"}', values: 1+1x20}
@@ -50,6 +52,7 @@ tests:
           - {labels: '{alertname="IonosphereRpcFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereGasLow", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereNotBidding", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonosphereLateBids", instance="bad"}', value: 1}
           - {labels: '{alertname="IonospherePricingScriptFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereMatchmakerFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereKeeperFails", instance="bad"}', value: 1}

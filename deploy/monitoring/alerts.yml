@@ -50,6 +50,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The provider bids on nothing ({{ $labels.dimension }}). `provider status` has the reason.
+      - alert: IonosphereLateBids
+        expr: sum without (stage) (increase(iono_provider_late_bids_total[1h])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: Bids come after the bidding has closed. Use a faster RPC endpoint, or set chain.ws.
       - alert: IonospherePricingScriptFails
         expr: rate(iono_host_scripts_total{result!~"price|decline"}[15m]) > 0
         labels: {severity: warning}

@@ -11,7 +11,7 @@ use iono_bindings::{IERC20, IEscrow};
 use iono_testkit::{Devnet, eventually};
 
 use crate::person::{HELLO, Person, market, quick_market};
-use crate::test_provider::compile_and_deploy;
+use crate::test_provider::{Behaviour, TestProvider, compile_and_deploy};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wallets_are_funded_emptied_and_transferred() {
@@ -60,6 +60,17 @@ async fn wallets_are_funded_emptied_and_transferred() {
     assert!(message.contains("several escrow wallets: 1, 2"), "{message}");
     let escrow = IEscrow::new(devnet.book.escrow, devnet.anvil.provider());
     assert_eq!(escrow.balanceOf(U256::from(2), U256::from(1)).call().await.unwrap(), U256::from(1_000_000));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_provider_is_a_reason_to_order_again() {
+    let devnet = quick_market().await;
+    let late = Behaviour { bid: None, declines: ("time", "too late"), ..Behaviour::default() };
+    let _provider = TestProvider::start(&devnet, 1, late).await;
+    let ann = Person::funded(&devnet);
+    ann.fails(11, &["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
+    let text = ann.run(&["bids", "1"]).stdout;
+    assert!(text.contains("too late") && text.contains("if you place it again"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

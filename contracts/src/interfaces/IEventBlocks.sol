@@ -9,6 +9,9 @@ pragma solidity ^0.8.37;
 ///         | ProviderRegistry | a waiting proposal | ProviderProposed                                                    |
 ///         | EraManager       | an era             | EraClosed, ProviderEraApplied, LicenseEraApplied, and RewardsShared |
 ///         | Measurements     | slot / 24          | Measured                                                            |
+///         | ChallengeManager | an era             | SlotReported; under 0 also RulesVersion                             |
+///         | ChallengeRules   | 0                  | RulesScheduled, SpeedRequired                                       |
+///         | SlarkRegistry    | 0                  | all about operators and sets; none about a single license or a tier |
 interface IEventBlocks {
     /// @param from position of the first block to return, from 0
     /// @return blocks ascending, each once; at most 512, and fewer at the end of the list

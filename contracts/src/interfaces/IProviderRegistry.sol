@@ -108,6 +108,8 @@ interface IProviderRegistry is IStakeRegistry {
     function hotKeyOf(uint256 provider) external view returns (address);
     /// @notice Deterministic: the same before and after registration.
     function accountOf(uint256 provider) external view returns (address);
+    /// @return block of the provider's proposal; no earlier block has an event about it
+    function firstBlockOf(uint256 provider) external view returns (uint256);
     function providerCount() external view returns (uint256);
     function autoApproval() external view returns (bool);
 }

@@ -70,6 +70,7 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         _operators[operator].owner = msg.sender;
         _storeKey(operator, key);
         emit OperatorRegistered(operator, msg.sender, key);
+        _addEventBlock();
     }
 
     /// @inheritdoc IOperatorSets
@@ -78,6 +79,7 @@ abstract contract OperatorMembers is OperatorSets, EIP712 {
         uint256 length = bytes(url).length;
         if (length > MAX_ENDPOINT_LENGTH) revert OperatorRegistry_LongEndpoint(length, MAX_ENDPOINT_LENGTH);
         emit EndpointChanged(operator, url);
+        _addEventBlock();
     }
 
     /// @inheritdoc IOperatorSets

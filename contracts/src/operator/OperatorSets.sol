@@ -158,12 +158,17 @@ abstract contract OperatorSets is IOperatorSets, Eras {
         _writeWeight(_keyHash[operator], weight.toUint128(), next);
         _writeSet(total - old + weight, size, key, next);
         emit WeightChanged(operator, next, weight);
+        _addEventBlock();
     }
+
+    /// @dev Called with each event about operators, for a registry that lists their blocks.
+    function _addEventBlock() internal virtual {}
 
     /// @dev From now on every quorum of this era or an earlier one must exclude the operator.
     function _exclude(uint256 operator) internal {
         uint256 era = currentEra();
         _ejections.push(Ejection(_keyHash[operator], era));
+        _addEventBlock();
         // From the newest set back to the oldest whose quorum is still accepted.
         for (uint256 point = _newestSet; _isAccepted(_sets[point].until, era); --point) {
             _sets[point].ejections = true;

@@ -59,6 +59,8 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
     /// @inheritdoc IProviderRegistry
     mapping(uint256 provider => uint32) public versionOf;
     EventBlocks.Index private _eventBlocks;
+    /// @inheritdoc IProviderRegistry
+    mapping(uint256 provider => uint256) public firstBlockOf;
 
     modifier onlyPeer(address peer) {
         if (msg.sender != peer) revert ProviderRegistry_NotPeer(msg.sender);
@@ -343,6 +345,8 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
     {
         _requireKeyAvailable(record_.hotKey, owner);
         provider = ++_providerCount;
+        uint40[] storage waitingSince = _eventBlocks.blocks[proposal];
+        firstBlockOf[provider] = waitingSince.length == 0 ? block.number : waitingSince[0];
         _records[provider] = record_;
         Profile p = _withRecord(Profile.wrap(0).withId(provider).withTrustTier(NEWCOMER_TIER), record_);
         p = _withCapacity(provider, p, record_.capacity.units(), 0, record_.capacity.gpus());

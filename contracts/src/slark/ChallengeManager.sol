@@ -5,8 +5,10 @@ import {ReentrancyGuardTransient} from "@openzeppelin/contracts/utils/Reentrancy
 import {EIP712} from "@openzeppelin/contracts/utils/cryptography/EIP712.sol";
 
 import {IChallengeManager} from "../interfaces/IChallengeManager.sol";
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IOperatorSets, Quorum} from "../interfaces/IOperatorSets.sol";
 import {BP} from "../lib/Bill.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {SlotResults} from "./SlotResults.sol";
 import {Standings} from "./Standings.sol";
@@ -14,7 +16,7 @@ import {Standings} from "./Standings.sol";
 /// @title  ChallengeManager: one report for each slot, signed by a quorum of Slark operators (SP-40 to SP-45, SB-3)
 /// @notice See IChallengeManager. Immutable code, wired by constructor. A report's content is in its event; only its
 ///         hash is stored.
-contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
+contract ChallengeManager is IEventBlocks, Standings, EIP712, ReentrancyGuardTransient {
     /// The rest of a report.
     struct Unapplied {
         bytes32 results; // hash
@@ -35,6 +37,7 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
     /// @inheritdoc IChallengeManager
     mapping(uint256 slot => bytes32 digest) public reportOf;
     mapping(uint256 slot => Unapplied) private _unapplied;
+    EventBlocks.Index private _eventBlocks;
 
     constructor(Wiring memory w) Standings(w) EIP712("Ionosphere ChallengeManager", "1") {
         if (slotLength == 0) revert ChallengeManager_BadWiring("clock");
@@ -43,6 +46,7 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
         (GENESIS, ERA_LENGTH) = (CLOCK.GENESIS(), CLOCK.LENGTH());
         (OPERATORS, RANDOMNESS, REPEAT_BP) = (IOperatorSets(w.operators), w.randomness, w.repeatBp);
         emit RulesVersion(RULES_VERSION);
+        EventBlocks.add(_eventBlocks, 0);
     }
 
     /// @inheritdoc IChallengeManager
@@ -56,6 +60,7 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
         SlotResults.checkVotes(votes);
         SlotResults.check(results);
         emit SlotReported(slot, quorum.era, seed, signed, results, votes);
+        EventBlocks.add(_eventBlocks, quorum.era);
         _applyFrom(batch, results, 0);
     }
 
@@ -103,6 +108,11 @@ contract ChallengeManager is Standings, EIP712, ReentrancyGuardTransient {
             slashBp: SLASH_BP,
             repeatBp: REPEAT_BP
         });
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
     }
 
     /// @return signed weight of the signers

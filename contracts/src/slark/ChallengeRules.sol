@@ -5,8 +5,10 @@ import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManage
 import {EIP712} from "@openzeppelin/contracts/utils/cryptography/EIP712.sol";
 
 import {IChallengeRules} from "../interfaces/IChallengeRules.sol";
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IOperatorSets} from "../interfaces/IOperatorSets.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {Eras} from "../staking/Eras.sol";
 import {Bls} from "../verify/Bls.sol";
@@ -14,7 +16,7 @@ import {Bls} from "../verify/Bls.sol";
 /// @title  ChallengeRules: the version of the rules in each era, providers' speeds, and requests for challenges
 ///         (SP-41, SB-3)
 /// @notice See IChallengeRules.
-contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
+contract ChallengeRules is IChallengeRules, IEventBlocks, Eras, AccessManaged, EIP712 {
     uint256 private constant MIN_SPEED = 1500;
     uint256 private constant MAX_SPEED = 1_000_000;
     uint256 private constant REQUESTS_PER_ERA = 4;
@@ -33,6 +35,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
     /// @inheritdoc IChallengeRules
     mapping(uint256 provider => uint32) public speedOf;
     mapping(uint256 operator => mapping(uint256 era => uint256)) private _requests;
+    EventBlocks.Index private _eventBlocks;
 
     /// @param first version from the start; 0 when this contract is added to a market that has challenges already
     constructor(address authority, EraClock clock, IProviderRegistry registry, IOperatorSets operators, uint32 first)
@@ -42,6 +45,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
     {
         (REGISTRY, OPERATORS, _next) = (registry, operators, first);
         emit RulesScheduled(0, first, 0);
+        EventBlocks.add(_eventBlocks, 0);
     }
 
     /// @inheritdoc IChallengeRules
@@ -51,6 +55,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
         if (next < present) revert ChallengeRules_OlderVersion(next, present);
         (_earlier, _next, _fromEra) = (present, next, fromEra);
         emit RulesScheduled(fromEra, next, _era());
+        EventBlocks.add(_eventBlocks, 0);
     }
 
     /// @inheritdoc IChallengeRules
@@ -60,6 +65,7 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
         if (fromEra != 0) _requireFuture(fromEra);
         speedRequiredFrom = fromEra;
         emit SpeedRequired(fromEra);
+        EventBlocks.add(_eventBlocks, 0);
     }
 
     /// @inheritdoc IChallengeRules
@@ -86,6 +92,11 @@ contract ChallengeRules is IChallengeRules, Eras, AccessManaged, EIP712 {
             revert ChallengeRules_TooManyRequests(operator, REQUESTS_PER_ERA);
         }
         emit ChallengeRequested(provider, operator);
+    }
+
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
     }
 
     /// @inheritdoc IChallengeRules

@@ -45,6 +45,7 @@ abstract contract SecretChains is ISlarkRegistry, OperatorMembers {
         if (c.nextFrom != next) (c.tip, c.from) = (c.nextTip, c.nextFrom); // it has begun
         (c.nextTip, c.nextFrom) = (tip, next.toUint32());
         emit AnchorSet(operator, next, tip);
+        _addEventBlock();
     }
 
     /// @inheritdoc ISlarkRegistry

@@ -26,6 +26,7 @@ abstract contract SilentOperators is ISlarkRegistry, OperatorMembers {
         // forge-lint: disable-next-line(unsafe-typecast)
         _operators[operator].seenIn = uint32(era);
         emit OperatorSeen(operator, era);
+        _addEventBlock();
     }
 
     /// @inheritdoc ISlarkRegistry

@@ -4,8 +4,10 @@ pragma solidity ^0.8.37;
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
+import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {ISlarkLicense} from "../interfaces/ISlarkLicense.sol";
 import {ISlarkRegistry} from "../interfaces/ISlarkRegistry.sol";
+import {EventBlocks} from "../lib/EventBlocks.sol";
 import {TierCounts} from "../lib/TierCounts.sol";
 import {OperatorMembers} from "../operator/OperatorMembers.sol";
 import {OperatorSets} from "../operator/OperatorSets.sol";
@@ -15,7 +17,7 @@ import {SilentOperators} from "./SilentOperators.sol";
 
 /// @title  SlarkRegistry: operators of Slark nodes, weighted by the licenses that they use (SP-43, SP-46, SP-48)
 /// @notice See ISlarkRegistry. Immutable code, wired by constructor; governance only decides about tiers.
-contract SlarkRegistry is SecretChains, SilentOperators, AccessManaged {
+contract SlarkRegistry is IEventBlocks, SecretChains, SilentOperators, AccessManaged {
     using SafeCast for uint256;
     using TierCounts for uint256;
 
@@ -44,6 +46,7 @@ contract SlarkRegistry is SecretChains, SilentOperators, AccessManaged {
     /// @inheritdoc ISlarkRegistry
     mapping(uint256 operator => uint256 counts) public licensesOf;
     mapping(uint256 operator => uint256 era) private _excludedIn;
+    EventBlocks.Index private _eventBlocks;
 
     constructor(address authority, Wiring memory w, uint256 minSetSize, uint256 minSetWeight)
         OperatorMembers("Ionosphere SlarkRegistry", w.clock, w.responseEras, w.capacity, TierCounts.LOWEST_WEIGHT)
@@ -185,6 +188,11 @@ contract SlarkRegistry is SecretChains, SilentOperators, AccessManaged {
         if (tier == 0) tier = LICENSES.soldTierOf(license);
     }
 
+    /// @inheritdoc IEventBlocks
+    function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
+        return EventBlocks.page(_eventBlocks, subject, from);
+    }
+
     /// @inheritdoc ISlarkRegistry
     function placesOf(uint256 tier) external view returns (uint256 places, uint256 taken) {
         Places storage p = _places[tier];
@@ -228,8 +236,13 @@ contract SlarkRegistry is SecretChains, SilentOperators, AccessManaged {
         emit LicenseAccepted(license, operator, tier);
     }
 
+    function _addEventBlock() internal override {
+        EventBlocks.add(_eventBlocks, 0);
+    }
+
     function _applyCounts(uint256 operator) private {
         emit LicensesChanged(operator, currentEra() + 1, licensesOf[operator]);
+        _addEventBlock();
         _updateWeight(operator);
     }
 

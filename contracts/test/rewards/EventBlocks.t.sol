@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Outcome} from "../../src/interfaces/IChallengeManager.sol";
 import {LicenseEra} from "../../src/interfaces/IEraManager.sol";
 import {IEventBlocks} from "../../src/interfaces/IEventBlocks.sol";
 import {EraRules} from "../../src/interfaces/IRewardRules.sol";
@@ -55,6 +56,20 @@ contract EventBlocksTest is EraBase {
         (uint256 proposal,) = registry.propose(_record(hotKey));
         assertEq(_blocks(address(registry), proposal, 0), abi.encode(vm.getBlockNumber()));
         assertEq(_blocks(address(registry), 1, 0), "");
+        uint256 proposedIn = vm.getBlockNumber();
+        vm.roll(1e6);
+        vm.startPrank(governor);
+        assertEq(registry.firstBlockOf(registry.approve(proposal)), proposedIn);
+        registry.setAutoApproval(true);
+        vm.stopPrank();
+        assertEq(registry.firstBlockOf(_provider(3)), 1e6);
+    }
+
+    function test_reports_byTheirEra() public {
+        vm.roll(1e6);
+        uint256 slot = _report(1, Outcome.Passed);
+        assertEq(_blocks(address(challenges), _eraOf(slot), 0), abi.encode(vm.getBlockNumber()));
+        assertEq(challenges.eventBlocks(0, 0).length, 1);
     }
 
     function _blocks(address of_, uint256 subject, uint256 from) private view returns (bytes memory) {

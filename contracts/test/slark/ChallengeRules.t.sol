@@ -42,6 +42,16 @@ contract ChallengeRulesTest is ChallengeBase {
         _assertVersion(3, 4, era + 3);
     }
 
+    function test_theBlocksOfRulesAreListed() public {
+        uint256 deployedIn = vm.getBlockNumber();
+        vm.startPrank(governor);
+        vm.roll(1e6);
+        rules.schedule(3, era + 1);
+        vm.roll(2e6);
+        rules.requireSpeed(era + 1);
+        assertEq(abi.encodePacked(IEventBlocks(address(rules)).eventBlocks(0, 0)), abi.encode(deployedIn, 1e6, 2e6));
+    }
+
     function test_requireSpeed_canBeCancelledUntilItCounts() public {
         vm.startPrank(governor);
         vm.expectPartialRevert(IChallengeRules.ChallengeRules_PastEra.selector);

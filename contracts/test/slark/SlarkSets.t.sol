@@ -151,6 +151,40 @@ contract SlarkSetsTest is SlarkBase {
         registry.lapse(4, alive);
     }
 
+    function test_eachChangeOfAnOperatorListsItsBlock() public {
+        uint256 operator = _register();
+        _assertListed();
+        vm.prank(_ownerOf(operator));
+        registry.announce(operator, "http://slark.test");
+        _assertListed();
+        uint256 license = _use(alice, 1, operator);
+        _assertListed();
+        _enter(operator);
+        _assertListed();
+        vm.prank(_ownerOf(operator));
+        registry.setAnchor(operator, "tip");
+        _assertListed();
+        _nextEra();
+        _keepAlive(operator);
+        _assertListed();
+        vm.prank(_ownerOf(operator));
+        registry.exit(operator);
+        _assertListed();
+        vm.prank(alice);
+        registry.release(license);
+        _assertListed();
+        // Excludes the former user, and changes nothing else.
+        licenses.setBanned(license, true);
+        _assertListed();
+    }
+
+    /// @dev Goes on to the next block.
+    function _assertListed() private {
+        uint256[] memory blocks = registry.eventBlocks(0, 0);
+        assertEq(blocks[blocks.length - 1], vm.getBlockNumber());
+        vm.roll(vm.getBlockNumber() + 1);
+    }
+
     function test_onlyItsOwnKeyKeepsAnOperatorAlive() public {
         _joinMany(2);
         uint256 era = _nextEra();

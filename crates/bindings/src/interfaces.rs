@@ -1017,6 +1017,7 @@ alloy::sol! {
         function bar(uint256 provider, uint256 lease) external;
         function barUntil(uint256 provider, uint256 until) external;
         function barredUntil(uint256 provider) external view returns (uint256);
+        function firstBlockOf(uint256 provider) external view returns (uint256);
         function give(uint256 provider, uint256 units, uint256 gpus) external;
         function grownAt(uint256 provider) external view returns (uint256);
         function hotKeyOf(uint256 provider) external view returns (address);

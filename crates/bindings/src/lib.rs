@@ -3,6 +3,7 @@
 
 pub mod address_book;
 pub mod errors;
+mod event_blocks;
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 mod governance;
 pub mod light_nodes;
@@ -14,6 +15,7 @@ pub use address_book::{AddressBook, AddressBookError};
 pub use errors::{DecodedRevert, explain, revert_from_call, revert_from_rpc};
 #[allow(deprecated)]
 pub use errors::{Explained, revert_in, revert_of};
+pub use event_blocks::{LIST_PAGE, event_blocks};
 pub use governance::{IAccessManager, INetworkGovernor};
 pub use light_nodes::light_nodes;
 pub use view_many::view_many;

@@ -24,7 +24,7 @@ pub(crate) fn may_have_logs(bloom: &Bloom, contracts: &[Address]) -> bool {
 }
 
 /// The waits before further requests for a block that has returned `logs`; none when they seem complete.
-/// `had_late_logs` says whether logs were ever missed.
+/// `had_late_logs` says whether logs were missed lately.
 pub(crate) fn retry_delays(
     bloom: &Bloom,
     contracts: &[Address],

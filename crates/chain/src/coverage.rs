@@ -20,6 +20,9 @@ const RANGE: u64 = 50_000;
 struct Record {
     contracts: Vec<Address>,
     through: u64,
+    /// Below this block it has only those of listed blocks.
+    #[serde(default)]
+    listed_until: u64,
 }
 
 /// Where a follower has to continue.
@@ -59,8 +62,9 @@ impl Coverage {
     }
 
     /// The change that records the logs up to a block.
-    pub(crate) fn record(&self, through: u64) -> Result<Change, StoreError> {
-        Change::put(NAMESPACE, KEY, &Record { contracts: self.contracts.clone(), through })
+    pub(crate) fn record(&self, through: u64, fetcher: &Fetcher) -> Result<Change, StoreError> {
+        let (contracts, listed_until) = (self.contracts.clone(), fetcher.listed.until());
+        Change::put(NAMESPACE, KEY, &Record { contracts, through, listed_until })
     }
 
     /// The last block that can stay, if later ones lack logs. May be cancelled and called again.
@@ -79,7 +83,7 @@ impl Coverage {
     }
 
     async fn find_restart(&mut self, fetcher: &Fetcher, cursor: u64) -> Result<Option<Restart>, FollowError> {
-        let (added, through) = self.added(cursor).await.map_err(ChainError::from)?;
+        let (added, through) = self.added(cursor, fetcher).await.map_err(ChainError::from)?;
         if added.is_empty() && through >= cursor {
             return Ok(None);
         }
@@ -100,12 +104,14 @@ impl Coverage {
     }
 
     /// The contracts whose logs were not read, and the block up to which those of the others were.
-    async fn added(&self, cursor: u64) -> Result<(Vec<Address>, u64), StoreError> {
+    async fn added(&self, cursor: u64, fetcher: &Fetcher) -> Result<(Vec<Address>, u64), StoreError> {
         let mut added = self.contracts.clone();
         if let Some(document) = self.store.document(NAMESPACE, KEY).await? {
             let record: Record = document.parse()?;
             added.retain(|contract| !record.contracts.contains(contract));
-            return Ok((added, record.through));
+            // Blocks that were skipped are needed now.
+            let has_skipped = record.listed_until > fetcher.listed.until();
+            return Ok((added, if has_skipped { 0 } else { record.through }));
         }
         // Stores of earlier releases have no record. They followed the contracts of which they have logs.
         let mut from = self.start;

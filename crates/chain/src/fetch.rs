@@ -16,7 +16,7 @@ use crate::error::FetchError;
 use crate::header::BlockHeader;
 use crate::logs::LogReader;
 use crate::recent_blocks::RecentBlocks;
-use crate::{Rpc, bloom};
+use crate::{ListedBlocks, Rpc, bloom};
 
 /// Parallel requests near the head.
 const PARALLEL_REQUESTS: usize = 16;
@@ -37,12 +37,20 @@ pub(crate) struct Fetcher {
     contracts: Arc<[Address]>,
     reader: LogReader,
     recent: Arc<RecentBlocks>,
+    /// Which final blocks are read; by default all.
+    pub(crate) listed: Arc<ListedBlocks>,
 }
 
 impl Fetcher {
     pub(crate) fn new(rpc: &Rpc, contracts: &[Address]) -> Self {
         let (provider, reader) = (rpc.provider().clone(), rpc.logs().clone());
-        Self { provider, contracts: contracts.into(), reader, recent: rpc.recent_blocks().clone() }
+        Self {
+            provider,
+            contracts: contracts.into(),
+            reader,
+            recent: rpc.recent_blocks().clone(),
+            listed: Arc::default(),
+        }
     }
 
     /// Reads some of its contracts.

@@ -85,9 +85,13 @@ impl FinalRanges {
     /// Starts to read ranges from `next` on, up to [`PARALLEL_RANGES`] at a time.
     fn fill(&mut self, mut next: u64) {
         while self.pending.len() < PARALLEL_RANGES && next <= self.last {
-            let (from, to) = (next, self.fetcher.range_end(next, self.last));
+            let (from, first) = (next, self.fetcher.listed.next_needed(next).min(self.last));
+            let to = self.fetcher.range_end(first, self.last);
             let fetcher = self.fetcher.clone();
-            let task = tokio::spawn(async move { fetcher.final_range(from, to).await });
+            let task =
+                tokio::spawn(
+                    async move { Ok(FetchedRange { from, ..fetcher.final_range(first, to).await? }) },
+                );
             self.pending.push_back(PendingRange { from, to, task });
             next = to + 1;
         }

@@ -9,6 +9,7 @@ use alloy::primitives::Address;
 use iono_store::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
 
+use crate::ListedBlocks;
 use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
 use crate::fetch::{FetchedRange, Fetcher};
@@ -126,6 +127,13 @@ impl Follower {
         Self { is_shown: false, ..self }
     }
 
+    /// Skips the final blocks that are not needed.
+    #[must_use]
+    pub fn with_listed_blocks(mut self, listed: ListedBlocks) -> Self {
+        self.fetcher.listed = Arc::new(listed);
+        Self { final_ranges: FinalRanges::new(self.fetcher.clone()), ..self }
+    }
+
     /// Also reads the earlier logs of contracts that the store has not followed so far: the first update is then a
     /// rollback to before them. For stores that keep all logs.
     #[must_use]
@@ -137,7 +145,9 @@ impl Follower {
 
     /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
     pub fn backfill_in_background(&mut self, rpc: &Rpc) {
-        self.final_ranges = FinalRanges::new(Fetcher::new(&rpc.in_background(), self.fetcher.contracts()));
+        let mut fetcher = Fetcher::new(&rpc.in_background(), self.fetcher.contracts());
+        fetcher.listed = Arc::clone(&self.fetcher.listed);
+        self.final_ranges = FinalRanges::new(fetcher);
     }
 
     /// Ends [`Follower::backfill_in_background`].
@@ -189,7 +199,8 @@ impl Follower {
     pub async fn commit(&mut self, update: &Update, changes: &[Change]) -> Result<(), ChainError> {
         let (Update::Rollback { to: last } | Update::Blocks { to: BlockRef { number: last, .. }, .. }) =
             update;
-        let record = self.coverage.as_ref().map(|coverage| coverage.record(*last)).transpose()?;
+        let record =
+            self.coverage.as_ref().map(|coverage| coverage.record(*last, &self.fetcher)).transpose()?;
         let changes = &[changes, record.as_slice()].concat();
         match update {
             Update::Rollback { to } => self.roll_back(*to, changes).await?,

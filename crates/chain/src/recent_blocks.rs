@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256};
 use iono_store::StoredLog;
@@ -12,6 +13,8 @@ use crate::header::BlockHeader;
 
 /// A follower that is further behind reads ranges.
 const MAX_BLOCKS: usize = 128;
+/// How long an endpoint counts as one that delivers logs late, which costs more requests.
+const LATE_LOGS_TIME: Duration = Duration::from_secs(3_600);
 
 /// Blocks are found by their hash, so a re-org makes none of them wrong.
 #[derive(Default)]
@@ -21,7 +24,7 @@ pub(crate) struct RecentBlocks(Mutex<State>);
 struct State {
     contracts: Arc<[Address]>,
     blocks: VecDeque<Block>,
-    had_late_logs: bool,
+    late_logs_at: Option<Instant>,
 }
 
 struct Block {
@@ -66,11 +69,11 @@ impl RecentBlocks {
     /// Records that a recheck has found logs that were missed, and drops the blocks, which may lack them.
     pub(crate) fn note_late_logs(&self) {
         let mut state = self.0.lock();
-        state.had_late_logs = true;
+        state.late_logs_at = Some(Instant::now());
         state.blocks.clear();
     }
 
     pub(crate) fn had_late_logs(&self) -> bool {
-        self.0.lock().had_late_logs
+        self.0.lock().late_logs_at.is_some_and(|at| at.elapsed() < LATE_LOGS_TIME)
     }
 }

@@ -33,8 +33,6 @@ use crate::error::{Error, ErrorContext, ErrorKind, Result};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Widest range of one log query; narrowed when the RPC refuses it.
 const LOG_RANGE: u64 = 500_000;
-/// Entries in a full page of a contract's list.
-const LIST_PAGE: usize = 512;
 /// Number of records, such as providers, that are read at the same time.
 pub const CONCURRENT_READS: usize = 16;
 /// Poll interval of transactions that the node itself signs.

@@ -70,6 +70,7 @@ struct Endpoint {
     faults: Mutex<Faults>,
     request_count: AtomicUsize,
     block_number_count: AtomicUsize,
+    first_blocks_of_logs: Mutex<Vec<u64>>,
     fault_count: AtomicUsize,
 }
 
@@ -98,6 +99,7 @@ impl PublicRpc {
             faults: Mutex::default(),
             request_count: AtomicUsize::new(0),
             block_number_count: AtomicUsize::new(0),
+            first_blocks_of_logs: Mutex::default(),
             fault_count: AtomicUsize::new(0),
         });
         let app = Router::new().fallback(serve).with_state(Arc::clone(&state));
@@ -135,6 +137,12 @@ impl PublicRpc {
         self.state.block_number_count.load(Ordering::Relaxed)
     }
 
+    /// The first block of each range whose logs were requested.
+    #[must_use]
+    pub fn first_blocks_of_logs(&self) -> Vec<u64> {
+        self.state.first_blocks_of_logs.lock().clone()
+    }
+
     /// Number of requests that were affected by a fault.
     #[must_use]
     pub fn fault_count(&self) -> usize {
@@ -163,6 +171,7 @@ async fn serve(State(endpoint): State<Arc<Endpoint>>, body: String) -> Response 
     endpoint
         .block_number_count
         .fetch_add(usize::from(request["method"] == "eth_blockNumber"), Ordering::Relaxed);
+    endpoint.first_blocks_of_logs.lock().extend(number(&request["params"][0]["fromBlock"]));
     let id = request["id"].clone();
     let (status, answer) = match endpoint.answer(&mut request).await {
         Ok(Outcome::Answer(answer)) => (StatusCode::OK, answer),

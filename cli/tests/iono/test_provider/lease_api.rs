@@ -55,8 +55,8 @@ impl LeaseService for ProviderState {
     }
 
     async fn why_no_bid(&self, order: OrderId) -> Result<BidAnswer, ApiError> {
-        let message = "memory 3 GiB short on the only node".to_owned();
-        let reasons = vec![NoBidReason { dimension: "memory".into(), message }];
+        let (dimension, message) = self.behaviour.declines;
+        let reasons = vec![NoBidReason { dimension: dimension.into(), message: message.into() }];
         Ok(BidAnswer { order, decision: BidDecision::NoBid, rate: None, reasons })
     }
 

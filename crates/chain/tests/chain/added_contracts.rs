@@ -5,7 +5,7 @@ use alloy::primitives::Address;
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
-use iono_chain::{Follower, Update};
+use iono_chain::{Follower, ListedBlocks, Update};
 use iono_store::Change;
 use iono_testkit::Anvil;
 
@@ -57,6 +57,27 @@ async fn earlier_logs_of_an_added_contract_are_read_and_documents_stay() {
         assert_eq!(rig.store.document("secrets", "seed").await.unwrap().unwrap().body, 7);
         assert_eq!(follow(&rig, &[rig.echo, ADDED]).await, None, "once is enough");
     }
+}
+
+#[tokio::test]
+async fn old_blocks_that_are_not_listed_are_skipped_until_they_are_needed() {
+    let mut rig = rig().await;
+    rig.config.max_range = 5;
+    let mut blocks = Vec::new();
+    for text in ["a", "b", "c", "d"] {
+        rig.emit(text).await;
+        blocks.push(rig.anvil.provider().get_block_number().await.unwrap());
+        rig.anvil.mine(40).await.unwrap();
+    }
+    let follow = async |until| {
+        let follower = Follower::new(&rig.rpc(), rig.store.clone(), &rig.config, 0, vec![rig.echo]).await;
+        let listed = ListedBlocks::new(until, vec![blocks[1]]);
+        catch_up(&mut follower.unwrap().with_listed_blocks(listed).with_added_contracts()).await;
+        rig.stored().await
+    };
+    assert_eq!(follow(blocks[3]).await, ["b", "d"]);
+    assert_eq!(follow(blocks[3]).await, ["b", "d"]);
+    assert_eq!(follow(blocks[2]).await, ["b", "c", "d"]);
 }
 
 #[tokio::test]

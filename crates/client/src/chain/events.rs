@@ -2,13 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use alloy::primitives::{Address, B256, U256};
+use alloy::primitives::{Address, B256};
 use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::SolEvent;
-use iono_bindings::IEventBlocks::eventBlocksCall;
-use iono_bindings::OrderWords;
+use iono_bindings::{OrderWords, event_blocks};
 
-use super::{BlockRanges, CallContext as _, Chain, History, LIST_PAGE, LogQuery};
+use super::{BlockRanges, CallContext as _, Chain, History, LogQuery};
 use crate::error::{ErrorContext as _, ErrorKind, Result};
 
 /// Largest number of blocks in which an order takes bids.
@@ -72,14 +71,6 @@ impl Chain {
         self.events(contract, topics, from).await
     }
 
-    /// The events `E` of a contract from a unix time on, and perhaps earlier ones.
-    pub async fn events_since<E: SolEvent>(&self, contract: Address, time: u64) -> Result<Vec<(E, Log)>> {
-        let (start, head) = self.all_blocks().await?.into_inner();
-        // A node without old blocks may still have their logs.
-        let from = iono_slots::first_block_since(&self.rpc, time, start, head).await.unwrap_or(Some(start));
-        self.events(contract, [None; 3], from.unwrap_or(head)).await
-    }
-
     /// All logs of a contract since it was deployed.
     pub async fn logs(&self, contract: Address) -> Result<Vec<Log>> {
         let query = LogQuery::new(Filter::new().address(contract), self.all_blocks().await?);
@@ -110,19 +101,8 @@ impl Chain {
         contract: Address,
         subjects: impl IntoIterator<Item = u64>,
     ) -> Result<Option<Vec<Vec<u64>>>> {
-        let call = |subject, from: usize| eventBlocksCall { subject, from: U256::from(from) };
-        let subjects: Vec<U256> = subjects.into_iter().map(U256::from).collect();
-        let calls: Vec<_> = subjects.iter().map(|subject| call(*subject, 0)).collect();
-        let mut lists = Vec::new();
-        for (subject, page) in subjects.into_iter().zip(self.try_view_all(contract, calls).await?) {
-            let Some(mut list) = page else { return Ok(None) };
-            if list.len() == LIST_PAGE {
-                let rest = self.list(contract, |from| call(subject, LIST_PAGE + from)).await?;
-                list.extend(rest.unwrap_or_default());
-            }
-            lists.push(list.iter().map(U256::saturating_to).collect());
-        }
-        Ok(Some(lists))
+        let subjects = Vec::from_iter(subjects);
+        event_blocks(&self.rpc, contract, subjects).await.or_fail(ErrorKind::Rpc, "cannot read the contracts")
     }
 
     /// A query for the blocks that `contract` lists for these subjects; on markets without such lists, for all blocks.
@@ -144,7 +124,7 @@ impl Chain {
     }
 
     /// All events `E` of a contract that lists their blocks under these subjects.
-    pub(crate) async fn listed_events<E: SolEvent>(
+    pub async fn listed_events<E: SolEvent>(
         &self,
         contract: Address,
         subjects: impl IntoIterator<Item = u64>,

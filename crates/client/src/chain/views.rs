@@ -4,11 +4,11 @@ use alloy::contract::SolCallBuilder;
 use alloy::eips::BlockId;
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::sol_types::SolCall;
-use iono_bindings::{Found, view_many, view_range};
+use iono_bindings::{Found, LIST_PAGE, view_many, view_range};
 use serde::{Deserialize, Serialize};
 
 use super::cache::{Cache, Interval};
-use super::{CallContext as _, Chain, LIST_PAGE, Progress};
+use super::{CallContext as _, Chain, Progress};
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 const CANNOT_READ: &str = "cannot read the contracts";

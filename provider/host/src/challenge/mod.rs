@@ -18,6 +18,7 @@ mod backfill;
 pub mod container;
 mod follow;
 pub mod gateway_check;
+mod history;
 mod interruption;
 pub mod light_nodes;
 mod measured_speed;
@@ -147,7 +148,14 @@ impl Challenges {
             vec![deployment.domain.manager, deployment.registry, deployment.book.provider_registry];
         contracts.extend(deployment.book.challenge_rules);
         let (chain, start) = (self.node.config().chain.clone(), deployment.book.start_block);
-        let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?.secondary();
+        let needed = history::needed_blocks(
+            rpc.provider(),
+            &deployment,
+            self.node.host_id.provider,
+            chain.finality_depth,
+        );
+        let follower = Follower::new(rpc, self.store.clone(), &chain, start, contracts).await?;
+        let follower = follower.secondary().with_listed_blocks(needed.await?.unwrap_or_default());
         let priority = BackfillPriority::new(rpc, deployment.registry);
         let deployment = Arc::clone(self.deployment.get_or_init(|| deployment));
         Ok(ChainFollower::new(Arc::clone(self), deployment, rpc.provider().clone(), follower, priority))

@@ -12,7 +12,7 @@ use iono_lease_api::{ChallengeState, ChallengeStatus, Client, HeartbeatRequest};
 use iono_primitives::Resources;
 use iono_puzzle::{Puzzle, VERSION, verify};
 use iono_slots::{Deployment, first_block_since, read_seed};
-use iono_testkit::{Devnet, SlotClock, docker, eventually};
+use iono_testkit::{Devnet, Fault, PublicRpc, SlotClock, docker, eventually};
 
 use crate::common::{Market, TEST_TIMEOUT};
 
@@ -134,21 +134,45 @@ impl Operator {
 }
 
 /// A market whose slots pass by the operator's clock.
-async fn challenged_market() -> (Market, Operator) {
-    let devnet = Devnet::start().await.unwrap();
-    let operator = Operator::register(&devnet).await;
+async fn challenged_market(devnet: Devnet, rpc: Option<String>, operator: &Operator) -> Market {
     let capacity = Resources { cpu: 500, memory: 256, storage: 64, ..Resources::default() };
-    let mut market = Market::with_capacity(devnet, None, Some(capacity)).await;
+    let mut market = Market::with_capacity(devnet, rpc, Some(capacity)).await;
     market.devnet.start_mining().await.unwrap();
     market.wrapper =
         Some(format!("{}='{}' exec \"$@\"", SlotClock::VARIABLE, operator.clock.file().display()));
     market.set.push("bidding.max_clock_skew=7d".to_owned());
-    (market, operator)
+    market
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_provider_on_an_old_chain_answers_without_reading_all_of_it() {
+    const BLOCKS: u64 = 1_500;
+    let devnet = Devnet::start().await.unwrap();
+    let operator = Operator::register(&devnet).await;
+    devnet.anvil.mine(BLOCKS).await.unwrap();
+    let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+    endpoint.misbehave(&[Fault::ShortRanges(10)]);
+    let market = challenged_market(devnet, Some(endpoint.url()), &operator).await;
+    let mut daemon = market.start().await;
+    let client = Client::new(&market.endpoint, market.pins_of(market.me).await, None).unwrap().once();
+    operator.clock.next_era(&market.devnet.anvil).await.unwrap();
+    let (slot, status) = operator.until_solved(&client).await;
+    operator.question(&market, &client, slot, status).await;
+    let logged = endpoint.first_blocks_of_logs();
+    assert!(logged.iter().any(|block| *block < 100), "the operator's blocks are read");
+    assert_eq!(logged.iter().find(|block| (200..BLOCKS - 200).contains(block)), None);
+    operator.end_questions();
+    eventually("no container", TEST_TIMEOUT, || async { containers(&market).await.is_empty().then_some(()) })
+        .await
+        .unwrap();
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_provider_continues_with_its_challenge() {
-    let (market, operator) = challenged_market().await;
+    let devnet = Devnet::start().await.unwrap();
+    let operator = Operator::register(&devnet).await;
+    let market = challenged_market(devnet, None, &operator).await;
     // Registers its key.
     let mut daemon = market.start().await;
     let client = Client::new(&market.endpoint, market.pins_of(market.me).await, None).unwrap().once();

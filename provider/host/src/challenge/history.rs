@@ -1,0 +1,40 @@
+//! Which old blocks a provider needs for its challenges. Before its own proposal these are only those about operators
+//! and rules, and the latest reports, after which a late one changes nothing.
+
+use alloy::eips::BlockId;
+use alloy::primitives::U256;
+use alloy::providers::DynProvider;
+use anyhow::Result;
+use iono_bindings::IProviderRegistry::firstBlockOfCall;
+use iono_bindings::{ISlarkRegistry, event_blocks, view_many};
+use iono_chain::ListedBlocks;
+use iono_primitives::ProviderId;
+use iono_slots::Deployment;
+
+/// `None` on markets of earlier releases, whose blocks are all needed.
+pub(super) async fn needed_blocks(
+    chain: &DynProvider,
+    deployment: &Deployment,
+    provider: ProviderId,
+    finality_depth: u64,
+) -> Result<Option<ListedBlocks>> {
+    let Deployment { book, registry, domain, .. } = deployment;
+    let call = [firstBlockOfCall { provider: provider.into() }];
+    let proposed = view_many(chain, book.provider_registry, &call, BlockId::latest()).await?.pop().flatten();
+    let Some(proposed) = proposed.as_ref().map(U256::saturating_to::<u64>) else { return Ok(None) };
+    // A re-org can move the proposal.
+    let until = proposed.saturating_sub(finality_depth);
+    let era = ISlarkRegistry::new(*registry, chain).currentEra().call().await?.saturating_to::<u16>();
+    let Some(mut reports) = event_blocks(chain, domain.manager, (0..=era.into()).collect()).await? else {
+        return Ok(None);
+    };
+    let mut blocks = reports.remove(0);
+    blocks.extend(
+        reports.into_iter().rfind(|era| era.first().is_some_and(|first| *first < until)).unwrap_or_default(),
+    );
+    for contract in book.challenge_rules.into_iter().chain([*registry]) {
+        let Some(lists) = event_blocks(chain, contract, vec![0]).await? else { return Ok(None) };
+        blocks.extend(lists.into_iter().flatten());
+    }
+    Ok(Some(ListedBlocks::new(until, blocks)))
+}
