@@ -101,15 +101,19 @@ impl Context {
         let connect = || async {
             let (builder, output) = (self.builder()?.account_source(self.key.clone()), self.output.clone());
             let client = builder.on_event(move |event| output.event(&event)).connect().await?;
-            self.keep_start_block(client.chain().book.start_block);
+            if let Some(path) = self.address_book() {
+                self.keep_start_block(path, client.chain().book.start_block);
+            }
             Ok(client)
         };
         self.client.get_or_try_init(connect).await
     }
 
     /// Writes a start block that the client has looked up into the address book, with all else that this has.
-    fn keep_start_block(&self, block: u64) {
-        let Some(path) = self.address_book().filter(|_| block != 0 && !self.global.dry_run) else { return };
+    pub(crate) fn keep_start_block(&self, path: &Path, block: u64) {
+        if block == 0 || self.global.dry_run {
+            return;
+        }
         match iono_launch::set_start_block(path, block) {
             Ok(true) => {
                 self.output.note(&format!("corrected the start block in {} to {block}", path.display()))

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
-
 import {ISlarkLicense} from "../src/interfaces/ISlarkLicense.sol";
 import {PaymentTokens} from "../src/payment/PaymentTokens.sol";
 import {Faucet} from "../src/token/Faucet.sol";
@@ -30,9 +28,18 @@ abstract contract DeployLaunch is DeployRoles {
 
     /// @dev Before the last contract of a new market, so that a later run undoes nothing that governance has decided.
     function _launch() internal {
+        if (_addr("Guardian").code.length != 0) return;
         bytes memory encoded = vm.envOr("LAUNCH", bytes(""));
-        if (encoded.length == 0 || _addr("Guardian").code.length != 0) return;
-        Launch memory launch = abi.decode(encoded, (Launch));
+        if (encoded.length != 0) _follow(abi.decode(encoded, (Launch)));
+        // An interrupted launch may have had another plan. The deployer's key can put any code at these addresses.
+        if (_has(MINTER, _addr("FirstBalances"))) _manager().revokeRole(MINTER, _addr("FirstBalances"));
+        require(
+            _addr("Faucet").code.length != 0 || SPON(_addr("Spon")).balanceOf(_addr("Faucet")) == 0,
+            "the first balances have filled a faucet, so the plan needs its [faucet]"
+        );
+    }
+
+    function _follow(Launch memory launch) private {
         _mintFirstBalances(launch);
         _deployFaucet(launch);
         for (uint256 i; i < launch.tokens.length; ++i) {
@@ -49,7 +56,7 @@ abstract contract DeployLaunch is DeployRoles {
         address minter = _addr("FirstBalances");
         if (launch.accounts.length == 0 || minter.code.length != 0) return;
         _allow(MINTER, "Spon", SPON.mint.selector);
-        IAccessManager(_addr("AccessManager")).grantRole(MINTER, minter, 0);
+        _manager().grantRole(MINTER, minter, 0);
         bytes memory args = abi.encode(_addr("Spon"), MINTER, launch.accounts, launch.balances);
         _deployOnce("FirstBalances", type(FirstBalances).name, args);
     }

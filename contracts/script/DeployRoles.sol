@@ -18,12 +18,12 @@ abstract contract DeployRoles is Deployer, Parameters {
     uint64 internal constant TIER_SETTER = 3;
     uint64 internal constant PAUSER = 4;
 
-    /// @dev Governance keeps the same rights.
+    /// @dev Governance keeps the same rights. They go to ADMIN last, since it may change while a launch is interrupted.
     function _createRole(uint64 role, address holder) internal {
         AccessManager manager = _manager();
         manager.labelRole(role, _nameOf(role));
         manager.grantRole(role, holder, 0);
-        manager.grantRole(role, admin(_deployer), 0);
+        manager.grantRole(role, _deployer, 0);
     }
 
     function _allow(uint64 role, string memory target, bytes4 selector) internal {
@@ -32,15 +32,15 @@ abstract contract DeployRoles is Deployer, Parameters {
         _manager().setTargetFunctionRole(_addr(target), selectors, role);
     }
 
-    /// @dev Does nothing unless ADMIN is another account. The administrator's role moves last, so that an interrupted
+    /// @dev Does nothing unless ADMIN or GUARDIAN is another account. The administrator's role moves last, so that an interrupted
     ///      deployment can be repeated. A deployer that gave up only that role earlier gives up the others now.
     function _transferRoles() internal {
         address successor = admin(_deployer);
-        if (successor == _deployer) return;
         bool governs = _has(ADMINISTRATOR, _deployer);
         if (governs && _guardian() == _deployer && guardian(_deployer) != _deployer) {
             IGuardian(_addr("Guardian")).setGuardian(guardian(_deployer));
         }
+        if (successor == _deployer) return;
         AccessManager manager = _manager();
         for (uint64 i; i <= PAUSER; ++i) {
             uint64 role = PAUSER - i;
@@ -77,11 +77,11 @@ abstract contract DeployRoles is Deployer, Parameters {
         return deployed.code.length == 0 ? address(0) : IGuardian(deployed).guardian();
     }
 
-    function _has(uint64 role, address account) private view returns (bool held) {
+    function _has(uint64 role, address account) internal view returns (bool held) {
         (held,) = _manager().hasRole(role, account);
     }
 
-    function _manager() private view returns (AccessManager) {
+    function _manager() internal view returns (AccessManager) {
         return AccessManager(_addr("AccessManager"));
     }
 

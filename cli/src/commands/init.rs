@@ -36,10 +36,12 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     contracts_exist(&chain).await?;
     let book = std::path::absolute(file.as_deref().unwrap_or(book));
     let book = book.or_fail(ErrorKind::Setup, "cannot find the address book")?;
+    let is_corrected = iono_slots::verify_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
     if file.is_some() {
-        iono_slots::correct_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
         iono_launch::write_book(&book, &chain.book)?;
         context.output.note(&format!("wrote {}", book.display()));
+    } else if is_corrected {
+        context.keep_start_block(&book, chain.book.start_block);
     }
     let tokens = Tokens::load(&chain).await?;
     if let Some(token) = &args.token {

@@ -6,8 +6,9 @@ use std::process::{Command, Stdio};
 use alloy::primitives::{Address, U256, address};
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
-use iono_bindings::{AddressBook, IERC20};
-use iono_testkit::{Anvil, Devnet, forge_environment};
+use alloy::sol_types::SolCall as _;
+use iono_bindings::{AddressBook, IAccessManager, IERC20};
+use iono_testkit::{Anvil, Devnet, events, forge_environment};
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
@@ -125,6 +126,35 @@ async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
     assert_verifiable(&anvil, &deployer).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_that_changes_during_the_launch_leaves_no_rights_behind() {
+    let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
+    let [first, replaced, admin, guardian] = [0, 1, 2, 3].map(|index| anvil.key(index).address());
+    let with_plan = async |text: String| {
+        deploy(&anvil, &deployer, &["--plan", deployer.write("plan.toml", &text).to_str().unwrap()]).await
+    };
+    succeeds(with_plan(format!("roles.admin = '{replaced}'\nbalances.deployer = 5")).await);
+    let (book, chain) = (AddressBook::load(deployer.path("book.json")).unwrap(), anvil.provider());
+    // The launch is taken back to the last block before the first balances: their contract has its role by then.
+    let minted = events::last::<IERC20::Transfer>(chain, book.spon, |_| true).await.unwrap().block;
+    anvil.reorg(chain.get_block_number().await.unwrap() + 1 - minted).await.unwrap();
+    succeeds(with_plan("roles.admin = 'deployer'".to_owned()).await);
+    succeeds(with_plan(format!("roles.guardian = '{guardian}'")).await);
+    let book = deployer.path("book.json").display().to_string();
+    let checked = || {
+        let run = deployer.run(&["admin", "check", "--json", "--rpc", &anvil.url(), "--address-book", &book]);
+        serde_json::from_str::<Value>(&run.stdout).unwrap()
+    };
+    let (roles, rights) = (checked()["roles"].take(), || checked()["findings"][5].take());
+    assert_eq!(roles[5]["holders"][0]["address"], json!(guardian));
+    assert_eq!((&rights()["name"], &rights()["state"]), (&json!("rights"), &json!("ok")), "{roles}");
+
+    let manager = AddressBook::load(&book).unwrap().access_manager;
+    let grant = IAccessManager::grantRoleCall { role: 2, account: admin, delay: 0 };
+    anvil.send_unsigned(first, manager, grant.abi_encode()).await.unwrap();
+    assert!(rights()["detail"].as_str().unwrap().contains(&format!("{admin} is a minter")));
+}
+
 /// The compiler makes the deployed code from the standard JSON.
 async fn assert_verifiable(anvil: &Anvil, deployer: &Person) {
     let mut verify = deployer.command(&["admin", "verify", "faucet", "--json", "--rpc", &anvil.url()]);
@@ -182,7 +212,7 @@ async fn the_check_names_what_a_market_lacks_and_a_minter_mints() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_book_comes_from_a_url_and_its_start_block_0_is_corrected() {
+async fn a_book_comes_from_a_url_and_a_wrong_start_block_is_corrected() {
     let devnet: Devnet = market().await;
     let mut book = json!(AddressBook { start_block: 0, ..devnet.book.clone() });
     book["laterKey"] = json!(1);
@@ -204,5 +234,17 @@ async fn a_book_comes_from_a_url_and_its_start_block_0_is_corrected() {
 
     user.json(&["admin", "token", "list", "--address-book", &file]);
     book["startBlock"] = json!(2);
-    assert_eq!(serde_json::from_slice::<Value>(&std::fs::read(file).unwrap()).unwrap(), book);
+    let written = || serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap();
+    assert_eq!(written(), book);
+
+    for too_high in [40, 1_000_000] {
+        user.write(
+            "old.json",
+            &book.to_string().replace("\"startBlock\":2", &format!("\"startBlock\":{too_high}")),
+        );
+        let run = user.run(&["admin", "check", "--address-book", &file]);
+        assert!(run.code == 3 && run.stdout.contains("the market began in block 2"), "{}", run.stdout);
+        user.json(&["init", "--address-book", &file]);
+        assert_eq!(written(), book);
+    }
 }

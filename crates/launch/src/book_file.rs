@@ -14,12 +14,12 @@ pub fn write_book(path: &Path, book: &AddressBook) -> Result<()> {
     write_json(path, book)
 }
 
-/// Replaces a start block of 0, and keeps keys of later releases. Returns whether the file had 0.
+/// Replaces a start block of 0 or a higher one, and keeps keys of later releases. Returns whether it did.
 pub fn set_start_block(path: &Path, block: u64) -> Result<bool> {
     let doing = format!("cannot read {}", path.display());
     let text = files::read_bytes(path, ErrorKind::Setup)?;
     let mut book: Value = serde_json::from_slice(&text).or_fail(ErrorKind::Setup, &doing)?;
-    if book["startBlock"] != 0 {
+    if book["startBlock"].as_u64().is_none_or(|written| (1..=block).contains(&written)) {
         return Ok(false);
     }
     book["startBlock"] = block.into();

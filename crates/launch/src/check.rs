@@ -1,20 +1,20 @@
 //! What a market lacks before people can use it, and what its administrator has still to decide.
 
-use alloy::primitives::U256;
-use iono_bindings::{IChallengeRules, IERC20, IGuardian, IMintLimit, TermsWord};
+mod challenges;
+
+use iono_bindings::{IERC20, IGuardian, IMintLimit, TermsWord};
+use iono_client::Result;
 use iono_client::chain::{CallContext as _, Chain};
+use iono_client::governance::ROLES;
 use iono_client::spon::Spon;
-use iono_client::time::format_span;
 use iono_client::token::Tokens;
-use iono_client::{Result, slark};
 use serde::Serialize;
 
+use self::challenges::{judges, licenses, speeds};
 use crate::addresses::{address_of, deployed, key_of, names_in_book};
 use crate::preflight;
-use crate::roles::{self, Role};
+use crate::roles::{self, Holder, Role};
 
-/// Of a license of the highest tier.
-const MAX_LICENSE_WEIGHT: u64 = 20;
 const UNREAD: &str = "cannot check the market";
 
 /// How things are with one subject.
@@ -99,6 +99,12 @@ async fn contracts(chain: &Chain) -> Result<Finding> {
             State::Lacks,
             format!("the address book lacks {unlisted}: `iono init --address-book {deployer}` has all"),
         )
+    } else if let Some(first) = iono_slots::earlier_start_block(&chain.rpc, &chain.logs, &chain.book).await {
+        let advice = format!("`iono init --address-book {deployer}` has the right one");
+        found(
+            State::Lacks,
+            format!("the market began in block {first}, before the address book's start block: {advice}"),
+        )
     } else if !missing.is_empty() {
         found(
             State::Later,
@@ -163,7 +169,7 @@ async fn entry(chain: &Chain) -> Result<Finding> {
     })
 }
 
-/// Contracts that act by a role.
+/// Contracts that act by a role, and accounts that have one without being an administrator.
 fn rights(chain: &Chain, roles: &[Role]) -> Finding {
     let book = &chain.book;
     let needed = [(1, book.arbiter), (2, book.era_manager), (3, book.era_manager), (4, book.guardian)];
@@ -173,10 +179,21 @@ fn rights(chain: &Chain, roles: &[Role]) -> Finding {
     };
     let mut lacks: Vec<String> = lacking.filter_map(describe).collect();
     lacks.extend(roles[0].holders.is_empty().then(|| "nobody is the administrator".to_owned()));
-    if lacks.is_empty() {
-        finding("rights", State::Ok, "all contracts have their roles")
-    } else {
+    let others = roles[1..ROLES.len()].iter().flat_map(|role| {
+        let is_known = |holder: &&Holder| {
+            roles[0].is_held_by(Some(holder.address)) || book.name_of(holder.address).is_some()
+        };
+        let others = role.holders.iter().filter(move |holder| !is_known(holder));
+        others.map(|holder| format!("{} is a {}", holder.address, role.role))
+    });
+    let others: Vec<String> = others.collect();
+    if !lacks.is_empty() {
         finding("rights", State::Lacks, lacks.join("; "))
+    } else if !others.is_empty() {
+        let advice = "unless that is meant, call `revokeRole` of the AccessManager";
+        finding("rights", State::Later, format!("{}, but no administrator: {advice}", others.join(", ")))
+    } else {
+        finding("rights", State::Ok, "all contracts have their roles")
     }
 }
 
@@ -195,63 +212,4 @@ async fn governance(chain: &Chain, roles: &[Role]) -> Result<Finding> {
     } else {
         finding("votes", State::Ok, "they govern alone")
     })
-}
-
-async fn licenses(chain: &Chain) -> Result<Finding> {
-    let (contract, mut for_sale) = (slark::licenses(chain)?, 0_u64);
-    let issued: u64 = contract.licenseCount().call().await.or_call(UNREAD)?.saturating_to();
-    for tier in 1..=6 {
-        for_sale += u64::from(contract.saleOf(U256::from(tier)).call().await.or_call(UNREAD)?.left);
-    }
-    // Markets of `6f3f8b0` need one operator.
-    let smallest = slark::registry(chain)?.smallestSet().call().await;
-    let needed = smallest.map_or(1, |set| {
-        set.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT).max(set.size.saturating_to())
-    });
-    let present = format!("{issued} are issued and {for_sale} for sale");
-    Ok(if issued + for_sale < needed {
-        finding(
-            "licenses",
-            State::Lacks,
-            format!("{present}, but checks of providers need {needed}: `iono admin slark sale`"),
-        )
-    } else {
-        finding("licenses", State::Ok, present)
-    })
-}
-
-async fn judges(chain: &Chain) -> Result<Finding> {
-    let (arbiter, mut latest) = (chain.arbiter()?, 0);
-    for judge in [chain.book.challenge_manager, chain.book.penalties].into_iter().flatten() {
-        let from: u64 = arbiter.judgeFrom(judge).call().await.or_call(UNREAD)?.saturating_to();
-        if from == 0 {
-            let name = chain.book.name_of(judge).unwrap_or_default();
-            return Ok(finding(
-                "judges",
-                State::Lacks,
-                format!("{name} is none: appoint {judge} with `iono admin judge appoint`"),
-            ));
-        }
-        latest = latest.max(from);
-    }
-    Ok(match latest.saturating_sub(chain.head().await?.1) {
-        0 => finding("judges", State::Ok, "results of challenges count"),
-        left => {
-            finding("judges", State::Later, format!("results of challenges count in {}", format_span(left)))
-        }
-    })
-}
-
-async fn speeds(chain: &Chain) -> Result<Option<Finding>> {
-    let Some(at) = chain.book.challenge_rules else { return Ok(None) };
-    let from = IChallengeRules::new(at, &chain.rpc).speedRequiredFrom().call().await.or_call(UNREAD)?;
-    Ok(Some(if from == 0 {
-        finding(
-            "speeds",
-            State::Later,
-            "providers may keep the easier puzzles: `iono admin challenge-rules require-speed`",
-        )
-    } else {
-        finding("speeds", State::Ok, format!("providers need one from era {from} on"))
-    }))
 }

@@ -54,7 +54,7 @@ impl Daemon {
         let sender = Sender::start(&rpc, store.clone(), key, &chain.sender, &health, &shutdown).await?;
         // After the lock of the key, whose error names the other process.
         store.claim().await?;
-        iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+        iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
         Ok(Self { book, store, rpc, sender, health, follower_check, shutdown, chain })
     }
 

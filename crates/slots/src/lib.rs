@@ -14,4 +14,4 @@ pub use deployment::Deployment;
 pub use first_block::first_block_since;
 pub use seed::read_seed;
 pub use snapshots::{Derived, Snapshots};
-pub use start_block::{correct_start_block, find_start_block};
+pub use start_block::{correct_start_block, earlier_start_block, find_start_block, verify_start_block};

@@ -1,4 +1,5 @@
 //! Finds the first block of a market. An address book without it has 0, which makes every program read the whole chain.
+//! One with a later block, as from before a testnet was restarted, makes them miss logs.
 
 use alloy::primitives::B256;
 use alloy::providers::{DynProvider, Provider as _};
@@ -7,11 +8,15 @@ use alloy::sol_types::SolEvent as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, IAccessManager, IEraClock};
 use iono_chain::LogReader;
+use iono_challenge::SLOTS_PER_ERA;
 
 use crate::first_block_since;
 
 /// Blocks that are searched in each direction: at first, and at most.
 const DISTANCE: (u64, u64) = (64, 1 << 16);
+
+/// Seconds between the planning of a launch and its first transaction, at most.
+const MAX_LAUNCH_DELAY: u64 = 600;
 
 /// The block in which the market's first contract made the deployer its administrator. It is near the start of the first
 /// era, and headers and logs are enough to find it. `None` if the book names no deployer, or the RPC has no such log.
@@ -57,4 +62,41 @@ pub async fn correct_start_block(provider: &DynProvider, logs: &LogReader, book:
         }
     }
     book.start_block != 0
+}
+
+/// As [`correct_start_block`], and also replaces one that is too high. That takes some requests each time.
+pub async fn verify_start_block(provider: &DynProvider, logs: &LogReader, book: &mut AddressBook) -> bool {
+    let Some(first) = earlier_start_block(provider, logs, book).await else {
+        return correct_start_block(provider, logs, book).await;
+    };
+    tracing::warn!(first, in_book = book.start_block, "the address book's start block is too high");
+    book.start_block = first;
+    true
+}
+
+/// The true start block, if it is known to be before that of the book.
+pub async fn earlier_start_block(
+    provider: &DynProvider,
+    logs: &LogReader,
+    book: &AddressBook,
+) -> Option<u64> {
+    if book.start_block == 0 || !may_be_too_high(provider, book).await.ok()? {
+        return None;
+    }
+    find_start_block(provider, logs, book).await.ok()?.filter(|first| *first < book.start_block)
+}
+
+async fn may_be_too_high(provider: &DynProvider, book: &AddressBook) -> Result<bool> {
+    let Some(start) = provider.get_block_by_number(book.start_block.into()).await? else {
+        // Not there yet, or no longer.
+        return Ok(provider.get_block_number().await? < book.start_block);
+    };
+    if let Ok(code) = provider.get_code_at(book.access_manager).number(book.start_block - 1).await {
+        return Ok(!code.is_empty());
+    }
+    // The node keeps no old state. A launch is planned in the first slot of the first era.
+    let clock = IEraClock::new(book.era_clock, provider);
+    let [genesis, era]: [u64; 2] =
+        [clock.GENESIS().call().await?, clock.LENGTH().call().await?].map(|seconds| seconds.saturating_to());
+    Ok(start.header.timestamp.saturating_sub(genesis) > era / SLOTS_PER_ERA + MAX_LAUNCH_DELAY)
 }

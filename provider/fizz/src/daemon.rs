@@ -61,7 +61,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let store = iono_store::connect(&config.store_url(), "light node").await?;
     store.claim().await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
-    iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+    iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
     iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
     let identity = ServerIdentity::load_or_create(&key_path(&config.data_dir))?;

@@ -58,7 +58,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     store.claim().await?;
     // The key's lock comes first, so that a second daemon reports the lock and not an address in use.
     iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
-    iono_slots::correct_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+    iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
     let Some(me) = registration::find_provider(
         &store,

@@ -1,0 +1,71 @@
+//! What the checks of providers lack: licenses, judges and the rule about speeds.
+
+use alloy::primitives::U256;
+use iono_bindings::IChallengeRules;
+use iono_client::chain::{CallContext as _, Chain};
+use iono_client::time::format_span;
+use iono_client::{Result, slark};
+
+use super::{Finding, State, UNREAD, finding};
+
+/// Of a license of the highest tier.
+const MAX_LICENSE_WEIGHT: u64 = 20;
+
+pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
+    let (contract, mut for_sale) = (slark::licenses(chain)?, 0_u64);
+    let issued: u64 = contract.licenseCount().call().await.or_call(UNREAD)?.saturating_to();
+    for tier in 1..=6 {
+        for_sale += u64::from(contract.saleOf(U256::from(tier)).call().await.or_call(UNREAD)?.left);
+    }
+    // Markets of `6f3f8b0` need one operator.
+    let smallest = slark::registry(chain)?.smallestSet().call().await;
+    let needed = smallest.map_or(1, |set| {
+        set.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT).max(set.size.saturating_to())
+    });
+    let present = format!("{issued} are issued and {for_sale} for sale");
+    Ok(if issued + for_sale < needed {
+        finding(
+            "licenses",
+            State::Lacks,
+            format!("{present}, but checks of providers need {needed}: `iono admin slark sale`"),
+        )
+    } else {
+        finding("licenses", State::Ok, present)
+    })
+}
+
+pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
+    let (arbiter, mut latest) = (chain.arbiter()?, 0);
+    for judge in [chain.book.challenge_manager, chain.book.penalties].into_iter().flatten() {
+        let from: u64 = arbiter.judgeFrom(judge).call().await.or_call(UNREAD)?.saturating_to();
+        if from == 0 {
+            let name = chain.book.name_of(judge).unwrap_or_default();
+            return Ok(finding(
+                "judges",
+                State::Lacks,
+                format!("{name} is none: appoint {judge} with `iono admin judge appoint`"),
+            ));
+        }
+        latest = latest.max(from);
+    }
+    Ok(match latest.saturating_sub(chain.head().await?.1) {
+        0 => finding("judges", State::Ok, "results of challenges count"),
+        left => {
+            finding("judges", State::Later, format!("results of challenges count in {}", format_span(left)))
+        }
+    })
+}
+
+pub(super) async fn speeds(chain: &Chain) -> Result<Option<Finding>> {
+    let Some(at) = chain.book.challenge_rules else { return Ok(None) };
+    let from = IChallengeRules::new(at, &chain.rpc).speedRequiredFrom().call().await.or_call(UNREAD)?;
+    Ok(Some(if from == 0 {
+        finding(
+            "speeds",
+            State::Later,
+            "providers may keep the easier puzzles: `iono admin challenge-rules require-speed`",
+        )
+    } else {
+        finding("speeds", State::Ok, format!("providers need one from era {from} on"))
+    }))
+}
