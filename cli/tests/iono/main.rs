@@ -5,6 +5,7 @@
 mod admin_deploy;
 mod bills;
 mod chain;
+mod copied_orders;
 mod docs;
 mod eras;
 mod errors;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use alloy::primitives::Address;
 use anyhow::{Context as _, Result};
 use axum::Router;
 use axum::extract::State;
@@ -29,6 +30,8 @@ pub enum Fault {
     LateLogs,
     /// `eth_getLogs` never returns logs.
     NoLogs,
+    /// The same for the logs of one contract.
+    NoLogsOf(Address),
     /// `eth_call` and `eth_getBlockByNumber` get an internal error.
     FailingReads,
     /// `eth_getLogs` accepts at most this number of blocks.
@@ -234,6 +237,9 @@ impl Endpoint {
                 late.then(|| Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": [] })))
             }
             Fault::NoLogs if method == "eth_getLogs" => {
+                Some(Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": [] })))
+            }
+            Fault::NoLogsOf(contract) if request["params"][0]["address"] == json!(contract) => {
                 Some(Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": [] })))
             }
             Fault::FailingReads if matches!(method, "eth_call" | "eth_getBlockByNumber") => {

@@ -21,8 +21,8 @@ pub(crate) struct LeaseTerms {
     pub(crate) manifest_hash: B256,
     /// The escrow wallet that pays.
     pub(crate) wallet: u64,
-    /// Block of the order, and the index of its log there.
-    pub(crate) ordered_at: (u64, u64),
+    /// The log of the order's creation.
+    pub(crate) order_log: Log,
 }
 
 /// Reads an order's spec and applies all later changes of its lease.
@@ -33,9 +33,9 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
         manifest_hash: created.spec.manifestHash,
         wallet: created.wallet.saturating_to(),
         spec: created.spec,
-        ordered_at: log_position(&log),
+        order_log: log,
     };
-    let mut newest = terms.ordered_at;
+    let mut newest = log_position(&terms.order_log);
     for (update, log) in updates {
         terms.spec = update.spec;
         if log_position(&log) > newest {

@@ -9,7 +9,7 @@ use alloy::primitives::B256;
 use alloy::providers::Provider as _;
 use iono_bindings::IOrderBook::OrderCreated;
 
-use super::find::owner_at;
+use super::find::is_placed_by;
 use crate::chain::Chain;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::lease::terms::log_position;
@@ -52,11 +52,10 @@ impl Checkpoint {
             let next_nonce = next_nonce.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?;
             let orders = chain.events::<OrderCreated>(chain.book.order_book, [None; 3], self.block).await?;
             for (event, log) in &orders {
-                let at = log_position(log);
                 if event.spec.manifestHash == record.hash
-                    && owner_at(chain, event.wallet.saturating_to(), at).await? == record.account
+                    && is_placed_by(chain, record.account, event.wallet, log).await?
                 {
-                    return Ok(Some((event.order.saturating_to(), at.0)));
+                    return Ok(Some((event.order.saturating_to(), log_position(log).0)));
                 }
             }
             let logged: HashSet<u64> = orders.iter().map(|(event, _)| event.order.saturating_to()).collect();

@@ -1,21 +1,28 @@
 //! Finds the order of a stored deployment. Its number can change in a re-org, and is unknown after a crash before the
 //! receipt. Anyone can copy its manifest hash into an order for another provider, who would then get the secrets. So an
-//! order counts only if the account owned the paying wallet when it was placed.
+//! order counts only if the account placed it.
 
 use std::collections::HashSet;
 
 use alloy::primitives::{Address, B256, U256};
-use iono_bindings::IEscrow;
+use alloy::providers::Provider as _;
+use alloy::rpc::types::Log;
+use alloy::sol_types::SolEvent as _;
+use iono_bindings::IEscrow::WalletCreated;
 use iono_bindings::IOrderBook::OrderCreated;
 use iono_primitives::OrderState;
+use serde::Deserialize;
 
 use crate::chain::{BlockRanges, CallContext as _, Chain, LogQuery, creation_blocks, filter, topic};
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::funds::holdings::orders_of;
 use crate::funds::wallets_of;
-use crate::lease::terms::{self, log_position};
+use crate::lease::terms;
 use crate::leases::order_words;
 use crate::store::DeploymentRecord;
+
+/// Endpoints limit the values of a topic.
+const ORDERS_IN_FILTER: usize = 100;
 
 /// The number of a record's order; `None` if it is in no block. The stored number is checked against the chain,
 /// because a re-org may have changed it, and an update may never have been mined.
@@ -24,7 +31,7 @@ pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
         match terms::load(chain, order).await {
             Ok(terms) => {
                 if terms.manifest_hash == record.hash
-                    && owner_at(chain, terms.wallet, terms.ordered_at).await? == record.account
+                    && is_placed_by(chain, record.account, U256::from(terms.wallet), &terms.order_log).await?
                 {
                     return Ok(Some(order));
                 }
@@ -36,42 +43,61 @@ pub(super) async fn order_of(chain: &Chain, record: &DeploymentRecord) -> Result
             Err(_) => {}
         }
     }
-    let wallets = wallets_of(chain, record.account).await?;
-    let orders = orders_of(chain, &wallets).await?;
-    let blocks: BlockRanges = orders.iter().map(|(_, words)| creation_blocks(words)).collect();
-    let blocks = blocks.within(&(0..=chain.block_number().await?));
-    let wallets: Vec<B256> = wallets.into_iter().filter_map(topic).collect();
-    let query =
-        LogQuery::new(filter::<OrderCreated>(chain.book.order_book, [None; 3]).topic2(wallets), blocks);
-    let logged = chain.history(&query).await?.events::<OrderCreated>()?;
-    for (event, log) in &logged {
-        if event.spec.manifestHash == record.hash
-            && owner_at(chain, event.wallet.saturating_to(), log_position(log)).await? == record.account
-        {
-            return Ok(Some(event.order.saturating_to()));
+    let orders = orders_of(chain, &wallets_of(chain, record.account).await?).await?;
+    let head = chain.block_number().await?;
+    for some in orders.rchunks(ORDERS_IN_FILTER) {
+        let blocks: BlockRanges = some.iter().map(|(_, words)| creation_blocks(words)).collect();
+        let topics: Vec<B256> = some.iter().filter_map(|(order, _)| topic(*order)).collect();
+        let of_orders = filter::<OrderCreated>(chain.book.order_book, [None; 3]).topic1(topics);
+        let query = LogQuery::new(of_orders, blocks.within(&(0..=head)));
+        let logged = chain.history(&query).await?.events::<OrderCreated>()?;
+        for (event, log) in &logged {
+            if event.spec.manifestHash == record.hash
+                && is_placed_by(chain, record.account, event.wallet, log).await?
+            {
+                return Ok(Some(event.order.saturating_to()));
+            }
         }
-    }
-    // Otherwise a missing log would prove nothing.
-    let logged: HashSet<u64> = logged.iter().map(|(event, _)| event.order.saturating_to()).collect();
-    if let Some((order, _)) = orders.iter().find(|(order, _)| !logged.contains(order)) {
-        chain.forget_history(&query.filter);
-        return Err(behind(format!("order {order} exists, but the RPC gives no logs of it")));
+        // Otherwise a missing log would prove nothing.
+        let logged: HashSet<u64> = logged.iter().map(|(event, _)| event.order.saturating_to()).collect();
+        if let Some((order, _)) = some.iter().find(|(order, _)| !logged.contains(order)) {
+            chain.forget_history(&query.filter);
+            return Err(behind(format!("order {order} exists, but the RPC gives no logs of it")));
+        }
     }
     Ok(None)
 }
 
-/// Who owned a wallet at the position of a log.
-pub(super) async fn owner_at(chain: &Chain, wallet: u64, at: (u64, u64)) -> Result<Address> {
-    // Read first, so that a transfer between both reads is among the logs.
-    let present = chain.escrow().ownerOf(U256::from(wallet)).call().await;
-    let present = present.or_call("cannot read the wallet's owner")?;
-    if present.is_zero() {
-        return Err(behind(format!("wallet {wallet} has an order, but the RPC does not know the wallet")));
+/// The fields that the receipts of all chains have.
+#[derive(Debug, Deserialize)]
+struct Receipt {
+    from: Address,
+    to: Option<Address>,
+    logs: Vec<Log>,
+}
+
+/// Whether the account placed the order of this log. The answer rests on what the RPC has, never on what it lacks: a
+/// stranger can give his wallet to the account afterwards, and the log of that may be late.
+pub(super) async fn is_placed_by(chain: &Chain, account: Address, wallet: U256, order: &Log) -> Result<bool> {
+    let (unread, hash) = ("cannot read who placed the order", order.transaction_hash.unwrap_or_default());
+    let receipt =
+        chain.rpc.raw_request::<_, Option<Receipt>>("eth_getTransactionReceipt".into(), [hash]).await;
+    let receipt = receipt.or_fail(ErrorKind::Rpc, unread)?;
+    let receipt = receipt.ok_or_else(|| behind(format!("{unread}: the RPC lacks transaction {hash}")))?;
+    if receipt.from == account && receipt.to == Some(chain.book.order_book) {
+        return Ok(true);
     }
-    let topics = [topic(wallet), None, None];
-    let transfers = chain.events::<IEscrow::WalletTransferred>(chain.book.escrow, topics, at.0).await?;
-    let next = transfers.iter().find(|(_, log)| log_position(log) > at);
-    Ok(next.map_or(present, |(transfer, _)| transfer.from))
+    // Only a contract account orders in the transaction of another. It had the wallet before, or got it new there.
+    if chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, unread)?.is_empty() {
+        return Ok(false);
+    }
+    let of_escrow = receipt.logs.iter().filter(|log| log.address() == chain.book.escrow);
+    let mut created = of_escrow.filter_map(|log| WalletCreated::decode_log(&log.inner).ok());
+    if let Some(created) = created.find(|created| created.wallet == wallet) {
+        return Ok(created.owner == account);
+    }
+    let before = order.block_number.unwrap_or_default().saturating_sub(1);
+    Ok(chain.escrow().ownerOf(wallet).block(before.into()).call().await.or_call(unread)? == account)
 }
 
 /// The error of an RPC whose state and logs disagree.

@@ -153,7 +153,7 @@ impl PendingOrder {
         let words = self.wait_for_lease().await?;
         let order = self.id;
         let (lease_block, confirm_block) = terms::lease_blocks(self.client.chain(), order).await?;
-        let (order_block, _) = terms::load(self.client.chain(), order).await?.ordered_at;
+        let (order_block, _) = terms::log_position(&terms::load(self.client.chain(), order).await?.order_log);
         let remote = self.client.lease(order).connect(Permission::Write).await?;
         let endpoints = self.start(&remote, &self.record.salted()?).await?;
         self.record.done = true;
