@@ -10,7 +10,7 @@ use crate::error::{FetchError, FollowError};
 use crate::fetch::Fetcher;
 use crate::heads::Heads;
 
-/// Depth at which logs are first read again: small, so that a lease can still be confirmed.
+/// Depth at which logs are first read again.
 pub(crate) const FIRST_RECHECK_DEPTH: u64 = 4;
 /// On a chain with regular blocks, a request covers more blocks than this.
 const MIN_REGULAR_BATCH: u64 = 8;

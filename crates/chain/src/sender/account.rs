@@ -10,10 +10,12 @@ use alloy::primitives::{Address, B256, Bytes, TxKind, U256};
 use alloy::providers::{DynProvider, Provider};
 use alloy::rpc::types::{TransactionReceipt, TransactionRequest};
 use alloy::signers::local::PrivateKeySigner;
+use alloy::sol_types::SolError as _;
 use alloy::transports::{RpcError, TransportError};
 use iono_bindings::{DecodedRevert, revert_from_rpc};
 
 use super::fees::Fees;
+use super::gas::Guarded_TooLittleGas;
 use super::job::{Attempt, Job};
 use super::nonce::transaction_with_nonce;
 use super::now;
@@ -92,6 +94,15 @@ impl Account {
             what: format!("transaction {} reverted in block {block}", receipt.transaction_hash),
             hint: "something changed between its simulation and its block".to_owned(),
         })
+    }
+
+    /// Whether it reverted because a guarded call failed that had not in the estimate.
+    pub(super) async fn lacked_guarded_gas(&self, job: &Job, receipt: &TransactionReceipt) -> bool {
+        let Some(attempt) = job.attempts.last() else { return false };
+        let call = self.provider.call(self.request(job).with_gas_limit(attempt.gas));
+        let failure = call.block(BlockId::number(receipt.block_number.unwrap_or_default())).await.err();
+        let data = failure.and_then(|failure| failure.as_error_resp()?.as_revert_data());
+        data.is_some_and(|data| data.starts_with(&Guarded_TooLittleGas::SELECTOR))
     }
 
     fn request(&self, job: &Job) -> TransactionRequest {

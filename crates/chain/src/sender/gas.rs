@@ -3,6 +3,14 @@
 /// The most that a transaction may have on chains with EIP-7825.
 const GAS_CAP: u64 = 1 << 24;
 
+/// What a transaction must have left when a guarded call of the contracts fails (docs/contracts.md).
+pub(super) const GUARDED_GAS: u64 = 2_900_000;
+
+alloy::sol! {
+    /// The revert when it has less.
+    error Guarded_TooLittleGas(uint256 needed);
+}
+
 /// An estimate with a margin, which alone never takes it over the cap. A chain that estimates more has no cap.
 #[must_use]
 pub fn gas_limit(estimate: u64, margin: u64) -> u64 {

@@ -87,6 +87,32 @@ async fn a_key_is_sent_once() {
 }
 
 #[tokio::test]
+async fn a_guarded_call_that_fails_after_the_estimate_gets_its_gas() {
+    // if (sload(0) && gas() < 2,000,000) revert Guarded_TooLittleGas(0)
+    let code = alloy::primitives::bytes!("5f54621e84805a1016600d57005b635077250460e01b5f5260245ffd");
+    let rig = Rig::new(Anvil::start().await.unwrap()).await;
+    let chain = rig.anvil.provider();
+    chain.anvil_set_code(rig.echo, code).await.unwrap();
+    chain.anvil_set_auto_mine(false).await.unwrap();
+    let sender = rig.sender().await;
+    let task = submit(&rig, &sender, "guarded");
+    let is_pending = || async {
+        let pool: serde_json::Value = chain.raw_request("txpool_status".into(), ()).await.ok()?;
+        (pool["pending"] == "0x1").then_some(())
+    };
+    eventually("a transaction", TIMEOUT, is_pending).await.unwrap();
+    chain
+        .anvil_set_storage_at(rig.echo, Default::default(), alloy::primitives::B256::with_last_byte(1))
+        .await
+        .unwrap();
+    rig.anvil.mine_every(1).await.unwrap();
+    let mined =
+        chain.get_transaction_by_hash(task.await.unwrap().unwrap().transaction).await.unwrap().unwrap();
+    let gas = alloy::consensus::Transaction::gas_limit(&mined);
+    assert!(gas > 2_000_000 + 2_900_000, "{gas}");
+}
+
+#[tokio::test]
 async fn many_intents_share_the_nonces() {
     let rig = Rig::new(Anvil::with_block_time(Duration::from_millis(500)).await.unwrap()).await;
     let sender = rig.sender().await;

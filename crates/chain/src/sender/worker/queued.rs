@@ -14,7 +14,7 @@ use iono_telemetry::fail_point;
 use super::{TickError, Worker};
 use crate::sender::account::{Broadcast, Nonces};
 use crate::sender::fees::Fees;
-use crate::sender::gas::gas_limit;
+use crate::sender::gas::{GUARDED_GAS, gas_limit};
 use crate::sender::job::Job;
 use crate::sender::now;
 use crate::sender::refusal::{INSUFFICIENT_FUNDS, message_contains};
@@ -116,7 +116,9 @@ impl Worker {
         fees: &Eip1559Estimation,
         nonces: &Nonces,
     ) -> Result<Signed<'a>, TickError> {
-        let gas = gas_limit(estimate, estimate.saturating_mul(self.config.gas_margin_percent) / 100);
+        let margin = estimate.saturating_mul(self.config.gas_margin_percent) / 100;
+        // Somebody may make a guarded call succeed in each estimate, and fail in the block.
+        let gas = gas_limit(estimate, margin + if job.ran_out_of_gas { GUARDED_GAS } else { 0 });
         let nonce = self.next_nonce(nonces);
         job.attempts.clear();
         let raw = self.account.add_attempt(&mut job, nonce, gas, Fees::first(fees, &self.config))?;

@@ -108,7 +108,9 @@ impl Worker {
         self.balance.expire();
         if !receipt.status() {
             // No margin covers every change of the state after the estimate, such as another new storage slot.
-            if !job.ran_out_of_gas && job.has_used_its_gas(receipt) {
+            if !job.ran_out_of_gas
+                && (job.has_used_its_gas(receipt) || self.account.lacked_guarded_gas(&job, receipt).await)
+            {
                 tracing::warn!(key = intent.key, gas = receipt.gas_used, "out of gas; estimating once more");
                 job.ran_out_of_gas = true;
                 return self.requeue(intent, job).await;
