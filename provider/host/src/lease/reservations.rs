@@ -14,23 +14,24 @@ use crate::reason::Reason;
 
 /// Interval of the check.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Blocks after which an order counts as overdue; keepers resolve it within a few.
-const OVERDUE_BLOCKS: u64 = 8;
 /// Limit of orders that are read in one check.
 const MAX_ORDERS_PER_CHECK: usize = 50;
 
-/// Reads overdue orders from the chain.
+/// Reads the orders that a keeper could have resolved. A lease must be confirmed within five blocks of twelve seconds,
+/// which is before its log would be read again.
 pub(super) async fn check(node: &HostNode) {
     let head = node.view().head.number;
     let overdue: Vec<OrderId> = {
         let market = node.market();
-        let overdue = market
-            .reserved(node.host_id)
-            .filter(|tracked| head > tracked.order.words.ready_block() + OVERDUE_BLOCKS);
+        let overdue =
+            market.reserved(node.host_id).filter(|tracked| head > tracked.order.words.ready_block());
         overdue.take(MAX_ORDERS_PER_CHECK).map(|tracked| tracked.order.id).collect()
     };
     for order in overdue {
+        let was_open = is_open(node, order);
         match read_outcome(node, order, head).await {
+            // Its event has come meanwhile.
+            Ok(Some(_)) if was_open && !is_open(node, order) => {}
             Ok(Some(outcome)) => {
                 tracing::info!(%order, ?outcome, "this order was decided and its event never came");
                 node.market().change_order(order, |tracked| tracked.outcome = outcome);
@@ -40,6 +41,10 @@ pub(super) async fn check(node: &HostNode) {
             Err(error) => tracing::debug!(%order, %error, "the order cannot be read; trying again"),
         }
     }
+}
+
+fn is_open(node: &HostNode, order: OrderId) -> bool {
+    node.market().orders().get(&order).is_some_and(|tracked| matches!(tracked.outcome, Outcome::Open))
 }
 
 /// The outcome of an order; `None` while it is open. Adopts a lease that this host won.
