@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 use iono_e2e::engine::Engine;
 use iono_e2e::{Network, ProviderPlan, hello};
+use tokio::signal::unix::{SignalKind, signal};
 
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -19,7 +20,11 @@ async fn main() -> Result<()> {
     let mut provider = network.running_provider(ProviderPlan::new("provider")).await?;
     let tenant = network.tenant("tenant").await?;
     network.print_usage(&tenant, std::slice::from_ref(&provider))?;
-    tokio::signal::ctrl_c().await?;
+    let mut terminated = signal(SignalKind::terminate())?;
+    tokio::select! {
+        interrupted = tokio::signal::ctrl_c() => interrupted?,
+        _ = terminated.recv() => {}
+    }
     provider.daemon()?.terminate(STOP_TIMEOUT).await?;
     matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
     Ok(())
