@@ -160,6 +160,9 @@ async fn requests_of_commands(blocks: u64, orders: u64) -> Vec<(String, [usize; 
     let (spent, exact) =
         (run(&["status", "1"])["spent"].clone(), ann.json(&["status", "1"])["spent"].clone());
     assert!(number(&spent) > 10.0 && (number(&spent) - number(&exact)).abs() < 1e-5, "{spent} {exact}");
+    let silent = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+    silent.misbehave(&[Fault::NoLogs]);
+    assert_eq!(ann.json(&["status", "1", "--rpc", &silent.url()])["spent"], spent);
     let market = run(&["market"]);
     let median = |class: &str| (market["prices"][class]["median"].as_f64().unwrap() * 100.0).round();
     assert_eq!((length(&market["providers"]), median("unit"), median("h100")), (5, 10.0, 100.0));

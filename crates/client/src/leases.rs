@@ -8,11 +8,13 @@ use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::MoneyWarning;
 use iono_primitives::{LeaseId, LeaseState};
 
-use crate::chain::{CallContext, Chain, Limit, LogQuery, filter, topic};
+use crate::chain::{CallContext, Chain, History, Limit, LogQuery, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
 
 /// Ranges of logs that the exact cost of a lease may take.
 const MAX_SETTLEMENT_RANGES: u64 = 8;
+/// Smallest units by which the payments of a lease may be below the price of its seconds.
+const MAX_ROUNDING: U256 = U256::from_limbs([100, 0, 0, 0]);
 
 /// The number of orders up to a block.
 pub(crate) async fn order_count(chain: &Chain, block: BlockId) -> Result<u64> {
@@ -108,16 +110,13 @@ pub async fn cost(
         limit: Limit::IfWithin(MAX_SETTLEMENT_RANGES),
         ..LogQuery::new(filter, order.close_block..=head)
     };
-    let settled = match chain.history(&query).await {
-        Ok(history) if history.is_complete => Some(
-            history
-                .events::<LeaseSettled>()?
-                .iter()
-                .map(|(event, _)| event.net + event.fee + event.fizz)
-                .sum(),
-        ),
-        _ => price_of_paid_seconds(chain, lease, words).await?,
-    };
+    let (history, priced) = tokio::join!(chain.history(&query), price_of_paid_seconds(chain, lease, words));
+    let (history, priced) = (history.ok().filter(|history| history.is_complete), priced?);
+    let payments = history.map(History::events::<LeaseSettled>).transpose()?;
+    let paid =
+        payments.map(|all| all.iter().map(|(event, _)| event.net + event.fee + event.fizz).sum::<U256>());
+    // A sum that is too low shows an RPC that lacks logs.
+    let settled = paid.filter(|paid| Some(paid.saturating_add(MAX_ROUNDING)) >= priced).or(priced);
     let Some(settled) = settled else { return Ok(None) };
     let until = if words.stopped_at == 0 { now } else { words.stopped_at }.min(words.end);
     let unsettled = match words.settled_to {

@@ -54,7 +54,11 @@ pub(crate) async fn load(chain: &Chain, lease: u64) -> Result<LeaseTerms> {
 
 /// Searches backwards from the end of the bidding.
 async fn creation(chain: &Chain, order: u64) -> Result<(OrderCreated, Log)> {
-    let blocks = creation_blocks(&order_words(chain, order).await?);
+    let words = order_words(chain, order).await?;
+    if words.close_block == 0 {
+        return Err(not_found("order", order));
+    }
+    let blocks = creation_blocks(&words);
     let last = chain.block_number().await?.min(*blocks.end());
     let filter = filter::<OrderCreated>(chain.book.order_book, [topic(order), None, None]);
     let mut found = None;
