@@ -7,6 +7,7 @@ pub(crate) mod endpoints;
 mod list;
 mod logs;
 pub(crate) mod manifest;
+mod partial_file;
 mod payment;
 pub(crate) mod problems;
 mod rollout;

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::io::{Read, Write};
 use std::path::{Component, Path, PathBuf};
 
+use super::partial_file;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// Writes the archive and returns the size of its files.
@@ -145,7 +146,9 @@ pub(super) fn unpack(reader: impl Read, to: &Destination) -> std::io::Result<(u6
         if kind.is_file()
             && let Some(path) = to.real_path(&place)?
         {
-            bytes += write_file(&mut entry, &path)?;
+            let (size, mode) = (entry.size(), entry.header().mode().unwrap_or(0o644));
+            partial_file::write(&mut entry, size, mode, &path)?;
+            bytes += size;
         } else if kind.is_symlink()
             && let Some(target) = entry.link_name()?
         {
@@ -165,23 +168,6 @@ pub(super) fn unpack(reader: impl Read, to: &Destination) -> std::io::Result<(u6
         }
     }
     Ok((bytes, skipped))
-}
-
-/// Writes an entry's file and returns its size. A link in its place is replaced, not followed.
-fn write_file(entry: &mut tar::Entry<'_, impl Read>, path: &Path) -> std::io::Result<u64> {
-    if path.is_symlink() {
-        std::fs::remove_file(path)?;
-    }
-    let mut file = std::fs::File::create(path)?;
-    let bytes = std::io::copy(entry, &mut file)?;
-    set_mode(&file, entry.header().mode().unwrap_or(0o644))?;
-    Ok(bytes)
-}
-
-/// Sets the permissions, without special bits such as set-user-id and without write access for others.
-fn set_mode(file: &std::fs::File, mode: u32) -> std::io::Result<()> {
-    use std::os::unix::fs::PermissionsExt;
-    file.set_permissions(std::fs::Permissions::from_mode(mode & 0o755 | 0o600))
 }
 
 #[cfg(test)]
