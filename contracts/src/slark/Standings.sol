@@ -84,6 +84,7 @@ abstract contract Standings is IChallengeManager {
 
     /// @dev Acts on checked results from a position on, until they end or the batch's gas is used.
     /// @return the position of the first result that is left, in bytes
+    // slither-disable-next-line reentrancy-no-eth
     function _apply(Batch memory batch, bytes calldata results, uint256 from) internal returns (uint256) {
         uint256 start = IArbiter(ARBITER).judgeFrom(address(this));
         if (start == 0 || block.timestamp < start) return results.length;
