@@ -7,6 +7,9 @@ services:
     args:
       - --model
       - Qwen/Qwen2.5-32B-Instruct-AWQ
+    ready:
+      path: /health
+      within: 30m # to fetch and load the weights
     secrets:
       - name: api-key
         file: ./secrets/api-key.txt
@@ -15,6 +18,7 @@ services:
       - port: 8000
         as: 80
         http_options:
+          max_body_size: 33554432 # prompts with pictures
           read_timeout: 600000 # milliseconds; long answers
         to:
           - global: true

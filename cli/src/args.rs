@@ -1,5 +1,6 @@
 //! The command line: global options and the list of commands. Each group of commands has a file of its own.
 
+pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod fizz;
 pub(crate) mod gov;
@@ -101,7 +102,7 @@ pub(crate) struct Global {
 
 /// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may
 /// end a lease, spend money or grant rights.
-const SAFE_SUGGESTIONS: [&str; 31] = [
+const SAFE_SUGGESTIONS: [&str; 34] = [
     "account",
     "admin",
     "balance",
@@ -122,6 +123,7 @@ const SAFE_SUGGESTIONS: [&str; 31] = [
     "market",
     "operator",
     "portal",
+    "port-forward",
     "provider",
     "ps",
     "quote",
@@ -129,6 +131,8 @@ const SAFE_SUGGESTIONS: [&str; 31] = [
     "shell",
     "show",
     "slark",
+    "ssh",
+    "stats",
     "status",
     "subnet",
     "wallet",
@@ -194,6 +198,9 @@ pub(crate) enum Command {
     Events(lease::Events),
     #[command(alias = "exec")]
     Shell(lease::Shell),
+    Ssh(access::Ssh),
+    PortForward(access::PortForward),
+    Stats(access::Stats),
     Cp(lease::Cp),
     Check(lease::Check),
     Restart(lease::Restart),

@@ -33,6 +33,7 @@ mod operator;
 mod operator_register;
 mod operator_seat;
 mod operator_view;
+mod port_forward;
 mod provider;
 mod provider_challenges;
 mod provider_view;
@@ -46,7 +47,9 @@ mod shell;
 mod slark;
 mod slark_licenses;
 mod slark_status;
+mod ssh;
 mod stake;
+mod stats;
 mod status;
 mod subnet;
 mod tier;
@@ -84,6 +87,9 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Logs(args) => logs::logs(context, &args).await,
         Command::Events(args) => logs::events(context, &args).await,
         Command::Shell(args) => shell::run(context, &args).await,
+        Command::Ssh(args) => ssh::run(context, &args).await,
+        Command::PortForward(args) => port_forward::run(context, &args).await,
+        Command::Stats(args) => stats::run(context, &args).await,
         Command::Cp(args) => copy::run(context, &args).await,
         Command::Check(args) => check::run(context, &args).await,
         Command::Restart(args) => lifecycle::restart(context, &args).await,

@@ -54,6 +54,14 @@ impl Home {
         Ok(Self { root: std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")? })
     }
 
+    pub(crate) fn root(&self) -> &Path {
+        &self.root
+    }
+
+    pub(crate) fn ssh(&self) -> iono_ssh::SshFolder {
+        iono_ssh::SshFolder::new(self.root.join("ssh"))
+    }
+
     pub(crate) fn config_file(&self) -> PathBuf {
         self.root.join("config.toml")
     }

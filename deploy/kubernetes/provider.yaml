@@ -43,10 +43,10 @@ rules:
 - {apiGroups: [apps], resources: [replicasets], verbs: [deletecollection]}
 - {apiGroups: [batch], resources: [jobs], verbs: [create, patch, delete, deletecollection]}
 - {apiGroups: [""], resources: [pods], verbs: [create, patch, delete, deletecollection]}
-# Readiness gates for the router, logs, and commands in pods.
+# Readiness gates for the router, logs, commands in pods, their unfinished lines and forwarded ports.
 - {apiGroups: [""], resources: [pods/status], verbs: [patch]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-- {apiGroups: [""], resources: [pods/exec], verbs: [create]}
+- {apiGroups: [""], resources: [pods/exec, pods/attach, pods/portforward], verbs: [create]}
 ---
 # Source: ionosphere-provider/templates/rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -35,7 +35,7 @@ state = "$RUN/containerd/state"
 [grpc]
   address = "$SOCKET"
 [plugins."io.containerd.grpc.v1.cri"]
-  sandbox_image = "docker.io/library/pause:testbed"
+  sandbox_image = "docker.io/library/pause:reaping"
   restrict_oom_score_adj = true
   # Data in these volumes would not count against the pod's disk limit.
   ignore_image_defined_volumes = true
@@ -82,22 +82,24 @@ allow_forwarding() {
 
 # The image of the containers that hold pods' namespaces: a sleeping busybox, built without a container engine.
 make_pause_image() {
-  ctr --address "$SOCKET" --namespace k8s.io images ls -q | grep -q '/pause:testbed$' && return
+  ctr --address "$SOCKET" --namespace k8s.io images ls -q | grep -q '/pause:reaping$' && return
   local work=$RUN/pause
   rm -rf "$work"
   mkdir -p "$work/root/bin" "$work/image/blobs/sha256"
-  cp /bin/busybox "$work/root/bin/"
+  # Like the real one, it reaps orphans and ends at SIGTERM.
+  cc -static -Os -include signal.h -include unistd.h -x c -o "$work/root/bin/pause" - \
+    <<<'int main(void) { signal(SIGCHLD, SIG_IGN); signal(SIGTERM, _exit); for (;;) pause(); }'
   tar -C "$work/root" --owner=0 --group=0 --mtime=@0 -cf "$work/layer" .
   local layer config manifest
   layer=$(blob "$work/layer")
-  printf '{"architecture":"amd64","os":"linux","config":{"Entrypoint":["/bin/busybox","sleep","2147483647"]},"rootfs":{"type":"layers","diff_ids":["%s"]}}' \
+  printf '{"architecture":"amd64","os":"linux","config":{"Entrypoint":["/bin/pause"]},"rootfs":{"type":"layers","diff_ids":["%s"]}}' \
     "$(digest_of "$layer")" >"$work/config"
   config=$(blob "$work/config")
   printf '{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json","config":{"mediaType":"application/vnd.oci.image.config.v1+json",%s},"layers":[{"mediaType":"application/vnd.oci.image.layer.v1.tar",%s}]}' \
     "$config" "$layer" >"$work/manifest"
   manifest=$(blob "$work/manifest")
   printf '{"imageLayoutVersion":"1.0.0"}' >"$work/image/oci-layout"
-  printf '{"schemaVersion":2,"manifests":[{"mediaType":"application/vnd.oci.image.manifest.v1+json",%s,"annotations":{"io.containerd.image.name":"docker.io/library/pause:testbed","org.opencontainers.image.ref.name":"testbed"}}]}' \
+  printf '{"schemaVersion":2,"manifests":[{"mediaType":"application/vnd.oci.image.manifest.v1+json",%s,"annotations":{"io.containerd.image.name":"docker.io/library/pause:reaping","org.opencontainers.image.ref.name":"reaping"}}]}' \
     "$manifest" >"$work/image/index.json"
   tar -C "$work/image" -cf "$work/pause.tar" oci-layout index.json blobs
   ctr --address "$SOCKET" --namespace k8s.io images import "$work/pause.tar" >/dev/null

@@ -23,6 +23,7 @@ pub mod slark;
 pub mod stub_image;
 pub mod timeline;
 mod usage;
+pub mod workload;
 
 pub use cli::Iono;
 pub use market::Market;

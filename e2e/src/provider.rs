@@ -65,6 +65,8 @@ pub struct TestProvider {
     pub endpoint: String,
     /// Port of its tenants' HTTP services.
     pub http_port: u16,
+    /// The same for HTTPS.
+    pub https_port: u16,
     /// URL of its health and metrics server.
     pub metrics: String,
     /// Container engine that runs its leases.
@@ -107,6 +109,7 @@ impl Network {
             owner_key,
             endpoint: format!("{}:{port}", plan.host),
             http_port,
+            https_port,
             metrics: format!("http://127.0.0.1:{metrics_port}"),
             engine: self.engine,
             label: String::new(),
@@ -115,7 +118,7 @@ impl Network {
             daemon: None,
             slot_clock: self.slot_clock.clone(),
         };
-        provider.write_config(self, https_port, &format!("{first}-{}", first + 99))?;
+        provider.write_config(self, &format!("{first}-{}", first + 99))?;
         Ok(provider)
     }
 
@@ -159,7 +162,7 @@ impl Network {
 }
 
 impl TestProvider {
-    fn write_config(&self, network: &Network, https_port: u16, ports: &str) -> Result<()> {
+    fn write_config(&self, network: &Network, ports: &str) -> Result<()> {
         let price = self.plan.price;
         let text = format!(
             r#"data_dir = "{dir}/data"
@@ -216,6 +219,7 @@ nvme = {storage_price}
             book = path(&network.book_path)?,
             endpoint = self.endpoint,
             http = self.http_port,
+            https_port = self.https_port,
             metrics = self.metrics.trim_start_matches("http://"),
             runtime = self.engine.settings()?,
             name = self.plan.name,
@@ -282,6 +286,12 @@ nvme = {storage_price}
             self.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
         self.daemon = Some(launch.start()?);
         Ok(())
+    }
+
+    /// The id of its process, if it was started.
+    #[must_use]
+    pub fn pid(&self) -> Option<u32> {
+        self.daemon.as_ref()?.pid()
     }
 
     /// The daemon's log so far.

@@ -53,3 +53,9 @@ export function scaled(value: number): string {
   const power = Math.floor(Math.log10(Math.max(value, 1)) / 3);
   return `${(value / 1_000 ** power).toFixed(1)}${["", " k", " M", " G", " T", " P", " E"][power]}`;
 }
+
+/** A size in binary units, such as `1.5 GiB`. */
+export function bytes(count: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, count)) / 10));
+  return `${(count / 1_024 ** power).toFixed(power && 1)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}

@@ -20,6 +20,8 @@ export type CrashWarning = { crashes: number, limit: number, message: string };
 
 export type Diagnostic = { line: number, column: number, severity: Severity, message: string };
 
+export type DiskStats = { path: string, used_bytes: number, free_bytes: number };
+
 export type Earned = { era: number, provider: number | null, spon: Spon };
 
 export type Eligibility = { registered: number, eligible: number, by_tier: Array<TierEligibility>, lacking: { [key in string]: number } };
@@ -44,6 +46,8 @@ export type GpuCheck = { result: "measured" | "wrong" | "unknown", age_seconds: 
 
 export type GpuSpeed = { cards: number, products_per_second: number, steps_per_second: number, products_percent: number | null, steps_percent: number | null, age_seconds: number };
 
+export type GpuStats = { busy_percent: number | null, memory_bytes: number, memory_limit_bytes: number };
+
 export type HourlyRate = string;
 
 export type Info = { chain_id: number, rpc: string, tokens: Array<string>, token: string | null, is_devnet: boolean, version: string, terminal_account: string | null, examples: Array<Example> };
@@ -54,11 +58,13 @@ export type LastExit = { code: number, reason: string, at_ms: number };
 
 export type LatestEra = { era: number, rewarded_hours: number, liveness: Spon, bonus: Spon, penalty: Spon, uptime_bp: number, completion_bp: number, response_ms: number | null };
 
-export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, provider_error: Failure | null };
+export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, limits_hit: Array<LimitHit>, volumes_kept_until: number | null, provider_error: Failure | null };
 
 export type LeaseEvent = { sequence: number, at_ms: number, service: string | null, replica: number | null, kind: string, message: string };
 
 export type LeaseSummary = { order: number, lease: number | null, wallet: number, access: Access, state: string, close_reason: string | null, provider: number | null, token: string, rate_per_hour: HourlyRate, ends_at: number | null, seconds_left: number | null, warning: MoneyWarning | null, name: string | null, ready: number | null, desired: number | null, urls: Array<string>, services: Array<ServiceSummary> | null, provider_error: string | null };
+
+export type LeaseUsage = { lease: number, replicas: Array<ReplicaUsage> };
 
 export type Level = "waiting" | "done" | "note" | "warning";
 
@@ -73,6 +79,8 @@ export type LightNode = { fizz: number, provider: number, owner: string, payout:
 export type LightNodeDelegation = { needed: Spon, held: Spon };
 
 export type LightNodeStatus = { share_bp: number, delegation: LightNodeDelegation, to_withdraw?: { [key in string]: string }, offer: AnnouncedOffer | null, fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
+
+export type LimitHit = { limit: string, message: string };
 
 export type ListPrices = { core: number, memory_gib: number, storage_gib: number | null, gpus: { [key in string]: number } };
 
@@ -98,7 +106,7 @@ export type NetworkProposal = { proposal: number, id: string, title: string, pro
 
 export type NextEra = { reward: Spon, proven_units: string, rewarded_units: string, trust_multiplier: string, attribute_multiplier: string, attributes: unknown };
 
-export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null };
+export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null, sandbox: string | null, keeps_volumes_seconds: number, features: Array<string> };
 
 export type OfferedGpus = { model: string, free: number, total: number };
 
@@ -131,6 +139,8 @@ export type RegionCapacity = { region: string, providers: number, free_units: nu
 export type ReplicaState = "created" | "starting" | "ready" | "restarting" | "exited";
 
 export type ReplicaStatus = { index: number, state: ReplicaState, restarts: number, started_at_ms: number | null, image_digest: string, last_exit: LastExit | null };
+
+export type ReplicaUsage = { cpu_millicores: number | null, received_bytes_per_second: number | null, sent_bytes_per_second: number | null, service: string, replica: number, at_ms: number, cpu_microseconds: number | null, cpu_limit_millicores: number, memory_bytes: number | null, memory_limit_bytes: number, processes: number | null, received_bytes: number | null, sent_bytes: number | null, disks: Array<DiskStats>, gpus: Array<GpuStats>, limits_hit: Array<LimitHit> };
 
 export type RewardPool = { provider: number, tier: number, staked: Spon, claimable: Spon, next_era: Spon | null, commission_bp: number, commission_changes: Array<CommissionChange>, auto: AutoClaim };
 

@@ -7,6 +7,7 @@ use alloy::primitives::Address;
 use clap::{Args, Subcommand};
 use iono_primitives::{Region, parse_address};
 
+use super::access::Place;
 use super::market::Price;
 
 /// Order, wait for the match and start the workload; prints its URLs
@@ -46,9 +47,9 @@ pub(crate) struct Deploy {
     /// Continue the deployments that were interrupted
     #[arg(long, conflicts_with_all = ["file", "wallet", "allow", "deny", "region", "verified", "token", "max_rate", "duration"])]
     pub(crate) resume: bool,
-    /// How long the whole deployment may take
-    #[arg(long, default_value = "10m", value_name = "TIME", value_parser = humantime::parse_duration)]
-    pub(crate) timeout: Duration,
+    /// How long the whole deployment may take [default: 10m, and what `ready` allows]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
+    pub(crate) timeout: Option<Duration>,
 }
 
 /// Send a lease's manifest to its provider again
@@ -142,16 +143,16 @@ pub(crate) struct Events {
 Examples:
   iono shell 12 -- /bin/sh
   iono shell 12 --service web -- cat /etc/hostname
+  iono shell 12 --user root -- apt-get update
   echo hi | iono shell 12 --no-tty -- cat")]
 pub(crate) struct Shell {
     /// The lease
     pub(crate) lease: u64,
-    /// The service; may be left out when there is one
+    #[command(flatten)]
+    pub(crate) place: Place,
+    /// Run it as USER or USER:GROUP, by name or id; the image's user if left out
     #[arg(long)]
-    pub(crate) service: Option<String>,
-    /// Which replica, from 0; the first that serves if left out
-    #[arg(long, value_name = "N")]
-    pub(crate) replica: Option<u32>,
+    pub(crate) user: Option<String>,
     /// Use a terminal [default: when stdin and stdout are one]
     #[arg(long, overrides_with = "no_tty")]
     pub(crate) tty: bool,
@@ -186,7 +187,8 @@ pub(crate) struct Check {
 
 /// Copy a file or folder into or out of a service
 ///
-/// The remote side is written LEASE:SERVICE:/absolute/path.
+/// The remote side is written LEASE:SERVICE:/absolute/path. A file is replaced only by a complete one, and the same
+/// command continues an interrupted copy.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -228,6 +230,9 @@ pub(crate) struct Update {
     /// Refuse a quote above this, in whole tokens an hour; the manifest's price if left out
     #[arg(long, value_name = "PER_HOUR")]
     pub(crate) max_rate: Option<String>,
+    /// How long to wait for the new replicas [default: 5m, and what `ready` allows]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
+    pub(crate) timeout: Option<Duration>,
     /// Refuse a manifest with warnings
     #[arg(long)]
     pub(crate) strict: bool,
@@ -245,6 +250,8 @@ pub(crate) struct Extend {
 }
 
 /// End a lease; what was not used returns to the wallet
+///
+/// Its data is deleted, also the volumes that are kept after the paid time has ended.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono close 12")]
 pub(crate) struct Close {

@@ -34,7 +34,7 @@ pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
 
 async fn deploy(client: &Client, args: &Deploy) -> Result<Report> {
     if args.resume {
-        let all = client.resume(args.timeout).await?;
+        let all = client.resume(args.timeout.unwrap_or(OrderOptions::default().timeout)).await?;
         return Ok(Report::new(&all, all.iter().map(describe).collect::<Vec<_>>().join("\n\n")));
     }
     let Some(path) = &args.file else { return Err(Error::new(ErrorKind::Usage, "which manifest?")) };
@@ -50,7 +50,7 @@ async fn deploy(client: &Client, args: &Deploy) -> Result<Report> {
         providers,
         region: args.region,
         verified: args.verified,
-        timeout: args.timeout,
+        timeout: args.timeout.unwrap_or_else(|| OrderOptions::default().timeout + manifest.ready_within()),
     };
     let deployed = client.place_order(&manifest, &options).await?.wait().await?;
     Ok(Report::new(&deployed, describe(&deployed)))

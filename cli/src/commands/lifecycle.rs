@@ -35,6 +35,10 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
 
 pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     let closed = context.client().await?.lease(args.lease).close().await?;
+    if closed.transactions.is_empty() {
+        let text = format!("lease {} had ended; its kept volumes are deleted", args.lease);
+        return Ok(Report::new(&closed, text));
+    }
     let text = format!(
         "lease {} is closed; {} are free in wallet {} again",
         args.lease, closed.refund, closed.wallet

@@ -1,6 +1,8 @@
 //! `iono logs` and `iono events`.
 
-use futures::TryStreamExt as _;
+use std::io::{IsTerminal as _, Write as _};
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Lease, Result, time};
 use iono_identity::unix_now;
 use iono_lease_api::{LogLine, LogQuery};
@@ -54,11 +56,49 @@ pub(crate) async fn logs(context: &Context, args: &Logs) -> Result<Report> {
     };
     let mut writer = Writer::new(context.output.clone(), args.follow);
     let mut lines = if args.follow { lease.follow_logs(&query).await? } else { lease.logs(&query).await? };
-    while let Some(line) = lines.try_next().await? {
-        writer.item(&line, &format_line(&line, labels))?;
+    let mut unfinished = if args.follow && !context.output.json {
+        lease.unfinished_lines(args.service.as_deref()).await?
+    } else {
+        stream::pending().boxed()
+    };
+    let mut status = StatusLine::default();
+    loop {
+        tokio::select! {
+            line = lines.try_next() => {
+                status.clear();
+                let Some(line) = line? else { break };
+                writer.item(&line, &format_line(&line, labels))?;
+            }
+            Some(line) = unfinished.next() => status.show(&line, labels),
+        }
     }
     writer.end()?;
     Ok(Report::streamed(0))
+}
+
+/// Shows a line that has no end yet on stderr, so that stdout has each line once. A terminal shows its newest state.
+#[derive(Default)]
+struct StatusLine {
+    is_shown: bool,
+}
+
+impl StatusLine {
+    fn show(&mut self, line: &LogLine, label: bool) {
+        self.clear();
+        if !line.text.is_empty() {
+            self.is_shown = std::io::stderr().is_terminal();
+            let text = format_line(line, label);
+            // Without wrapping, since only one row can be cleared.
+            let text = if self.is_shown { format!("\x1b[?7l{text}\x1b[?7h") } else { text + "\n" };
+            drop(std::io::stderr().write_all(text.as_bytes()));
+        }
+    }
+
+    fn clear(&mut self) {
+        if std::mem::take(&mut self.is_shown) {
+            drop(std::io::stderr().write_all(b"\r\x1b[K"));
+        }
+    }
 }
 
 /// Whether the lease has several replicas, so that lines need a label.

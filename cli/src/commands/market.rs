@@ -33,6 +33,7 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
         text.push(table(&["GPU", "REGION", "FREE"], rows));
     }
     text.extend(speeds_table(&market.providers));
+    text.extend(hosting_table(&market.providers));
     text.push(prices_table(&market.prices, args.blocks));
     Ok(Report::new(&market, text.join("\n\n")))
 }
@@ -82,6 +83,20 @@ fn speeds_table(listings: &[Listing]) -> Option<String> {
         })
         .collect();
     (!rows.is_empty()).then(|| table(&["PROVIDER", "CORE SPEED", "GPU SPEED"], rows))
+}
+
+/// `None` when no provider states any of it.
+fn hosting_table(listings: &[Listing]) -> Option<String> {
+    let offers =
+        listings.iter().filter_map(|listing| Some((listing.registered.provider, listing.offer.as_ref()?)));
+    let rows: Vec<_> = offers
+        .filter(|(_, offer)| offer.sandbox.is_some() || offer.keeps_volumes_seconds > 0)
+        .map(|(provider, offer)| {
+            let sandbox = offer.sandbox.clone().unwrap_or_else(|| "–".to_owned());
+            vec![provider.to_string(), sandbox, iono_client::time::format_span(offer.keeps_volumes_seconds)]
+        })
+        .collect();
+    (!rows.is_empty()).then(|| table(&["PROVIDER", "SANDBOX", "KEEPS VOLUMES"], rows))
 }
 
 fn prices_table(classes: &BTreeMap<String, PriceRange>, blocks: u64) -> String {

@@ -4,7 +4,7 @@ use std::io::IsTerminal as _;
 
 use futures::StreamExt as _;
 use iono_client::{Error, ErrorContext, ErrorKind, Result};
-use iono_lease_api::{ShellInput, ShellOutput, ShellRequest, TtySize};
+use iono_lease_api::{ShellInput, ShellOutput, TtySize};
 use nix::sys::termios::{self, SetArg, Termios};
 use serde::Serialize;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
@@ -30,16 +30,12 @@ struct Exited {
 
 pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     let lease = context.client().await?.lease(args.lease);
-    let service = match &args.service {
-        Some(service) => service.clone(),
-        None => lease.only_service().await?,
-    };
+    let replica = lease.replica(args.place.service.as_deref(), args.place.replica).await?;
     let command = if args.command.is_empty() { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let wants = if args.tty { true } else { !args.no_tty && at_terminal };
     let tty = (wants && !context.output.json).then(tty_size);
-    let request = ShellRequest { service, replica: args.replica, command, tty };
-    let session = lease.shell(&request).await?;
+    let session = replica.shell(command, tty, args.user.as_deref()).await?;
     // Switch to raw mode only after the session has started, so that earlier errors are printed normally.
     let raw =
         if tty.is_some() && std::io::stdin().is_terminal() { Some(RawTerminal::enter()?) } else { None };

@@ -44,6 +44,10 @@ fn format_lease(lease: &LeaseDetails) -> String {
         ("locked", lease.locked.to_string()),
     ];
     pairs.extend(lease.seconds_left.map(|left| ("left", time::format_span(left))));
+    pairs.extend(lease.volumes_kept_until.map(|until| {
+        let until = time::format_timestamp(until.saturating_mul(1_000));
+        ("volumes", format!("`iono cp` reads them until {until}; `iono close {}` deletes them", lease.lease))
+    }));
     format_pairs(&pairs)
 }
 

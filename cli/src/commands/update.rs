@@ -9,7 +9,8 @@ use crate::output::Report;
 pub(crate) async fn run(context: &Context, args: &Update) -> Result<Report> {
     let (client, lease) = (context.client().await?, args.lease);
     let manifest = Manifest::from_file(&args.file)?.strict(args.strict);
-    let updated = client.lease(lease).update(&manifest, args.max_rate.as_deref()).await?;
+    let updated =
+        client.lease(lease).update_within(&manifest, args.max_rate.as_deref(), args.timeout).await?;
     let Some(change) = &updated.change else {
         return Ok(Report::new(&updated, format!("lease {lease} is as the manifest says")));
     };

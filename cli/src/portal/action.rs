@@ -125,9 +125,10 @@ impl TenantAction {
     async fn run(self, client: &Client, job: &Job) -> Result<Value> {
         match self {
             Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
-                let (price, timeout) = (Price { token, max_rate, duration }, DEPLOY_TIMEOUT);
+                let (price, manifest) = (Price { token, max_rate, duration }, manifest.decode()?);
+                let timeout = DEPLOY_TIMEOUT + manifest.ready_within();
                 let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
-                document(client.place_order(&manifest.decode()?, &options).await?.wait().await?)
+                document(client.place_order(&manifest, &options).await?.wait().await?)
             }
             Self::Resume {} => document(client.resume(DEPLOY_TIMEOUT).await?),
             Self::Update { lease, manifest, max_rate } => {

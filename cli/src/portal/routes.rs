@@ -7,8 +7,9 @@ use alloy::primitives::Address;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use futures::TryStreamExt as _;
 use iono_client::funds::{Balances, EscrowWallet};
-use iono_client::lease::{LeaseSummary, Status};
+use iono_client::lease::{LeaseSummary, LeaseUsage, Status};
 use iono_client::market::{ManifestCheck, Market, MarketQuery, Quote, QuoteOptions};
 use iono_client::order::Price;
 use iono_client::{Error, ErrorContext, ErrorKind};
@@ -31,10 +32,11 @@ use crate::keys;
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Manifests to start from: a name and the text.
-const EXAMPLES: [(&str, &str); 4] = [
+const EXAMPLES: [(&str, &str); 5] = [
     ("Web server", include_str!("../../../examples/hello.yaml")),
     ("Web server and database", include_str!("../../../examples/web-and-database.yaml")),
     ("Language model on a GPU", include_str!("../../../examples/gpu.yaml")),
+    ("Notebook", include_str!("../../../examples/notebook.yaml")),
     ("Secrets", include_str!("../../../examples/secrets.yaml")),
 ];
 
@@ -46,6 +48,7 @@ pub(super) fn api(global: Global) -> Router {
         .route("/api/account", get(account))
         .route("/api/leases", get(leases))
         .route("/api/leases/{lease}", get(status))
+        .route("/api/leases/{lease}/stats", get(stats))
         .route("/api/leases/{lease}/logs", get(logs::read))
         .route("/api/leases/{lease}/events", get(logs::events))
         .route("/api/leases/{lease}/shell", get(shell::open))
@@ -121,6 +124,11 @@ async fn leases(Reader(client): Reader) -> Answered<Vec<LeaseSummary>> {
 
 async fn status(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<Status> {
     Ok(Json(client.lease(lease).status().await?))
+}
+
+async fn stats(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<LeaseUsage> {
+    let first = client.lease(lease).usage().await?.try_next().await?;
+    Ok(Json(first.unwrap_or(LeaseUsage { lease, replicas: Vec::new() })))
 }
 
 async fn check(

@@ -52,6 +52,7 @@ fn generate() -> String {
     all.visit::<market::ManifestSummary>();
     all.visit::<lease::LeaseSummary>();
     all.visit::<lease::Status>();
+    all.visit::<lease::LeaseUsage>();
     all.visit::<iono_lease_api::LeaseEvent>();
     all.visit::<iono_lease_api::LogLine>();
     all.visit::<staking::Stakes>();

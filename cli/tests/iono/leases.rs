@@ -8,6 +8,28 @@ use crate::person::{HELLO, Person, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_provider_of_an_earlier_release_gets_no_new_keys() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let ann = Person::funded(&devnet);
+    let old = ann.write("old.yaml", HELLO);
+    let new = ann.write("new.yaml", &HELLO.replace("    env:", "    init: true\n    env:"));
+    let refusal = ann.fails(11, &["deploy", new.to_str().unwrap()]);
+    assert!(refusal.contains("`init`") && refusal.contains("nothing was sent"), "{refusal}");
+    let deployed = ann.json(&["deploy", old.to_str().unwrap()]);
+    for command in [
+        &["update", "1", new.to_str().unwrap()][..],
+        &["stats", "1"],
+        &["port-forward", "1", ":80"],
+        &["shell", "1", "--user", "0"],
+    ] {
+        let refusal = ann.run(command).stderr;
+        assert!(refusal.contains("with a release that lacks"), "{refusal}");
+    }
+    assert_eq!(ann.json(&["status", "1"])["manifest_hash"], deployed["manifest_hash"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_lease_is_deployed_used_and_closed() {
     let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
@@ -39,11 +61,13 @@ async fn a_lease_is_deployed_used_and_closed() {
     assert!(seconds("order") <= seconds("lease") && seconds("manifest") <= seconds("ready"));
     assert!(seconds("manifest_to_http") < 5.0);
 
-    // The lease is found by the key alone; a warning says that its two hours end soon.
+    // The lease is found by the key alone. A warning comes only when its two hours end soon.
+    assert!(ann.json(&["ps"])[0]["warning"].is_null());
+    devnet.anvil.advance(5_500).await.unwrap();
     let ps = ann.run(&["ps", "--json"]);
     let leases: Value = serde_json::from_str(&ps.stdout).unwrap();
     assert_eq!((leases[0]["state"].as_str(), leases[0]["lease"].as_u64()), (Some("active"), Some(1)));
-    assert_eq!(leases[0]["warning"]["hours"], 6);
+    assert_eq!(leases[0]["warning"]["hours"], 1);
     assert!(ps.stderr.contains("`iono extend 1 24h`"), "{}", ps.stderr);
     let status = ann.json(&["status", "1"]);
     assert_eq!(
@@ -121,7 +145,7 @@ fn workload(ann: &Person, provider: &TestProvider) {
 /// Tests extension, updates, a lost manifest and ratings.
 async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
     let extended = ann.json(&["extend", "1", "30h"]);
-    assert!(extended["seconds_left"].as_u64().unwrap() > 31 * 3_600, "{extended}");
+    assert!(extended["seconds_left"].as_u64().unwrap() > 30 * 3_600 + 600, "{extended}");
     let message = ann.fails(6, &["extend", "1", "300d"]);
     assert!(message.contains("wallet 1 lacks"), "{message}");
 

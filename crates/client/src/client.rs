@@ -1,7 +1,7 @@
 //! The client and its builder.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,11 +36,11 @@ pub struct Client {
 pub struct ClientBuilder {
     rpc: Vec<Url>,
     book: AddressBook,
-    cache: Option<PathBuf>,
     settings: Settings,
 }
 
 struct Settings {
+    cache: Option<PathBuf>,
     account: Option<Arc<dyn AccountSource>>,
     store: Box<dyn Store>,
     on_event: Box<dyn Fn(Event) + Send + Sync>,
@@ -74,9 +74,10 @@ impl ClientBuilder {
         self
     }
 
-    /// Keeps what takes many requests to read, such as old logs, in a folder of its own. It may be deleted at any time.
+    /// Keeps what takes many requests to read, such as old logs, and the state of unfinished copies in a folder of its
+    /// own. It may be deleted at any time.
     pub fn cache(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.cache = Some(folder.into());
+        self.settings.cache = Some(folder.into());
         self
     }
 
@@ -111,7 +112,7 @@ impl ClientBuilder {
     }
 
     /// For services that rent from strangers: placing an order and using a lease then connect to no private, loopback or
-    /// link-local address. Providers are not asked before an order, so it cannot lease addresses, and `wait` does not try
+    /// link-local address. Providers are not asked for their capacity, so an order cannot lease addresses, and `wait` does not try
     /// the workload's URLs. Lists of prices, bids and leases still ask providers at any address.
     pub fn public_only(mut self, public_only: bool) -> Self {
         self.settings.public_only = public_only;
@@ -122,8 +123,8 @@ impl ClientBuilder {
     pub async fn connect(self) -> Result<Client> {
         let mut chain = Chain::connect(&self.rpc, self.book).await?;
         iono_slots::correct_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
-        let (settings, is_cached) = (Arc::new(self.settings), self.cache.is_some());
-        if let Some(folder) = self.cache {
+        let (is_cached, settings) = (self.settings.cache.is_some(), Arc::new(self.settings));
+        if let Some(folder) = settings.cache.clone() {
             chain.cache_in(folder, self.rpc);
         }
         let reporter = Arc::clone(&settings);
@@ -141,6 +142,7 @@ impl Client {
     /// A builder for the market of an address book. Each RPC replaces another that fails.
     pub fn builder(rpc: impl IntoIterator<Item = Url>, book: AddressBook) -> ClientBuilder {
         let settings = Settings {
+            cache: None,
             account: None,
             store: Box::<MemoryStore>::default(),
             on_event: Box::new(drop),
@@ -150,7 +152,7 @@ impl Client {
             dry_run: false,
             public_only: false,
         };
-        ClientBuilder { rpc: rpc.into_iter().collect(), book, cache: None, settings }
+        ClientBuilder { rpc: rpc.into_iter().collect(), book, settings }
     }
 
     /// The chain, for reads that have no method here.
@@ -210,6 +212,10 @@ impl Client {
     /// allowance and permit nonce, and each would open a wallet.
     pub(crate) async fn lock_funds(&self) -> MutexGuard<'_, ()> {
         self.funds.lock().await
+    }
+
+    pub(crate) fn cache(&self) -> Option<&Path> {
+        self.settings.cache.as_deref()
     }
 
     pub(crate) fn is_public_only(&self) -> bool {

@@ -16,6 +16,7 @@ pub use self::details::{OrderCost, Unfinished};
 pub(crate) use self::details::{describe_problem, format_finding};
 use crate::amount::{Amount, HourlyRate};
 use crate::error::Error;
+use crate::size::format_bytes;
 use crate::spon::Spon;
 use crate::time;
 
@@ -104,7 +105,15 @@ pub enum Event {
     Filling { asked: String },
     /// The cards of a service are measured in a check.
     MeasuringGpus,
-    /// A followed stream has lost its provider.
+    /// Files are copied; the total of a download is not known.
+    Copying { bytes: u64, total: Option<u64> },
+    /// A copy leaves out what an earlier attempt has transferred.
+    CopyResumed { bytes: u64 },
+    /// A connection to a forwarded port has failed; the others go on.
+    ForwardFailed { port: u16, error: Error },
+    /// The volumes of a lease that had ended before it was closed may still be at the provider.
+    VolumesNotDeleted { lease: u64, error: Error },
+    /// A followed stream or a copy has lost its provider.
     Reconnecting,
     /// A followed log ends with its lease.
     LeaseClosed { lease: u64, reason: Option<CloseReason> },
@@ -156,6 +165,7 @@ impl Event {
             | Self::Confirming { .. }
             | Self::SendingManifest
             | Self::CopyingRunner
+            | Self::Copying { .. }
             | Self::Filling { .. }
             | Self::MeasuringGpus
             | Self::ReadingHistory { .. }
@@ -171,6 +181,8 @@ impl Event {
             | Self::Reorganised { .. }
             | Self::ResumeFailed { .. }
             | Self::SkippedUnmined
+            | Self::ForwardFailed { .. }
+            | Self::VolumesNotDeleted { .. }
             | Self::RewardsRemain { .. }
             | Self::EarningsWithoutProvider
             | Self::AnnouncementUnreadable { .. } => Level::Warning,
@@ -198,6 +210,15 @@ impl fmt::Display for Event {
             ),
             Self::NoEligibleProvider => write!(f, "no registered provider can take this order now"),
             Self::CopyingRunner => write!(f, "copying the program"),
+            Self::Copying { bytes, total: None } => write!(f, "copied {}", format_bytes(*bytes)),
+            Self::Copying { bytes, total: Some(total) } => {
+                write!(f, "copied {} of {}", format_bytes(*bytes), format_bytes(*total))
+            }
+            Self::CopyResumed { bytes } => write!(f, "continuing after {}", format_bytes(*bytes)),
+            Self::ForwardFailed { port, error } => write!(f, "port {port}: {error}"),
+            Self::VolumesNotDeleted { lease, error } => {
+                write!(f, "{error}; `iono close {lease}` tries it again")
+            }
             Self::Filling { asked } => write!(f, "filling {asked}"),
             Self::MeasuringGpus => write!(f, "measuring the GPUs"),
             Self::AskingPrices => write!(f, "asking the providers for their prices"),

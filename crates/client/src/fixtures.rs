@@ -6,6 +6,7 @@ use iono_primitives::{LeaseId, LeaseState};
 /// An active lease with these services.
 pub(crate) fn lease(services: Vec<ServiceStatus>) -> LeaseStatus {
     LeaseStatus {
+        volumes_kept_until: None,
         lease: LeaseId(7),
         state: LeaseState::Active,
         close_reason: None,

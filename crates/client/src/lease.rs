@@ -1,25 +1,25 @@
-//! Leases: status, logs, shell, files, update, extension and close.
+//! Leases: status, logs, usage, shell, ports, files, update, extension and close.
 
-mod archive;
 mod check;
 mod copy;
 pub(crate) mod endpoints;
+mod forward;
 mod list;
 mod logs;
 pub(crate) mod manifest;
-mod partial_file;
 mod payment;
 pub(crate) mod problems;
+mod replica;
 mod rollout;
 mod signed_quote;
 mod status;
 pub(crate) mod terms;
 mod update;
+mod usage;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures::StreamExt as _;
 use iono_bindings::LeaseWords;
 pub use iono_lease_api::{
     EventQuery, FilePath, LeaseEvent, LeaseStatus, LogLine, LogQuery, ServiceStatus, ShellInput, ShellOutput,
@@ -30,11 +30,14 @@ use serde::Serialize;
 pub use self::check::{CheckOptions, Checked, CheckedGpus};
 pub use self::copy::{Downloaded, Uploaded};
 pub use self::endpoints::PublicPort;
+pub use self::forward::{PortForward, relay};
 pub use self::list::{LeaseList, LeaseSummary, ServiceSummary};
 pub use self::manifest::{AgreedManifest, ManifestSent, ManifestSource};
 pub use self::payment::{Closed, Extended, Rated};
+pub use self::replica::Replica;
 pub use self::status::{LeaseDetails, OrderDetails, Status};
 pub use self::update::{Change, Updated};
+pub use self::usage::{LeaseUsage, ReplicaUsage};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
@@ -98,9 +101,7 @@ impl Lease {
     /// Starts a command in a service.
     pub async fn shell(&self, request: &ShellRequest) -> Result<ShellSession<Error>> {
         let remote = self.connect(Permission::Write).await?;
-        let session = remote.api.shell(remote.lease, request).await.or_remote("the shell did not start")?;
-        let output = session.output.map(|item| item.or_remote("the shell was cut off")).boxed();
-        Ok(ShellSession { input: session.input, output })
+        replica::shell(&remote, request, None).await
     }
 
     /// Restarts one service, or all.

@@ -141,5 +141,5 @@ async fn price_of_paid_seconds(chain: &Chain, lease: u64, words: &LeaseWords) ->
 
 /// The warning for a lease whose paid time runs out soon.
 pub fn money_warning(lease: u64, words: &LeaseWords, now: u64) -> Option<MoneyWarning> {
-    MoneyWarning::for_lease(LeaseId(lease), seconds_left(words, now)?)
+    MoneyWarning::in_proportion(LeaseId(lease), seconds_left(words, now)?, words.duration)
 }

@@ -42,6 +42,7 @@ pub mod providers;
 mod remote;
 pub mod rewards;
 pub mod seizures;
+pub mod size;
 pub mod slark;
 pub mod spon;
 pub mod staking;

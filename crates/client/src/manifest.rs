@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_lease_api::SaltedManifest;
@@ -13,6 +14,8 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, format_finding};
 use crate::files;
 
+/// The keys of the second canonical form, for messages.
+pub(crate) const NEW_KEYS: &str = "the keys `init`, `user`, `ready` and `stop_grace`";
 /// What findings call a manifest that is not from a file.
 const TEXT_NAME: &str = "deploy.yaml";
 
@@ -66,6 +69,15 @@ impl Manifest {
                 .hint("nothing was sent; without --strict these are warnings"));
         }
         Ok(deployment)
+    }
+
+    /// The time that `ready` allows the replicas of a service, one after the other. Zero for a manifest with mistakes.
+    pub fn ready_within(&self) -> Duration {
+        let services =
+            self.parse().into_iter().flat_map(|deployment| deployment.services).map(|entry| entry.service);
+        let times =
+            services.filter_map(|service| Some(u64::from(service.ready?.within) * u64::from(service.count)));
+        Duration::from_secs(times.max().unwrap_or(0))
     }
 
     /// Reports findings as events.

@@ -2,7 +2,7 @@
 //! and prices of recent bids.
 
 mod check;
-mod eligibility;
+pub(crate) mod eligibility;
 mod quote;
 
 use std::collections::BTreeMap;

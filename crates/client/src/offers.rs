@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use iono_lease_api::{Capacity, GpuCount, PriceList, ProviderInfo};
+use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderInfo};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::{GpuModel, Resources};
 use serde::Serialize;
@@ -30,6 +30,7 @@ pub type Offers = BTreeMap<u32, Result<ProviderOffer, String>>;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProviderOffer {
     free: Capacity,
+    hosting: Hosting,
     /// Free and total GPUs by model.
     pub gpus: BTreeMap<GpuModel, (u32, u32)>,
     /// Its prices, if it publishes them.
@@ -59,6 +60,12 @@ pub struct OfferSummary {
     pub gpus: Vec<OfferedGpus>,
     /// Its prices, if it publishes them.
     pub dollars_per_hour: Option<ListPrices>,
+    /// The runtime that isolates containers from its kernel, by its own statement.
+    pub sandbox: Option<String>,
+    /// How long persistent volumes stay readable after a lease's end, at most.
+    pub keeps_volumes_seconds: u64,
+    /// What it serves beyond the first release.
+    pub features: Vec<String>,
 }
 
 /// Free resources of a provider.
@@ -99,7 +106,7 @@ async fn ask(provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOff
 }
 
 impl ProviderOffer {
-    fn read(info: &ProviderInfo) -> Self {
+    pub(crate) fn read(info: &ProviderInfo) -> Self {
         let mut gpus: BTreeMap<GpuModel, (u32, u32)> = BTreeMap::new();
         for (model, count) in parse_gpu_counts(&info.capacity.gpus) {
             let total = &mut gpus.entry(model).or_default().1;
@@ -109,7 +116,12 @@ impl ProviderOffer {
             let free = &mut gpus.entry(model).or_default().0;
             *free = free.saturating_add(count);
         }
-        Self { free: info.free.clone(), gpus, prices: info.prices.as_ref().and_then(ListPrices::read) }
+        Self {
+            free: info.free.clone(),
+            hosting: info.hosting.clone(),
+            gpus,
+            prices: info.prices.as_ref().and_then(ListPrices::read),
+        }
     }
 
     /// Whether it has GPUs of this model, free or not.
@@ -179,12 +191,23 @@ impl ProviderOffer {
 
     /// The answer as a document.
     pub fn summary(&self) -> OfferSummary {
+        let is_name = |text: &str| text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_graphic());
         let Capacity { cpu_millicores, memory_mib, storage_mib, addresses, .. } = self.free;
         let gpus = self.gpus.iter().map(|(&model, &(free, total))| OfferedGpus { model, free, total });
         OfferSummary {
             free: FreeCapacity { cpu_millicores, memory_mib, storage_mib, addresses },
             gpus: gpus.collect(),
             dollars_per_hour: self.prices.clone(),
+            sandbox: self.hosting.sandbox.clone().filter(|name| is_name(name)),
+            keeps_volumes_seconds: self.hosting.keeps_volumes_seconds.min(u32::MAX.into()),
+            features: self
+                .hosting
+                .features
+                .iter()
+                .take(MAX_MODELS)
+                .filter(|name| is_name(name))
+                .cloned()
+                .collect(),
         }
     }
 }
@@ -256,6 +279,7 @@ mod tests {
         let free =
             Capacity { gpus: vec![gpu("h100-sxm-80gi", 1), gpu("rtx4090-24gi", 2)], ..capacity.clone() };
         ProviderInfo {
+            hosting: Hosting::default(),
             provider: ProviderId(1),
             software: "test".into(),
             api: 1,

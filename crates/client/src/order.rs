@@ -5,6 +5,7 @@ mod addresses;
 mod availability;
 mod bids;
 mod checkpoint;
+mod features;
 mod find;
 mod follow;
 mod funding;

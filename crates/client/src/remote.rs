@@ -7,7 +7,7 @@ use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
 use iono_identity::client::LIFETIME;
 use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity, unix_now};
-use iono_lease_api::{Client as ApiClient, ClientError};
+use iono_lease_api::{Client as ApiClient, ClientError, Hosting};
 use iono_primitives::{LeaseId, LightNodeId, WalletId};
 
 use crate::chain::{CallContext, Chain};
@@ -59,6 +59,24 @@ impl RemoteLease {
         };
         let api = if client.is_public_only() { api.public_only() } else { api };
         Ok(Self { api, lease: LeaseId(lease), words, provider })
+    }
+
+    /// What the machine that runs the lease serves.
+    pub(crate) async fn hosting(&self) -> Result<Hosting> {
+        Ok(self.api.provider().await.or_remote("the provider does not answer")?.hosting)
+    }
+
+    /// Fails if the provider's release is too old for a feature; `what` names it for people.
+    pub(crate) async fn require(&self, feature: &str, what: &str) -> Result<()> {
+        if self.hosting().await?.has(feature) {
+            return Ok(());
+        }
+        let why = format!(
+            "provider {} runs lease {} with a release that lacks {what}",
+            self.provider.id, self.lease
+        );
+        Err(Error::new(ErrorKind::Provider, why)
+            .hint("ask the provider to upgrade, or deploy at another one"))
     }
 }
 

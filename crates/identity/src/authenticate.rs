@@ -17,6 +17,8 @@ pub enum Need {
     Read,
     /// Everything that changes the lease, runs commands in it or shows secrets. Only while the lease is open.
     Write,
+    /// The volumes that are kept after the lease's end: the right to write, also after it was closed.
+    KeptData,
 }
 
 /// A caller whose authorisation was checked for this request.
@@ -187,9 +189,11 @@ impl Authenticator {
             return Err(Refusal::ForeignLease { lease, wallet: granted.wallet });
         }
         match need {
-            Need::Write if !caller.write => Err(Refusal::ReadOnly { account: granted.account }),
+            Need::Write | Need::KeptData if !caller.write => {
+                Err(Refusal::ReadOnly { account: granted.account })
+            }
             Need::Write if !party.open => Err(Refusal::LeaseClosed(lease)),
-            Need::Read | Need::Write => Ok(()),
+            Need::Read | Need::Write | Need::KeptData => Ok(()),
         }
     }
 

@@ -33,6 +33,14 @@ pub enum Action {
     CopyIn,
     /// GET files.
     CopyOut,
+    /// GET files after the lease's end.
+    CopyKept,
+    /// DELETE volumes.
+    DeleteKept,
+    /// A forwarded connection.
+    Forward,
+    /// GET stats.
+    Stats,
 }
 
 impl Action {
@@ -41,7 +49,8 @@ impl Action {
     #[must_use]
     pub fn need(self) -> Need {
         match self {
-            Self::Status | Self::Logs | Self::Events => Need::Read,
+            Self::Status | Self::Logs | Self::Events | Self::Stats => Need::Read,
+            Self::CopyKept | Self::DeleteKept => Need::KeptData,
             _ => Need::Write,
         }
     }
@@ -60,6 +69,10 @@ impl Action {
             Self::Restart => "restart",
             Self::CopyIn => "copy_in",
             Self::CopyOut => "copy_out",
+            Self::CopyKept => "copy_kept",
+            Self::DeleteKept => "delete_kept",
+            Self::Forward => "forward",
+            Self::Stats => "stats",
         }
     }
 }

@@ -4,6 +4,7 @@
 mod challenge;
 mod connect;
 mod error;
+mod files;
 mod gpu_check;
 mod round;
 mod shell;
@@ -16,7 +17,7 @@ use std::time::Duration;
 use axum::body::Body;
 use backon::{ExponentialBuilder, Retryable as _};
 use bytes::Bytes;
-use futures::{Stream, StreamExt as _};
+use futures::StreamExt as _;
 use http::{Method, Request, Response, Uri, header};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use iono_identity::{ClientIdentity, Pin, client_config};
@@ -29,7 +30,6 @@ use self::connect::{Connector, connector};
 pub use self::error::ClientError;
 pub use self::speed::{Direction, Speed, SpeedTest};
 use crate::light::light_node_name;
-use crate::query;
 use crate::types::*;
 
 /// Retries after transient errors.
@@ -214,25 +214,12 @@ impl Client {
         self.send(self.post(&format!("leases/{lease}/restart"), &body)).await.map(drop)
     }
 
-    /// Unpacks a tar archive below a directory of a replica.
+    /// Measures what the lease's replicas use.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn copy_in<E>(
-        &self,
-        lease: LeaseId,
-        target: &FilePath,
-        archive: impl Stream<Item = Result<Bytes, E>> + Send + 'static,
-    ) -> Result<(), ClientError>
-    where
-        E: std::error::Error + Send + Sync + 'static,
-    {
-        let path = format!("leases/{lease}/files?{}", query::write_file(target));
-        let request = self
-            .request(Method::PUT, &path)
-            .header(header::CONTENT_TYPE, "application/x-tar")
-            .body(Body::from_stream(archive));
-        self.send(request).await.map(drop)
+    pub async fn stats(&self, lease: LeaseId) -> Result<LeaseStats, ClientError> {
+        self.get(&format!("leases/{lease}/stats")).await
     }
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {

@@ -87,6 +87,22 @@ impl ApiError {
         Self { status: StatusCode::CONFLICT, body: reason, retry_after: None }
     }
 
+    /// 410: the lease has ended.
+    #[must_use]
+    pub fn lease_closed(message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self::new(StatusCode::GONE, "lease_closed", message, hint)
+    }
+
+    /// 501: the provider lacks a feature.
+    pub(crate) fn unsupported() -> Self {
+        Self::new(
+            StatusCode::NOT_IMPLEMENTED,
+            "unsupported",
+            "this provider does not offer that",
+            "see /v1/provider",
+        )
+    }
+
     /// 422: well-formed, but invalid or inconsistent with the chain.
     #[must_use]
     pub fn unprocessable(code: &'static str, message: impl Into<String>, hint: impl Into<String>) -> Self {

@@ -60,10 +60,18 @@ impl Shared {
         action: Action,
     ) -> Result<OpenStream, ApiError> {
         let caller = self.authenticate(peer, lease, action).await?;
-        let session = self.authenticator.session(&caller, lease, action.need()).await;
+        let (action, session) = match self.authenticator.session(&caller, lease, action.need()).await {
+            Err(Refusal::LeaseClosed(_)) if action == Action::CopyOut => {
+                (Action::CopyKept, self.authenticator.session(&caller, lease, Action::CopyKept.need()).await)
+            }
+            session => (action, session),
+        };
         self.record_outcome(peer, lease, action, Some(&caller), &session).await;
         let session = session?;
-        let permit = self.limiter.acquire_stream(caller.wallet())?;
+        let permit = match action {
+            Action::Forward => self.limiter.acquire_forward(caller.wallet())?,
+            _ => self.limiter.acquire_stream(caller.wallet())?,
+        };
         let record = access_record(peer, lease, action, Some(&caller), Outcome::Allowed);
         Ok(OpenStream { session, shared: Arc::clone(self), record, _permit: permit })
     }
@@ -98,6 +106,11 @@ impl Shared {
 }
 
 impl OpenStream {
+    /// What was allowed. A download from a lease that has ended is [`Action::CopyKept`].
+    pub(crate) fn action(&self) -> Action {
+        self.record.action
+    }
+
     /// Waits until the stream must end, because the caller lost access or the provider stops. Cancel safe, but
     /// must not be called again after it has returned.
     pub(crate) async fn ended(&mut self) -> ApiError {

@@ -1,7 +1,9 @@
 //! One handler per route. Each checks the request first (`guard.rs`) and then calls the provider's service.
 
 pub(crate) mod challenge;
+pub(crate) mod files;
 pub(crate) mod gpu_check;
+pub(crate) mod replicas;
 pub(crate) mod round;
 pub(crate) mod seat;
 
@@ -11,24 +13,20 @@ use axum::body::Body;
 use axum::extract::{RawQuery, Request, State};
 use axum::response::{IntoResponse as _, Response};
 use axum::{Extension, Json};
-use futures::StreamExt as _;
 use http::{HeaderMap, StatusCode, header};
 use iono_manifest::MAX_MANIFEST_BYTES;
 use iono_primitives::{LeaseId, OrderId};
 
-use crate::guard::{OpenStream, Shared};
+use crate::guard::Shared;
 use crate::peer::Peer;
-use crate::request::{Id, json, limit_size, read, upgrade};
+use crate::request::{Id, json, read, upgrade};
 #[cfg(test)]
-use crate::schemas::{ArchiveBody, Failed, ManifestBody};
+use crate::schemas::{Failed, ManifestBody};
 use crate::types::*;
-use crate::{Action, ApiError, ByteStream, ndjson, query, shell_socket};
+use crate::{Action, ApiError, ndjson, query, shell_socket};
 
 type SharedState = State<Arc<Shared>>;
 type Reply<T> = Result<T, ApiError>;
-
-/// Media type of file transfers.
-const TAR_MEDIA_TYPE: &str = "application/x-tar";
 
 /// What the provider offers. Public.
 #[cfg_attr(test, utoipa::path(get, path = "/v1/provider", tag = "public",
@@ -144,7 +142,8 @@ pub(crate) async fn events(
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/shell", tag = "lease",
     params(("lease" = u64, Path), ("service" = String, Query), ("replica" = Option<u32>, Query),
         ("cmd" = Vec<String>, Query, description = "once per word"), ("tty" = Option<bool>, Query),
-        ("rows" = Option<u16>, Query), ("columns" = Option<u16>, Query)),
+        ("rows" = Option<u16>, Query), ("columns" = Option<u16>, Query),
+        ("user" = Option<String>, Query, description = "USER or USER:GROUP, by name or id")),
     responses((status = 101, description = "WebSocket"), Failed)))]
 pub(crate) async fn shell(
     State(shared): SharedState,
@@ -154,9 +153,12 @@ pub(crate) async fn shell(
     request: Request,
 ) -> Reply<Response> {
     let open = shared.open(&peer, lease.0, Action::Shell).await?;
-    let command = query::shell(text.as_deref())?;
+    let (command, user) = query::shell(text.as_deref())?;
     let upgrade = upgrade(request).await?;
-    let session = shared.service.shell(lease.0, command).await?;
+    let session = match user {
+        Some(user) => shared.service.shell_as(lease.0, command, user).await?,
+        None => shared.service.shell(lease.0, command).await?,
+    };
     Ok(shell_socket::respond(upgrade, session, open, &shared))
 }
 
@@ -191,61 +193,6 @@ pub(crate) async fn restart(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Unpacks a tar archive below `path`.
-#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/files", tag = "lease",
-    params(("lease" = u64, Path), FilePath),
-    request_body(content = inline(ArchiveBody), content_type = "application/x-tar"),
-    responses((status = 204, description = "Unpacked"), Failed)))]
-pub(crate) async fn copy_in(
-    State(shared): SharedState,
-    Extension(peer): Extension<Peer>,
-    lease: Id<LeaseId>,
-    RawQuery(text): RawQuery,
-    body: Body,
-) -> Reply<StatusCode> {
-    let mut open = shared.open(&peer, lease.0, Action::CopyIn).await?;
-    let target = query::file(text.as_deref())?;
-    let archive = limit_size(body, shared.limits.upload_bytes);
-    tokio::select! {
-        done = shared.service.copy_in(lease.0, target, archive) => done?,
-        error = open.ended() => return Err(error),
-    }
-    Ok(StatusCode::NO_CONTENT)
-}
-
-/// A file or directory as a tar archive.
-#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/files", tag = "lease",
-    params(("lease" = u64, Path), FilePath),
-    responses((status = 200, description = "The archive", body = inline(ArchiveBody),
-        content_type = "application/x-tar"), Failed)))]
-pub(crate) async fn copy_out(
-    State(shared): SharedState,
-    Extension(peer): Extension<Peer>,
-    lease: Id<LeaseId>,
-    RawQuery(text): RawQuery,
-) -> Reply<Response> {
-    let open = shared.open(&peer, lease.0, Action::CopyOut).await?;
-    let archive = shared.service.copy_out(lease.0, query::file(text.as_deref())?).await?;
-    Ok(([(header::CONTENT_TYPE, TAR_MEDIA_TYPE)], Body::from_stream(while_allowed(archive, open)))
-        .into_response())
-}
-
 fn manifest_salt() -> http::HeaderName {
     http::HeaderName::from_static(crate::types::SALT_HEADER)
-}
-
-/// Aborts the download when the caller loses access. The client notices the missing end of the archive.
-fn while_allowed(archive: ByteStream, open: OpenStream) -> ByteStream {
-    let pieces = futures::stream::unfold(Some((archive, open)), |state| async move {
-        let (mut archive, mut open) = state?;
-        tokio::select! {
-            biased;
-            error = open.ended() => Some((Err(error), None)),
-            piece = archive.next() => match piece? {
-                Ok(piece) => Some((Ok(piece), Some((archive, open)))),
-                Err(error) => Some((Err(error), None)),
-            },
-        }
-    });
-    pieces.boxed()
 }

@@ -36,7 +36,7 @@ pub struct Limits {
     pub challenge_burst: NonZeroU32,
     /// Maximum number of open shells, streams and copies of one wallet.
     pub streams_per_wallet: usize,
-    /// Maximum size of a file upload, in bytes.
+    /// Maximum size of a file upload, in bytes. By default only the lease's disk limits it.
     pub upload_bytes: u64,
     /// For the TLS handshake, and separately for receiving a request's head.
     pub header_timeout: Duration,
@@ -58,13 +58,16 @@ impl Default for Limits {
             challenge_rate: count(10),
             challenge_burst: count(800),
             streams_per_wallet: 32,
-            upload_bytes: 8 << 30,
+            upload_bytes: u64::MAX,
             header_timeout: Duration::from_secs(10),
             request_timeout: Duration::from_secs(60),
             silence: Duration::from_secs(60),
         }
     }
 }
+
+/// Forwarded connections of one wallet. A browser or an editor opens many.
+const MAX_FORWARDS_PER_WALLET: usize = 256;
 
 type Keyed<K> = RateLimiter<K, DefaultKeyedStateStore<K>, DefaultClock>;
 
@@ -76,6 +79,7 @@ pub(crate) struct Limiter {
     pub(crate) transfers: TransferBudget,
     streams: Counts<WalletId>,
     streams_per_wallet: usize,
+    forwards: Counts<WalletId>,
 }
 
 impl Limiter {
@@ -87,6 +91,7 @@ impl Limiter {
             challenges: RateLimiter::keyed(quota(limits.challenge_rate, limits.challenge_burst)),
             transfers: TransferBudget::default(),
             streams: Counts::default(),
+            forwards: Counts::default(),
             streams_per_wallet: limits.streams_per_wallet,
         }
     }
@@ -114,6 +119,16 @@ impl Limiter {
                 format!("this wallet has {limit} shells, streams and copies open, the most is that");
             let hint = "close one of them";
             ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too_many_streams", message, hint)
+        })
+    }
+
+    /// Counts a forwarded connection until the permit is dropped.
+    pub(crate) fn acquire_forward(&self, wallet: WalletId) -> Result<Permit<WalletId>, ApiError> {
+        self.forwards.acquire(wallet, MAX_FORWARDS_PER_WALLET).ok_or_else(|| {
+            let message = format!(
+                "this wallet has {MAX_FORWARDS_PER_WALLET} forwarded connections open, the most is that"
+            );
+            ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too_many_streams", message, "close one of them")
         })
     }
 

@@ -21,7 +21,7 @@ mod tests {
     use utoipa::OpenApi as _;
 
     use crate::ErrorBody;
-    use crate::handlers::{self, challenge, gpu_check, round};
+    use crate::handlers::{self, challenge, files, gpu_check, replicas, round};
 
     /// The document as the handlers and types describe it.
     #[derive(utoipa::OpenApi)]
@@ -36,8 +36,10 @@ mod tests {
         components(schemas(ErrorBody)),
         paths(
             handlers::provider, handlers::bid, handlers::put_manifest, handlers::get_manifest, handlers::status,
-            handlers::logs, handlers::events, handlers::shell, handlers::quote, handlers::restart, handlers::copy_in,
-            handlers::copy_out, challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
+            handlers::logs, handlers::events, handlers::shell, handlers::quote, handlers::restart, files::copy_in,
+            files::copy_out, files::upload_state, files::upload_file, files::download, files::delete_volumes,
+            replicas::forward, replicas::stats, replicas::unfinished_lines,
+            challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
             challenge::upload, challenge::download, round::join_round, round::ask_round, round::round_work,
             round::part_proof,
             gpu_check::join_gpu_check, gpu_check::gpu_work, gpu_check::gpu_opening,

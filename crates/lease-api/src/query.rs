@@ -1,12 +1,16 @@
 //! Parses and writes query strings. Repeated keys are lists, unknown keys are errors, and each error names its
 //! parameter.
 
+use std::num::NonZeroU16;
 use std::str::FromStr;
 
 use url::form_urlencoded;
 
 use crate::shell::MAX_WORDS;
-use crate::{ApiError, EventQuery, FilePath, LogQuery, MAX_TRANSFER, ShellRequest, TransferQuery, TtySize};
+use crate::{
+    ApiError, EventQuery, FilePath, FileUpload, LogQuery, MAX_TRANSFER, ReplicaPort, ShellRequest,
+    TransferQuery, TtySize,
+};
 
 /// Maximum length of a query string, in bytes. Commands may be long.
 const MAX_QUERY: usize = 32 * 1024;
@@ -16,6 +20,9 @@ const MAX_TAIL: u32 = 100_000;
 const MAX_PATH: usize = 4_096;
 /// Maximum length of a service's name, in bytes.
 const MAX_NAME: usize = 63;
+
+/// Maximum length of an upload's id and of a user, in bytes.
+const MAX_ID: usize = 128;
 
 /// The parameters that were not parsed yet.
 struct Query(Vec<(String, String)>);
@@ -70,6 +77,21 @@ impl Query {
         self.service()?.ok_or_else(|| ApiError::bad_request("`service` is missing"))
     }
 
+    fn required<T: FromStr>(&mut self, name: &str) -> Result<T, ApiError> {
+        self.number(name)?.ok_or_else(|| ApiError::bad_request(format!("`{name}` is missing")))
+    }
+
+    fn file(&mut self) -> Result<FilePath, ApiError> {
+        let (service, replica) = (self.required_service()?, self.number("replica")?);
+        let path: String = self.required("path")?;
+        let parts_up = path.split('/').any(|part| part == "..");
+        if !path.starts_with('/') || path.len() > MAX_PATH || path.contains('\0') || parts_up {
+            let message = format!("`path` is an absolute path of at most {MAX_PATH} bytes without `..`");
+            return Err(ApiError::bad_request(message));
+        }
+        Ok(FilePath { service, replica, path })
+    }
+
     fn reject_unknown(self) -> Result<(), ApiError> {
         match self.0.first() {
             None => Ok(()),
@@ -109,20 +131,43 @@ pub(crate) fn events(query: Option<&str>) -> Result<EventQuery, ApiError> {
 /// Parses `?service&replica&path`.
 pub(crate) fn file(query: Option<&str>) -> Result<FilePath, ApiError> {
     let mut query = Query::parse(query)?;
-    let service = query.required_service()?;
-    let replica = query.number("replica")?;
-    let path = query.take("path")?.ok_or_else(|| ApiError::bad_request("`path` is missing"))?;
-    query.reject_unknown()?;
-    let parts_up = path.split('/').any(|part| part == "..");
-    if !path.starts_with('/') || path.len() > MAX_PATH || path.contains('\0') || parts_up {
-        let message = format!("`path` is an absolute path of at most {MAX_PATH} bytes without `..`");
-        return Err(ApiError::bad_request(message));
-    }
-    Ok(FilePath { service, replica, path })
+    let file = query.file()?;
+    query.reject_unknown().map(|()| file)
 }
 
-/// Parses `?service&replica&tty&rows&columns&cmd&cmd…`.
-pub(crate) fn shell(query: Option<&str>) -> Result<ShellRequest, ApiError> {
+/// Parses `?service&replica&path&id&size&mode&modified&offset`.
+pub(crate) fn upload(query: Option<&str>) -> Result<FileUpload, ApiError> {
+    let mut query = Query::parse(query)?;
+    let FilePath { service, replica, path } = query.file()?;
+    let id: String = query.required("id")?;
+    if id.len() > MAX_ID || path.ends_with('/') {
+        return Err(ApiError::bad_request(format!(
+            "`id` has at most {MAX_ID} bytes, and `path` names a file"
+        )));
+    }
+    let (size, mode, modified) =
+        (query.required("size")?, query.required("mode")?, query.required("modified")?);
+    let offset = query.number("offset")?.unwrap_or(0);
+    query.reject_unknown().map(|()| FileUpload { service, replica, path, id, size, mode, modified, offset })
+}
+
+/// Parses `?service&replica&port`.
+pub(crate) fn port(query: Option<&str>) -> Result<ReplicaPort, ApiError> {
+    let mut query = Query::parse(query)?;
+    let (service, replica) = (query.required_service()?, query.number("replica")?);
+    let port = query.required::<NonZeroU16>("port")?.get();
+    query.reject_unknown().map(|()| ReplicaPort { service, replica, port })
+}
+
+/// Parses `?service`.
+pub(crate) fn service(query: Option<&str>) -> Result<Option<String>, ApiError> {
+    let mut query = Query::parse(query)?;
+    let service = query.service()?;
+    query.reject_unknown().map(|()| service)
+}
+
+/// Parses `?service&replica&tty&rows&columns&user&cmd&cmd…`; returns the user too.
+pub(crate) fn shell(query: Option<&str>) -> Result<(ShellRequest, Option<String>), ApiError> {
     let mut query = Query::parse(query)?;
     let service = query.required_service()?;
     let replica = query.number("replica")?;
@@ -132,8 +177,16 @@ pub(crate) fn shell(query: Option<&str>) -> Result<ShellRequest, ApiError> {
         rows: query.number("rows")?.unwrap_or(size.rows),
         columns: query.number("columns")?.unwrap_or(size.columns),
     };
-    let command = query.take_all("cmd");
+    let (command, user) = (query.take_all("cmd"), query.take("user")?);
     query.reject_unknown()?;
+    let is_name = |name: &str| {
+        !name.is_empty()
+            && !name.starts_with('-')
+            && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
+    };
+    if user.as_ref().is_some_and(|user| user.len() > MAX_ID || !user.splitn(2, ':').all(is_name)) {
+        return Err(ApiError::bad_request("`user` is a name or an id, with `:` and a group if you like"));
+    }
     if command.first().is_none_or(String::is_empty) || command.len() > MAX_WORDS {
         let message =
             format!("`cmd` is missing: give it once per word of the command, at most {MAX_WORDS} times");
@@ -142,7 +195,7 @@ pub(crate) fn shell(query: Option<&str>) -> Result<ShellRequest, ApiError> {
     if command.iter().any(|word| word.contains('\0')) {
         return Err(ApiError::bad_request("`cmd` contains a zero byte"));
     }
-    Ok(ShellRequest { service, replica, command, tty: tty.then_some(size) })
+    Ok((ShellRequest { service, replica, command, tty: tty.then_some(size) }, user))
 }
 
 /// Parses `?bytes&nonce`.
@@ -183,11 +236,31 @@ pub(crate) fn write_file(file: &FilePath) -> String {
     out.finish()
 }
 
+/// The inverse of [`upload`].
+pub(crate) fn write_upload(upload: &FileUpload) -> String {
+    let FileUpload { service, replica, path, id, size, mode, modified, offset } = upload.clone();
+    let mut out = form_urlencoded::Serializer::new(write_file(&FilePath { service, replica, path }));
+    out.append_pair("id", &id);
+    for (name, value) in [("size", size), ("mode", mode.into()), ("modified", modified), ("offset", offset)] {
+        optional(&mut out, name, Some(value));
+    }
+    out.finish()
+}
+
+/// The inverse of [`port`].
+pub(crate) fn write_port(port: &ReplicaPort) -> String {
+    let mut out = form_urlencoded::Serializer::new(String::new());
+    out.append_pair("service", &port.service).append_pair("port", &port.port.to_string());
+    optional(&mut out, "replica", port.replica);
+    out.finish()
+}
+
 /// The inverse of [`shell`].
-pub(crate) fn write_shell(request: &ShellRequest) -> String {
+pub(crate) fn write_shell(request: &ShellRequest, user: Option<&str>) -> String {
     let mut out = form_urlencoded::Serializer::new(String::new());
     out.append_pair("service", &request.service);
     optional(&mut out, "replica", request.replica);
+    optional(&mut out, "user", user);
     if let Some(size) = request.tty {
         out.append_pair("tty", "1");
         optional(&mut out, "rows", Some(size.rows));
@@ -233,7 +306,24 @@ mod tests {
             command: vec!["sh".into(), "-c".into(), "echo \"a&b=c\"; exit 7".into()],
             tty: Some(TtySize { rows: 50, columns: 132 }),
         };
-        assert_eq!(shell(Some(&write_shell(&wanted))).unwrap(), wanted);
+        assert_eq!(
+            shell(Some(&write_shell(&wanted, Some("0:staff")))).unwrap(),
+            (wanted, Some("0:staff".into()))
+        );
+        let wanted = ReplicaPort { service: "web".into(), replica: None, port: 8_888 };
+        assert_eq!(port(Some(&write_port(&wanted))).unwrap(), wanted);
+        let (service, path, id) = ("web".into(), "/a&b".into(), "x=y".into());
+        let wanted = FileUpload {
+            service,
+            replica: Some(2),
+            path,
+            id,
+            size: 1 << 40,
+            mode: 0o640,
+            modified: 9,
+            offset: 7,
+        };
+        assert_eq!(upload(Some(&write_upload(&wanted))).unwrap(), wanted);
         let wanted = TransferQuery { bytes: MAX_TRANSFER, nonce: [7; 32].into() };
         assert_eq!(transfer(Some(&write_transfer(&wanted))).unwrap(), wanted);
     }
@@ -247,6 +337,10 @@ mod tests {
         assert!(text(logs(Some("lines=1"))).contains("`lines`"));
         assert!(text(logs(Some("follow=maybe"))).contains("`follow`"));
         assert!(shell(Some("service=web")).unwrap_err().body.message.contains("`cmd`"));
+        for user in ["", "-x", "a b", "a:", "a:b:c", "$(id)"] {
+            assert!(shell(Some(&format!("service=web&cmd=id&user={user}"))).is_err(), "{user}");
+        }
+        assert!(port(Some("service=web&port=0")).unwrap_err().body.message.contains("`port`"));
         assert!(shell(Some("cmd=sh")).unwrap_err().body.message.contains("`service`"));
         for path in ["", "etc", "/a/../b", "/a%00b"] {
             assert!(file(Some(&format!("service=web&path={path}"))).is_err(), "{path}");

@@ -6,11 +6,11 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
-use axum::routing::{get, post, put};
+use axum::routing::{delete, get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::{challenge, gpu_check, round};
+use crate::handlers::{challenge, files, gpu_check, replicas, round};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -25,6 +25,10 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/v1/leases/{lease}/logs", get(handlers::logs))
         .route("/v1/leases/{lease}/events", get(handlers::events))
         .route("/v1/leases/{lease}/shell", get(handlers::shell))
+        .route("/v1/leases/{lease}/logs/unfinished", get(replicas::unfinished_lines))
+        .route("/v1/leases/{lease}/forward", get(replicas::forward))
+        .route("/v1/leases/{lease}/stats", get(replicas::stats))
+        .route("/v1/leases/{lease}/volumes", delete(files::delete_volumes))
         .route("/v1/leases/{lease}/quote", post(handlers::quote))
         .route("/v1/heartbeats", post(challenge::heartbeat))
         .route("/v1/challenges/{slot}", get(challenge::challenge))
@@ -43,7 +47,9 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .layer(from_fn_with_state(Arc::clone(&shared), limit_time));
     let without_timeout = Router::new()
         .route("/v1/leases/{lease}/restart", post(handlers::restart))
-        .route("/v1/leases/{lease}/files", put(handlers::copy_in).get(handlers::copy_out));
+        .route("/v1/leases/{lease}/files", put(files::copy_in).get(files::copy_out))
+        .route("/v1/leases/{lease}/uploads", put(files::upload_file).get(files::upload_state))
+        .route("/v1/leases/{lease}/downloads", post(files::download));
     with_timeout
         .merge(without_timeout)
         .fallback(async || ApiError::not_found("there is no such path", "see /v1/openapi.json"))

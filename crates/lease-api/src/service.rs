@@ -6,8 +6,9 @@ use futures::stream::BoxStream;
 use iono_primitives::{LeaseId, OrderId};
 
 use crate::{
-    ApiError, BidAnswer, EventQuery, FilePath, LeaseEvent, LeaseStatus, LogLine, LogQuery, ManifestReceipt,
-    ProviderInfo, QuoteRequest, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote,
+    ApiError, BidAnswer, DownloadRequest, EventQuery, FilePath, FileUpload, LeaseEvent, LeaseStats,
+    LeaseStatus, LogLine, LogQuery, ManifestReceipt, ProviderInfo, QuoteRequest, ReplicaPort, RestartRequest,
+    SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 
 /// The data of a tar archive.
@@ -18,7 +19,7 @@ pub type LogStream = BoxStream<'static, Result<LogLine, ApiError>>;
 pub type EventStream = BoxStream<'static, Result<LeaseEvent, ApiError>>;
 
 /// The operations of a provider. Every method may fail with [`ApiError::unavailable`] when the chain or the
-/// runtime does not respond.
+/// runtime does not respond. Methods with a default belong to [`crate::Hosting::features`].
 #[async_trait]
 pub trait LeaseService: Send + Sync + 'static {
     /// Public: the provider's offer and state.
@@ -97,4 +98,96 @@ pub trait LeaseService: Send + Sync + 'static {
     /// # Errors
     /// `not_found` for an unknown service, replica or path.
     async fn copy_out(&self, lease: LeaseId, source: FilePath) -> Result<ByteStream, ApiError>;
+
+    /// [`LeaseService::copy_out`] without the bytes that the client has.
+    ///
+    /// # Errors
+    /// As there.
+    async fn download(
+        &self,
+        lease: LeaseId,
+        source: FilePath,
+        request: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
+        if request.known.is_empty() {
+            self.copy_out(lease, source).await
+        } else {
+            Err(ApiError::unsupported())
+        }
+    }
+
+    /// [`LeaseService::download`] from the volumes of a lease that has ended.
+    ///
+    /// # Errors
+    /// `lease_closed` when none are kept, `not_found` for a path outside of them.
+    async fn download_kept(
+        &self,
+        lease: LeaseId,
+        _: FilePath,
+        _: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
+        Err(iono_identity::Refusal::LeaseClosed(lease).into())
+    }
+
+    /// Deletes the volumes of a lease that has ended, soon. Idempotent.
+    ///
+    /// # Errors
+    /// `lease_open` before its end.
+    async fn delete_kept(&self, _: LeaseId) -> Result<(), ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Where the upload of a file continues.
+    ///
+    /// # Errors
+    /// `not_found` for an unknown service, replica or directory.
+    async fn upload_state(&self, _: LeaseId, _: FileUpload) -> Result<UploadState, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Writes the bytes of a file from the upload's offset on, and puts it in its place if it is complete.
+    ///
+    /// # Errors
+    /// As [`LeaseService::upload_state`]; `no_space`.
+    async fn upload(&self, _: LeaseId, _: FileUpload, _: ByteStream) -> Result<(), ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// [`LeaseService::shell`] as another user.
+    ///
+    /// # Errors
+    /// As there.
+    async fn shell_as(
+        &self,
+        _: LeaseId,
+        _: ShellRequest,
+        _user: String,
+    ) -> Result<ShellSession<ApiError>, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Connects to a port of a replica. Empty output marks the end of what the port sends, and the exit that of both
+    /// directions.
+    ///
+    /// # Errors
+    /// `not_found` for an unknown service or replica, `refused` when nothing listens.
+    async fn forward(&self, _: LeaseId, _: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// What the replicas use.
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn stats(&self, _: LeaseId) -> Result<LeaseStats, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// The unfinished lines of one service or of all, whenever they change.
+    ///
+    /// # Errors
+    /// `not_found` for an unknown service.
+    async fn unfinished_lines(&self, _: LeaseId, _service: Option<String>) -> Result<LogStream, ApiError> {
+        Err(ApiError::unsupported())
+    }
 }

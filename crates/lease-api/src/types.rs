@@ -7,8 +7,10 @@ mod manifest;
 mod provider;
 mod quote;
 mod round;
+mod stats;
 mod status;
 mod stream;
+mod transfer;
 
 pub use challenge::{
     AnswerRequest, ChallengeState, ChallengeStatus, Heartbeat, HeartbeatRequest, LEASE_FIRST,
@@ -17,11 +19,15 @@ pub use challenge::{
 };
 pub use gpu_check::{GpuCard, GpuCheckState, GpuCheckStatus, GpuOpeningRequest, GpuWork, GpuWorkRequest};
 pub use manifest::{ManifestReceipt, SALT_HEADER, SaltedManifest};
-pub use provider::{BidAnswer, BidDecision, Capacity, GpuCount, NoBidReason, PriceList, ProviderInfo};
+pub use provider::{
+    BidAnswer, BidDecision, Capacity, GpuCount, Hosting, NoBidReason, PriceList, ProviderInfo,
+};
 pub use quote::{QuoteRequest, RestartRequest, SignedQuote};
 pub use round::{OpenRound, PartProof};
+pub use stats::{DiskStats, GpuStats, LeaseStats, LimitHit, ReplicaStats};
 pub use status::{
     CrashWarning, LastExit, LeaseStatus, MoneyWarning, PausedReason, PortStatus, Problem, ReplicaState,
     ReplicaStatus, ServiceStatus,
 };
 pub use stream::{EventQuery, FilePath, LeaseEvent, LogLine, LogQuery, OutputKind};
+pub use transfer::{DownloadRequest, FileUpload, ReplicaPort, UploadState};

@@ -1,7 +1,7 @@
 //! The canonical encoding of a manifest, and its salted hash.
 //!
 //! The encoding is RFC 8785 (JCS) for a document without fractions: UTF-8 JSON, keys of every object sorted by
-//! their bytes, no whitespace, integers in decimal, no field omitted, strings escaped only where JSON requires it.
+//! their bytes, no whitespace, integers in decimal, strings escaped only where JSON requires it.
 
 use alloy::primitives::{B256, Keccak256};
 use serde_json::Value;
@@ -24,7 +24,7 @@ pub enum DecodeError {
     #[error("the manifest is not in canonical form (docs/manifest.md)")]
     NotCanonical,
     /// A version that this program does not support.
-    #[error("manifest version {0} is not known here; the newest known is {known}", known = LeaseManifest::VERSION)]
+    #[error("manifest version {0} is not known here; the newest known is {known}", known = LeaseManifest::NEWEST_VERSION)]
     Version(u16),
     /// A name or value breaks a rule; the text says which.
     #[error("{0}")]
@@ -73,7 +73,7 @@ impl LeaseManifest {
             ))
         };
         let versioned: Versioned = serde_json::from_slice(bytes).map_err(malformed)?;
-        if versioned.version != Self::VERSION {
+        if !(Self::VERSION..=Self::NEWEST_VERSION).contains(&versioned.version) {
             return Err(DecodeError::Version(versioned.version));
         }
         let manifest: Self = serde_json::from_slice(bytes).map_err(malformed)?;

@@ -139,6 +139,12 @@ impl OrderPlan {
 }
 
 impl Deployment {
+    /// The version of its canonical form, which the provider has to serve.
+    #[must_use]
+    pub fn manifest_version(&self) -> u16 {
+        self.services.iter().map(|entry| entry.service.version()).max().unwrap_or(LeaseManifest::VERSION)
+    }
+
     /// Makes the order for this deployment.
     #[must_use]
     pub fn order(&self) -> OrderPlan {
@@ -215,8 +221,11 @@ pub fn resolve(
         service.files.sort_by(|a, b| a.path.cmp(&b.path));
         services.push(service);
     }
-    let manifest =
-        LeaseManifest { endpoints: deployment.endpoints.clone(), services, version: LeaseManifest::VERSION };
+    let manifest = LeaseManifest {
+        endpoints: deployment.endpoints.clone(),
+        services,
+        version: deployment.manifest_version(),
+    };
     if problems.is_empty() {
         problems.extend(validate::check(&manifest).err().map(|why| Position::START.error(why)));
         let size = manifest.canonical().len();

@@ -1,5 +1,6 @@
 //! The manifest that the tenant sends to the provider: every service with its image, ports, volumes and secrets.
-//! Field names are those of the canonical JSON (`docs/manifest.md`), where no field is optional.
+//! Field names are those of the canonical JSON (`docs/manifest.md`), where only the fields of version 2
+//! are optional.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ pub struct LeaseManifest {
     pub endpoints: Vec<String>,
     /// At least one, sorted by name. The groups of the order have the same sequence.
     pub services: Vec<Service>,
-    /// Version of the format: [`LeaseManifest::VERSION`].
+    /// Version of the format: the lowest that has all its fields, see [`Service::version`].
     pub version: u16,
 }
 
@@ -50,6 +51,55 @@ pub struct Service {
     pub expose: Vec<Expose>,
     /// Mounts beyond the image's own file system.
     pub volumes: Vec<Volume>,
+    /// Whether an init process runs before the command and reaps orphans. Version 2.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub init: bool,
+    /// Replaces the image's user. Version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<User>,
+    /// When a new replica is ready. Version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ready: Option<Ready>,
+    /// Seconds between the signal to stop and the kill. The signal comes so long before the paid end. Version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop_grace: Option<u32>,
+}
+
+/// The user of a service's process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct User {
+    /// Its id.
+    pub uid: u32,
+    /// Its group; that of the image's user database when `None`.
+    pub gid: Option<u32>,
+}
+
+impl std::fmt::Display for User {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", self.uid)?;
+        self.gid.map_or(Ok(()), |gid| write!(f, ":{gid}"))
+    }
+}
+
+/// When a new replica is ready for requests.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Ready {
+    /// A request that has to succeed; without one, its ports have to accept connections.
+    pub http: Option<HttpProbe>,
+    /// Seconds that it may take.
+    pub within: u32,
+}
+
+/// A GET request that succeeds with a status from 200 to 399.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HttpProbe {
+    /// Path and query.
+    pub path: String,
+    /// Port in the container.
+    pub port: u16,
 }
 
 /// Resource limits of one replica.
@@ -212,8 +262,10 @@ pub struct Volume {
 }
 
 impl LeaseManifest {
-    /// The only version so far.
+    /// The first version, which all providers serve.
     pub const VERSION: u16 = 1;
+    /// The newest version.
+    pub const NEWEST_VERSION: u16 = 2;
 
     /// The service with this name.
     #[must_use]
@@ -238,6 +290,14 @@ impl SecretFile {
 }
 
 impl Service {
+    /// The lowest version of the format that has all its fields.
+    #[must_use]
+    pub fn version(&self) -> u16 {
+        let has_new_keys =
+            self.init || self.user.is_some() || self.ready.is_some() || self.stop_grace.is_some();
+        if has_new_keys { 2 } else { LeaseManifest::VERSION }
+    }
+
     /// Resources of one replica, and the number of replicas.
     #[must_use]
     pub fn group(&self) -> Group {

@@ -29,12 +29,13 @@ pub use deployment::{
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 pub use fits::ExceedsOrder;
 pub use lease::{
-    Credentials, Expose, HttpOptions, LeaseManifest, Protocol, PullPolicy, SecretFile, Service, ServiceGpu,
-    ServiceResources, Volume, VolumeKind,
+    Credentials, Expose, HttpOptions, HttpProbe, LeaseManifest, Protocol, PullPolicy, Ready, SecretFile,
+    Service, ServiceGpu, ServiceResources, User, Volume, VolumeKind,
 };
 pub use limits::{
     MAX_ARGS, MAX_DURATION, MAX_ENDPOINTS, MAX_ENV, MAX_FILE_BYTES, MAX_GPUS, MAX_HOSTS, MAX_MANIFEST_BYTES,
-    MAX_PORTS, MAX_REPLICAS, MAX_SECRETS, MAX_SERVICES, MAX_TEXT_BYTES, MAX_VOLUMES,
+    MAX_PORTS, MAX_READY_WITHIN, MAX_REPLICAS, MAX_SECRETS, MAX_SERVICES, MAX_STOP_GRACE, MAX_TEXT_BYTES,
+    MAX_VOLUMES,
 };
 pub use parse::parse;
 pub use price::Price;

@@ -36,3 +36,7 @@ pub const MAX_ENDPOINTS: usize = 8;
 pub const MAX_GPUS: u8 = 64;
 /// Longest lease that the order book accepts, in seconds: 180 days.
 pub const MAX_DURATION: u32 = 180 * 24 * 3_600;
+/// Longest `stop_grace` in seconds.
+pub const MAX_STOP_GRACE: u32 = 3_600;
+/// Longest `ready.within` in seconds.
+pub const MAX_READY_WITHIN: u32 = 6 * 3_600;

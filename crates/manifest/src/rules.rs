@@ -1,7 +1,7 @@
 //! Rules for single names and values, both in deployment files of tenants and in manifests that a provider
 //! receives.
 
-use crate::lease::HttpOptions;
+use crate::lease::{HttpOptions, User};
 use crate::limits::MAX_TEXT_BYTES;
 
 pub(crate) type RuleResult = Result<(), String>;
@@ -123,6 +123,23 @@ pub(crate) fn host(name: &str) -> RuleResult {
     let labels = name.split('.').all(|part| label(part).is_ok());
     if name.len() > 253 || !name.contains('.') || !labels {
         return Err(format!("`{name}` is no host name such as shop.example.com (lower case)"));
+    }
+    Ok(())
+}
+
+/// Ids that all engines accept.
+pub(crate) fn user(user: &User) -> RuleResult {
+    if i32::try_from(user.uid.max(user.gid.unwrap_or(0))).is_err() {
+        return Err(format!("user: ids are at most {}", i32::MAX));
+    }
+    Ok(())
+}
+
+/// The path of a readiness probe, which becomes part of a request line.
+pub(crate) fn ready_path(path: &str) -> RuleResult {
+    let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?%".contains(&b);
+    if !path.starts_with('/') || path.starts_with("//") || path.len() > 255 || !path.bytes().all(is_plain) {
+        return Err("ready: `path` is a path such as /health, of up to 255 characters of a URL".into());
     }
     Ok(())
 }

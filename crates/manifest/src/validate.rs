@@ -4,8 +4,8 @@ use iono_primitives::{GpuModel, Group};
 
 use crate::lease::{Expose, LeaseManifest, Protocol, Service, Volume, VolumeKind};
 use crate::limits::{
-    MAX_ARGS, MAX_ENDPOINTS, MAX_ENV, MAX_GPUS, MAX_HOSTS, MAX_PORTS, MAX_REPLICAS, MAX_SECRETS,
-    MAX_SERVICES, MAX_TEXT_BYTES, MAX_VOLUMES,
+    MAX_ARGS, MAX_ENDPOINTS, MAX_ENV, MAX_GPUS, MAX_HOSTS, MAX_PORTS, MAX_READY_WITHIN, MAX_REPLICAS,
+    MAX_SECRETS, MAX_SERVICES, MAX_STOP_GRACE, MAX_TEXT_BYTES, MAX_VOLUMES,
 };
 use crate::rules::{self, RuleResult};
 
@@ -23,6 +23,9 @@ pub(crate) fn check(manifest: &LeaseManifest) -> RuleResult {
     }
     if !manifest.endpoints.is_sorted_by(|a, b| a < b) {
         return Err("endpoints are sorted by name, each once".into());
+    }
+    if manifest.services.iter().map(Service::version).max() != Some(manifest.version) {
+        return Err("a manifest has the lowest version that has all its fields".into());
     }
     for service in &manifest.services {
         check_service(service, manifest).map_err(|why| format!("service `{}`: {why}", service.name))?;
@@ -53,6 +56,7 @@ fn check_service(service: &Service, manifest: &LeaseManifest) -> RuleResult {
     if service.count == 0 || service.count > MAX_REPLICAS {
         return Err(format!("1 to {MAX_REPLICAS} replicas"));
     }
+    check_process(service)?;
     check_resources(service)?;
     check_mounts(service)?;
     check_ports(&service.expose)?;
@@ -65,6 +69,22 @@ fn check_service(service: &Service, manifest: &LeaseManifest) -> RuleResult {
         }
     }
     Ok(())
+}
+
+fn check_process(service: &Service) -> RuleResult {
+    service.user.iter().try_for_each(rules::user)?;
+    if service.stop_grace.is_some_and(|grace| !(1..=MAX_STOP_GRACE).contains(&grace)) {
+        return Err(format!("`stop_grace` is 1 to {MAX_STOP_GRACE} seconds"));
+    }
+    let Some(ready) = &service.ready else { return Ok(()) };
+    if !(1..=MAX_READY_WITHIN).contains(&ready.within) {
+        return Err(format!("`within` is 1 to {MAX_READY_WITHIN} seconds"));
+    }
+    match &ready.http {
+        Some(probe) if probe.port == 0 => Err("ports are 1 to 65535".into()),
+        Some(probe) => rules::ready_path(&probe.path),
+        None => Ok(()),
+    }
 }
 
 fn check_resources(service: &Service) -> RuleResult {

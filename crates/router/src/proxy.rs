@@ -23,7 +23,7 @@ use crate::request_body::RequestBody;
 use crate::response_body::{ResponseBody, ResponseGuard};
 use crate::table::{RoutingTable, Target};
 use crate::tls::Certificates;
-use crate::{Limits, copy};
+use crate::{HttpLimit, LimitHit, Limits, copy};
 
 /// The HTTP proxy of one worker, shared by its connections.
 pub(crate) struct Proxy {
@@ -88,6 +88,9 @@ impl Proxy {
         {
             return refuse(StatusCode::MISDIRECTED_REQUEST, "this connection was opened for another host");
         }
+        if let Some(answer) = self.certificates.challenge_answer(request.uri().path()) {
+            return Ok(Response::new(ResponseBody::text(answer)));
+        }
         let Some(target) = self.table.host(&host) else {
             if !self.table.is_loaded() {
                 return refuse(
@@ -105,7 +108,7 @@ impl Proxy {
         };
         let max_body_size = target.options.max_body_size;
         if request.body().size_hint().lower() > max_body_size {
-            return Err(Refusal::body_too_large(max_body_size));
+            return Err(self.over_limit(&host, &target, HttpLimit::BodySize(max_body_size)));
         }
         self.send(request, peer, &host, &target, permit).await
     }
@@ -161,7 +164,9 @@ impl Proxy {
                     let guard = ResponseGuard { _replica: replica, _permit: permit, _connection: connection };
                     return Ok(self.answer(answer, client_side, guard, options.read_timeout));
                 }
-                Err(_) if upload.too_large() => return Err(Refusal::body_too_large(options.max_body_size)),
+                Err(_) if upload.too_large() => {
+                    return Err(self.over_limit(host, target, HttpLimit::BodySize(options.max_body_size)));
+                }
                 Err(failure) => {
                     if matches!(failure, Failure::Connect(_) | Failure::ConnectTimeout) {
                         target.pool.record_failure(&replica.0);
@@ -170,7 +175,12 @@ impl Proxy {
                         search.record_timeout(&replica.0);
                     }
                     let is_allowed = !upload.started() && failure.allows_retry(options, may_repeat);
-                    last_error = failure.into();
+                    last_error = match failure {
+                        Failure::Timeout => {
+                            self.over_limit(host, target, HttpLimit::ReadTimeout(options.read_timeout))
+                        }
+                        other => other.into(),
+                    };
                     if !(attempts_left && is_allowed) {
                         return Err(last_error);
                     }
@@ -178,6 +188,17 @@ impl Proxy {
             }
             counter!("iono_router_http_retries_total").increment(1);
         }
+    }
+
+    /// The answer to a request that exceeds a limit; the tenant is told too.
+    fn over_limit(&self, host: &str, target: &Target, limit: HttpLimit) -> Refusal {
+        // Nobody may be listening.
+        drop(self.table.limit_hits.send(LimitHit { lease: target.lease, host: host.to_owned(), limit }));
+        let status = match limit {
+            HttpLimit::BodySize(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            HttpLimit::ReadTimeout(_) => StatusCode::GATEWAY_TIMEOUT,
+        };
+        Refusal(status, limit.to_string().into())
     }
 
     /// Replaces the headers that concern the client's connection by those for the replica's.

@@ -16,11 +16,6 @@ pub(crate) fn refuse<T>(status: StatusCode, text: impl Into<Cow<'static, str>>) 
 }
 
 impl Refusal {
-    pub(crate) fn body_too_large(limit: u64) -> Self {
-        let text = format!("the body is larger than the {limit} bytes that the service allows");
-        Self(StatusCode::PAYLOAD_TOO_LARGE, text.into())
-    }
-
     pub(crate) fn into_response(self) -> Response<ResponseBody> {
         let Self(status, text) = self;
         let mut answer = Response::new(ResponseBody::text(format!("{text}\n")));

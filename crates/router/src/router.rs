@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, broadcast};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -17,7 +17,9 @@ use crate::proxy::Proxy;
 use crate::sockets::{listen_tcp, listen_udp};
 use crate::table::RoutingTable;
 use crate::workers::Workers;
-use crate::{Certificates, HttpOptions, Protocol, Route, RouterConfig, RouterError, listener, tcp, udp};
+use crate::{
+    Certificates, HttpOptions, LimitHit, Protocol, Route, RouterConfig, RouterError, listener, tcp, udp,
+};
 
 type Forwards = HashMap<(Protocol, SocketAddr), PortForward>;
 
@@ -121,6 +123,18 @@ impl Router {
     /// 503 instead of 404.
     pub fn set_routes_loaded(&self, loaded: bool) {
         self.table.set_routes_loaded(loaded);
+    }
+
+    /// All host names with their leases.
+    #[must_use]
+    pub fn hosts(&self) -> Vec<(String, LeaseId)> {
+        self.table.hosts()
+    }
+
+    /// The requests that are refused for a limit of their service from now on. A slow reader misses some.
+    #[must_use]
+    pub fn limit_hits(&self) -> broadcast::Receiver<LimitHit> {
+        self.table.limit_hits.subscribe()
     }
 
     /// The routes of a lease.

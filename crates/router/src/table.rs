@@ -7,11 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use iono_primitives::LeaseId;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, broadcast};
 
 use crate::backend::ReplicaPool;
 use crate::config::HttpOptions;
 use crate::error::RouterError;
+use crate::limit_hit::LimitHit;
 use crate::protocol::Protocol;
 
 /// A route to a service.
@@ -84,11 +85,17 @@ pub(crate) struct RoutingTable {
     per_lease: usize,
     /// Routes from before the last restart are still being loaded.
     is_loading: AtomicBool,
+    pub(crate) limit_hits: broadcast::Sender<LimitHit>,
 }
 
 impl RoutingTable {
     pub(crate) fn new(per_lease: usize) -> Self {
-        Self { state: Mutex::default(), per_lease, is_loading: AtomicBool::new(false) }
+        Self {
+            state: Mutex::default(),
+            per_lease,
+            is_loading: AtomicBool::new(false),
+            limit_hits: broadcast::Sender::new(256),
+        }
     }
 
     pub(crate) fn is_loaded(&self) -> bool {
@@ -127,6 +134,12 @@ impl RoutingTable {
     pub(crate) fn host(&self, host: &str) -> Option<Arc<Target>> {
         let hosts = Arc::clone(&self.state.lock().hosts);
         hosts.get(host).map(Arc::clone)
+    }
+
+    /// All host names with their leases.
+    pub(crate) fn hosts(&self) -> Vec<(String, LeaseId)> {
+        let hosts = Arc::clone(&self.state.lock().hosts);
+        hosts.iter().map(|(host, target)| (host.clone(), target.lease)).collect()
     }
 
     /// Checks that `routes` use no host or port twice, and none of another lease.

@@ -36,6 +36,7 @@ pub enum CertificateError {
 #[derive(Debug, Clone)]
 pub struct Certificate {
     key: Arc<CertifiedKey>,
+    not_before: u64,
     not_after: u64,
 }
 
@@ -52,10 +53,11 @@ impl Certificate {
         let (_, dates) = x509_parser::parse_x509_certificate(first)
             .map_err(|error| CertificateError::Malformed(error.to_string()))?;
         let not_after = u64::try_from(dates.validity().not_after.timestamp()).unwrap_or(0);
+        let not_before = u64::try_from(dates.validity().not_before.timestamp()).unwrap_or(0);
         let key = PrivateKeyDer::from_pem_slice(key_pem)
             .map_err(|error| CertificateError::NoKey(error.to_string()))?;
         let key = CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider())?;
-        Ok(Self { key: Arc::new(key), not_after })
+        Ok(Self { key: Arc::new(key), not_before, not_after })
     }
 
     /// Whether it is valid for `host`, by name or wildcard, as clients check it.
@@ -69,6 +71,12 @@ impl Certificate {
         names().is_some()
     }
 
+    /// From when it is valid, unix time.
+    #[must_use]
+    pub fn not_before(&self) -> u64 {
+        self.not_before
+    }
+
     /// When it expires, unix time.
     #[must_use]
     pub fn not_after(&self) -> u64 {
@@ -79,7 +87,18 @@ impl Certificate {
 #[derive(Debug, Default)]
 struct Store {
     hosts: HashMap<String, Certificate>,
+    /// Those from a certificate authority by ACME. Configured ones come first.
+    issued: HashMap<String, Certificate>,
+    /// Answers to the authority's HTTP-01 challenges, by token.
+    challenges: HashMap<String, String>,
     default: Option<Certificate>,
+}
+
+impl Store {
+    fn configured(&self, host: &str) -> Option<&Certificate> {
+        let wildcard = || host.split_once('.').and_then(|(_, rest)| self.hosts.get(&format!("*.{rest}")));
+        self.hosts.get(host).or_else(wildcard)
+    }
 }
 
 /// The certificates of a router. A cheap handle; changes apply from the next handshake on.
@@ -109,6 +128,35 @@ impl Certificates {
         self.update(|store| store.hosts.retain(|host, _| kept.contains(host)));
     }
 
+    /// Whether a certificate was [set](Self::set) for `host`.
+    #[must_use]
+    pub fn is_configured(&self, host: &str) -> bool {
+        self.0.read().configured(&host_key(host)).is_some()
+    }
+
+    /// Uses a certificate from ACME for `host`, unless one was [set](Self::set).
+    pub fn set_issued(&self, host: &str, certificate: Certificate) {
+        self.update(|store| drop(store.issued.insert(host_key(host), certificate)));
+    }
+
+    /// Removes the certificates from ACME of all other hosts.
+    pub fn retain_issued(&self, is_wanted: impl Fn(&str) -> bool) {
+        self.update(|store| store.issued.retain(|host, _| is_wanted(host)));
+    }
+
+    /// Sets or removes the answer to an HTTP-01 challenge (RFC 8555, 8.3). Other tokens reach the services.
+    pub fn set_challenge(&self, token: &str, answer: Option<&str>) {
+        self.update(|store| match answer {
+            Some(answer) => drop(store.challenges.insert(token.to_owned(), answer.to_owned())),
+            None => drop(store.challenges.remove(token)),
+        });
+    }
+
+    pub(crate) fn challenge_answer(&self, path: &str) -> Option<String> {
+        let token = path.strip_prefix("/.well-known/acme-challenge/")?;
+        self.0.read().challenges.get(token).cloned()
+    }
+
     /// Whether clients that ask for `host` get a certificate that is valid for it.
     #[must_use]
     pub fn covers(&self, host: &str) -> bool {
@@ -117,11 +165,8 @@ impl Certificates {
 
     fn find(&self, host: Option<&str>) -> Option<Certificate> {
         let store = self.0.read();
-        let own = host.map(host_key).and_then(|host| {
-            let wildcard =
-                || host.split_once('.').and_then(|(_, rest)| store.hosts.get(&format!("*.{rest}")));
-            store.hosts.get(&host).or_else(wildcard)
-        });
+        let own =
+            host.map(host_key).and_then(|host| store.configured(&host).or_else(|| store.issued.get(&host)));
         own.or(store.default.as_ref()).cloned()
     }
 

@@ -1,10 +1,9 @@
 //! Reports what this engine is and which limits are enforced here; `provider check` shows it.
 
-use std::time::Duration;
-
 use bollard::models::SystemInfo;
 use iono_runtime::{Capabilities, Enforcement, Limit, RuntimeError};
 
+use crate::config::DockerConfig;
 use crate::engine::{Engine, to_runtime_error};
 use crate::folders::MemoryFolder;
 use crate::guard::Guard;
@@ -23,12 +22,12 @@ fn cgroup(limit: Limit, has: Option<bool>) -> Enforcement {
     }
 }
 
-/// See [`iono_runtime::Runtime::check`]. `quota_interval` is how often writable layers are measured.
+/// See [`iono_runtime::Runtime::check`].
 pub(crate) async fn check(
     engine: &Engine,
     guard: &Guard,
     memory: &MemoryFolder,
-    quota_interval: Duration,
+    config: &DockerConfig,
 ) -> Result<Capabilities, RuntimeError> {
     let docker = engine.docker()?;
     let (version, info) = tokio::join!(docker.version(), docker.info());
@@ -37,9 +36,9 @@ pub(crate) async fn check(
         Ok(note) => enforcement(Limit::Egress, true, note),
         Err(note) => enforcement(Limit::Egress, false, note),
     };
-    let seconds = quota_interval.as_secs_f32();
+    let seconds = config.quota_interval.as_secs_f32();
     let disk = format!("measured every {seconds} s; a container that wrote more is stopped");
-    let limits = vec![
+    let mut limits = vec![
         cgroup(Limit::Cpu, info.cpu_cfs_quota),
         cgroup(Limit::Memory, info.memory_limit),
         cgroup(Limit::Pids, info.pids_limit),
@@ -52,6 +51,7 @@ pub(crate) async fn check(
         },
         gpu(&info),
     ];
+    limits.extend(config.sandbox.as_ref().map(|name| sandbox(name, &info)));
     Ok(Capabilities {
         engine: "docker".to_owned(),
         version: version.version.unwrap_or_default(),
@@ -108,6 +108,23 @@ fn gpu(info: &SystemInfo) -> Enforcement {
         false,
         "the engine has no NVIDIA runtime; install nvidia-container-toolkit to offer NVIDIA's GPUs",
     )
+}
+
+fn sandbox(name: &str, info: &SystemInfo) -> Enforcement {
+    let Some(runtime) = info.runtimes.as_ref().and_then(|all| all.get(name)) else {
+        let note = format!("the engine has no runtime `{name}`; add it to `runtimes` in its daemon.json");
+        return enforcement(Limit::Sandbox, false, note);
+    };
+    let is_gvisor = runtime.path.as_ref().is_some_and(|path| path.contains("runsc"));
+    let arguments = runtime.runtime_args.as_deref().unwrap_or_default().join("=");
+    if is_gvisor && !arguments.contains("-network=host") {
+        let note = format!(
+            "with gVisor's own network stack no name resolves on Docker's networks; give `{name}` the runtimeArgs \
+             [\"--network=host\"] in daemon.json"
+        );
+        return enforcement(Limit::Sandbox, false, note);
+    }
+    enforcement(Limit::Sandbox, true, format!("the engine's runtime `{name}`"))
 }
 
 fn details(info: &SystemInfo) -> Vec<String> {

@@ -33,6 +33,8 @@ pub struct DockerConfig {
     pub image_space: Option<u64>,
     /// With fewer free bytes no image is fetched, and unused images are removed.
     pub disk_floor: u64,
+    /// The engine's name of the runtime that isolates tenants' containers, such as `runsc`; its default without one.
+    pub sandbox: Option<String>,
     /// How often writable layers are measured.
     pub quota_interval: Duration,
     /// MiB of log that the engine keeps for each container, in two files.
@@ -64,6 +66,7 @@ impl DockerConfig {
             private_registries: BTreeSet::new(),
             image_space: None,
             disk_floor: 0,
+            sandbox: None,
             quota_interval: Duration::from_secs(5),
             log_mib: 20,
         }

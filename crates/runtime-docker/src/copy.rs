@@ -1,60 +1,155 @@
-//! Files into and out of replicas, as tar archives.
+//! Files into and out of containers, as tar archives, by the engine's own calls. They need nothing of the image.
+//!
+//! The engine deletes a file before it writes the new one, and cannot rename. So each file is unpacked under a
+//! temporary name, and a hard link in the same archive then puts it in its place.
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
+use bollard::models::MountPoint;
 use bollard::query_parameters::{DownloadFromContainerOptionsBuilder, UploadToContainerOptionsBuilder};
-use futures::stream::{StreamExt, TryStreamExt};
-use iono_runtime::{ByteStream, RuntimeError, chown_archive};
+use futures::stream::{self, StreamExt, TryStreamExt};
+use iono_runtime::archive::{self, Builder, Entry};
+use iono_runtime::{ByteStream, RuntimeError, UserIds, shell_copy};
+use parking_lot::Mutex;
 
 use crate::engine::labels::Container;
 use crate::engine::{Engine, to_runtime_error};
 use crate::users::process_user;
 
-/// See [`iono_runtime::Runtime::copy_in`]. `volume_bytes` is the size of all volumes of the container, if known.
+/// The same for each copy: the engine unpacks one archive of a container at a time, and the next copy removes what a
+/// killed provider has left.
+const TEMPORARY_NAME: &str = ".iono-upload.part";
+/// Most temporary files of a copy; each takes a request to remove.
+const MAX_TEMPORARY_FILES: usize = 1_000;
+
+/// Whether the engine's calls would miss files. They work beneath a tmpfs, and a sandbox keeps its files to itself.
+pub(crate) fn needs_shell(container: &Container, path: &str) -> bool {
+    let is_in_memory = |mount: &&MountPoint| mount.source.as_deref().is_none_or(str::is_empty);
+    let mounts = container.mounts.iter().filter(is_in_memory);
+    let (path, mut mounts) =
+        (Path::new(path), mounts.filter_map(|mount| mount.destination.as_deref().map(Path::new)));
+    container.is_sandboxed
+        || path.starts_with("/dev")
+        || mounts
+            .any(|mount| path.starts_with(mount) || (mount.starts_with(path) && !mount.starts_with("/dev")))
+}
+
+/// The temporary files of one copy. A hard link cannot leave its file system, so each mount needs its own.
+struct TemporaryFiles {
+    /// The last parts of the mounts' paths. The target may be a link, so whole paths cannot be compared.
+    mount_names: BTreeSet<OsString>,
+    used: BTreeSet<PathBuf>,
+}
+
+impl TemporaryFiles {
+    fn for_file(&mut self, path: &Path) -> io::Result<PathBuf> {
+        let may_be_mount =
+            |folder: &&Path| folder.file_name().is_some_and(|name| self.mount_names.contains(name));
+        let temporary =
+            path.ancestors().skip(1).find(may_be_mount).unwrap_or(Path::new("")).join(TEMPORARY_NAME);
+        self.used.insert(temporary.clone());
+        if self.used.len() > MAX_TEMPORARY_FILES {
+            return Err(io::Error::other(
+                "it has too many folders with the name of a volume; copy them in parts",
+            ));
+        }
+        Ok(temporary)
+    }
+}
+
+fn append_link(builder: &mut Builder, mut header: tar::Header, path: &Path, target: &Path) -> io::Result<()> {
+    header.set_entry_type(tar::EntryType::Link);
+    header.set_size(0);
+    builder.append_link(&mut header, path, target)
+}
+
+fn append(
+    mut entry: Entry<'_>,
+    builder: &mut Builder,
+    user: UserIds,
+    files: &Mutex<TemporaryFiles>,
+) -> io::Result<()> {
+    entry.chown(user);
+    if !entry.is_file() {
+        return entry.append_to(builder);
+    }
+    let temporary = files.lock().for_file(&entry.path)?;
+    let (header, path) = (entry.header.clone(), std::mem::replace(&mut entry.path, temporary.clone()));
+    entry.append_to(builder)?;
+    append_link(builder, header, &path, &temporary)
+}
+
+/// See [`iono_runtime::Runtime::copy_in`]. The archive may have `max_bytes`.
 pub(crate) async fn copy_in(
+    engine: &Arc<Engine>,
+    container: Container,
+    path: &str,
+    archive: ByteStream,
+    max_bytes: u64,
+) -> Result<(), RuntimeError> {
+    let user = process_user(engine, &container).await?;
+    let names =
+        container.mounts.iter().filter_map(|mount| Path::new(mount.destination.as_ref()?).file_name());
+    let files = TemporaryFiles { mount_names: names.map(OsString::from).collect(), used: BTreeSet::new() };
+    let (files, engine, path) = (Arc::new(Mutex::new(files)), Arc::clone(engine), path.to_owned());
+    let shared = Arc::clone(&files);
+    let archive = shell_copy::at_most(archive, max_bytes);
+    let archive = archive::rewrite(archive, move |entry, builder| append(entry, builder, user, &shared));
+    // A task of its own removes the temporary files also when the caller is gone.
+    let copy = tokio::spawn(async move {
+        let unpacked = unpack(&engine, &container.id, &path, archive).await;
+        let used = std::mem::take(&mut files.lock().used);
+        for temporary in used {
+            remove(&engine, &container.id, &path, &temporary).await;
+        }
+        unpacked
+    });
+    copy.await.map_err(|error| RuntimeError::Engine(error.to_string()))?
+}
+
+async fn unpack(
     engine: &Engine,
-    container: &Container,
-    volume_bytes: Option<u64>,
+    container: &str,
     path: &str,
     archive: ByteStream,
 ) -> Result<(), RuntimeError> {
-    // Whatever its target, an archive larger than the replica's whole disk space is a mistake or an attack.
-    let max_bytes = container.quota.saturating_add(volume_bytes.unwrap_or(u64::MAX));
-    let sent = Arc::new(AtomicU64::new(0));
-    let counted = Arc::clone(&sent);
-    let archive = chown_archive(archive, process_user(engine, container).await?);
-    let body = archive.map_err(std::io::Error::other).and_then(move |bytes| {
-        let length = u64::try_from(bytes.len()).unwrap_or(u64::MAX);
-        let total = counted.fetch_add(length, SeqCst).saturating_add(length);
-        let fits = total <= max_bytes;
-        std::future::ready(if fits { Ok(bytes) } else { Err(std::io::Error::other("too large")) })
-    });
+    let broken: Arc<Mutex<Option<RuntimeError>>> = Arc::default();
+    let seen = Arc::clone(&broken);
+    let body = archive.inspect_err(move |error| *seen.lock() = Some(error.clone())).map_err(io::Error::other);
     let options =
         UploadToContainerOptionsBuilder::default().path(path).no_overwrite_dir_non_dir("true").build();
-    let docker = engine.docker()?;
-    let result =
-        docker.upload_to_container(&container.id, Some(options), bollard::body_try_stream(body)).await;
-    if sent.load(SeqCst) > max_bytes {
-        let text = format!("the archive is larger than the replica's disk of {} MiB", max_bytes >> 20);
-        return Err(RuntimeError::Refused(text));
+    let docker = engine.docker_without_timeout()?;
+    let result = docker.upload_to_container(container, Some(options), bollard::body_try_stream(body)).await;
+    let broken = broken.lock().take();
+    broken.map_or(result.map_err(to_runtime_error), Err).map_err(|error| match error {
+        // A folder in the place of a file, a read-only mount: the tenant has to know.
+        RuntimeError::Engine(why) => RuntimeError::Refused(why),
+        other => other,
+    })
+}
+
+/// Removes a file. The engine has no call for that, but it deletes a file before it fails to link it to itself.
+async fn remove(engine: &Engine, container: &str, folder: &str, file: &Path) {
+    let mut header = tar::Header::new_gnu();
+    header.set_entry_type(tar::EntryType::Link);
+    header.set_size(0);
+    let mut builder = tar::Builder::new(Vec::new());
+    if let Ok(archive) = builder.append_link(&mut header, file, file).and_then(|()| builder.into_inner()) {
+        drop(unpack(engine, container, folder, stream::iter([Ok(archive.into())]).boxed()).await);
     }
-    result.map_err(to_runtime_error)
 }
 
 /// See [`iono_runtime::Runtime::copy_out`].
 pub(crate) async fn copy_out(
     engine: &Engine,
-    container: &Container,
+    container: &str,
     path: &str,
 ) -> Result<ByteStream, RuntimeError> {
     let options = DownloadFromContainerOptionsBuilder::default().path(path).build();
-    let mut stream = engine
-        .docker()?
-        .download_from_container(&container.id, Some(options))
-        .map_err(to_runtime_error)
-        .boxed();
-    // The first chunk shows whether the path exists.
-    let first = stream.try_next().await?;
-    Ok(futures::stream::iter(first.map(Ok)).chain(stream).boxed())
+    let archive = engine.docker()?.download_from_container(container, Some(options));
+    shell_copy::with_first_piece(archive.map_err(to_runtime_error).boxed()).await
 }

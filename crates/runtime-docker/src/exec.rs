@@ -24,7 +24,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::engine::{Engine, to_runtime_error};
 
-const CHUNK_BYTES: usize = 16 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks in flight in each direction.
 const QUEUE_LENGTH: usize = 32;
 
@@ -44,26 +44,38 @@ pub(crate) async fn exec(
         return Err(RuntimeError::Refused("no command was given".to_owned()));
     }
     let container = engine.running_container(lease, &request.service, request.replica).await?;
+    start(engine, &container.id, request.command, request.tty, request.user).await
+}
+
+/// Starts a command in a running container.
+pub(crate) async fn start(
+    engine: &Arc<Engine>,
+    container: &str,
+    command: Vec<String>,
+    tty: Option<TtySize>,
+    user: Option<String>,
+) -> Result<ExecSession, RuntimeError> {
     let config = ExecConfig {
         attach_stdin: Some(true),
         attach_stdout: Some(true),
         attach_stderr: Some(true),
-        tty: Some(request.tty.is_some()),
-        cmd: Some(request.command),
-        env: request.tty.map(|_| vec!["TERM=xterm-256color".to_owned()]),
+        tty: Some(tty.is_some()),
+        cmd: Some(command),
+        user,
+        env: tty.map(|_| vec!["TERM=xterm-256color".to_owned()]),
         ..Default::default()
     };
-    let id = engine.docker()?.create_exec(&container.id, config).await.map_err(to_runtime_error)?.id;
-    let raw = hijack(engine.socket(), &id, request.tty.is_some()).await?;
-    let command = Command { engine: Arc::clone(engine), id, container: container.id };
-    if let Some(size) = request.tty {
+    let id = engine.docker()?.create_exec(container, config).await.map_err(to_runtime_error)?.id;
+    let raw = hijack(engine.socket(), &id, tty.is_some()).await?;
+    let command = Command { engine: Arc::clone(engine), id, container: container.to_owned() };
+    if let Some(size) = tty {
         command.resize(size).await;
     }
     let (reader, writer) = tokio::io::split(raw);
     let (input, inputs) = mpsc::channel(QUEUE_LENGTH);
     let (outputs, output) = mpsc::channel(QUEUE_LENGTH);
     let stop = CancellationToken::new();
-    tokio::spawn(command.run(reader, writer, request.tty.is_some(), inputs, outputs, stop.clone()));
+    tokio::spawn(command.run(reader, writer, tty.is_some(), inputs, outputs, stop.clone()));
     // The stream owns the command: dropping it ends the command.
     let owner: DropGuard = stop.drop_guard();
     let output = futures::stream::unfold((output, owner), |(mut output, owner)| async move {

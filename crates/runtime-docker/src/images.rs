@@ -33,6 +33,8 @@ pub(crate) struct Image {
     is_local: bool,
     /// The user that its process runs as; empty for root.
     pub(crate) user: String,
+    /// Names of the environment variables that it sets.
+    pub(crate) variables: Vec<String>,
     /// Directories that it declares as volumes, in order.
     pub(crate) volumes: Vec<String>,
     bytes: u64,
@@ -53,6 +55,12 @@ impl Image {
             is_local: digest.is_none() || fetched == Some(false),
             digest: digest.unwrap_or_else(|| id.clone()),
             user: config.user.unwrap_or_default(),
+            variables: config
+                .env
+                .iter()
+                .flatten()
+                .filter_map(|line| Some(line.split_once('=')?.0.to_owned()))
+                .collect(),
             volumes,
             bytes: image.size.and_then(|size| u64::try_from(size).ok()).unwrap_or(0),
             _hold: hold(&id),

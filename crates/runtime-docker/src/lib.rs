@@ -13,11 +13,13 @@
 //! | images of the provider's own programs | `program_images` |
 //! | volumes of limited size, images' own volumes, owners of their files | `volumes`, `image_files`, `users` |
 //! | network, secrets in memory, manifests, logs | `network`, `secrets`, `manifests`, `logs` |
+//! | commands, scripts, files, forwarded ports, live output | `exec`, `shell`, `copy`, `forward`, `attach` |
 //! | apply, rolling updates, readiness, observed state, removal | `leases` |
-//! | disk quotas, disks, capabilities, commands, files | `quota`, `disks`, `check`, `exec`, `copy` |
+//! | disk quotas, disks, usage, capabilities | `quota`, `disks`, `usage`, `check` |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod attach;
 mod check;
 pub mod config;
 mod copy;
@@ -27,6 +29,7 @@ mod events;
 mod exec;
 mod fetched_images;
 mod folders;
+mod forward;
 mod guard;
 mod image_files;
 mod image_space;
@@ -39,7 +42,9 @@ mod program_images;
 mod quota;
 mod runtime;
 mod secrets;
+mod shell;
 mod subnets;
+mod usage;
 mod users;
 mod volumes;
 

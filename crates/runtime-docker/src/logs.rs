@@ -253,6 +253,10 @@ mod tests {
 
     fn container() -> Container {
         Container {
+            http_probe: None,
+            is_sandboxed: false,
+            has_gpus: false,
+            mounts: Vec::new(),
             id: "c".into(),
             lease: LeaseId(1),
             service: "web".into(),

@@ -26,7 +26,15 @@ pub(crate) async fn import(
     files: &[PathBuf],
 ) -> Result<String, RuntimeError> {
     let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let archive = archive(&name, program, files).await?;
+    import_archive(engine, &name, archive(&name, program, files).await?).await
+}
+
+/// An image without files.
+pub(crate) async fn import_empty(engine: &Engine) -> Result<String, RuntimeError> {
+    import_archive(engine, "empty", vec![0; 1_024]).await
+}
+
+async fn import_archive(engine: &Engine, name: &str, archive: Vec<u8>) -> Result<String, RuntimeError> {
     let repository = format!("ionosphere/{name}");
     let tag = hex::encode(&Sha256::digest(&archive)[..8]);
     let reference = format!("{repository}:{tag}");

@@ -2,6 +2,7 @@
 //! container that exceeds its limit is stopped, with that reason. Between two measurements it can write more;
 //! shorten the interval where disks are fast and small. Images beyond their limit are removed as well.
 
+use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,6 +11,7 @@ use std::time::Duration;
 use bollard::models::{ContainerUpdateBody, RestartPolicy, RestartPolicyNameEnum};
 use bollard::query_parameters::KillContainerOptions;
 use iono_runtime::{EventKind, ExitReason, RuntimeError};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::engine::labels::Container;
@@ -36,6 +38,8 @@ pub(crate) struct DiskWatch {
     image_space: Arc<ImageSpace>,
     /// Bytes in the writable layers of running containers at the last measurement.
     layer_bytes: AtomicU64,
+    /// Bytes that counted against the limit of each of them.
+    used: Mutex<HashMap<String, u64>>,
 }
 
 impl DiskWatch {
@@ -45,12 +49,17 @@ impl DiskWatch {
         volumes: Arc<Volumes>,
         image_space: Arc<ImageSpace>,
     ) -> Self {
-        Self { engine, events, volumes, image_space, layer_bytes: AtomicU64::new(0) }
+        Self { engine, events, volumes, image_space, layer_bytes: AtomicU64::new(0), used: Mutex::default() }
     }
 
     /// Bytes in the writable layers of running containers at the last measurement.
     pub(crate) fn layer_bytes(&self) -> u64 {
         self.layer_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Bytes that counted against a container's limit at the last measurement.
+    pub(crate) fn used_by(&self, container: &Container) -> Option<u64> {
+        self.used.lock().get(&container.id).copied()
     }
 
     /// Enforces disk limits at this interval, and restores missing rules of the egress guard.
@@ -77,6 +86,7 @@ impl DiskWatch {
         let containers = self.engine.containers(None, true).await?;
         let layers = containers.iter().filter_map(|container| container.size).sum();
         self.layer_bytes.store(layers, Ordering::Relaxed);
+        self.used.lock().retain(|id, _| containers.iter().any(|container| container.id == *id));
         if containers.is_empty() {
             return Ok(());
         }
@@ -86,6 +96,7 @@ impl DiskWatch {
             let engine_files = engine_file_bytes(&Path::new(&root).join("containers").join(&container.id));
             let size =
                 container.size.unwrap_or(0) + self.volumes.image_volume_bytes(&container) + engine_files;
+            self.used.lock().insert(container.id.clone(), size);
             if size > container.quota.max(MIN_LIMIT) {
                 self.stop_over_quota(&container, size).await?;
             }

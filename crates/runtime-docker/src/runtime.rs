@@ -4,19 +4,22 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use futures::future::try_join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::{
-    ByteStream, Capabilities, Disk, EndpointUpdater, Enforcement, EventStream, ExecRequest, ExecSession,
-    LeaseLocks, LeaseStream, LogOptions, LogStream, Machine, ObservedLease, Owner, Right, Runtime,
-    RuntimeError, Workload,
+    ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventStream,
+    ExecRequest, ExecSession, LeaseLocks, LeaseStream, LogOptions, LogStream, MAX_MEASURED_REPLICAS, Machine,
+    ObservedLease, Owner, ReplicaShell, Right, Runtime, RuntimeError, Service, Usage, Workload, shell_copy,
+    unfinished,
 };
 use parking_lot::Mutex;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::attach::ContainerOutputs;
 use crate::config::DockerConfig;
 use crate::engine::Engine;
-use crate::engine::labels::Names;
+use crate::engine::labels::{Container, Names};
 use crate::events::{self, Events};
 use crate::fetched_images::FetchedImages;
 use crate::folders::MemoryFolder;
@@ -29,8 +32,9 @@ use crate::manifests::Manifests;
 use crate::network::Networks;
 use crate::quota::DiskWatch;
 use crate::secrets::Secrets;
+use crate::shell::ContainerShell;
 use crate::volumes::Volumes;
-use crate::{check, copy, disks, exec, program_images};
+use crate::{check, copy, disks, exec, forward, program_images, usage};
 
 /// Runs leases on Docker. Cheap to clone; its background tasks end with the last clone.
 #[derive(Debug, Clone)]
@@ -133,6 +137,14 @@ impl DockerRuntime {
         });
         Self { parts, _watches: Arc::new(stop.drop_guard()) }
     }
+
+    fn shell_of(&self, container: Container) -> ContainerShell {
+        ContainerShell {
+            engine: Arc::clone(&self.parts.engine),
+            volumes: Arc::clone(&self.parts.volumes),
+            container,
+        }
+    }
 }
 
 #[async_trait]
@@ -151,6 +163,24 @@ impl Runtime for DockerRuntime {
 
     async fn remove(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         self.parts.leases.remove(lease).await
+    }
+
+    async fn stop(&self, lease: LeaseId, service: &str) -> Result<(), RuntimeError> {
+        self.parts.leases.stop(lease, service).await
+    }
+
+    async fn remove_except_volumes(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.parts.leases.remove_except_volumes(lease).await
+    }
+
+    async fn copy_out_kept(
+        &self,
+        lease: LeaseId,
+        service: &Service,
+        replica: u32,
+        path: &str,
+    ) -> Result<ByteStream, RuntimeError> {
+        self.parts.leases.copy_out_kept(lease, service, replica, path).await
     }
 
     async fn retire(&self) -> Result<(), RuntimeError> {
@@ -182,12 +212,57 @@ impl Runtime for DockerRuntime {
         self.parts.logs.read(lease, service, options).await
     }
 
+    async fn unfinished_lines(
+        &self,
+        lease: LeaseId,
+        service: Option<&str>,
+    ) -> Result<LogStream, RuntimeError> {
+        let engine = Arc::clone(&self.parts.engine);
+        engine.find_containers(lease, service, None).await?;
+        Ok(unfinished::follow(ContainerOutputs { engine, lease, service: service.map(str::to_owned) }))
+    }
+
+    async fn connect(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+        port: u16,
+    ) -> Result<Connection, RuntimeError> {
+        let container = self.parts.engine.running_container(lease, service, replica).await?;
+        forward::connect(&self.parts.engine, &container, port).await
+    }
+
+    async fn usage(&self, lease: LeaseId) -> Result<Vec<Usage>, RuntimeError> {
+        let mut containers = self.parts.engine.containers(Some(lease), false).await?;
+        containers.retain(Container::is_running);
+        containers.sort_by_key(|container| (container.replica, container.created));
+        let each = containers.into_iter().take(MAX_MEASURED_REPLICAS).map(|container| {
+            let layer = self.parts.disk_watch.used_by(&container);
+            usage::measure(self.shell_of(container), layer)
+        });
+        try_join_all(each).await
+    }
+
+    async fn shell(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+    ) -> Result<Box<dyn ReplicaShell>, RuntimeError> {
+        Ok(Box::new(self.shell_of(self.parts.engine.running_container(lease, service, replica).await?)))
+    }
+
     async fn exec(&self, lease: LeaseId, request: ExecRequest) -> Result<ExecSession, RuntimeError> {
         exec::exec(&self.parts.engine, lease, request).await
     }
 
     async fn events(&self, lease: LeaseId) -> Result<EventStream, RuntimeError> {
         Ok(self.parts.events.log.subscribe(lease).boxed())
+    }
+
+    fn report(&self, lease: LeaseId, kind: EventKind, message: String) {
+        self.parts.events.log.emit_once(lease, None, kind, message);
     }
 
     fn changes(&self) -> LeaseStream {
@@ -204,7 +279,12 @@ impl Runtime for DockerRuntime {
     ) -> Result<(), RuntimeError> {
         let Parts { engine, leases, .. } = &*self.parts;
         let container = engine.running_container(lease, service, replica).await?;
-        copy::copy_in(engine, &container, leases.volume_bytes(lease, service), path, archive).await
+        let max_bytes =
+            container.quota.saturating_add(leases.volume_bytes(lease, service).unwrap_or(u64::MAX));
+        if copy::needs_shell(&container, path) {
+            return shell_copy::copy_in(self.shell_of(container), path, archive, max_bytes).await;
+        }
+        copy::copy_in(engine, container, path, archive, max_bytes).await
     }
 
     async fn copy_out(
@@ -215,7 +295,10 @@ impl Runtime for DockerRuntime {
         path: &str,
     ) -> Result<ByteStream, RuntimeError> {
         let container = self.parts.engine.running_container(lease, service, replica).await?;
-        copy::copy_out(&self.parts.engine, &container, path).await
+        if copy::needs_shell(&container, path) {
+            return shell_copy::copy_out(&self.shell_of(container), path).await;
+        }
+        copy::copy_out(&self.parts.engine, &container.id, path).await
     }
 
     async fn store_manifest(&self, lease: LeaseId, sealed: &[u8]) -> Result<(), RuntimeError> {
@@ -241,7 +324,7 @@ impl Runtime for DockerRuntime {
 
     async fn check(&self) -> Result<Capabilities, RuntimeError> {
         let Parts { config, engine, guard, memory, .. } = &*self.parts;
-        check::check(engine, guard, memory, config.quota_interval).await
+        check::check(engine, guard, memory, config).await
     }
 
     async fn gpu_support(&self) -> Result<Enforcement, RuntimeError> {

@@ -12,9 +12,16 @@ use crate::engine::labels::Container;
 pub(crate) async fn process_user(engine: &Engine, container: &Container) -> Result<UserIds, RuntimeError> {
     let inspected = engine.inspect_container(&container.id).await?;
     let process = inspected.state.and_then(|state| state.pid).filter(|id| *id > 0);
+    let has_init = inspected.host_config.is_some_and(|host| host.init == Some(true));
+    let process = if has_init { process.and_then(first_child) } else { process };
     let user = inspected.config.and_then(|config| config.user).unwrap_or_default();
     // If this process cannot read it, the user that the image declares.
     Ok(process.and_then(read_process_user).or_else(|| parse_user_ids(&user)).unwrap_or_default())
+}
+
+/// The oldest child of an init process is the service's own.
+fn first_child(id: i64) -> Option<i64> {
+    fs::read_to_string(format!("/proc/{id}/task/{id}/children")).ok()?.split_whitespace().next()?.parse().ok()
 }
 
 /// A process's effective user and group, by their ids in its own user namespace.

@@ -29,7 +29,8 @@ pub struct KubernetesConfig {
     pub runtime_class: Option<String>,
     /// Labels of the nodes that leases may run on.
     pub nodes: BTreeMap<String, String>,
-    /// An image with a shell and `nc` for testing whether network policies are enforced.
+    /// An image with a shell, `nc` and `tar`, for testing whether network policies are enforced and reading kept
+    /// volumes.
     pub probe_image: Option<String>,
     /// Registries on private networks that leases may use, as written in image names (`localhost:5000`).
     pub private_registries: BTreeSet<String>,

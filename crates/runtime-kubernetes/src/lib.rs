@@ -7,7 +7,7 @@
 //! - [`objects`] builds the Kubernetes objects of a workload; `snapshot` reads leases from a cluster's objects.
 //!   Neither calls the API server.
 //! - `cluster`: the connection to the API server, and a cache of the cluster's objects.
-//! - `session`: log lines, commands and files of running replicas.
+//! - `session`: log lines, commands, files and ports of replicas.
 //! - `rollout`: changes of a lease, and how the router and the cluster follow them.
 //! - `inventory`: capacity of the nodes and its use. `check`: what the cluster enforces.
 //! - `manifests`, `pod_events`: stored manifests, and reactions to changes of pods.

@@ -2,6 +2,7 @@
 
 mod network;
 mod pod;
+mod probe;
 mod quota;
 mod validate;
 mod workload;
@@ -9,7 +10,7 @@ mod workload;
 use std::collections::{BTreeMap, BTreeSet};
 
 use iono_primitives::LeaseId;
-use iono_runtime::{RuntimeError, Workload};
+use iono_runtime::{RuntimeError, Service, Workload};
 use k8s_openapi::{Metadata, Resource};
 use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject};
@@ -74,6 +75,11 @@ pub struct ExistingState {
     /// Services whose persistent volumes are mounted at their root, as by earlier versions, and have to stay so:
     /// the files are there.
     pub root_mounts: BTreeSet<String>,
+    /// Services that have a readiness probe, as earlier releases gave them, in place of a startup probe.
+    pub readiness_probes: BTreeSet<String>,
+    /// Services that an earlier release has started with this manifest. They get no larger shared memory and no
+    /// further variables, for which their pods would be replaced.
+    pub without_defaults: BTreeSet<String>,
     /// IP addresses of services whose names cannot be DNS names, by service.
     pub addresses: BTreeMap<String, String>,
 }
@@ -120,9 +126,12 @@ impl Object {
         named.filter_map(|claim| Some((claim.pointer("/metadata/name")?.as_str()?, size(claim)?))).collect()
     }
 
-    /// Whether the pods that this object creates have a readiness probe.
+    /// Whether the pods that this object creates have a probe.
     pub(crate) fn has_probe(&self) -> bool {
-        self.value.pointer("/spec/template/spec/containers/0/readinessProbe").is_some()
+        let container = self.value.pointer("/spec/template/spec/containers/0");
+        container.is_some_and(|container| {
+            container.get("readinessProbe").or(container.get("startupProbe")).is_some()
+        })
     }
 
     /// The value of one of our annotations.
@@ -134,6 +143,10 @@ impl Object {
 impl Context<'_> {
     fn lease(&self) -> LeaseId {
         self.workload.lease
+    }
+
+    fn has_defaults(&self, service: &Service) -> bool {
+        !self.existing.without_defaults.contains(&service.name)
     }
 
     fn namespace(&self) -> String {

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, EventLog, Exit, ExitReason, LeaseLocks, ReplicaState};
 use k8s_openapi::api::core::v1::Pod;
+use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_util::task::TaskTracker;
 
-use crate::cluster::{Cluster, PodChange};
-use crate::names::{label, lease_of};
-use crate::pod_status::{has_failed, is_terminating, name_of};
+use crate::cluster::{Cluster, PodChange, requests};
+use crate::names::{key, label, lease_of};
+use crate::pod_status::{container, has_failed, is_terminating, name_of};
 use crate::replica::{self, is_serving};
 use crate::rollout::{has_routed_gate, is_routed, set_routed};
 use crate::session::{LogRange, Logs};
@@ -47,10 +48,25 @@ impl PodEvents {
                 let (logs, after) = (Arc::clone(&self.logs), Arc::clone(&after));
                 tasks.spawn(async move { logs.save(lease, &after, range).await });
             }
+            if awaits_sync(&after) && !before.as_deref().is_some_and(awaits_sync) {
+                let (this, after) = (Arc::clone(&self), Arc::clone(&after));
+                tasks.spawn(async move { this.trigger_sync(lease, &after).await });
+            }
             if has_routed_gate(&after) && !is_routed(&after) && is_serving(&after) {
                 let this = Arc::clone(&self);
                 tasks.spawn(async move { this.open_routed_gate(lease, &after).await });
             }
+        }
+    }
+
+    /// Makes the kubelet look at a pod again, by a change of it.
+    async fn trigger_sync(&self, lease: LeaseId, pod: &Pod) {
+        let patch = json!({"metadata": {"annotations": {key("started"): iono_runtime::now().to_string()}}});
+        let patched = async {
+            requests::merge(&self.cluster.lease_api::<Pod>(lease).await?, name_of(pod), &patch).await
+        };
+        if let Err(error) = patched.await {
+            tracing::debug!(%lease, pod = name_of(pod), %error, "a replica is ready only at the kubelet's next sync");
         }
     }
 
@@ -95,7 +111,11 @@ impl PodEvents {
         }
         if now.state == ReplicaState::Ready && old.as_ref().is_none_or(|old| old.state != ReplicaState::Ready)
         {
-            emit(EventKind::Ready, "accepts connections");
+            let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+            let is_probed = containers
+                .into_iter()
+                .any(|one| one.startup_probe.is_some() || one.readiness_probe.is_some());
+            emit(EventKind::Ready, if is_probed { "accepts connections" } else { "runs" });
         }
         let old_exit = old.as_ref().and_then(|old| old.last_exit.as_ref());
         if let Some(exit) = now.last_exit.as_ref().filter(|exit| Some(*exit) != old_exit) {
@@ -105,6 +125,13 @@ impl PodEvents {
             emit(EventKind::Replaced, "asked to end");
         }
     }
+}
+
+/// Whether a pod has passed its startup probe and is not ready yet. Before Kubernetes 1.21 that lasts until the
+/// kubelet's next sync, up to 90 seconds.
+fn awaits_sync(pod: &Pod) -> bool {
+    let has_probe = pod.spec.iter().flat_map(|spec| &spec.containers).any(|one| one.startup_probe.is_some());
+    has_probe && container(pod).is_some_and(|status| status.started == Some(true) && !status.ready)
 }
 
 /// Which log lines of a pod are about to be lost.

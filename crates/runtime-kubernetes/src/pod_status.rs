@@ -49,3 +49,11 @@ pub(crate) fn condition<'a>(pod: &'a Pod, kind: &str) -> Option<(&'a str, &'a st
 pub(crate) fn is_true(pod: &Pod, kind: &str) -> bool {
     condition(pod, kind).is_some_and(|(status, ..)| status == "True")
 }
+
+/// Whether a pod is being deleted and all its containers have ended.
+pub(crate) fn has_terminated(pod: &Pod) -> bool {
+    let containers = pod.status.as_ref().and_then(|status| status.container_statuses.as_ref());
+    let has_ended =
+        |one: &ContainerStatus| one.state.as_ref().is_some_and(|state| state.terminated.is_some());
+    is_terminating(pod) && containers.is_some_and(|all| all.iter().all(has_ended))
+}

@@ -11,6 +11,7 @@ mod remove;
 mod restart;
 mod settle;
 mod stalled;
+mod stop;
 mod traffic;
 
 use std::collections::HashMap;
@@ -64,7 +65,7 @@ impl Rollouts {
         let _lock = self.locks.lock(workload.lease).await;
         let result = self.reconcile(workload, endpoints).await;
         if let Err(error) = &result {
-            self.events.emit(workload.lease, None, EventKind::Failed, error.to_string());
+            self.events.emit_once(workload.lease, None, EventKind::Failed, error.to_string());
         }
         result
     }
@@ -146,6 +147,17 @@ impl Rollouts {
             ServiceRollout { cluster, locks, lease, service, template: &template, endpoints }.wait().await?;
         }
         Ok(())
+    }
+
+    /// See [`iono_runtime::Runtime::stop`].
+    pub(crate) async fn stop(&self, lease: LeaseId, service: &str) -> Result<(), RuntimeError> {
+        stop::stop(&self.cluster, &self.logs, lease, service).await
+    }
+
+    /// See [`iono_runtime::Runtime::remove_except_volumes`].
+    pub(crate) async fn remove_except_volumes(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.applied.lock().remove(&lease);
+        stop::remove_except_volumes(&self.cluster, lease).await
     }
 
     /// Deletes the lease's namespace and everything in it.

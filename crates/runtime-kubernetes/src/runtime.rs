@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use futures::future::join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::{
-    ByteStream, Capabilities, Disk, EndpointUpdater, Enforcement, EventLog, EventStream, ExecRequest,
-    ExecSession, KeptLogs, LeaseLocks, LeaseStream, LogOptions, LogStream, Machine, ObservedLease, Owner,
-    Right, Runtime, RuntimeError, Workload,
+    ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventLog,
+    EventStream, ExecRequest, ExecSession, KeptLogs, LeaseLocks, LeaseStream, LogOptions, LogStream,
+    MAX_MEASURED_REPLICAS, Machine, ObservedLease, Owner, ReplicaShell, Right, Runtime, RuntimeError,
+    Service, Usage, Workload, shell_copy, unfinished,
 };
 use kube::Config;
 use tokio::sync::mpsc;
@@ -19,8 +21,9 @@ use crate::cluster::{Cluster, StoreWriters};
 use crate::inventory::Inventory;
 use crate::manifests::Manifests;
 use crate::pod_events::PodEvents;
+use crate::pod_status::name_of;
 use crate::rollout::Rollouts;
-use crate::session::{Commands, Logs, ReplicaFiles};
+use crate::session::{Commands, Logs, PodOutputs, PodShell, forward, kept, running_pod, running_replicas};
 use crate::{KubernetesConfig, Names};
 
 /// Runs leases on Kubernetes. Cheap to clone; its watches end when the last clone is dropped.
@@ -102,13 +105,13 @@ impl KubernetesRuntime {
         Self { parts, _watches: Arc::new(stop.drop_guard()) }
     }
 
-    async fn replica_files<'a>(
-        &'a self,
+    async fn shell_of(
+        &self,
         lease: LeaseId,
-        service: &'a str,
+        service: &str,
         replica: Option<u32>,
-    ) -> Result<ReplicaFiles<'a>, RuntimeError> {
-        ReplicaFiles::of(&self.parts.cluster, &self.parts.commands, lease, service, replica).await
+    ) -> Result<PodShell, RuntimeError> {
+        PodShell::of(&self.parts.cluster, &self.parts.commands, lease, service, replica).await
     }
 }
 
@@ -141,6 +144,30 @@ impl Runtime for KubernetesRuntime {
         Ok(())
     }
 
+    async fn stop(&self, lease: LeaseId, service: &str) -> Result<(), RuntimeError> {
+        self.parts.rollouts.stop(lease, service).await
+    }
+
+    async fn remove_except_volumes(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        let Parts { cluster, locks, events, logs, rollouts, .. } = &*self.parts;
+        let _lock = locks.lock_for_removal(lease).await;
+        cluster.ensure_reachable().await?;
+        rollouts.remove_except_volumes(lease).await?;
+        events.forget(lease);
+        logs.remove(lease)
+    }
+
+    async fn copy_out_kept(
+        &self,
+        lease: LeaseId,
+        service: &Service,
+        replica: u32,
+        path: &str,
+    ) -> Result<ByteStream, RuntimeError> {
+        let Parts { config, cluster, commands, .. } = &*self.parts;
+        kept::copy_out((config, cluster, commands), lease, &service.name, replica, path).await
+    }
+
     async fn restart(
         &self,
         lease: LeaseId,
@@ -159,12 +186,60 @@ impl Runtime for KubernetesRuntime {
         self.parts.logs.logs(lease, service, options).await
     }
 
+    async fn unfinished_lines(
+        &self,
+        lease: LeaseId,
+        service: Option<&str>,
+    ) -> Result<LogStream, RuntimeError> {
+        let cluster = Arc::clone(&self.parts.cluster);
+        cluster.ensure_reachable().await?;
+        cluster.snapshot(lease).controllers_of(lease, service)?;
+        Ok(unfinished::follow(PodOutputs { cluster, lease, service: service.map(str::to_owned) }))
+    }
+
+    async fn connect(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+        port: u16,
+    ) -> Result<Connection, RuntimeError> {
+        let cluster = &self.parts.cluster;
+        let pod = running_pod(cluster, lease, service, replica).await?;
+        forward::connect(&cluster.api.streams().await?, &cluster.names.namespace(lease), name_of(&pod), port)
+            .await
+    }
+
+    async fn usage(&self, lease: LeaseId) -> Result<Vec<Usage>, RuntimeError> {
+        let Parts { config, cluster, commands, .. } = &*self.parts;
+        cluster.ensure_reachable().await?;
+        let mut replicas = running_replicas(cluster, lease, None);
+        replicas.sort_by_key(|(_, one)| one.index);
+        let each = replicas.into_iter().take(MAX_MEASURED_REPLICAS).map(|(_, one)| {
+            PodShell { commands: Arc::clone(commands), pod: one.pod }.usage(one.index, &config.gpu_resource)
+        });
+        Ok(join_all(each).await)
+    }
+
+    async fn shell(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+    ) -> Result<Box<dyn ReplicaShell>, RuntimeError> {
+        Ok(Box::new(self.shell_of(lease, service, replica).await?))
+    }
+
     async fn exec(&self, lease: LeaseId, request: ExecRequest) -> Result<ExecSession, RuntimeError> {
         self.parts.commands.exec(lease, request).await
     }
 
     async fn events(&self, lease: LeaseId) -> Result<EventStream, RuntimeError> {
         Ok(self.parts.events.subscribe(lease).boxed())
+    }
+
+    fn report(&self, lease: LeaseId, kind: EventKind, message: String) {
+        self.parts.events.emit_once(lease, None, kind, message);
     }
 
     fn changes(&self) -> LeaseStream {
@@ -179,7 +254,9 @@ impl Runtime for KubernetesRuntime {
         path: &str,
         archive: ByteStream,
     ) -> Result<(), RuntimeError> {
-        self.replica_files(lease, service, replica).await?.copy_in(path, archive).await
+        let shell = self.shell_of(lease, service, replica).await?;
+        let max_bytes = shell.disk_bytes(&self.parts.cluster, lease);
+        shell_copy::copy_in(shell, path, archive, max_bytes).await
     }
 
     async fn copy_out(
@@ -189,7 +266,7 @@ impl Runtime for KubernetesRuntime {
         replica: Option<u32>,
         path: &str,
     ) -> Result<ByteStream, RuntimeError> {
-        self.replica_files(lease, service, replica).await?.copy_out(path).await
+        shell_copy::copy_out(&self.shell_of(lease, service, replica).await?, path).await
     }
 
     async fn store_manifest(&self, lease: LeaseId, sealed: &[u8]) -> Result<(), RuntimeError> {

@@ -8,8 +8,9 @@ use async_trait::async_trait;
 use iono_primitives::LeaseId;
 
 use crate::{
-    ByteStream, Capabilities, Disk, Enforcement, EventStream, ExecRequest, ExecSession, LeaseStream,
-    LogOptions, LogStream, Machine, ObservedLease, Owner, Right, RuntimeError, Workload,
+    ByteStream, Capabilities, Connection, Disk, Enforcement, EventKind, EventStream, ExecRequest,
+    ExecSession, LeaseStream, LogOptions, LogStream, Machine, ObservedLease, Owner, ReplicaShell, Right,
+    RuntimeError, Service, Usage, Workload,
 };
 
 /// Sends requests to a lease's replicas: the provider's router. A runtime calls it whenever the replicas of a
@@ -62,6 +63,32 @@ pub trait Runtime: Send + Sync {
     /// # Errors
     /// See the trait; calling it again goes on where it stopped.
     async fn remove(&self, lease: LeaseId) -> Result<(), RuntimeError>;
+
+    /// Asks the replicas of a service to stop, and returns when they have ended or were killed after their grace
+    /// period. Their logs can still be read, and the next apply starts them again.
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn stop(&self, lease: LeaseId, service: &str) -> Result<(), RuntimeError>;
+
+    /// [`Runtime::remove`] that leaves the persistent volumes and the stored manifest.
+    ///
+    /// # Errors
+    /// See the trait; calling it again goes on where it stopped.
+    async fn remove_except_volumes(&self, lease: LeaseId) -> Result<(), RuntimeError>;
+
+    /// [`Runtime::copy_out`] from the volumes that [`Runtime::remove_except_volumes`] has left. Nothing of the
+    /// tenant's image runs for it.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`] (replica or path).
+    async fn copy_out_kept(
+        &self,
+        lease: LeaseId,
+        service: &Service,
+        replica: u32,
+        path: &str,
+    ) -> Result<ByteStream, RuntimeError>;
 
     /// Removes what belongs to no lease: fetched images, images of programs, and firewall rules. For the moment
     /// when the owner leaves this engine.
@@ -116,6 +143,46 @@ pub trait Runtime: Send + Sync {
         options: LogOptions,
     ) -> Result<LogStream, RuntimeError>;
 
+    /// The lines that replicas have begun and not ended, such as progress bars, whenever they change. Engines log
+    /// them only at their end, when their text here becomes empty.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`].
+    async fn unfinished_lines(
+        &self,
+        lease: LeaseId,
+        service: Option<&str>,
+    ) -> Result<LogStream, RuntimeError>;
+
+    /// Connects to a TCP port of a replica, at its loopback address where the engine can.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`], [`RuntimeError::Refused`] when nothing listens there.
+    async fn connect(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+        port: u16,
+    ) -> Result<Connection, RuntimeError>;
+
+    /// What the running replicas use, of the first [`crate::MAX_MEASURED_REPLICAS`].
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn usage(&self, lease: LeaseId) -> Result<Vec<Usage>, RuntimeError>;
+
+    /// The shell of a running replica, for [`crate::upload`].
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`].
+    async fn shell(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: Option<u32>,
+    ) -> Result<Box<dyn ReplicaShell>, RuntimeError>;
+
     /// Runs a command in a replica.
     ///
     /// # Errors
@@ -128,11 +195,14 @@ pub trait Runtime: Send + Sync {
     /// See the trait.
     async fn events(&self, lease: LeaseId) -> Result<EventStream, RuntimeError>;
 
+    /// Adds an event of the provider to those of a lease, unless it would only repeat one.
+    fn report(&self, lease: LeaseId, kind: EventKind, message: String);
+
     /// Leases that changed (a container ended, restarted, became ready), to wake a reconciliation. Some changes
     /// may be missing.
     fn changes(&self) -> LeaseStream;
 
-    /// Unpacks a tar archive below `path` in a replica.
+    /// Unpacks a tar archive below `path` in a replica. A file that is there is replaced only by a complete one.
     ///
     /// # Errors
     /// [`RuntimeError::NotFound`] (replica or path), [`RuntimeError::NoSpace`], [`RuntimeError::Refused`] when the

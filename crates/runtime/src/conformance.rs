@@ -9,9 +9,11 @@ pub mod image;
 mod limits;
 mod logs;
 mod network;
+mod process;
 mod shell;
 mod state;
 pub mod support;
+mod transfers;
 mod update;
 
 use std::sync::Arc;
@@ -34,11 +36,13 @@ pub use network::{
     answers_udp, isolates_leases_and_host, serves_a_nonce_through_the_router, services_find_each_other,
     services_reach_what_is_exposed_to_them,
 };
+pub use process::{readiness_waits_for_the_path, the_process_fits_its_lease};
 pub use shell::{dropping_a_shell_ends_it, runs_commands, shell_has_a_terminal};
 pub use state::{
     adopts_containers_without_state, applies_twice_without_change, keeps_logs_of_replaced_containers,
     keeps_manifests, leaves_nothing_behind, restarts_and_reports_exits, streams_events,
 };
+pub use transfers::files_outlive_cuts_and_the_end;
 pub use update::{
     failed_update_keeps_old_replicas, scales_and_drops_services, updates_without_a_failed_request,
 };
@@ -98,7 +102,8 @@ macro_rules! conformance_tests {
             unreachable_engine_is_an_error, missing_image_is_reported,
             applies_twice_without_change, adopts_containers_without_state, keeps_manifests, leaves_nothing_behind,
             keeps_logs_of_replaced_containers, restarts_and_reports_exits, streams_events,
-            follows_logs_over_restarts_and_updates, joins_parts_of_a_long_line
+            follows_logs_over_restarts_and_updates, joins_parts_of_a_long_line,
+            readiness_waits_for_the_path, the_process_fits_its_lease, files_outlive_cuts_and_the_end
         );
     };
     (@each $harness:expr; $($test:ident),*) => {

@@ -9,7 +9,7 @@ use crate::{Port, Protocol, Service, ServiceLimits, Volume, VolumeKind, Workload
 
 /// A memory volume at this path sets the size of the container's shared memory.
 const SHARED_MEMORY: &str = "/dev/shm";
-/// MiB of shared memory unless the manifest sets it; Docker's default.
+/// Least MiB of shared memory unless the manifest sets it; Docker's default.
 const DEFAULT_SHM: u32 = 64;
 /// Limit of processes and threads for each started core.
 const PIDS_PER_CORE: u32 = 1_024;
@@ -18,14 +18,16 @@ impl Workload {
     /// The workload that `manifest` describes. The caller has to assign GPUs ([`ServiceLimits::gpu_devices`]).
     #[must_use]
     pub fn from_manifest(lease: LeaseId, manifest_hash: impl Into<String>, manifest: &LeaseManifest) -> Self {
-        let services = manifest.services.iter().map(service).collect();
+        let services = manifest.services.iter();
+        let thread_counts = manifest.version > LeaseManifest::VERSION;
+        let services = services.map(|from| Service { thread_counts, ..service(from) }).collect();
         Self { lease, manifest_hash: manifest_hash.into(), services }
     }
 }
 
 fn service(from: &iono_manifest::Service) -> Service {
-    let shm =
-        from.volumes.iter().find(|volume| is_shared_memory(volume)).map_or(DEFAULT_SHM, |volume| volume.size);
+    let shm = from.volumes.iter().find(|volume| is_shared_memory(volume)).map(|volume| volume.size);
+    let (defaults, seconds) = (Service::new(&from.name, &from.image), |n: u32| Duration::from_secs(n.into()));
     let resources = &from.resources;
     Service {
         credentials: from.credentials.clone(),
@@ -39,15 +41,20 @@ fn service(from: &iono_manifest::Service) -> Service {
             cpu_millis: resources.cpu,
             memory_mib: resources.memory,
             ephemeral_mib: resources.ephemeral,
-            shm_mib: shm.min(resources.memory),
+            shm_mib: shm.unwrap_or(DEFAULT_SHM).min(resources.memory),
+            shm_follows_memory: shm.is_none(),
             pids: resources.cpu.div_ceil(1_000).clamp(1, 16) * PIDS_PER_CORE,
             gpus: resources.gpu.as_ref().map_or(0, |gpu| gpu.count),
             gpu_devices: Vec::new(),
         },
         ports: ports(from),
         volumes: from.volumes.iter().filter(|volume| !is_shared_memory(volume)).map(volume).collect(),
-        drain: Duration::from_secs(10),
-        ..Service::new(&from.name, &from.image)
+        ready_within: from.ready.as_ref().map_or(defaults.ready_within, |ready| seconds(ready.within)),
+        ready: from.ready.clone(),
+        init: from.init,
+        user: from.user,
+        stop_grace: from.stop_grace.map(seconds),
+        ..defaults
     }
 }
 

@@ -64,6 +64,22 @@ impl EventLog {
         let _ = self.sender.send(event);
     }
 
+    /// Records an event of a lease unless the same one was recorded since a replica was last created or became
+    /// ready. For what is repeated with each attempt or request.
+    pub fn emit_once(&self, lease: LeaseId, service: Option<(&str, u32)>, kind: EventKind, message: String) {
+        let is_repeated = self.events.lock().get(&lease).is_some_and(|events| {
+            let is_progress = |event: &Event| matches!(event.kind, EventKind::Created | EventKind::Ready);
+            let mut since = events.iter().rev().take_while(|event| !is_progress(event));
+            let name = service.map(|(name, _)| name);
+            since.any(|event| {
+                event.kind == kind && event.service.as_deref() == name && event.message == message
+            })
+        });
+        if !is_repeated {
+            self.emit(lease, service, kind, message);
+        }
+    }
+
     /// The stored events of a lease, then new ones.
     pub fn subscribe(&self, lease: LeaseId) -> impl Stream<Item = Event> + Send + use<> {
         let all = self.events.lock();

@@ -15,6 +15,8 @@ use crate::{LogLine, LogStream, RuntimeError, now};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// After this time without any replica the follower ends. An update without overlap has none for a moment.
 const NO_REPLICAS_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the last lines of a removed lease may take to arrive.
+const LAST_LINES_TIMEOUT: Duration = Duration::from_secs(5);
 /// Lines that are buffered for a slow reader.
 const MAX_QUEUED_LINES: usize = 64;
 
@@ -129,9 +131,10 @@ async fn run(
     let mut followed: HashMap<String, SourceState> = HashMap::new();
     let mut open: SelectAll<BoxStream<'static, LogItem>> = SelectAll::new();
     let mut replicas_seen_at = Instant::now();
-    loop {
+    let mut is_removed = false;
+    while !is_removed {
         match sources.list().await {
-            Ok(None) => return,
+            Ok(None) => is_removed = true,
             Ok(Some(all)) => {
                 followed.retain(|id, one| one.is_open || all.iter().any(|source| source.id == *id));
                 if !all.is_empty() {
@@ -146,12 +149,15 @@ async fn run(
         if replicas_seen_at.elapsed() > NO_REPLICAS_TIMEOUT {
             return;
         }
-        let next = tokio::time::sleep(interval);
+        let next = tokio::time::sleep(if is_removed { LAST_LINES_TIMEOUT } else { interval });
         tokio::pin!(next);
-        loop {
+        while !(is_removed && open.is_empty()) {
             let item = tokio::select! {
                 () = &mut next => break,
-                Some(item) = open.next() => item,
+                item = open.next(), if !open.is_empty() => match item {
+                    Some(item) => item,
+                    None => continue,
+                },
             };
             match item {
                 LogItem::Line(id, Ok(TimedLine { nanos, line })) => {

@@ -7,7 +7,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod api;
-mod archive_owner;
+pub mod archive;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod convert;
@@ -20,16 +20,21 @@ mod kept_logs;
 mod lease_locks;
 mod machine;
 pub mod observed;
+pub mod shell;
+pub mod shell_copy;
 pub mod stream;
+pub mod unfinished;
+pub mod upload;
+pub mod usage;
 pub mod vault;
 pub mod workload;
 
 pub use api::{EndpointUpdater, Runtime};
-pub use archive_owner::{UserIds, chown_archive};
+pub use archive::UserIds;
 pub use disk::{disk_error, remove_dir};
 pub use error::RuntimeError;
 pub use event_log::{EventLog, now};
-pub use iono_manifest::{Credentials, PullPolicy, Secret, SecretFile, VolumeKind};
+pub use iono_manifest::{Credentials, HttpProbe, PullPolicy, Ready, Secret, SecretFile, User, VolumeKind};
 pub use kept_logs::{KEPT_LINES, KeptLogs};
 pub use lease_locks::{LeaseLocks, Removal};
 pub use machine::{AgentAnswer, AgentStatus, Bandwidth, Disk, Machine, MachineResources};
@@ -37,9 +42,11 @@ pub use observed::{
     Capabilities, Crashes, Enforcement, Exit, ExitReason, Limit, ObservedLease, ObservedService, Replica,
     ReplicaState, Right, STABLE_AFTER,
 };
+pub use shell::ReplicaShell;
 pub use stream::{
-    ByteStream, Event, EventKind, EventStream, ExecInput, ExecOutput, ExecRequest, ExecSession, LeaseStream,
-    LogLine, LogOptions, LogStream, MAX_LOG_LINE_BYTES, OutputKind, TtySize,
+    ByteStream, Connection, Event, EventKind, EventStream, ExecInput, ExecOutput, ExecRequest, ExecSession,
+    LeaseStream, LogLine, LogOptions, LogStream, MAX_LOG_LINE_BYTES, OutputKind, TtySize,
 };
+pub use usage::{MAX_MEASURED_REPLICAS, Usage};
 pub use vault::{Vault, VaultError};
 pub use workload::{Owner, Port, Protocol, RestartPolicy, Service, ServiceLimits, Volume, Workload};

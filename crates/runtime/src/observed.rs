@@ -20,10 +20,11 @@ pub struct ObservedLease {
 }
 
 impl ObservedLease {
-    /// Whether every service has all its replicas of the last manifest ready.
+    /// Whether every service has all its replicas of the last manifest ready. A stopped one may ask for none.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        !self.services.is_empty() && self.services.iter().all(|service| service.ready >= service.desired)
+        !self.services.is_empty()
+            && self.services.iter().all(|service| service.ready >= service.desired.max(1))
     }
 }
 
@@ -182,6 +183,8 @@ pub enum Limit {
     SecretFiles,
     /// GPUs assigned by device.
     Gpu,
+    /// A kernel of their own for containers, if the settings ask for it.
+    Sandbox,
 }
 
 /// Whether a limit is enforced here.

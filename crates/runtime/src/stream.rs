@@ -4,6 +4,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 use iono_primitives::LeaseId;
 use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 
 use crate::RuntimeError;
@@ -16,6 +17,14 @@ pub type LogStream = BoxStream<'static, Result<LogLine, RuntimeError>>;
 pub type EventStream = BoxStream<'static, Event>;
 /// Leases that changed.
 pub type LeaseStream = BoxStream<'static, LeaseId>;
+
+/// A connection to a port of a replica.
+pub type Connection = Box<dyn Duplex>;
+
+/// Bytes in both directions.
+pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 /// Selects log lines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,6 +106,12 @@ pub enum EventKind {
     Replaced,
     /// An operation failed.
     Failed,
+    /// A service was asked to stop, since the lease ends.
+    Stopping,
+    /// A request exceeded a limit that the manifest sets.
+    HttpLimit,
+    /// A certificate for a host name was issued, or could not be.
+    Certificate,
 }
 
 /// Size of a terminal in characters.
@@ -119,6 +134,8 @@ pub struct ExecRequest {
     pub command: Vec<String>,
     /// Size of a terminal; without one stdout and stderr stay apart.
     pub tty: Option<TtySize>,
+    /// `USER` or `USER:GROUP` by name or id; the service's user when `None`.
+    pub user: Option<String>,
 }
 
 /// To a running command.

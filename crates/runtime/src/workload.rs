@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use alloy::primitives::Address;
-use iono_manifest::{Credentials, PullPolicy, Secret, SecretFile, VolumeKind};
+use iono_manifest::{Credentials, HttpProbe, PullPolicy, Ready, Secret, SecretFile, User, VolumeKind};
 use iono_primitives::{LeaseId, ProviderId};
 use serde::{Deserialize, Serialize};
 
@@ -104,7 +104,33 @@ pub struct Service {
     pub drain: Duration,
     /// How long a new replica may take until its ports accept connections.
     pub ready_within: Duration,
+    /// Readiness as the manifest states it. Its time is in `ready_within` too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ready: Option<Ready>,
+    /// Whether an init process reaps orphans.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub init: bool,
+    /// Replaces the image's user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<User>,
+    /// How long its process has to stop before it is killed; the engine's choice without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop_grace: Option<Duration>,
+    /// Whether common libraries are told how many threads to start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub thread_counts: bool,
 }
+
+/// Variables by which libraries size their thread pools. Without them they count the cores of the host.
+const THREAD_VARIABLES: [&str; 7] = [
+    "GOMAXPROCS",
+    "MKL_NUM_THREADS",
+    "NUMEXPR_NUM_THREADS",
+    "OMP_NUM_THREADS",
+    "OPENBLAS_NUM_THREADS",
+    "PYTHON_CPU_COUNT",
+    "RAYON_NUM_THREADS",
+];
 
 impl Service {
     /// A service with defaults: one replica, 1 core, 512 MiB of memory and of disk, no ports, restarted always.
@@ -129,7 +155,33 @@ impl Service {
             machine: None,
             drain: Duration::from_secs(10),
             ready_within: Duration::from_secs(60),
+            ready: None,
+            init: false,
+            user: None,
+            stop_grace: None,
+            thread_counts: false,
         }
+    }
+
+    /// The request that has to succeed before a replica is ready.
+    #[must_use]
+    pub fn http_probe(&self) -> Option<&HttpProbe> {
+        self.ready.as_ref()?.http.as_ref()
+    }
+
+    /// Variables that tell a process the size of its replica, but for those that the manifest or, by `is_in_image`,
+    /// the image sets. Numeric libraries fall back on `OMP_NUM_THREADS`, so none gets its own if that is set.
+    #[must_use]
+    pub fn default_env(&self, is_in_image: impl Fn(&str) -> bool) -> Vec<(&'static str, String)> {
+        let is_set = |name: &str| self.env.contains_key(name) || is_in_image(name);
+        let cores = self.limits.cpu_millis.div_ceil(1_000).max(1).to_string();
+        let memory = (u64::from(self.limits.memory_mib) << 20).to_string();
+        let follows_openmp = |name: &str| name.ends_with("_NUM_THREADS") && name != "RAYON_NUM_THREADS";
+        let is_wanted =
+            |name: &&str| self.thread_counts && !(follows_openmp(name) && is_set("OMP_NUM_THREADS"));
+        let threads = THREAD_VARIABLES.into_iter().filter(is_wanted).map(|name| (name, cores.clone()));
+        let sizes = [("IONO_CPUS", cores.clone()), ("IONO_MEMORY", memory)];
+        sizes.into_iter().chain(threads).filter(|(name, _)| !is_set(name)).collect()
     }
 
     /// Whether replicas of two versions may run side by side: not if both would write to one volume.
@@ -148,8 +200,12 @@ pub struct ServiceLimits {
     pub memory_mib: u32,
     /// MiB that the container's own writable layer may hold.
     pub ephemeral_mib: u32,
-    /// MiB of `/dev/shm`, which counts as memory.
+    /// Least MiB of `/dev/shm`, which counts as memory: see [`ServiceLimits::shared_memory_mib`].
     pub shm_mib: u32,
+    /// Whether `/dev/shm` may use half of the memory, if that is more.
+    // No part of the hash of a service, so that containers of earlier releases are not replaced for it.
+    #[serde(skip)]
+    pub shm_follows_memory: bool,
     /// Number of processes and threads.
     pub pids: u32,
     /// GPUs of every replica.
@@ -159,6 +215,14 @@ pub struct ServiceLimits {
     pub gpu_devices: Vec<String>,
 }
 
+impl ServiceLimits {
+    /// MiB of `/dev/shm`.
+    #[must_use]
+    pub fn shared_memory_mib(&self) -> u32 {
+        if self.shm_follows_memory { self.shm_mib.max(self.memory_mib / 2) } else { self.shm_mib }
+    }
+}
+
 impl Default for ServiceLimits {
     fn default() -> Self {
         Self {
@@ -166,6 +230,7 @@ impl Default for ServiceLimits {
             memory_mib: 512,
             ephemeral_mib: 512,
             shm_mib: 64,
+            shm_follows_memory: false,
             pids: 1_024,
             gpus: 0,
             gpu_devices: Vec::new(),

@@ -98,7 +98,10 @@ impl LightNode {
     }
 
     /// Copies an image from this machine's engine to the light node's.
-    async fn load(&self, image: &str) -> Result<()> {
+    ///
+    /// # Errors
+    /// When either engine fails.
+    pub async fn load(&self, image: &str) -> Result<()> {
         let copy = "docker save \"$1\" | docker -H \"$0\" load";
         let output =
             Command::new("sh").args(["-c", copy]).arg(self.engine_address()).arg(image).output().await?;

@@ -2,10 +2,12 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod access;
 mod addresses;
 mod any_wallet;
 mod challenges;
 mod client;
+mod copies;
 mod deploy_guide;
 mod diagnostics;
 mod eras;
@@ -20,6 +22,7 @@ mod monitoring;
 mod portal;
 mod provider_guide;
 mod quorum;
+mod real_images;
 mod released;
 mod reorgs;
 mod spot_checks;

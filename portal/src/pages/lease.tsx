@@ -7,6 +7,7 @@ import { useLoaded } from "../load";
 import type { Failure, Info, LeaseEvent, LeaseSummary, LogLine, Status } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
 import { Shell } from "./shell";
+import { Usage } from "./usage";
 
 const MAX_LINES = 2_000;
 const MAX_EVENTS = 50;
@@ -35,9 +36,21 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
       <Problem failure={failure} />
       {found.warning && found.seconds_left !== null && (
         <p class="notice">
-          This lease ends in {span(found.seconds_left)}, and its data is deleted then. Extend it to keep it
-          running.
+          This lease ends in {span(found.seconds_left)}. Extend it to keep it running and to keep its data.
         </p>
+      )}
+      {status?.volumes_kept_until && (
+        <div class="notice">
+          <p>
+            Until {new Date(status.volumes_kept_until * 1_000).toLocaleString("en")}, <code>iono cp</code>{" "}
+            reads its persistent volumes.
+          </p>
+          <ActionButton
+            label="Delete them now"
+            confirm={`Delete the volumes of lease ${lease}?`}
+            run={() => run("close")}
+          />
+        </div>
       )}
       <dl>
         <dt>State</dt>
@@ -106,6 +119,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
                 </tr>
               ))}
             </Table>
+            {isLive && <Usage lease={lease} />}
             <Events lease={lease} />
             {isLive && <Log lease={lease} />}
             {isLive && <Shell lease={lease} services={status.services.map((service) => service.name)} />}

@@ -17,7 +17,7 @@ use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
 use iono_host::program::{self, sources};
-use iono_host::{engine, follow, health_checks, machine, reload, start_block, startup};
+use iono_host::{engine, follow, health_checks, http_limits, machine, reload, start_block, startup};
 use iono_identity::ServerIdentity;
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
@@ -108,6 +108,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     shutdown.spawn("vitals", health_checks::run(Arc::clone(&node), disk, clock, token()));
     let reloaded = reload::ReloadChecks { config: settings, certificates };
     shutdown.spawn("reload", reload::run(Arc::clone(&node), source, reloaded, token()));
+    shutdown.spawn("http-limits", http_limits::run(Arc::clone(&node), |_, _| {}, token()));
     shutdown.spawn("prices", announced_prices::run(Arc::clone(&node), token()));
     shutdown.spawn("subnet", gateway_sync::run(Arc::clone(&node), client, messages, token()));
     tracing::info!(provider = %gateway.provider, fizz = %gateway.light_node, pin = %identity.pin(), "light node running");

@@ -44,6 +44,7 @@ pub(crate) async fn run(
                 GatewayMessage::Opened { lease, revision, index: at, address } => {
                     announcer.record_opened(&node, lease, revision, at, address);
                 }
+                GatewayMessage::Event { lease, kind, message } => node.report(lease, kind, message),
                 GatewayMessage::Welcome { .. } | GatewayMessage::Refused { .. } | GatewayMessage::Done { .. } => {}
             },
             changed = addresses.changed() => {

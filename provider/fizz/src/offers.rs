@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_host::api::public_info::price_list;
+use iono_host::api::public_info::{features, price_list};
 use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use iono_host::node::HostNode;
 use iono_host::order::Decision;
@@ -35,7 +35,8 @@ pub fn current_offer(node: &HostNode, activity: &OwnerActivity) -> LightNodeOffe
         .or_else(|| node.bid_blocker(unix_now()))
         .or_else(|| (!config.bidding.enabled).then(|| "the owner switched it off".to_owned()));
     let free = node.free_capacity(&node.market(), None);
-    LightNodeOffer::of(&free, price_list(&config, free.storage_class), away)
+    let offer = LightNodeOffer::of(&free, price_list(&config, free.storage_class), away);
+    LightNodeOffer { features: features(&config), ..offer }
 }
 
 /// Answers the gateway's question about an order.

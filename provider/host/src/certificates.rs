@@ -52,10 +52,10 @@ fn configured_files(config: &Config) -> Vec<CertificateFiles<'_>> {
     own.into_iter().chain(hosts).collect()
 }
 
-/// Whether a certificate is configured, so that HTTPS has to be served.
+/// Whether a certificate or an authority is configured, so that HTTPS has to be served.
 #[must_use]
 pub fn any_configured(config: &Config) -> bool {
-    !configured_files(config).is_empty()
+    config.acme.is_some() || !configured_files(config).is_empty()
 }
 
 /// Checks all configured certificates without using them.

@@ -25,6 +25,7 @@ pub fn docker_config(config: &Config, vault: Vault) -> Result<DockerConfig> {
         private_registries: runtime.private_registries.clone(),
         image_space: runtime.image_space.map(|space| u64::from(space.0) << 20),
         disk_floor: u64::from(runtime.disk_floor.0) << 20,
+        sandbox: runtime.sandbox.clone(),
         ..DockerConfig::new(vault, config.engine_dir())
     })
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use iono_identity::unix_now;
-use iono_runtime::Limit;
+use iono_runtime::{Capabilities, Limit};
 use iono_telemetry::Check;
 use nix::sys::statvfs::statvfs;
 use tokio_util::sync::CancellationToken;
@@ -112,6 +112,14 @@ async fn update_machines(node: &HostNode) {
     }
 }
 
+fn missing_sandbox(found: &Capabilities) -> Option<String> {
+    found
+        .limits
+        .iter()
+        .find(|limit| limit.limit == Limit::Sandbox && !limit.enforced)
+        .map(|limit| limit.note.clone())
+}
+
 /// Whether the engine isolates leases from each other; without isolation no bids are made.
 #[derive(Default)]
 struct Isolation {
@@ -127,6 +135,7 @@ impl Isolation {
         }
         let runtime = &node.config().runtime;
         let problem = match node.runtime.check().await {
+            Ok(found) if let Some(why) = missing_sandbox(&found) => Some(why),
             // The owner runs a firewall, which is not tested.
             _ if runtime.engine == Engine::Docker && runtime.egress == Egress::External => None,
             Ok(found) if found.enforces(Limit::Egress) => None,

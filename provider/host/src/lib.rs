@@ -33,6 +33,7 @@ pub mod follow;
 pub mod gpu_check;
 pub mod gpu_room;
 pub mod health_checks;
+pub mod http_limits;
 pub mod lease;
 pub mod machine;
 pub mod manifests;
@@ -60,6 +61,7 @@ pub const FAIL_POINTS: &[&str] = &[
     "host.apply.done",
     "host.remove.before",
     "host.remove.unrouted",
+    "host.remove.kept",
     "host.remove.done",
     "host.challenge.secret_stored",
     "host.challenge.started",

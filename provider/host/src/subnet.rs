@@ -5,6 +5,7 @@
 use iono_lease_api::{PriceList, SignedQuote};
 use iono_primitives::{LeaseId, LightNodeId, OrderId, ProviderId, Rate};
 use iono_router::{HttpOptions, Protocol};
+use iono_runtime::EventKind;
 use serde::{Deserialize, Serialize};
 
 use crate::capacity::FreeCapacity;
@@ -97,6 +98,9 @@ pub struct LightNodeOffer {
     /// Why it takes no new leases at present, if so.
     #[serde(rename = "away")]
     pub unavailable: Option<String>,
+    /// As [`iono_lease_api::Hosting::features`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub features: Vec<String>,
 }
 
 impl LightNodeOffer {
@@ -104,7 +108,15 @@ impl LightNodeOffer {
     #[must_use]
     pub fn of(free: &FreeCapacity, prices: Option<PriceList>, unavailable: Option<String>) -> Self {
         let gpus = u32::try_from(free.gpus.len()).unwrap_or(u32::MAX);
-        Self { cpu: free.cpu, memory: free.memory, storage: free.storage, gpus, prices, unavailable }
+        Self {
+            cpu: free.cpu,
+            memory: free.memory,
+            storage: free.storage,
+            gpus,
+            prices,
+            unavailable,
+            features: Vec::new(),
+        }
     }
 }
 
@@ -216,6 +228,15 @@ pub enum GatewayMessage {
         /// Its public address, or the reason why it was not opened: another lease has the host name, or no port is
         /// free.
         address: Result<PublicAddress, String>,
+    },
+    /// An event for a lease's tenant about the gateway's router. Light nodes without features do not know it.
+    Event {
+        /// The lease.
+        lease: LeaseId,
+        /// Its kind.
+        kind: EventKind,
+        /// Its text.
+        message: String,
     },
     /// Result of a request.
     Done {

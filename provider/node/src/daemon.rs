@@ -16,14 +16,16 @@ use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
 use iono_host::program::{self, sources};
-use iono_host::{certificates, follow, health_checks, machine, reload, start_block, startup};
+use iono_host::{certificates, follow, health_checks, http_limits, machine, reload, start_block, startup};
 use iono_identity::ServerIdentity;
 use iono_lease_api::{ChallengeService, LightNodes, Server};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
+use iono_runtime::EventKind;
 use iono_store::SharedStore;
 use iono_telemetry::{Check, Health, Shutdown, check_fail_points};
 
+use crate::acme::Issuer;
 use crate::bidding::engine::BidEngine;
 use crate::challenge_engine::BackendForChallenges;
 use crate::control::{self, Control};
@@ -219,6 +221,14 @@ fn start_tasks(
     shutdown.spawn("follow", follow::run(Arc::clone(node), follower, checks.chain, token()));
     shutdown
         .spawn("bidding", BidEngine::new(Arc::clone(node), sender.clone(), gateway.clone(), token()).run());
+    if let Some(settings) = node.config().acme.clone() {
+        shutdown.spawn("acme", Issuer::new(Arc::clone(node), gateway.clone(), settings)?.run(token()));
+    }
+    let subnet = gateway.clone();
+    let to_light_node = move |lease, text: &str| {
+        subnet.iter().for_each(|subnet| subnet.report(lease, EventKind::HttpLimit, text))
+    };
+    shutdown.spawn("http-limits", http_limits::run(Arc::clone(node), to_light_node, token()));
     if let Some(gateway) = gateway {
         shutdown.spawn("gateway", gateway.run());
     }

@@ -9,6 +9,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod acme;
 pub mod backend;
 pub mod bidding;
 pub mod chain_client;

@@ -24,6 +24,10 @@ pub fn hello(nonce: &str, count: u16, image: &str) -> LeaseManifest {
         http_options: HttpOptions::default(),
     };
     let service = Service {
+        init: false,
+        user: None,
+        ready: None,
+        stop_grace: None,
         name: "web".to_owned(),
         image: image.to_owned(),
         command: Vec::new(),

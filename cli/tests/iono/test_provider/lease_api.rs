@@ -41,6 +41,7 @@ impl LeaseService for ProviderState {
             gpus: prices.collect(),
         };
         Ok(ProviderInfo {
+            hosting: Default::default(),
             provider: ProviderId(1),
             software: self.anvil_url.clone(),
             api: 1,
@@ -101,6 +102,7 @@ impl LeaseService for ProviderState {
                 crash_warning: None,
             });
         Ok(LeaseStatus {
+            volumes_kept_until: None,
             lease,
             state: if lies { LeaseState::Closed } else { words.lease_state().unwrap() },
             close_reason: None,

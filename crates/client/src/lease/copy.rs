@@ -1,22 +1,23 @@
-//! Copies files and folders into and out of a service, as tar streams.
+//! Copies files and folders into and out of a service. A file is replaced only by a complete one, and an interrupted copy
+//! continues.
 
-use std::io::Read as _;
+mod archive;
+mod download;
+mod journal;
+mod partial_file;
+mod source;
+mod transfer;
+mod upload;
+
 use std::path::{Path, PathBuf};
 
-use futures::{StreamExt as _, TryStreamExt as _};
 use iono_lease_api::FilePath;
 use serde::Serialize;
-use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};
 
+use self::journal::Journal;
+use self::transfer::Transfer;
 use super::Lease;
-use super::archive::{Destination, pack, unpack};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
-use crate::remote::{Permission, RemoteContext, RemoteLease};
-
-/// Buffer size between the archiver and the connection.
-const PIPE_BUFFER_SIZE: usize = 256 << 10;
-/// Largest copy from a provider: 1 TiB.
-const MAX_COPY_SIZE: u64 = 1 << 40;
 
 /// A copy into a service.
 #[derive(Debug, Clone, Serialize)]
@@ -45,57 +46,35 @@ pub struct Downloaded {
 impl Lease {
     /// Copies a file or folder into a service. A path that ends with `/` keeps the source's name.
     pub async fn upload(&self, from: &Path, to: &FilePath) -> Result<Uploaded> {
-        let is_dir = std::fs::metadata(from)
-            .or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?
-            .is_dir();
+        std::fs::metadata(from).or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
         let (folder, name) = remote_target(from, &to.path)?;
-        let remote = self.connect(Permission::Write).await?;
         let at = format!("{}:{}:{}/{name}", self.id, to.service, folder.trim_end_matches('/'));
-        let bytes =
-            send_files(&remote, (from, is_dir), &FilePath { path: folder, ..to.clone() }, name).await?;
-        Ok(Uploaded { from: from.to_owned(), to: at, bytes })
-    }
-
-    /// Copies a file or folder out of a service. Nothing is written outside of `to`.
-    pub async fn download(&self, from: &FilePath, to: &Path) -> Result<Downloaded> {
-        let remote = self.connect(Permission::Write).await?;
-        let archive =
-            remote.api.copy_out(remote.lease, from).await.or_remote("the provider did not give the files")?;
-        let archive = archive.map_err(std::io::Error::other).boxed();
-        let reader = SyncIoBridge::new(StreamReader::new(archive));
-        let destination = Destination::new(to)?;
-        let unpacked =
-            tokio::task::spawn_blocking(move || unpack(reader.take(MAX_COPY_SIZE), &destination)).await;
-        let (bytes, left_out) = unpacked
+        let source = from.to_owned();
+        let entries = tokio::task::spawn_blocking(move || source::list(&source, &name)).await;
+        let entries = entries
             .or_fail(ErrorKind::Failed, "interrupted")?
-            .or_fail(ErrorKind::Provider, "the copy failed")?;
-        let from = format!("{}:{}:{}", self.id, from.service, from.path);
-        Ok(Downloaded { from, to: to.to_owned(), bytes, left_out })
+            .or_fail(ErrorKind::Failed, upload::UNREADABLE)?;
+        let mut transfer =
+            Transfer::start(self, Some(entries.iter().filter_map(|entry| entry.size).sum())).await?;
+        let mut journal = Journal::open(&self.client, "to", from, &at);
+        upload::run(&mut transfer, entries, &FilePath { path: folder, ..to.clone() }, &mut journal).await?;
+        journal.finish();
+        Ok(Uploaded { from: from.to_owned(), to: at, bytes: transfer.position.get() })
     }
-}
 
-/// Copies a file or folder into a folder of a service, under this name. Returns its size.
-async fn send_files(
-    remote: &RemoteLease,
-    (from, is_dir): (&Path, bool),
-    to: &FilePath,
-    name: String,
-) -> Result<u64> {
-    let (reader, writer) = tokio::io::duplex(PIPE_BUFFER_SIZE);
-    let (source, writer) = (from.to_owned(), SyncIoBridge::new(writer));
-    let archive = tokio::task::spawn_blocking(move || pack(writer, &source, &name, is_dir));
-    let sent = remote.api.copy_in(remote.lease, to, ReaderStream::new(reader)).await;
-    let packed = archive.await.or_fail(ErrorKind::Failed, "interrupted")?;
-    // If reading the local files failed, the provider only reports the truncated archive: show the local error.
-    match (packed, sent) {
-        (Err(error), Err(sent)) if error.kind() == std::io::ErrorKind::BrokenPipe => {
-            Err(sent).or_remote("the provider did not take the files")
-        }
-        (Err(error), _) => {
-            Err(error).or_fail(ErrorKind::Failed, format_args!("cannot read {}", from.display()))
-        }
-        (Ok(_), Err(sent)) => Err(sent).or_remote("the provider did not take the files"),
-        (Ok(bytes), Ok(())) => Ok(bytes),
+    /// Copies a file or folder out of a service, or out of the volumes that are kept after the lease's end. Nothing is
+    /// written outside of `to`.
+    pub async fn download(&self, from: &FilePath, to: &Path) -> Result<Downloaded> {
+        let at = format!("{}:{}:{}", self.id, from.service, from.path);
+        let mut transfer = Transfer::start(self, None).await?;
+        let unpacked =
+            download::run(&mut transfer, from, to, Journal::open(&self.client, "from", to, &at)).await?;
+        Ok(Downloaded {
+            from: at,
+            to: to.to_owned(),
+            bytes: transfer.position.get(),
+            left_out: unpacked.skipped,
+        })
     }
 }
 
@@ -109,7 +88,7 @@ fn remote_target(from: &Path, to: &str) -> Result<(String, String)> {
     // `.` and `..` are resolved to get a name.
     let full = std::fs::canonicalize(from)
         .or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
-    let name = full.file_name().and_then(|name| name.to_str());
+    let name = from.file_name().or(full.file_name()).and_then(|name| name.to_str());
     name.map(|name| (folder, name.to_owned())).ok_or_else(|| {
         Error::new(ErrorKind::Usage, format!("{} has no name to keep", from.display()))
             .hint("name the destination in full")

@@ -1,5 +1,6 @@
 //! A lease's log and events as streams. Followed ones survive restarts of the provider or the workload.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::stream::{self, BoxStream};
@@ -40,6 +41,24 @@ impl Lease {
             Ok(follower.next_line(&mut shown).await?.map(|line| (line, (follower, shown))))
         });
         Ok(lines.boxed())
+    }
+
+    /// Lines that have no end yet, such as progress bars, whenever they change. The text is empty when the line has ended;
+    /// then it is in the log. The stream waits while the provider cannot give them.
+    pub async fn unfinished_lines(&self, service: Option<&str>) -> Result<BoxStream<'static, LogLine>> {
+        let state =
+            (Arc::new(self.connect(Permission::Read).await?), service.map(str::to_owned), Duration::ZERO);
+        let connections = stream::unfold(state, |(remote, service, pause)| async move {
+            tokio::time::sleep(pause).await;
+            let lines = remote.api.unfinished_lines(remote.lease, service.as_deref()).await.ok();
+            let pause = if lines.is_some() {
+                RECONNECT_DELAY
+            } else {
+                (pause * 2).clamp(RECONNECT_DELAY, RECONNECT_TIMEOUT)
+            };
+            Some((stream::iter(lines).flatten(), (remote, service, pause)))
+        });
+        Ok(connections.flatten().filter_map(|line| std::future::ready(line.ok())).boxed())
     }
 
     /// What has happened to the containers, oldest first.
@@ -180,7 +199,7 @@ impl ShownLines {
 }
 
 /// Whether the lease is closed; reports the reason. An RPC error counts as no: the next call checks again.
-async fn has_ended(client: &Client, lease: u64) -> bool {
+pub(super) async fn has_ended(client: &Client, lease: u64) -> bool {
     let Ok(words) = lease_words(client.chain(), lease).await else { return false };
     let has_ended = words.lease_state() == Some(LeaseState::Closed);
     if has_ended {

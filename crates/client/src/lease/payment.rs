@@ -2,14 +2,17 @@
 
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IRatings};
+use iono_primitives::{CloseReason, LeaseState};
 use serde::Serialize;
 
 use super::Lease;
 use crate::amount::Amount;
 use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
 use crate::leases::existing_lease;
+use crate::remote::{Permission, RemoteContext as _};
 use crate::tx::{Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
@@ -39,6 +42,8 @@ pub struct Closed {
     pub lease: u64,
     /// The escrow wallet's number.
     pub wallet: u64,
+    /// Whether it had ended before, and the provider has deleted the volumes that it kept.
+    pub deleted_kept_volumes: bool,
     /// What is free in the wallet again.
     pub refund: Amount,
     /// Symbol of the payment token.
@@ -101,24 +106,50 @@ impl Lease {
         })
     }
 
-    /// Ends the lease. The provider removes the workload with its data.
+    /// Ends the lease. The provider removes the workload with its data, also the volumes that it has kept of an ended one.
     pub async fn close(&self) -> Result<Closed> {
         let chain = self.client.chain();
         let words = existing_lease(chain, self.id).await?;
         let tokens = self.client.tokens().await?;
         let token = tokens.by_id(words.token)?;
         let sender = self.client.sender().await?;
-        let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
-        let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
-        let sent = sender.send_last(step).await?;
-        let refund = sent.event::<ILeaseBook::LeaseClosed>().map_or(U256::ZERO, |event| event.refund);
-        Ok(Closed {
+        let closed = |refund, transactions, deleted_kept_volumes| Closed {
             lease: self.id,
             wallet: words.wallet,
             refund: token.amount(refund),
             token: token.symbol.clone(),
-            transactions: vec![sent],
-        })
+            deleted_kept_volumes,
+            transactions,
+        };
+        let may_have_volumes = words.lease_state() == Some(LeaseState::Closed)
+            && words.close_reason() != Some(CloseReason::TenantClosed);
+        if may_have_volumes && !self.client.is_dry_run() && self.delete_volumes().await {
+            return Ok(closed(U256::ZERO, Vec::new(), true));
+        }
+        let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
+        let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
+        let sent = sender.send_last(step).await?;
+        let event = sent.event::<ILeaseBook::LeaseClosed>();
+        // If the time had run out before, the provider cannot tell from the chain that the data is not wanted.
+        let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
+        let has_deleted = has_expired && self.delete_volumes().await;
+        Ok(closed(event.map_or(U256::ZERO, |event| event.refund), vec![sent], has_deleted))
+    }
+
+    /// Whether there were any. A failure is reported as an event.
+    async fn delete_volumes(&self) -> bool {
+        let deleted = async {
+            let remote = self.connect(Permission::Write).await?;
+            let deleted = remote.api.delete_kept_volumes(remote.lease).await;
+            deleted.or_remote("the provider did not delete the kept volumes")
+        };
+        match deleted.await {
+            Err(error) if error.kind != ErrorKind::NotFound => {
+                self.client.emit(Event::VolumesNotDeleted { lease: self.id, error });
+                false
+            }
+            deleted => deleted.is_ok(),
+        }
     }
 
     /// Gives the provider 0 to 5 stars.

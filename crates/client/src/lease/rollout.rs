@@ -20,8 +20,6 @@ use crate::leases::lease_words;
 use crate::remote::RemoteLease;
 use crate::store::DeploymentRecord;
 
-/// How long to wait for the new replicas; the lease itself is updated by then.
-const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Sends the new manifest and waits until the provider runs it. Returns the problem if it does not.
@@ -31,13 +29,14 @@ pub(super) async fn run(
     terms: &LeaseTerms,
     manifest: &SaltedManifest,
     mut record: DeploymentRecord,
+    timeout: Duration,
 ) -> Result<Option<Error>> {
     client.emit(Event::SendingManifest);
     let rollout = plan_rollout(client, remote, terms, manifest).await?;
     put_manifest(remote, manifest).await?;
     record.done = true;
     client.store().save_deployment(&record).await?;
-    wait_for_rollout(client, remote, &rollout).await
+    wait_for_rollout(client, remote, &rollout, timeout).await
 }
 
 /// Compares the current manifest and status with the new manifest, to know when the update is complete.
@@ -57,14 +56,20 @@ async fn plan_rollout(
 }
 
 /// Waits until the provider runs the new manifest. Returns the problem if waiting does not help or takes too long.
-async fn wait_for_rollout(client: &Client, remote: &RemoteLease, rollout: &Rollout) -> Result<Option<Error>> {
-    let until = Instant::now() + ROLLOUT_TIMEOUT;
+async fn wait_for_rollout(
+    client: &Client,
+    remote: &RemoteLease,
+    rollout: &Rollout,
+    timeout: Duration,
+) -> Result<Option<Error>> {
+    let started = Instant::now();
     let mut problems = ProblemTracker::default();
-    while Instant::now() < until {
+    while started.elapsed() < timeout {
         if let Ok(status) = remote.api.status(remote.lease).await {
             if rollout.is_done(&status) {
                 return Ok(None);
             }
+            client.emit(Event::Starting { services: status.services.clone() });
             if rollout.has_arrived(&status)
                 && let Some(failure) = problems.update(&status, Instant::now(), |event| client.emit(event))
             {
@@ -84,7 +89,7 @@ async fn wait_for_rollout(client: &Client, remote: &RemoteLease, rollout: &Rollo
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let why = problems.describe().unwrap_or_else(|| "the new replicas are not all ready".to_owned());
-    let waited = humantime::format_duration(ROLLOUT_TIMEOUT);
+    let waited = humantime::format_duration(timeout);
     let failure = Error::new(ErrorKind::Workload, format!("{why} (after {waited})"));
     Ok(Some(
         failure.hint(format!("the provider goes on trying: `iono status {}` shows how it is", remote.lease)),

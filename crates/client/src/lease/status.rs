@@ -1,7 +1,7 @@
 //! One lease with its funds, services, URLs and ports, or an order that has no lease.
 
 use alloy::primitives::{B256, U256};
-use iono_lease_api::{LeaseStatus, MoneyWarning, PausedReason, ServiceStatus};
+use iono_lease_api::{LeaseStatus, LimitHit, MoneyWarning, PausedReason, ServiceStatus};
 use iono_primitives::{CloseReason, OrderState, Rate, Region};
 use serde::Serialize;
 use ts_rs::TS;
@@ -9,6 +9,7 @@ use ts_rs::TS;
 use super::endpoints::{PublicPort, WorkloadEndpoints};
 use super::manifest::put_manifest;
 use super::problems::service_warning;
+use super::usage::limits_hit;
 use super::{Lease, terms};
 use crate::amount::{Amount, HourlyRate};
 use crate::chain::CallContext;
@@ -16,7 +17,7 @@ use crate::error::{Error, Result};
 use crate::event::Event;
 use crate::leases::{self, lease_words, money_warning, not_found, order_words, seconds_left, state_name};
 use crate::providers::Provider;
-use crate::remote::{self, Permission};
+use crate::remote::{self, Permission, RemoteLease};
 
 /// What became of an order.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -96,6 +97,10 @@ pub struct LeaseDetails {
     pub ports: Vec<PublicPort>,
     /// Set when the paid time ends soon.
     pub warning: Option<MoneyWarning>,
+    /// Limits that replicas have reached, such as that of processes.
+    pub limits_hit: Vec<LimitHit>,
+    /// Until when the persistent volumes of an ended lease can be read, in unix seconds.
+    pub volumes_kept_until: Option<u64>,
     /// Why the provider gave no answer.
     pub provider_error: Option<Error>,
 }
@@ -108,7 +113,8 @@ impl LeaseDetails {
         let services = running.filter_map(|service| {
             service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
         });
-        money.chain(self.provider_error.iter().map(Error::to_string)).chain(services).collect()
+        let limits = self.limits_hit.iter().map(|limit| limit.message.clone());
+        money.chain(self.provider_error.iter().map(Error::to_string)).chain(services).chain(limits).collect()
     }
 }
 
@@ -143,7 +149,10 @@ impl Lease {
             .or_call("cannot read the lease's lock")?;
         let cost = leases::cost(chain, self.id, &order, &words, locked, (head, now)).await?;
         let provider = Provider::load(chain, words.provider).await?;
-        let workload = self.provider_status().await;
+        let (workload, limits_hit) = match self.connect(Permission::Read).await {
+            Ok(remote) => tokio::join!(self.provider_status(&remote), limits_hit(&remote)),
+            Err(failure) => (Err(failure), Vec::new()),
+        };
         let ok = workload.as_ref().ok();
         let endpoints =
             ok.map(|status| WorkloadEndpoints::from_services(&status.services)).unwrap_or_default();
@@ -168,12 +177,13 @@ impl Lease {
             urls: endpoints.urls,
             ports: endpoints.ports,
             warning: money_warning(self.id, &words, now),
+            limits_hit,
+            volumes_kept_until: ok.and_then(|status| status.volumes_kept_until),
             provider_error: workload.err(),
         })))
     }
 
-    async fn provider_status(&self) -> Result<LeaseStatus> {
-        let remote = self.connect(Permission::Read).await?;
+    async fn provider_status(&self, remote: &RemoteLease) -> Result<LeaseStatus> {
         let ask = || async {
             let status = remote.api.status(remote.lease).await;
             status.map_err(|error| remote::failure("the provider does not say how the workload is", error))

@@ -2,9 +2,11 @@
 //! also works while the lease is paused because its manifest is lost. With other resources, the provider signs a
 //! quote, and one transaction accepts it (SP-23).
 
+use std::time::Duration;
+
 use alloy::primitives::{B256, U256};
 use iono_bindings::{ILeaseBook, LeaseWords, TermsWord};
-use iono_lease_api::SaltedManifest;
+use iono_lease_api::{Hosting, SaltedManifest};
 use iono_primitives::{LeaseState, Rate, Resources};
 use serde::Serialize;
 
@@ -17,12 +19,13 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
-use crate::manifest::Manifest;
+use crate::manifest::{Manifest, NEW_KEYS};
 use crate::remote::{Permission, RemoteLease};
 use crate::store::DeploymentRecord;
 use crate::token::Token;
 use crate::tx::{Step, StepReceipt};
 
+const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(300);
 /// Largest number of seconds until the update is mined.
 const MAX_INCLUSION_DELAY: u64 = 60;
 
@@ -63,12 +66,27 @@ impl Lease {
     /// Replaces the manifest, and waits until the provider runs it. Other resources get a new price of at most
     /// `max_rate` whole tokens an hour, or else the manifest's.
     pub async fn update(&self, manifest: &Manifest, max_rate: Option<&str>) -> Result<Updated> {
+        self.update_within(manifest, max_rate, None).await
+    }
+
+    /// [`Lease::update`] that waits for the new replicas at most so long. The default is five minutes, and what `ready`
+    /// allows them.
+    pub async fn update_within(
+        &self,
+        manifest: &Manifest,
+        max_rate: Option<&str>,
+        timeout: Option<Duration>,
+    ) -> Result<Updated> {
+        let timeout = timeout.unwrap_or_else(|| ROLLOUT_TIMEOUT + manifest.ready_within());
         let chain = self.client.chain();
         let tokens = self.client.tokens().await?;
         let deployment = manifest.deployable(&self.client)?;
         let sender = self.client.sender().await?;
         let remote = self.connect(Permission::Write).await?;
         let is_paused = check_state(&remote)?;
+        if let Some(feature) = Hosting::manifest_feature(deployment.manifest_version()) {
+            remote.require(&feature, NEW_KEYS).await?;
+        }
         let terms = terms::load(chain, self.id).await?;
         let token = tokens.by_id(remote.words.token)?;
         let manifest = manifest.with_new_salt(&deployment)?;
@@ -133,7 +151,7 @@ impl Lease {
             }
         }
         drop(funds);
-        let problem = rollout::run(&self.client, &remote, &terms, &manifest, record).await?;
+        let problem = rollout::run(&self.client, &remote, &terms, &manifest, record, timeout).await?;
         let change = Change {
             resources_changed: !same,
             token: token.symbol.clone(),

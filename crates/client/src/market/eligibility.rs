@@ -35,7 +35,7 @@ pub struct TierEligibility {
 }
 
 /// Checks all providers against an order, and against the GPU model if the order asks for GPUs.
-pub(super) fn eligible_providers<'p>(
+pub(crate) fn eligible_providers<'p>(
     all: &'p [Provider],
     draft: &OrderDraft,
 ) -> (Vec<&'p Provider>, Eligibility) {

@@ -11,6 +11,7 @@ use iono_primitives::Region;
 use super::addresses::filter_providers;
 use super::availability::require_provider;
 use super::checkpoint::Checkpoint;
+use super::features;
 use super::funding::{explain_needed, insufficient_funds, paying_wallet};
 use super::pending::PendingOrder;
 use crate::allowance;
@@ -88,14 +89,17 @@ impl Client {
                 .hint("leave `endpoints` out of the manifest"));
         }
         let filter = filter_providers(chain, &deployment, filter).await?;
-        let draft = OrderDraft::new(
-            &deployment,
-            &tokens,
-            self.default_token(),
-            &options.price,
-            options.region,
-            filter,
-        )?;
+        let draft_for = |filter| {
+            OrderDraft::new(
+                &deployment,
+                &tokens,
+                self.default_token(),
+                &options.price,
+                options.region,
+                filter,
+            )
+        };
+        let draft = draft_for(features::serving_providers(self, &deployment, &draft_for(filter)?).await?)?;
         for note in &draft.notes {
             self.emit(note.clone());
         }

@@ -7,6 +7,7 @@ use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest};
 use iono_primitives::LeaseState;
 use url::Url;
 
+use super::features;
 use super::pending::PendingOrder;
 use crate::error::Result;
 use crate::event::Event;
@@ -31,6 +32,7 @@ impl PendingOrder {
         remote: &RemoteLease,
         manifest: &SaltedManifest,
     ) -> Result<WorkloadEndpoints> {
+        features::close_if_unserved(&self.client, remote, manifest).await?;
         self.client.emit(Event::SendingManifest);
         let started = Instant::now();
         put_manifest(remote, manifest).await?;

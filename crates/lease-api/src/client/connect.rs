@@ -19,6 +19,7 @@ use tower::{Service, ServiceExt as _, service_fn};
 
 /// For opening a connection, including the TLS handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// Default port of SOCKS proxies.
 const SOCKS_PORT: u16 = 1_080;
 
@@ -88,6 +89,10 @@ fn http_connector() -> HttpConnector {
 fn with_happy_eyeballs<R>(mut connector: HttpConnector<R>) -> HttpConnector<R> {
     connector.enforce_http(false);
     connector.set_nodelay(true);
+    // A copy has no heartbeats, and may be silent for long while the provider reads what it leaves out.
+    connector.set_keepalive(Some(KEEPALIVE_INTERVAL));
+    connector.set_keepalive_interval(Some(KEEPALIVE_INTERVAL));
+    connector.set_keepalive_retries(Some(3));
     // The addresses of a family share this time, so that an unreachable one leaves time for the next.
     connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
     connector

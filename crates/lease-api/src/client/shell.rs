@@ -1,4 +1,4 @@
-//! The client's side of a shell: a WebSocket over the same pinned TLS.
+//! The client's side of a shell or a forwarded port: a WebSocket over the same pinned TLS.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use tower::ServiceExt as _;
 
 use super::{Client, ClientError};
 use crate::shell::{ClientControl, MAX_MESSAGE, STDERR, STDIN, STDOUT, ServerControl, frame};
-use crate::{ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize, query};
+use crate::{ReplicaPort, ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize, query};
 
 /// The provider sends a ping every 20 seconds. After three missing ones the connection counts as dead.
 const PING_TIMEOUT: Duration = Duration::from_secs(65);
@@ -45,7 +45,37 @@ impl Client {
         lease: LeaseId,
         request: &ShellRequest,
     ) -> Result<ShellSession<ClientError>, ClientError> {
-        let socket = tokio::time::timeout(START_TIMEOUT, self.connect(lease, request))
+        self.shell_as(lease, request, None).await
+    }
+
+    /// [`Client::shell`] as `USER` or `USER:GROUP`, by name or id.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn shell_as(
+        &self,
+        lease: LeaseId,
+        request: &ShellRequest,
+        user: Option<&str>,
+    ) -> Result<ShellSession<ClientError>, ClientError> {
+        self.session(&format!("leases/{lease}/shell?{}", query::write_shell(request, user))).await
+    }
+
+    /// Connects to a port of a replica. Empty output marks the end of what the port sends, and the exit that of both
+    /// directions.
+    ///
+    /// # Errors
+    /// As [`Client::shell`].
+    pub async fn forward(
+        &self,
+        lease: LeaseId,
+        port: &ReplicaPort,
+    ) -> Result<ShellSession<ClientError>, ClientError> {
+        self.session(&format!("leases/{lease}/forward?{}", query::write_port(port))).await
+    }
+
+    async fn session(&self, path: &str) -> Result<ShellSession<ClientError>, ClientError> {
+        let socket = tokio::time::timeout(START_TIMEOUT, self.connect(path))
             .await
             .map_err(|_| self.unreachable("no answer in time"))??;
         let (input, to_send) = mpsc::channel(QUEUE_SIZE);
@@ -63,11 +93,8 @@ impl Client {
         Ok(ShellSession { input, output: output.boxed() })
     }
 
-    async fn connect(&self, lease: LeaseId, request: &ShellRequest) -> Result<Socket, ClientError> {
-        let mut url = self
-            .base
-            .join(&format!("leases/{lease}/shell?{}", query::write_shell(request)))
-            .expect("paths of this interface are relative and valid");
+    async fn connect(&self, path: &str) -> Result<Socket, ClientError> {
+        let mut url = self.base.join(path).expect("paths of this interface are relative and valid");
         let server = self.base.as_str().parse().map_err(|error: InvalidUri| self.transport(&error))?;
         let tls = self.connector.clone().oneshot(server).await;
         let tls = TokioIo::new(tls.map_err(|error| self.transport(&*error))?);

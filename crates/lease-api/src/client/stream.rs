@@ -1,10 +1,9 @@
-//! The client's side of streams: logs and events as lines of JSON, and files.
+//! The client's side of streams: logs and events as lines of JSON.
 
 use std::io;
 use std::time::Duration;
 
 use axum::body::Body;
-use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
 use http::{Method, Response};
@@ -15,7 +14,7 @@ use tokio_util::io::StreamReader;
 
 use super::{Client, ClientError};
 use crate::ndjson::{ErrorLine, MAX_LINE};
-use crate::{EventQuery, FilePath, LeaseEvent, LogLine, LogQuery, query};
+use crate::{EventQuery, LeaseEvent, LogLine, LogQuery, query};
 
 /// The provider sends a heartbeat every 15 seconds. After three missing ones the connection counts as dead.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(50);
@@ -45,20 +44,18 @@ impl Client {
         self.lines(&format!("leases/{lease}/events?{}", query::write_events(query))).await
     }
 
-    /// Gets a file or directory of a replica as a tar archive.
+    /// Follows the lines that have no end yet, such as progress bars. A line's text is empty once it has ended.
     ///
     /// # Errors
     /// [`ClientError`], here and as the stream's last item when it breaks off.
-    pub async fn copy_out(
+    pub async fn unfinished_lines(
         &self,
         lease: LeaseId,
-        source: &FilePath,
-    ) -> Result<BoxStream<'static, Result<Bytes, ClientError>>, ClientError> {
-        let path = format!("leases/{lease}/files?{}", query::write_file(source));
-        let response = self.send(self.request(Method::GET, &path).body(Body::empty())).await?;
-        let client = self.clone();
-        let pieces = response.into_body().into_data_stream().map_err(move |error| client.transport(&error));
-        Ok(pieces.boxed())
+        service: Option<&str>,
+    ) -> Result<BoxStream<'static, Result<LogLine, ClientError>>, ClientError> {
+        let query =
+            query::write_logs(&LogQuery { service: service.map(str::to_owned), ..LogQuery::default() });
+        self.lines(&format!("leases/{lease}/logs/unfinished?{query}")).await
     }
 
     async fn lines<T: DeserializeOwned + Send + 'static>(

@@ -32,6 +32,52 @@ pub struct ProviderInfo {
     pub free: Capacity,
     /// Its prices, when it publishes them.
     pub prices: Option<PriceList>,
+    /// How it runs leases. Earlier releases do not say, and have none of it.
+    #[serde(default)]
+    pub hosting: Hosting,
+}
+
+/// How a provider runs leases, by its own statement.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[serde(default)]
+pub struct Hosting {
+    /// What it serves beyond the first release: `manifest-2`, `resumable-copies`, `forward`, `shell-user`, `stats`,
+    /// `unfinished-lines`, `certificates`. More may be added.
+    pub features: Vec<String>,
+    /// The features of all its light nodes that are connected.
+    pub light_node_features: Vec<String>,
+    /// The runtime that isolates containers from its kernel, such as `runsc` (gVisor) or `kata`.
+    pub sandbox: Option<String>,
+    /// How long persistent volumes stay readable after a lease's end, at most.
+    pub keeps_volumes_seconds: u64,
+}
+
+impl Hosting {
+    /// `/uploads` and `/downloads`.
+    pub const RESUMABLE_COPIES: &str = "resumable-copies";
+    /// `/forward`.
+    pub const FORWARD: &str = "forward";
+    /// `user` of `/shell`.
+    pub const SHELL_USER: &str = "shell-user";
+    /// `/stats`.
+    pub const STATS: &str = "stats";
+    /// `/logs/unfinished`.
+    pub const UNFINISHED_LINES: &str = "unfinished-lines";
+    /// Certificates for tenants' own host names.
+    pub const CERTIFICATES: &str = "certificates";
+
+    /// The feature of a version of the canonical manifest; `None` for the first, which all serve.
+    #[must_use]
+    pub fn manifest_feature(version: u16) -> Option<String> {
+        (version > iono_manifest::LeaseManifest::VERSION).then(|| format!("manifest-{version}"))
+    }
+
+    /// Whether it has a feature.
+    #[must_use]
+    pub fn has(&self, feature: &str) -> bool {
+        self.features.iter().any(|known| known == feature)
+    }
 }
 
 /// Amounts of resources.

@@ -32,6 +32,9 @@ pub struct LeaseStatus {
     pub services: Vec<ServiceStatus>,
     /// Warnings that the paid time ends soon.
     pub warnings: Vec<MoneyWarning>,
+    /// Until when the persistent volumes of an ended lease can be read, unix time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volumes_kept_until: Option<u64>,
 }
 
 /// Why a lease is paused and not billed.
@@ -189,6 +192,12 @@ impl MoneyWarning {
     /// The hours before the end at which tenants are warned.
     pub const THRESHOLDS: [u32; 3] = [1, 6, 24];
 
+    /// [`MoneyWarning::for_lease`] in the last quarter of a lease that is paid for `duration` seconds.
+    #[must_use]
+    pub fn in_proportion(lease: LeaseId, seconds_left: u64, duration: u32) -> Option<Self> {
+        Self::for_lease(lease, seconds_left).filter(|_| seconds_left <= u64::from(duration) / 4)
+    }
+
     /// The warning for the lowest threshold above `seconds_left`, if any.
     #[must_use]
     pub fn for_lease(lease: LeaseId, seconds_left: u64) -> Option<Self> {
@@ -204,6 +213,13 @@ impl MoneyWarning {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_short_lease_is_warned_in_its_last_quarter() {
+        let warns = |left, duration| MoneyWarning::in_proportion(LeaseId(1), left, duration).is_some();
+        assert_eq!([3_599, 901, 900].map(|left| warns(left, 3_600)), [false, false, true]);
+        assert_eq!([86_400, 86_399].map(|left| warns(left, 30 * 86_400)), [false, true]);
+    }
 
     #[test]
     fn the_nearest_threshold_warns() {

@@ -118,6 +118,10 @@ impl World {
 
 pub fn manifest(env: &str) -> SaltedManifest {
     let service = Service {
+        init: false,
+        user: None,
+        ready: None,
+        stop_grace: None,
         name: "web".into(),
         image: "hello:1".into(),
         command: vec![],
@@ -176,6 +180,7 @@ fn line(n: u64) -> LogLine {
 impl LeaseService for MemoryProvider {
     async fn provider_info(&self) -> Result<ProviderInfo, ApiError> {
         Ok(ProviderInfo {
+            hosting: Default::default(),
             provider: ProviderId(3),
             software: "test 1".into(),
             api: 1,
@@ -212,6 +217,7 @@ impl LeaseService for MemoryProvider {
     async fn status(&self, lease: LeaseId) -> Result<LeaseStatus, ApiError> {
         self.fault()?;
         Ok(LeaseStatus {
+            volumes_kept_until: None,
             lease,
             state: LeaseState::Active,
             close_reason: None,

@@ -3,7 +3,6 @@
 use iono_primitives::StorageClass;
 use iono_primitives::quantity::Cpu;
 
-use crate::rules;
 use crate::yaml::{Key, Position, Value, YamlNode};
 
 use super::gpu::{self, ParsedGpu};
@@ -122,8 +121,7 @@ fn storage(node: &YamlNode, reader: &mut Reader) -> Option<ParsedStorage> {
     let fields = reader.fields(node, "storage", &["name", "size", "attributes"]);
     let name = fields.get("name").and_then(|node| {
         let name = reader.text(node, "name")?;
-        reader.check(node.position, rules::label(name));
-        Some(name.to_owned())
+        Some(reader.volume_name(node.position, name))
     });
     let size = fields.require("size", reader).and_then(|node| mebibytes(node, "storage", reader));
     let (mut persistent, mut class, mut ram) = (false, StorageClass::Any, false);

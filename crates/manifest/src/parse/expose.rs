@@ -16,7 +16,7 @@ pub(crate) struct ParsedExpose {
 
 /// Reads the ports of a service.
 pub(crate) fn read(node: &YamlNode, reader: &mut Reader) -> Vec<ParsedExpose> {
-    let mut ports = Vec::new();
+    let mut ports: Vec<ParsedExpose> = Vec::new();
     for item in reader.list(node, "expose") {
         let known = [
             "port",
@@ -31,7 +31,14 @@ pub(crate) fn read(node: &YamlNode, reader: &mut Reader) -> Vec<ParsedExpose> {
         ];
         let fields = reader.fields(item, "expose", &known);
         for (port, external) in port_pairs(&fields, reader) {
-            ports.push(read_port(&fields, port, external, reader));
+            let port = read_port(&fields, port, external, reader);
+            // Beyond the limit, which the caller reports, there is no need to compare.
+            if ports.iter().take(crate::MAX_PORTS).any(|earlier| earlier.expose == port.expose) {
+                reader
+                    .warn(port.position, format!("expose: port {external} is listed twice; it counts once"));
+            } else {
+                ports.push(port);
+            }
         }
     }
     let exposes: Vec<Expose> = ports.iter().map(|port| port.expose.clone()).collect();
@@ -193,10 +200,17 @@ fn read_public_port(fields: &Fields<'_>, provider_chooses: bool, reader: &mut Re
 
 fn accept(fields: &Fields<'_>, protocol: Protocol, reader: &mut Reader) -> Vec<String> {
     let Some(node) = fields.get("accept") else { return Vec::new() };
-    let mut hosts = Vec::new();
+    let mut hosts: Vec<String> = Vec::new();
     for item in reader.list(node, "accept") {
         let Some(name) = reader.text(item, "accept") else { continue };
-        let name = name.to_ascii_lowercase();
+        let mut name = name.to_ascii_lowercase();
+        if let Some(host) = host_of_url(&name) {
+            reader.warn(item.position, format!("accept takes host names: this URL is read as `{host}`"));
+            if hosts.iter().take(crate::MAX_HOSTS).any(|known| known == host) {
+                continue;
+            }
+            name = host.to_owned();
+        }
         reader.check(item.position, rules::host(&name));
         hosts.push(name);
     }
@@ -209,6 +223,13 @@ fn accept(fields: &Fields<'_>, protocol: Protocol, reader: &mut Reader) -> Vec<S
         hosts.clear();
     }
     hosts
+}
+
+/// The host of `https://shop.example.com/` or `shop.example.com/cart`; `None` for any other text.
+fn host_of_url(text: &str) -> Option<&str> {
+    let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")).unwrap_or(text);
+    let host = rest.split(['/', ':', '?', '#']).next()?;
+    (text.contains('/') && rules::host(host).is_ok()).then_some(host)
 }
 
 fn read_http_options(fields: &Fields<'_>, protocol: Protocol, reader: &mut Reader) -> HttpOptions {

@@ -245,6 +245,10 @@ fn build_service(entry: &DeploymentEntry<'_>, reader: &mut Reader) -> Service {
         },
         expose,
         volumes,
+        init: service.process.init,
+        user: service.process.user,
+        ready: service.process.ready.clone(),
+        stop_grace: service.process.stop_grace,
     }
 }
 
@@ -256,7 +260,7 @@ fn check_totals(deployment: &Deployment, position: Position, reader: &mut Reader
     let manifest = LeaseManifest {
         endpoints: deployment.endpoints.clone(),
         services: deployment.services.iter().map(|service| service.service.clone()).collect(),
-        version: LeaseManifest::VERSION,
+        version: deployment.manifest_version(),
     };
     if let Err(why) = validate::check(&manifest) {
         reader.error(position, why);

@@ -6,6 +6,7 @@ mod expose;
 mod gpu;
 mod join;
 mod placement;
+mod process;
 mod reader;
 mod service;
 mod volumes;

@@ -52,7 +52,7 @@ pub(crate) fn settings(fields: &Fields<'_>, format: Format, reader: &mut Reader)
         Format::Icl10 => fields.require("duration", reader),
         Format::Akash20 | Format::Akash21 => fields.get("duration"),
     };
-    let duration = duration.and_then(|node| duration_seconds(node, reader));
+    let duration = duration.and_then(|node| reader.seconds(node, "duration", MAX_DURATION));
     let mut trust_tier = 0;
     for key in ["tiers", "tier"] {
         let items = match fields.get(key) {
@@ -66,33 +66,6 @@ pub(crate) fn settings(fields: &Fields<'_>, format: Format, reader: &mut Reader)
         }
     }
     ParsedSettings { name, mode: mode.unwrap_or(Mode::Provider), duration, trust_tier }
-}
-
-/// Reads a duration such as `2h`, `90min`, `1d` or `1mon`.
-fn duration_seconds(node: &YamlNode, reader: &mut Reader) -> Option<u32> {
-    let text = reader.text(node, "duration")?;
-    let split = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(split);
-    let unit: Option<u64> = match unit {
-        "s" | "sec" => Some(1),
-        "m" | "min" => Some(60),
-        "h" => Some(3_600),
-        "d" => Some(86_400),
-        "w" => Some(7 * 86_400),
-        "mon" => Some(30 * 86_400),
-        _ => None,
-    };
-    let seconds = unit.and_then(|unit| number.parse::<u64>().ok()?.checked_mul(unit));
-    match seconds.and_then(|seconds| u32::try_from(seconds).ok()) {
-        Some(seconds) if (1..=MAX_DURATION).contains(&seconds) => Some(seconds),
-        _ => {
-            let text = excerpt(text);
-            let message =
-                format!("duration: `{text}` is no time such as 30min, 2h, 7d or 1mon (180 days at most)");
-            reader.error(node.position, message);
-            None
-        }
-    }
 }
 
 /// Reads a trust tier: `secured` means tiers 1–3, `community` 1–7, and names such as `secured-2` and `community-5`

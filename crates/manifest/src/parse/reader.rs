@@ -5,6 +5,7 @@ use std::str::FromStr;
 use iono_primitives::quantity::Size;
 
 use crate::diagnostic::{Diagnostic, Severity};
+use crate::rules;
 use crate::yaml::{Key, Position, Value, YamlNode};
 
 /// Reads values and collects problems. `context` is the name of the section or key, with which messages begin.
@@ -168,6 +169,45 @@ impl Reader {
             self.warn(node.position, message);
         }
         Some(size)
+    }
+
+    /// A time such as `2h`, `90min`, `1d` or `1mon`, in seconds from 1 to `most`.
+    pub(crate) fn seconds(&mut self, node: &YamlNode, context: &str, most: u32) -> Option<u32> {
+        let text = self.text(node, context)?;
+        let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+        let unit: Option<u32> = match unit {
+            "s" | "sec" => Some(1),
+            "m" | "min" => Some(60),
+            "h" => Some(3_600),
+            "d" => Some(86_400),
+            "w" => Some(7 * 86_400),
+            "mon" => Some(30 * 86_400),
+            _ => None,
+        };
+        let seconds = unit.and_then(|unit| number.parse::<u32>().ok()?.checked_mul(unit));
+        let seconds = seconds.filter(|seconds| (1..=most).contains(seconds));
+        if seconds.is_none() {
+            let examples = match most / 86_400 {
+                0 => format!("30s, 10min or 1h ({} h at most)", most / 3_600),
+                days => format!("30min, 2h, 7d or 1mon ({days} days at most)"),
+            };
+            self.error(
+                node.position,
+                format!("{context}: `{}` is no time such as {examples}", excerpt(text)),
+            );
+        }
+        seconds
+    }
+
+    /// The name of a volume. Akash allows `_` in it, and engines do not.
+    pub(crate) fn volume_name(&mut self, position: Position, written: &str) -> String {
+        let name = written.replace('_', "-");
+        if rules::label(&name).is_err() {
+            self.check(position, rules::label(written));
+        } else if name != written {
+            self.warn(position, format!("the volume `{written}` is called `{name}` here"));
+        }
+        name
     }
 
     /// `true` or `false`.

@@ -10,6 +10,7 @@ use crate::{Secret, rules};
 
 use super::env;
 use super::expose::{self, ParsedExpose};
+use super::process::{self, ParsedProcess};
 use super::reader::{Fields, Reader, excerpt};
 
 /// A service from the `services` section, without its profile and placement.
@@ -25,6 +26,7 @@ pub(crate) struct ParsedService {
     pub(crate) expose: Vec<ParsedExpose>,
     pub(crate) mounts: Vec<Mount>,
     pub(crate) secrets: Vec<SecretSource>,
+    pub(crate) process: ParsedProcess,
 }
 
 /// A mount from `params.storage.<name>`.
@@ -35,7 +37,7 @@ pub(crate) struct Mount {
     pub(crate) read_only: bool,
 }
 
-const SERVICE_KEYS: [&str; 12] = [
+const SERVICE_KEYS: [&str; 16] = [
     "image",
     "command",
     "args",
@@ -45,6 +47,10 @@ const SERVICE_KEYS: [&str; 12] = [
     "credentials",
     "pull_policy",
     "secrets",
+    "init",
+    "user",
+    "ready",
+    "stop_grace",
     "depends_on",
     "depends-on",
     "dependencies",
@@ -97,6 +103,7 @@ pub(crate) fn read(key: &Key, node: &YamlNode, reader: &mut Reader) -> ParsedSer
         env,
         credentials,
         pull_policy,
+        process: process::read(&fields, &expose, reader),
         expose,
         mounts: fields.get("params").map(|node| params(node, reader)).unwrap_or_default(),
         secrets,
@@ -244,7 +251,10 @@ fn params(node: &YamlNode, reader: &mut Reader) -> Vec<Mount> {
     let Some(storage) = fields.get("storage") else { return Vec::new() };
     let mut mounts = Vec::new();
     for (key, node) in reader.entries(storage, "params.storage") {
-        reader.check(key.position, rules::label(&key.name));
+        let name = reader.volume_name(key.position, &key.name);
+        if mounts.iter().any(|mount: &Mount| mount.name == name) {
+            reader.error(key.position, format!("params.storage: `{name}` stands twice"));
+        }
         let context = format!("params.storage.{}", excerpt(&key.name));
         let fields = reader.fields(node, &context, &["mount", "readOnly", "keyRef"]);
         if let Some(position) = fields.position_of("keyRef") {
@@ -259,12 +269,7 @@ fn params(node: &YamlNode, reader: &mut Reader) -> Vec<Mount> {
             Some(path.to_owned())
         });
         let read_only = fields.get("readOnly").and_then(|node| reader.boolean(node, "readOnly"));
-        mounts.push(Mount {
-            name: key.name.clone(),
-            position: key.position,
-            path,
-            read_only: read_only.unwrap_or(false),
-        });
+        mounts.push(Mount { name, position: key.position, path, read_only: read_only.unwrap_or(false) });
     }
     mounts
 }

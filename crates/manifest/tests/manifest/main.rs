@@ -6,6 +6,7 @@ mod dialects;
 mod document;
 mod hostile;
 mod malformed;
+mod process;
 mod properties;
 mod released;
 mod samples;

@@ -170,7 +170,10 @@ async fn retries_only_idempotent_requests() {
     }
     assert_eq!(a.seen() + b.seen() - before, 2);
     let before = a.seen() + b.seen();
-    assert_eq!(status(&get(&router, "/sleep/2000").await), 504);
+    let mut hits = router.limit_hits();
+    let answer = get(&router, "/sleep/2000").await;
+    assert!(status(&answer) == 504 && answer.contains("http_options.read_timeout"), "{answer}");
+    assert!(hits.try_recv().unwrap().limit.to_string().contains("read_timeout"));
     assert_eq!(a.seen() + b.seen() - before, 2);
 }
 

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use bollard::models::{ContainerSummary, ContainerSummaryStateEnum};
+use bollard::models::{ContainerSummary, ContainerSummaryStateEnum, MountPoint};
 use iono_primitives::LeaseId;
-use iono_runtime::{Owner, Port, Protocol, RestartPolicy};
+use iono_runtime::{HttpProbe, Owner, Port, Protocol, RestartPolicy};
 use sha2::{Digest, Sha256};
 
 const PREFIX: &str = "network.ionosphere";
@@ -17,7 +17,7 @@ fn label(name: &str) -> String {
 }
 
 /// A filter for objects of one kind.
-pub(super) fn kind_filter(kind: &str) -> String {
+pub(crate) fn kind_filter(kind: &str) -> String {
     format!("{}={kind}", label("kind"))
 }
 
@@ -76,6 +76,11 @@ impl Names {
         format!("iono-{}-{lease}-look", self.owner_hash)
     }
 
+    /// The container through which a replica's volumes are read after the lease's end.
+    pub(crate) fn kept_volumes_container(&self, lease: LeaseId, service: &str, replica: u32) -> String {
+        format!("iono-{}-{lease}-{service}-{replica}-kept", self.owner_hash)
+    }
+
     /// The volume of a manifest. Every version has its own name, so that a new one is stored before the old one is
     /// removed.
     pub(crate) fn manifest(&self, lease: LeaseId, version: u64) -> String {
@@ -117,6 +122,9 @@ pub(crate) struct Container {
     pub(crate) digest: String,
     pub(crate) ports: Vec<Port>,
     pub(crate) ready_within: Duration,
+    pub(crate) http_probe: Option<HttpProbe>,
+    pub(crate) is_sandboxed: bool,
+    pub(crate) has_gpus: bool,
     pub(crate) restart: RestartPolicy,
     /// Seconds that its process has to stop before it is killed.
     pub(crate) grace: i32,
@@ -127,6 +135,8 @@ pub(crate) struct Container {
     pub(crate) created: i64,
     /// Bytes in its writable layer, if requested.
     pub(crate) size: Option<u64>,
+    /// Its mounts, if it was listed by the engine.
+    pub(crate) mounts: Vec<MountPoint>,
 }
 
 impl Container {
@@ -156,6 +166,15 @@ impl Container {
             ("restart", restart.to_owned()),
             ("grace", self.grace.to_string()),
             ("quota", self.quota.to_string()),
+            (
+                "probe",
+                self.http_probe
+                    .as_ref()
+                    .map(|http| format!("{} {}", http.port, http.path))
+                    .unwrap_or_default(),
+            ),
+            ("sandboxed", self.is_sandboxed.to_string()),
+            ("gpus", self.has_gpus.to_string()),
         ];
         let mut labels = names.labels(self.lease, "replica");
         labels.extend(own.map(|(name, value)| (label(name), value)));
@@ -186,6 +205,14 @@ impl Container {
                 "on-failure" => RestartPolicy::OnFailure,
                 _ => RestartPolicy::Always,
             },
+            // Containers of earlier releases lack these three.
+            http_probe: get("probe").and_then(|text| {
+                let (port, path) = text.split_once(' ')?;
+                Some(HttpProbe { path: path.to_owned(), port: port.parse().ok()? })
+            }),
+            is_sandboxed: get("sandboxed").is_some_and(|text| text == "true"),
+            has_gpus: get("gpus").is_some_and(|text| text == "true"),
+            mounts: summary.mounts.unwrap_or_default(),
             grace: get("grace")?.parse().ok()?,
             quota: get("quota")?.parse().ok()?,
             state: summary.state.unwrap_or(ContainerSummaryStateEnum::EMPTY),
@@ -222,6 +249,10 @@ mod tests {
             Port::new(53, Protocol::Udp),
         ];
         let container = Container {
+            http_probe: None,
+            is_sandboxed: false,
+            has_gpus: false,
+            mounts: Vec::new(),
             id: "c".into(),
             lease: LeaseId(9),
             service: "web".into(),

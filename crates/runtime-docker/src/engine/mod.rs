@@ -47,6 +47,11 @@ impl Engine {
         Ok(self.docker.get_or_init(|| docker))
     }
 
+    /// The client for requests that take as long as a tenant's copy, or as its process needs to stop.
+    pub(crate) fn docker_without_timeout(&self) -> Result<Docker, RuntimeError> {
+        Ok(self.docker()?.clone().with_timeout(std::time::Duration::from_secs(365 * 86_400)))
+    }
+
     /// What the engine says about itself and its machine.
     pub(crate) async fn info(&self) -> Result<SystemInfo, RuntimeError> {
         self.docker()?.info().await.map_err(to_runtime_error)

@@ -3,7 +3,7 @@
 //! Exit code 137 means SIGKILL, and the engine may report only later that the kernel sent it for lack of memory.
 //! Such an exit stays pending until its reason is known or a timeout is over.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use iono_runtime::{Crashes, Exit, ExitReason};
@@ -55,6 +55,10 @@ struct HistoryState {
     histories: HashMap<String, ContainerHistory>,
     /// By container: the number of the pending exit, and the sender that reports an OOM kill to it.
     pending: HashMap<String, (u32, Option<oneshot::Sender<()>>)>,
+    /// Containers whose present run has answered its readiness request.
+    passed_probe: HashSet<String>,
+    /// Containers whose present run was reported as ready.
+    ready: HashSet<String>,
 }
 
 /// The histories of all containers.
@@ -91,6 +95,8 @@ impl Histories {
         let mut state = self.lock();
         state.histories.remove(id);
         state.pending.remove(id);
+        state.passed_probe.remove(id);
+        state.ready.remove(id);
     }
 
     /// Removes all histories.
@@ -105,6 +111,20 @@ impl Histories {
         (history.out_of_memory, history.kill_requested, history.stop_requested) = (false, false, false);
         history.restarts += u32::from(history.started_at.is_some());
         history.started_at.replace(at).is_some()
+    }
+
+    /// Whether the present run has answered its readiness request.
+    pub(crate) fn has_passed_probe(&self, id: &str) -> bool {
+        self.lock().passed_probe.contains(id)
+    }
+
+    pub(crate) fn record_passed_probe(&self, id: &str) {
+        self.lock().passed_probe.insert(id.to_owned());
+    }
+
+    /// Records that the present run is ready; true the first time.
+    pub(crate) fn record_ready(&self, id: &str) -> bool {
+        self.lock().ready.insert(id.to_owned())
     }
 
     /// Records that the engine was asked to stop a container; `kill` for a SIGKILL.
@@ -127,6 +147,8 @@ impl Histories {
     /// Records an exit; `Err` when its reason is pending.
     pub(crate) fn record_exit(&self, id: &str, code: i64, at: u64) -> Result<Exit, PendingExit> {
         let mut state = self.lock();
+        state.passed_probe.remove(id);
+        state.ready.remove(id);
         let history = state.histories.entry(id.to_owned()).or_default();
         history.exits += 1;
         history.crashes = if history.stop_requested {

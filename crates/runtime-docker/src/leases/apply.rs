@@ -34,7 +34,7 @@ impl Leases {
         let _lock = self.lease_locks.lock(workload.lease).await;
         let result = self.reconcile(workload, endpoints).await;
         if let Err(error) = &result {
-            self.events.log.emit(workload.lease, None, EventKind::Failed, error.to_string());
+            self.events.log.emit_once(workload.lease, None, EventKind::Failed, error.to_string());
         }
         result
     }
@@ -110,7 +110,10 @@ impl Leases {
             let current = current.map(|at| old.swap_remove(at));
             replicas.push(DesiredReplica { index: replica, spec, current });
         }
-        let version = ServiceVersion { workload, service, image: image.clone() };
+        let mut image = image.clone();
+        // Volumes and secrets belong to the user that really runs.
+        image.user = service.user.map_or(image.user, |user| user.to_string());
+        let version = ServiceVersion { workload, service, image };
         Ok(Rollout { version, replicas, old })
     }
 

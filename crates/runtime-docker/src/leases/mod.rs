@@ -5,7 +5,9 @@
 mod apply;
 mod check_workload;
 mod gpus;
+mod kept;
 mod observe;
+mod open_files;
 mod probe;
 mod replica;
 mod rollout;
@@ -15,6 +17,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bollard::query_parameters::RestartContainerOptionsBuilder;
+use futures::future::try_join_all;
 use iono_primitives::LeaseId;
 use iono_runtime::{ExitReason, LeaseLocks, RuntimeError, Workload};
 use iono_telemetry::fail_point;
@@ -63,7 +66,7 @@ impl Leases {
     /// See [`iono_runtime::Runtime::restart`].
     pub(crate) async fn restart(&self, lease: LeaseId, service: Option<&str>) -> Result<(), RuntimeError> {
         let _lock = self.lease_locks.lock(lease).await;
-        let docker = self.engine.docker()?;
+        let docker = self.engine.docker_without_timeout()?;
         for container in self.engine.find_containers(lease, service, None).await? {
             let history = self.events.history_of(&container).await?;
             if history.last_exit.is_some_and(|exit| exit.reason == ExitReason::DiskQuota)
@@ -75,30 +78,54 @@ impl Leases {
                 continue;
             }
             let options = RestartContainerOptionsBuilder::default().t(container.grace).build();
-            docker.restart_container(&container.id, Some(options)).await.map_err(to_runtime_error)?;
+            tokio::select! {
+                restarted = docker.restart_container(&container.id, Some(options)) => restarted.map_err(to_runtime_error)?,
+                () = self.lease_locks.wait_for_removal(lease) => break,
+            }
             self.wait_ready(&container).await?;
         }
         Ok(())
+    }
+
+    /// See [`iono_runtime::Runtime::stop`].
+    pub(crate) async fn stop(&self, lease: LeaseId, service: &str) -> Result<(), RuntimeError> {
+        let containers = self.engine.containers(Some(lease), false).await?;
+        let own = containers.iter().filter(|container| container.service == service);
+        try_join_all(own.map(|container| self.stop_process(container))).await.map(drop)
     }
 
     /// See [`iono_runtime::Runtime::remove`]. Containers go first and the stored manifest last, so that what is left
     /// after a crash can still be found.
     pub(crate) async fn remove(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         let _lock = self.lease_locks.lock_for_removal(lease).await;
-        self.discard_all(&self.engine.containers(Some(lease), false).await?).await?;
-        // Left by a run that was killed while it inspected an image.
-        self.engine.remove_container(&self.engine.names.inspection_container(lease)).await?;
+        tokio::try_join!(self.remove_containers(lease), self.remove_readers(lease))?;
         fail_point("docker.mid_remove");
-        tokio::try_join!(
-            self.networks.remove(lease),
-            self.guard.remove_lease(lease),
-            self.volumes.remove_lease(lease)
-        )?;
-        self.secrets.remove(lease)?;
-        self.logs.remove(lease)?;
+        tokio::try_join!(self.remove_network_and_files(lease), self.volumes.remove_lease(lease))?;
         self.manifests.remove(lease).await?;
         self.forget(lease);
         Ok(())
+    }
+
+    /// See [`iono_runtime::Runtime::remove_except_volumes`].
+    pub(crate) async fn remove_except_volumes(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        let _lock = self.lease_locks.lock_for_removal(lease).await;
+        self.remove_containers(lease).await?;
+        self.remove_network_and_files(lease).await?;
+        self.forget(lease);
+        Ok(())
+    }
+
+    async fn remove_containers(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.discard_all(&self.engine.containers(Some(lease), false).await?).await?;
+        // Left by a run that was killed while it inspected an image.
+        self.engine.remove_container(&self.engine.names.inspection_container(lease)).await
+    }
+
+    /// Removes the network with its rules, secret files and saved logs.
+    async fn remove_network_and_files(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        tokio::try_join!(self.networks.remove(lease), self.guard.remove_lease(lease))?;
+        self.secrets.remove(lease)?;
+        self.logs.remove(lease)
     }
 
     /// Drops everything that is known of a lease.

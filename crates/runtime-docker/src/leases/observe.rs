@@ -81,7 +81,12 @@ impl Leases {
     async fn replica(&self, container: &Container) -> Result<Replica, RuntimeError> {
         let history = self.events.history_of(container).await?;
         let state = match container.state {
-            State::RUNNING if probe::is_ready(container, history.started_at).await => ReplicaState::Ready,
+            State::RUNNING
+                if probe::is_ready(container, history.started_at, &self.events, probe::SHORT_TIMEOUT)
+                    .await =>
+            {
+                ReplicaState::Ready
+            }
             State::RUNNING | State::PAUSED => ReplicaState::Starting,
             State::RESTARTING => ReplicaState::Restarting,
             State::CREATED => ReplicaState::Created,

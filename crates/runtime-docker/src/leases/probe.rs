@@ -1,34 +1,53 @@
-//! Readiness: a replica is ready when its TCP ports accept connections. They are probed directly, not through the
-//! engine.
+//! Readiness: a replica is ready when its TCP ports accept connections, and its manifest's request has succeeded once
+//! in this run. They are probed directly, not through the engine.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use bollard::models::ContainerSummaryStateEnum as State;
+use bytes::Bytes;
 use futures::future::join_all;
-use iono_runtime::{EventKind, ExitReason, LeaseLocks, Port, Protocol, RestartPolicy, RuntimeError, now};
-use tokio::net::TcpStream;
+use http_body_util::Empty;
+use hyper::{Request, StatusCode, header};
+use hyper_util::rt::TokioIo;
+use iono_runtime::{
+    EventKind, ExitReason, HttpProbe, LeaseLocks, Port, Protocol, RestartPolicy, RuntimeError, now,
+};
+use socket2::SockRef;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::engine::Engine;
 use crate::engine::labels::Container;
 use crate::events::Events;
 
-const PROBE_INTERVAL: Duration = Duration::from_millis(5);
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// The pause between two probes grows with the wait, from the first to the second.
+const PROBE_INTERVALS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
+/// Shortest pause between two requests, which a service may log.
+const MIN_REQUEST_INTERVAL: Duration = Duration::from_millis(250);
+/// For a connection, and for a request while all leases are observed.
+pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this many exits a container that should become ready has failed.
 const MAX_EXITS: u32 = 3;
 /// How often the engine is asked whether it still runs the container.
 const STATE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Tests a port without the service noticing: the last packet of the handshake is held back, and a reset takes its
+/// place. So the kernel never hands the connection to the service.
+async fn test_port(address: SocketAddr) -> io::Result<()> {
+    let socket = TcpSocket::new_v4()?;
+    SockRef::from(&socket).set_tcp_quickack(false)?;
+    SockRef::from(&socket).set_linger(Some(Duration::ZERO))?;
+    timeout(SHORT_TIMEOUT, socket.connect(address)).await?.map(drop)
+}
+
 /// The number of TCP ports that accept connections, and of all TCP ports.
 async fn count_accepting(address: Ipv4Addr, ports: &[Port]) -> (usize, usize) {
-    let tries = tcp_ports(ports).into_iter();
-    let tries =
-        tries.map(|port| timeout(CONNECT_TIMEOUT, TcpStream::connect(SocketAddr::from((address, port)))));
-    let tries = join_all(tries).await;
-    (tries.iter().filter(|result| matches!(result, Ok(Ok(_)))).count(), tries.len())
+    let tries = join_all(tcp_ports(ports).into_iter().map(|port| test_port((address, port).into()))).await;
+    (tries.iter().flatten().count(), tries.len())
 }
 
 /// The TCP ports, each once.
@@ -36,12 +55,73 @@ fn tcp_ports(ports: &[Port]) -> BTreeSet<u16> {
     ports.iter().filter(|port| port.protocol == Protocol::Tcp).map(|port| port.number).collect()
 }
 
+/// The status of the probe's answer, if there is one.
+async fn get(address: Ipv4Addr, probe: &HttpProbe) -> Option<StatusCode> {
+    let address = SocketAddr::from((address, probe.port));
+    let stream = TokioIo::new(TcpStream::connect(address).await.ok()?);
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.ok()?;
+    let request = Request::get(&probe.path).header(header::HOST, address.to_string());
+    let request = request.header(header::USER_AGENT, "ionosphere-probe").header(header::CONNECTION, "close");
+    let answer = sender.send_request(request.body(Empty::<Bytes>::new()).ok()?);
+    // The answer is dropped at once, which ends the connection.
+    tokio::join!(async { Some(answer.await.ok()?.status()) }, connection).0
+}
+
+/// Sends the manifest's request unless it has succeeded in this run. The error says what happened.
+async fn pass_request(
+    container: &Container,
+    probe: &HttpProbe,
+    events: &Events,
+    limit: Duration,
+) -> Result<(), String> {
+    if events.histories.has_passed_probe(&container.id) {
+        return Ok(());
+    }
+    match timeout(limit, get(container.address, probe)).await {
+        Ok(Some(status)) if status.is_success() || status.is_redirection() => {
+            events.histories.record_passed_probe(&container.id);
+            Ok(())
+        }
+        Ok(Some(status)) => Err(format!("answers {}", status.as_u16())),
+        _ => Err("gets no answer".to_owned()),
+    }
+}
+
 /// Whether a running container is ready. After its start timeout one port that accepts is enough: a manifest may
-/// expose a port that the service opens later or never.
-pub(super) async fn is_ready(container: &Container, started_at: Option<u64>) -> bool {
+/// expose a port that the service opens later or never. With a request only its port counts.
+pub(super) async fn is_ready(
+    container: &Container,
+    started_at: Option<u64>,
+    events: &Events,
+    limit: Duration,
+) -> bool {
+    if let Some(probe) = &container.http_probe {
+        let accepts = test_port((container.address, probe.port).into()).await.is_ok();
+        return accepts && pass_request(container, probe, events, limit).await.is_ok();
+    }
     let (open, all) = count_accepting(container.address, &container.ports).await;
     let age = Duration::from_millis(now().saturating_sub(started_at.unwrap_or(0)));
     open == all || (open > 0 && age > container.ready_within)
+}
+
+/// Probes a container that is waited for. Returns the words of its event, or why it is not ready.
+async fn probe(container: &Container, events: &Events, timed_out: bool) -> Result<String, String> {
+    if let Some(probe) = &container.http_probe {
+        let passed = match test_port((container.address, probe.port).into()).await {
+            Ok(()) => pass_request(container, probe, events, REQUEST_TIMEOUT).await,
+            Err(_) => Err("gets no connection".to_owned()),
+        };
+        let request = format!("GET {} on port {}", probe.path, probe.port);
+        return passed.map(|()| format!("{request} succeeds")).map_err(|why| format!("{request} {why}"));
+    }
+    match count_accepting(container.address, &container.ports).await {
+        (_, 0) => Ok("runs".to_owned()),
+        (open, all) if open == all || (timed_out && open > 0) => Ok("accepts connections".to_owned()),
+        _ => {
+            let ports: Vec<_> = tcp_ports(&container.ports).iter().map(u16::to_string).collect();
+            Err(format!("no port of {} accepts connections", ports.join(", ")))
+        }
+    }
 }
 
 /// Waits until a container is ready.
@@ -53,17 +133,31 @@ pub(super) async fn wait_ready(
 ) -> Result<(), RuntimeError> {
     let (start, service) = (Instant::now(), container.service.as_str());
     let not_ready = |reason: String| RuntimeError::NotReady { service: service.to_owned(), reason };
+    if container.state == State::RESTARTING
+        && container.http_probe.is_none()
+        && tcp_ports(&container.ports).is_empty()
+    {
+        // There is nothing to probe, and the caller asks again at once.
+        sleep(STATE_CHECK_INTERVAL).await;
+        return Ok(());
+    }
     let mut last_state_check = start;
     loop {
-        let (open, all) = count_accepting(container.address, &container.ports).await;
         let timed_out = start.elapsed() >= container.ready_within;
-        if open == all || (timed_out && open > 0) {
-            if !container.is_running() {
-                let subject = Some((service, container.replica));
-                events.log.emit(container.lease, subject, EventKind::Ready, "accepts connections");
+        let why_not = match probe(container, events, timed_out).await {
+            Ok(text) => {
+                if events.histories.record_ready(&container.id) {
+                    events.log.emit(
+                        container.lease,
+                        Some((service, container.replica)),
+                        EventKind::Ready,
+                        text,
+                    );
+                }
+                return Ok(());
             }
-            return Ok(());
-        }
+            Err(why_not) => why_not,
+        };
         if lease_locks.is_removing(container.lease) {
             return Err(not_ready("the lease is being removed".to_owned()));
         }
@@ -74,7 +168,10 @@ pub(super) async fn wait_ready(
             if is_final && exit.reason == ExitReason::Completed {
                 return Ok(());
             }
-            if is_final || history.exits >= MAX_EXITS || exit.reason == ExitReason::DiskQuota {
+            // Exits before a run that is still loading do not count.
+            let is_loading = history.started_at > Some(exit.at) && container.is_running();
+            if is_final || (history.exits >= MAX_EXITS && !is_loading) || exit.reason == ExitReason::DiskQuota
+            {
                 return Err(not_ready(format!("it exited with code {} ({})", exit.code, exit.reason)));
             }
         }
@@ -85,12 +182,13 @@ pub(super) async fn wait_ready(
             last_state_check = Instant::now();
         }
         if timed_out {
-            let ports: Vec<_> = tcp_ports(&container.ports).iter().map(u16::to_string).collect();
-            let text =
-                format!("no port of {} accepts connections after {:?}", ports.join(", "), start.elapsed());
-            return Err(not_ready(text));
+            let waited = humantime::format_duration(container.ready_within);
+            return Err(not_ready(format!(
+                "{why_not} after {waited}; `ready.within` in the manifest sets that time"
+            )));
         }
-        sleep(PROBE_INTERVAL).await;
+        let shortest = if container.http_probe.is_some() { MIN_REQUEST_INTERVAL } else { PROBE_INTERVALS.0 };
+        sleep((start.elapsed() / 50).clamp(shortest, PROBE_INTERVALS.1)).await;
     }
 }
 

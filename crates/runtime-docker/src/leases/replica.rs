@@ -14,7 +14,7 @@ use crate::engine::labels::Container;
 use crate::engine::{http_status, ignore_missing, to_runtime_error};
 use crate::images::Image;
 
-/// Seconds until a process that should stop is killed: a database has data to save, a drained web server has not.
+/// Seconds until a process without `stop_grace` is killed: a database has data to save, a drained web server has not.
 const STOP_TIMEOUT_WITH_DATA: i32 = 30;
 const STOP_TIMEOUT: i32 = 2;
 
@@ -64,14 +64,22 @@ impl Leases {
             ports: service.ports.clone(),
             ready_within: service.ready_within,
             restart: service.restart,
-            grace: if service.can_overlap() { STOP_TIMEOUT } else { STOP_TIMEOUT_WITH_DATA },
+            http_probe: service.http_probe().cloned(),
+            is_sandboxed: self.specs.sandbox(service).is_some(),
+            has_gpus: service.limits.gpus > 0,
+            grace: match service.stop_grace {
+                Some(grace) => i32::try_from(grace.as_secs()).unwrap_or(i32::MAX),
+                None if service.can_overlap() => STOP_TIMEOUT,
+                None => STOP_TIMEOUT_WITH_DATA,
+            },
             quota: u64::from(service.limits.ephemeral_mib) << 20,
             state: State::CREATED,
             created: i64::MAX,
             size: None,
+            mounts: Vec::new(),
         };
         let name = self.engine.names.container(workload.lease, &service.name, replica, spec);
-        let body = self.specs.create_body(&own, &container, mounts)?;
+        let body = self.specs.create_body(&own, image, &container, mounts)?;
         container.id = self.engine.create_container(&name, body).await?;
         fail_point("docker.after_create");
         let subject = Some((service.name.as_str(), replica));
@@ -149,19 +157,21 @@ impl Leases {
         probe::wait_ready(container, &self.engine, &self.events, &self.lease_locks).await
     }
 
+    /// Sends a container its image's stop signal, and kills it after its grace period.
+    pub(super) async fn stop_process(&self, container: &Container) -> Result<(), RuntimeError> {
+        if !matches!(container.state, State::RUNNING | State::RESTARTING) {
+            return Ok(());
+        }
+        let options = StopContainerOptionsBuilder::default().t(container.grace).build();
+        let docker = self.engine.docker_without_timeout()?;
+        let limit = Duration::from_secs(u64::try_from(container.grace).unwrap_or(0) + 30);
+        let stopped = tokio::time::timeout(limit, docker.stop_container(&container.id, Some(options))).await;
+        ignore_missing(stopped.map_err(|_| RuntimeError::Engine("a container does not stop".to_owned()))?)
+    }
+
     /// Stops a container, saves its last log lines, and removes it. `replaced` when a newer one takes its place.
     pub(super) async fn stop_and_discard(&self, old: &Container, replaced: bool) -> Result<(), RuntimeError> {
-        if old.is_running() {
-            let grace = old.grace;
-            let options = StopContainerOptionsBuilder::default().t(grace).build();
-            let stopped = tokio::time::timeout(
-                Duration::from_secs(u64::try_from(grace).unwrap_or(0) + 30),
-                self.engine.docker()?.stop_container(&old.id, Some(options)),
-            );
-            let stopped =
-                stopped.await.map_err(|_| RuntimeError::Engine("a container does not stop".to_owned()))?;
-            ignore_missing(stopped)?;
-        }
+        self.stop_process(old).await?;
         self.logs.keep(old).await;
         self.discard(old).await?;
         if replaced {

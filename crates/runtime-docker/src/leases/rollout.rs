@@ -1,5 +1,6 @@
 //! Updates one service: starts new replicas, updates the router, stops the old ones.
 
+use std::collections::HashSet;
 use std::net::IpAddr;
 
 use futures::StreamExt;
@@ -12,6 +13,7 @@ use tokio::sync::Mutex;
 use super::replica::ServiceVersion;
 use super::{Leases, probe};
 use crate::engine::labels::Container;
+use crate::events::Events;
 use crate::guard::members;
 use crate::network::FreeAddresses;
 
@@ -49,9 +51,10 @@ fn ips<'a>(containers: impl IntoIterator<Item = &'a Container>) -> Vec<IpAddr> {
 }
 
 /// The containers of an older version that can serve requests.
-async fn ready_containers(old: &[Container]) -> Vec<Container> {
+async fn ready_containers(old: &[Container], events: &Events) -> Vec<Container> {
     let checks = old.iter().map(|container| async move {
-        let ready = container.is_running() && probe::is_ready(container, Some(0)).await;
+        let ready = container.is_running()
+            && probe::is_ready(container, Some(0), events, probe::REQUEST_TIMEOUT).await;
         ready.then(|| container.clone())
     });
     join_all(checks).await.into_iter().flatten().collect()
@@ -108,8 +111,12 @@ impl Leases {
         addresses: &Mutex<FreeAddresses>,
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
-        let mut serving = ready_containers(&rollout.old).await;
-        let mut ready: Vec<IpAddr> = Vec::new();
+        let mut serving = ready_containers(&rollout.old, &self.events).await;
+        if !serving.is_empty() {
+            // After a restart of this process the router does not know them, and a new replica may load for long.
+            rollout.route(endpoints, &ips(&serving)).await;
+        }
+        let (mut ready, mut removed): (Vec<IpAddr>, _) = (Vec::new(), HashSet::new());
         for replica in &rollout.replicas {
             if let Some(container) = self.start_replica(rollout, replica, addresses).await? {
                 ready.push(container.address.into());
@@ -123,11 +130,12 @@ impl Leases {
             for old in &leaving {
                 self.stop_and_discard(old, true).await?;
                 addresses.lock().await.release(old.address);
+                removed.insert(old.id.clone());
             }
         }
         rollout.route(endpoints, &ready).await;
         // Surplus replicas, and those that were not ready.
-        for old in &rollout.old {
+        for old in rollout.old.iter().filter(|old| !removed.contains(&old.id)) {
             self.stop_and_discard(old, true).await?;
             addresses.lock().await.release(old.address);
         }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use bollard::models::{
     ContainerCreateBody, EndpointIpamConfig, EndpointSettings, HostConfig, HostConfigLogConfig, Mount,
@@ -13,11 +14,11 @@ use iono_runtime::isolation::{CAPABILITIES, VISIBLE_GPUS};
 use iono_runtime::{RestartPolicy, RuntimeError, Service, Vault, Workload};
 
 use super::gpus::{GpuAccess, has_nvidia};
+use super::open_files;
 use crate::config::DockerConfig;
 use crate::engine::labels::{Container, Names};
+use crate::images::Image;
 
-/// Below the usual limit of the engine itself: a container cannot start with more.
-const MAX_OPEN_FILES: i64 = 16_384;
 /// Weights of a service in the background; others have 1,024 and 500.
 const BACKGROUND_CPU_SHARES: i64 = 64;
 const BACKGROUND_DISK_WEIGHT: u16 = 10;
@@ -42,11 +43,25 @@ pub(crate) struct Specs {
     vault: Vault,
     dns: Vec<IpAddr>,
     log_mib: u32,
+    sandbox: Option<String>,
+    socket: PathBuf,
 }
 
 impl Specs {
     pub(crate) fn new(names: Names, config: &DockerConfig) -> Self {
-        Self { names, vault: config.vault.clone(), dns: config.dns.clone(), log_mib: config.log_mib }
+        Self {
+            names,
+            vault: config.vault.clone(),
+            dns: config.dns.clone(),
+            log_mib: config.log_mib,
+            sandbox: config.sandbox.clone(),
+            socket: config.socket.clone(),
+        }
+    }
+
+    /// The runtime of a service's containers. The provider's own programs measure the machine, not a sandbox.
+    pub(super) fn sandbox(&self, service: &Service) -> Option<&String> {
+        self.sandbox.as_ref().filter(|_| !service.background)
     }
 
     /// A keyed hash of the settings that require a new container when they change.
@@ -77,6 +92,7 @@ impl Specs {
     pub(super) fn create_body(
         &self,
         own: &Service,
+        image: &Image,
         container: &Container,
         mounts: Vec<Mount>,
     ) -> Result<ContainerCreateBody, RuntimeError> {
@@ -96,7 +112,8 @@ impl Specs {
             image: Some(container.image_id.clone()),
             entrypoint: non_empty(&own.command),
             cmd: non_empty(&own.args),
-            env: Some(env(own)),
+            env: Some(env(own, &image.variables)),
+            user: own.user.map(|user| user.to_string()),
             labels: Some(container.labels(&self.names)),
             host_config: Some(self.host_config(own, container.lease, mounts, gpus)),
             networking_config: Some(NetworkingConfig {
@@ -117,6 +134,7 @@ impl Specs {
             ("max-size".to_owned(), format!("{}k", u64::from(self.log_mib.max(1)) * 512)),
             ("max-file".to_owned(), "2".to_owned()),
         ]);
+        let open_files = open_files::limit(limits.memory_mib, open_files::engine_limit(&self.socket));
         let dns: Vec<String> = self.dns.iter().map(ToString::to_string).collect();
         HostConfig {
             network_mode: Some(self.names.network(lease)),
@@ -126,9 +144,9 @@ impl Specs {
             blkio_weight: own.background.then_some(BACKGROUND_DISK_WEIGHT),
             // The same as memory: no swap on top.
             memory_swap: Some(mib(limits.memory_mib)),
-            shm_size: Some(mib(limits.shm_mib.max(1))),
+            shm_size: Some(mib(limits.shared_memory_mib().max(1))),
             pids_limit: Some(i64::from(limits.pids)),
-            ulimits: Some(vec![ulimit("nofile", MAX_OPEN_FILES), ulimit("core", 0)]),
+            ulimits: Some(vec![ulimit("nofile", open_files.cast_signed()), ulimit("core", 0)]),
             device_requests: gpus.requests,
             devices: gpus.files,
             group_add: gpus.groups,
@@ -136,6 +154,8 @@ impl Specs {
             cap_add: Some(CAPABILITIES.map(str::to_owned).to_vec()),
             security_opt: Some(vec!["no-new-privileges".to_owned()]),
             readonly_rootfs: Some(own.read_only_root),
+            init: own.init.then_some(true),
+            runtime: self.sandbox(own).cloned(),
             ipc_mode: Some("private".to_owned()),
             mounts: Some(mounts),
             dns: (!dns.is_empty()).then_some(dns),
@@ -147,10 +167,12 @@ impl Specs {
 }
 
 /// A service's environment variables. The engine sets NVIDIA's GPUs of a container by itself, if it has some.
-fn env(own: &Service) -> Vec<String> {
+fn env(own: &Service, of_image: &[String]) -> Vec<String> {
     let variables = own.env.iter().filter(|(name, _)| *name != VISIBLE_GPUS);
     let none = (!has_nvidia(&own.limits.gpu_devices)).then(|| format!("{VISIBLE_GPUS}=void"));
-    variables.map(|(name, value)| format!("{name}={}", value.expose())).chain(none).collect()
+    let defaults = own.default_env(|name| of_image.iter().any(|known| known == name));
+    let defaults = defaults.into_iter().map(|(name, value)| format!("{name}={value}"));
+    variables.map(|(name, value)| format!("{name}={}", value.expose())).chain(defaults).chain(none).collect()
 }
 
 /// A replica's host name, cut to the 63 characters that the kernel allows.
@@ -185,11 +207,14 @@ mod tests {
             .map(|(name, value)| (name.to_owned(), value.into()))
             .into_iter()
             .collect();
-        assert_eq!(env(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"]);
+        let own = |service: &Service| {
+            env(service, &[]).into_iter().filter(|line| !line.starts_with("IONO_")).collect::<Vec<_>>()
+        };
+        assert_eq!(own(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"]);
         service.limits.gpu_devices = vec!["GPU-1".to_owned()];
-        assert_eq!(env(&service), ["A=1"]);
+        assert_eq!(own(&service), ["A=1"]);
         service.limits.gpu_devices = vec!["0000:03:00.0".to_owned()];
-        assert_eq!(env(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"], "it has AMD's card only");
+        assert_eq!(own(&service), ["A=1", "NVIDIA_VISIBLE_DEVICES=void"], "it has AMD's card only");
     }
 
     #[test]

@@ -62,6 +62,14 @@ pub(super) async fn prepare_volume(
     Ok(mount.join("data"))
 }
 
+/// Mounts a volume as it is, and returns the directory of its files; `None` if it was never used.
+pub(super) async fn mount_existing(dir: &Path, name: &str) -> Result<Option<PathBuf>, RuntimeError> {
+    if !dir.join(format!("{name}.img")).exists() {
+        return Ok(None);
+    }
+    Ok(Some(prepare_volume(dir, name, 0, Allocation::Preallocated).await?).filter(|data| data.exists()))
+}
+
 /// Creates the container's directory in an empty volume, atomically with its owner and mode.
 pub(super) fn create_data_dir(data: &Path, access: Access) -> Result<(), RuntimeError> {
     let temporary = data.with_extension("new");

@@ -19,7 +19,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bollard::models::{Mount, MountTmpfsOptions, MountType, VolumeCreateRequest};
+use bollard::models::{Mount, MountPoint, MountTmpfsOptions, MountType, VolumeCreateRequest};
 use iono_primitives::LeaseId;
 use iono_runtime::{RuntimeError, Service, Volume, VolumeKind, Workload, remove_dir};
 use iono_telemetry::fail_point;
@@ -30,7 +30,7 @@ use crate::folders::entries;
 use crate::image_files::ImageFiles;
 use crate::images::Image;
 pub(crate) use file_system::can_mount;
-use file_system::{Allocation, create_data_dir, prepare_volume, remove_volumes_where};
+use file_system::{Allocation, create_data_dir, mount_existing, prepare_volume, remove_volumes_where};
 
 /// The kind of the engine's volumes in their labels.
 const KIND: &str = "volume";
@@ -45,6 +45,11 @@ fn volume_file_name(volume: &Volume, spec: &str) -> String {
 
 fn has_name(path: &Path, name: &str) -> bool {
     path.file_name().is_some_and(|file| file == name)
+}
+
+/// Whether a mount is a volume that only the image declares, and that counts against the writable layer's limit.
+pub(crate) fn is_declared_by_image(mount: &MountPoint) -> bool {
+    can_mount() && mount.name.as_ref().is_some_and(|name| !name.is_empty())
 }
 
 /// The volumes of all leases.
@@ -111,6 +116,34 @@ impl Volumes {
         }
         mounts.extend(image_volumes::prepare(&dir, service, image, spec).await?);
         Ok(mounts)
+    }
+
+    /// Mounts the persistent volumes that a replica has left, and returns read-only mounts of them.
+    pub(crate) async fn mount_kept(
+        &self,
+        lease: LeaseId,
+        service: &Service,
+        replica: u32,
+    ) -> Result<Vec<Mount>, RuntimeError> {
+        let dir = self.replica_dir(lease, &service.name, replica);
+        let mut mounts = Vec::new();
+        for volume in service.volumes.iter().filter(|volume| volume.kind == VolumeKind::Persistent) {
+            let (typ, source) = if !can_mount() {
+                (MountType::VOLUME, self.engine_volume(lease, &service.name, replica, volume).await?)
+            } else if let Some(data) = mount_existing(&dir, &volume.name).await? {
+                (MountType::BIND, Some(data.to_string_lossy().into_owned()))
+            } else {
+                continue;
+            };
+            let (target, read_only) = (Some(volume.path.clone()), Some(true));
+            mounts.push(Mount { typ: Some(typ), source, target, read_only, ..Default::default() });
+        }
+        Ok(mounts)
+    }
+
+    /// Whether a path on this machine is in one of the volumes.
+    pub(crate) fn contains(&self, path: &str) -> bool {
+        Path::new(path).starts_with(&self.dir)
     }
 
     /// Creates a persistent volume on the engine's own disk and returns its name. `None` for other volumes, which the

@@ -85,7 +85,7 @@ impl Drop for Outside {
 async fn code(runtime: &dyn Runtime, lease: LeaseId, host: &str) -> i64 {
     let line = format!("timeout 2 wget -q -O /dev/null http://{host}/hostname");
     let command = ["/bin/sh", "-c", &line].map(str::to_owned).to_vec();
-    let request = ExecRequest { service: "app".to_owned(), replica: None, command, tty: None };
+    let request = ExecRequest { service: "app".to_owned(), replica: None, command, tty: None, user: None };
     let session = runtime.exec(lease, request).await.unwrap();
     let outputs: Vec<_> = session.output.collect().await;
     match outputs.last() {

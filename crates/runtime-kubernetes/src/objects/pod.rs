@@ -10,14 +10,13 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, Container, ContainerPort, EmptyDirVolumeSource, EnvFromSource, EnvVar, HostAlias,
     KeyToPath, LocalObjectReference, NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm,
-    PodReadinessGate, PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ResourceRequirements,
-    SeccompProfile, Secret, SecretEnvSource, SecretVolumeSource, SecurityContext, TCPSocketAction,
-    Volume as PodVolume, VolumeMount,
+    PodReadinessGate, PodSecurityContext, PodSpec, PodTemplateSpec, ResourceRequirements, SeccompProfile,
+    Secret, SecretEnvSource, SecretVolumeSource, SecurityContext, Volume as PodVolume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::json;
 
+use super::probe::{readiness_probe, startup_probe};
 use super::quota::{Resources, disk_mib, quantity};
 use super::{Context, Object};
 use crate::names::{MAX_LABEL_LENGTH, background_label, key, service_label, shorten};
@@ -101,14 +100,18 @@ pub(super) fn template(context: &Context<'_>, service: &Service) -> Result<PodTe
     // Changed secrets must lead to new pods, so the template contains their keyed fingerprint.
     let secret = serde_json::to_vec(&(&service.env, &service.secrets))
         .map_err(|error| RuntimeError::Refused(error.to_string()))?;
-    let annotations = BTreeMap::from([(key("secrets"), context.config.vault.fingerprint(&secret))]);
+    let mut annotations = BTreeMap::from([(key("secrets"), context.config.vault.fingerprint(&secret))]);
+    annotations.extend(service.ready.as_ref().map(|ready| (key("ready-within"), ready.within.to_string())));
+    annotations.extend(service.stop_grace.map(|grace| (key("stop-grace"), grace.as_secs().to_string())));
     let metadata =
         ObjectMeta { labels: Some(labels), annotations: Some(annotations), ..ObjectMeta::default() };
     let gate = PodReadinessGate { condition_type: ROUTED_CONDITION.to_owned() };
-    let grace = i64::try_from(service.drain.as_secs()).unwrap_or(i64::MAX);
+    let grace = i64::try_from(service.stop_grace.unwrap_or(service.drain).as_secs()).unwrap_or(i64::MAX);
     let spec = PodSpec {
         containers: vec![container(context, service)],
-        volumes: Some(volumes(service)),
+        volumes: Some(volumes(context, service)),
+        // The pod's pause container becomes process 1, and reaps orphans.
+        share_process_namespace: service.init.then_some(true),
         readiness_gates: needs_routed_gate(service).then(|| vec![gate]),
         host_aliases: host_aliases(context),
         automount_service_account_token: Some(false),
@@ -169,6 +172,7 @@ fn container(context: &Context<'_>, service: &Service) -> Container {
         ..EnvFromSource::default()
     };
     let image = context.existing.images.get(&service.name).unwrap_or(&service.image);
+    let has_readiness_probe = context.existing.readiness_probes.contains(&service.name);
     Container {
         name: service.name.clone(),
         image: Some(image.clone()),
@@ -176,22 +180,17 @@ fn container(context: &Context<'_>, service: &Service) -> Container {
         command: escape(&service.command),
         args: escape(&service.args),
         env_from: (!service.env.is_empty()).then(|| vec![environment]),
-        // Hides the node's GPUs, whatever the manifest or the image sets. For pods with GPUs the device plugin
-        // sets this variable.
-        env: (service.limits.gpus == 0).then(|| {
-            vec![EnvVar {
-                name: VISIBLE_GPUS.to_owned(),
-                value: Some("void".to_owned()),
-                ..EnvVar::default()
-            }]
-        }),
+        env: Some(own_env(context, service)).filter(|env| !env.is_empty()),
         ports: Some(ports(service)),
-        readiness_probe: probe(service),
+        readiness_probe: readiness_probe(service).filter(|_| has_readiness_probe),
+        startup_probe: startup_probe(service).filter(|_| !has_readiness_probe),
         resources: Some(resources(context, service)),
         volume_mounts: Some(mounts(context, service)),
         security_context: Some(SecurityContext {
             allow_privilege_escalation: Some(false),
             privileged: Some(false),
+            run_as_user: service.user.map(|user| user.uid.into()),
+            run_as_group: service.user.and_then(|user| user.gid).map(i64::from),
             read_only_root_filesystem: Some(service.read_only_root),
             capabilities: Some(Capabilities {
                 drop: Some(vec!["ALL".to_owned()]),
@@ -201,6 +200,17 @@ fn container(context: &Context<'_>, service: &Service) -> Container {
         }),
         ..Container::default()
     }
+}
+
+/// Variables beside the manifest's. Those of the image are not known here, so they are replaced.
+fn own_env(context: &Context<'_>, service: &Service) -> Vec<EnvVar> {
+    // Hides the node's GPUs, whatever the manifest or the image sets. For pods with GPUs the device plugin sets this
+    // variable.
+    let no_gpus = (service.limits.gpus == 0).then(|| (VISIBLE_GPUS, "void".to_owned()));
+    let sizes = if context.has_defaults(service) { service.default_env(|_| false) } else { Vec::new() };
+    let variable =
+        |(name, value): (&str, _)| EnvVar { name: name.to_owned(), value: Some(value), ..EnvVar::default() };
+    no_gpus.into_iter().chain(sizes).map(variable).collect()
 }
 
 /// An image with a digest never changes: a node that has it need not ask the registry, which may be down.
@@ -243,28 +253,18 @@ fn ports(service: &Service) -> Vec<ContainerPort> {
     ports.into_iter().map(port).collect()
 }
 
-/// Ready when the first TCP port accepts connections; UDP ports cannot be probed.
-fn probe(service: &Service) -> Option<Probe> {
-    let first = service.ports.iter().find(|port| port.protocol == Protocol::Tcp)?;
-    Some(Probe {
-        tcp_socket: Some(TCPSocketAction {
-            port: IntOrString::Int(i32::from(first.number)),
-            ..TCPSocketAction::default()
-        }),
-        period_seconds: Some(1),
-        failure_threshold: Some(3),
-        ..Probe::default()
-    })
-}
-
-fn volumes(service: &Service) -> Vec<PodVolume> {
+fn volumes(context: &Context<'_>, service: &Service) -> Vec<PodVolume> {
     let memory = |mib: u32| EmptyDirVolumeSource {
         medium: Some("Memory".to_owned()),
         size_limit: Some(quantity(format!("{mib}Mi"))),
     };
-    let mut volumes = Vec::new();
+    let (mut volumes, limits) = (Vec::new(), &service.limits);
     if !mounts_shared_memory(service) {
-        let empty_dir = Some(memory(service.limits.shm_mib));
+        let empty_dir = Some(memory(if context.has_defaults(service) {
+            limits.shared_memory_mib()
+        } else {
+            limits.shm_mib
+        }));
         volumes.push(PodVolume { name: SHARED_MEMORY.to_owned(), empty_dir, ..PodVolume::default() });
     }
     for volume in &service.volumes {

@@ -37,6 +37,7 @@ pub(super) fn object(context: &Context<'_>, service: &Service) -> Result<Object,
             (key("base"), base),
             // The image as the manifest names it: the pinned digest is kept until this changes.
             (key("image"), service.image.clone()),
+            (key("defaults"), context.has_defaults(service).to_string()),
         ])),
         ..ObjectMeta::default()
     };

@@ -13,6 +13,14 @@ pub(super) fn existing_state(workload: &Workload, before: &ClusterSnapshot) -> E
         if let Some(stamp) = controller.restarted() {
             existing.restarted.insert(controller.service().to_owned(), stamp.to_owned());
         }
+        if controller.has_readiness_probe() {
+            existing.readiness_probes.insert(controller.service().to_owned());
+        }
+        if annotation(controller.metadata, "manifest") == Some(&workload.manifest_hash)
+            && annotation(controller.metadata, "defaults") != Some("true")
+        {
+            existing.without_defaults.insert(controller.service().to_owned());
+        }
         if controller.has_root_mounts() {
             existing.root_mounts.insert(controller.service().to_owned());
         }

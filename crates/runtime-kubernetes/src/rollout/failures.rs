@@ -62,8 +62,12 @@ pub(super) fn check_timeouts(
     }
     let ports = service.ports.iter().filter(|port| port.protocol == Protocol::Tcp);
     let ports: Vec<String> = ports.map(|port| port.number.to_string()).collect();
-    let text = format!("no port of {} accepts connections after {runs_for:?}", ports.join(", "));
-    Err(not_ready(service, text))
+    let what = match service.http_probe() {
+        Some(probe) => format!("GET {} on port {} does not succeed", probe.path, probe.port),
+        None => format!("no port of {} accepts connections", ports.join(", ")),
+    };
+    let waited = service.ready_within.as_secs();
+    Err(not_ready(service, format!("{what} after {waited}s; `ready.within` in the manifest sets that time")))
 }
 
 /// Whether a replica has reached its goal: it accepts connections, has started if it has no TCP port, or has
@@ -71,7 +75,8 @@ pub(super) fn check_timeouts(
 pub(super) fn is_done(service: &Service, pod: &Pod) -> bool {
     let replica = replica::from_pod(pod, 0);
     let has_ended_well = replica.last_exit.as_ref().is_some_and(|exit| exit.reason == ExitReason::Completed);
-    let probed = service.ports.iter().any(|port| port.protocol == Protocol::Tcp);
+    let probed =
+        service.http_probe().is_some() || service.ports.iter().any(|port| port.protocol == Protocol::Tcp);
     match replica.state {
         ReplicaState::Ready => true,
         ReplicaState::Exited => has_ended_well,

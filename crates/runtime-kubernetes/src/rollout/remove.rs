@@ -15,13 +15,18 @@ use crate::cluster::requests::{api_call, ignore_not_found};
 use crate::pod_status::is_terminating;
 use crate::snapshot::Controller;
 
-/// Timeout for a controller and its pods to end.
+/// Timeout for a controller and its pods to end, beyond their grace period.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Grace period for processes; short, since their data is deleted anyway.
 const GRACE_SECONDS: u32 = 2;
 const PODS_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for deleting a namespace: the cluster searches it for objects of each kind.
 const NAMESPACE_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// How long a controller's pods may take to end.
+pub(super) fn stop_timeout(controller: &Controller<'_>) -> Duration {
+    controller.stop_grace() + CONTROLLER_TIMEOUT
+}
 
 /// Deletes a controller and waits until its pods have ended.
 pub(super) async fn remove_controller(
@@ -38,9 +43,12 @@ pub(super) async fn remove_controller(
         has_pods || snapshot.has_controller(controller.kind, &object.name)
     };
     cluster
-        .wait_until(lease, &format!("service `{}` ends", controller.service()), CONTROLLER_TIMEOUT, || {
-            !is_there()
-        })
+        .wait_until(
+            lease,
+            &format!("service `{}` ends", controller.service()),
+            stop_timeout(controller),
+            || !is_there(),
+        )
         .await
 }
 
@@ -66,16 +74,7 @@ pub(super) async fn delete_namespace(cluster: &Cluster, lease: LeaseId) -> Resul
     // Deletes ReplicaSets after their Deployments, which would create new ones.
     ignore_not_found(api_call(replica_sets.delete_collection(&background, &all)).await)?;
     fail_point("kubernetes.mid_remove");
-    let pods = cluster.lease_api::<Pod>(lease).await?;
-    let within = |seconds| DeleteParams { grace_period_seconds: Some(seconds), ..DeleteParams::default() };
-    ignore_not_found(api_call(pods.delete_collection(&within(GRACE_SECONDS), &all)).await)?;
-    let have_ended = || cluster.snapshot(lease).pods.iter().all(|pod| !may_run(pod));
-    cluster.wait_until(lease, "the lease's processes end", PODS_TIMEOUT, have_ended).await?;
-    // Deletes the pod objects at once, which the kubelet would do later.
-    ignore_not_found(api_call(pods.delete_collection(&within(0), &all)).await)?;
-    cluster
-        .wait_until(lease, "the lease's pods end", PODS_TIMEOUT, || cluster.snapshot(lease).pods.is_empty())
-        .await?;
+    end_pods(cluster, lease).await?;
     fail_point("kubernetes.after_pods");
     ignore_not_found(api_call(namespaces.delete(&namespace, &background)).await)?;
     cluster
@@ -85,9 +84,24 @@ pub(super) async fn delete_namespace(cluster: &Cluster, lease: LeaseId) -> Resul
         .await
 }
 
+/// Ends all pods of a lease, whose controllers make no new ones.
+pub(super) async fn end_pods(cluster: &Cluster, lease: LeaseId) -> Result<(), RuntimeError> {
+    let all = ListParams::default();
+    let pods = cluster.lease_api::<Pod>(lease).await?;
+    let within = |seconds| DeleteParams { grace_period_seconds: Some(seconds), ..DeleteParams::default() };
+    ignore_not_found(api_call(pods.delete_collection(&within(GRACE_SECONDS), &all)).await)?;
+    let have_ended = || cluster.snapshot(lease).pods.iter().all(|pod| !may_run(pod));
+    cluster.wait_until(lease, "the lease's processes end", PODS_TIMEOUT, have_ended).await?;
+    // Deletes the pod objects at once, which the kubelet would do later.
+    ignore_not_found(api_call(pods.delete_collection(&within(0), &all)).await)?;
+    cluster
+        .wait_until(lease, "the lease's pods end", PODS_TIMEOUT, || cluster.snapshot(lease).pods.is_empty())
+        .await
+}
+
 /// Whether a process of the pod may still run. A waiting container is no longer started once its pod is being
 /// deleted.
-fn may_run(pod: &Pod) -> bool {
+pub(super) fn may_run(pod: &Pod) -> bool {
     let containers = pod.status.as_ref().and_then(|status| status.container_statuses.as_ref());
     let states = containers.into_iter().flatten().map(|container| container.state.as_ref());
     !is_terminating(pod) || states.into_iter().any(|state| state.is_some_and(|state| state.running.is_some()))

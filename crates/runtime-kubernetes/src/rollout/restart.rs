@@ -1,8 +1,6 @@
 //! Restarts services on request: the time of the request becomes part of the pod template, so the cluster replaces
 //! the pods as in an update.
 
-use std::time::Duration;
-
 use iono_primitives::LeaseId;
 use iono_runtime::{Port, Protocol, RestartPolicy, RuntimeError, Service, Vault};
 use k8s_openapi::api::batch::v1::Job;
@@ -19,9 +17,6 @@ use crate::objects::template_label;
 use crate::pod_status::{has_failed, name_of};
 use crate::session::{LogRange, Logs};
 use crate::snapshot::Controller;
-
-/// The default of a manifest; the cluster does not store the service's own value.
-const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A requested restart of services.
 pub(super) struct Restart<'a> {
@@ -111,10 +106,12 @@ fn restart_metadata(template: &str, stamp: &str) -> Value {
 /// Reconstructs a service from its controller, as far as the cluster stores it.
 pub(super) fn service_from(controller: &Controller<'_>) -> Service {
     let image = annotation(controller.metadata, "image").unwrap_or_default();
+    let defaults = Service::new(controller.service(), image);
     let mut service = Service {
         replicas: controller.replicas,
-        ready_within: READY_TIMEOUT,
-        ..Service::new(controller.service(), image)
+        ready_within: controller.ready_within().unwrap_or(defaults.ready_within),
+        stop_grace: Some(controller.stop_grace()),
+        ..defaults
     };
     let Some(spec) = controller.pod_spec() else { return service };
     service.restart = match spec.restart_policy.as_deref() {
@@ -122,9 +119,6 @@ pub(super) fn service_from(controller: &Controller<'_>) -> Service {
         Some("OnFailure") => RestartPolicy::OnFailure,
         _ => RestartPolicy::Always,
     };
-    if let Some(grace) = spec.termination_grace_period_seconds {
-        service.drain = Duration::from_secs(u64::try_from(grace).unwrap_or(0));
-    }
     let ports = spec.containers.first().and_then(|container| container.ports.as_ref());
     service.ports = ports
         .into_iter()

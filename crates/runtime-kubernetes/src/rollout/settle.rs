@@ -47,7 +47,7 @@ impl ServiceRollout<'_> {
         let Self { cluster, lease, service, endpoints, .. } = *self;
         let start = Instant::now();
         let (mut retriggered, mut last_terminating) = (start, start);
-        let termination_timeout = 2 * SCHEDULING_TIMEOUT + service.drain;
+        let termination_timeout = 2 * SCHEDULING_TIMEOUT + service.stop_grace.unwrap_or(service.drain);
         let mut version = cluster.watches.subscribe(lease);
         let traffic = Traffic { cluster, lease, service, endpoints };
         let mut routed: Option<Vec<IpAddr>> = None;

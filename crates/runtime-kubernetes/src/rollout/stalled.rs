@@ -5,25 +5,17 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use iono_runtime::{RuntimeError, now};
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::cluster::requests::{self, api_call, ignore_not_found};
 use crate::names::key;
-use crate::pod_status::{is_terminating, name_of};
+use crate::pod_status::{has_terminated, name_of};
 
 /// Interval at which a controller with missing replicas is triggered again.
 pub(super) const RETRIGGER_INTERVAL: Duration = Duration::from_secs(3);
-
-/// Whether a pod is being deleted and all its containers have ended.
-fn has_terminated(pod: &Pod) -> bool {
-    let containers = pod.status.as_ref().and_then(|status| status.container_statuses.as_ref());
-    let has_ended =
-        |one: &ContainerStatus| one.state.as_ref().is_some_and(|state| state.terminated.is_some());
-    is_terminating(pod) && containers.is_some_and(|all| all.iter().all(has_ended))
-}
 
 /// Deletes pods whose containers have ended. The kubelet would do that later, and a StatefulSet does not start the
 /// successor before.

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::spdy::{self, CHUNK, Encoder, Frame};
-use super::upgrade::{CommandConnection, connect};
+use super::upgrade::{COMMAND_PROTOCOL, CommandConnection, connect, open};
 
 /// Queue length for pieces of input and output.
 const QUEUE_SIZE: usize = 32;
@@ -40,12 +40,27 @@ pub(super) async fn start(
     tty: Option<TtySize>,
 ) -> Result<(ExecSession, oneshot::Receiver<()>), RuntimeError> {
     let connection = connect(client, namespace, pod, command, tty.is_some()).await?;
+    let last = if tty.is_some() { (RESIZE, "resize") } else { (STDERR, "stderr") };
+    run(connection, &[(ERROR, "error"), (STDIN, "stdin"), (STDOUT, "stdout"), last], tty).await
+}
+
+/// Follows the output of a pod's own process from now on.
+pub(super) async fn attach(client: &Client, namespace: &str, pod: &str) -> Result<ExecSession, RuntimeError> {
+    let connection = open(client, namespace, pod, "attach?stdout=true&stderr=true", COMMAND_PROTOCOL).await?;
+    Ok(run(connection, &[(ERROR, "error"), (STDOUT, "stdout"), (STDERR, "stderr")], None).await?.0)
+}
+
+async fn run(
+    connection: CommandConnection,
+    streams: &[(u32, &str)],
+    tty: Option<TtySize>,
+) -> Result<(ExecSession, oneshot::Receiver<()>), RuntimeError> {
     let (reader, writer) = tokio::io::split(connection);
     let (frames, to_write) = mpsc::channel(QUEUE_SIZE);
     let (input, inputs) = mpsc::channel(QUEUE_SIZE);
     let (outputs, output) = mpsc::channel(QUEUE_SIZE);
     let (stop, (gone, dropped)) = (CancellationToken::new(), oneshot::channel());
-    open_streams(&frames, tty).await?;
+    open_streams(&frames, streams, tty).await?;
     tokio::spawn(stop.clone().run_until_cancelled_owned(write_frames(writer, to_write)));
     tokio::spawn(stop.clone().run_until_cancelled_owned(forward_input(inputs, frames.clone())));
     let ended = stop.clone();
@@ -66,10 +81,13 @@ pub(super) async fn start(
 }
 
 /// Opens the command's streams.
-async fn open_streams(frames: &Frames, tty: Option<TtySize>) -> Result<(), RuntimeError> {
+async fn open_streams(
+    frames: &Frames,
+    streams: &[(u32, &str)],
+    tty: Option<TtySize>,
+) -> Result<(), RuntimeError> {
     let mut encoder = Encoder::new();
-    let last = if tty.is_some() { (RESIZE, "resize") } else { (STDERR, "stderr") };
-    for (stream, kind) in [(ERROR, "error"), (STDIN, "stdin"), (STDOUT, "stdout"), last] {
+    for &(stream, kind) in streams {
         frames
             .send(encoder.open(stream, &[("streamtype", kind)]).map_err(connection_lost)?)
             .await
@@ -86,7 +104,10 @@ fn resize(size: TtySize) -> bytes::Bytes {
     spdy::data(RESIZE, text.as_bytes(), false)
 }
 
-async fn write_frames(mut writer: WriteHalf<CommandConnection>, mut frames: mpsc::Receiver<bytes::Bytes>) {
+pub(super) async fn write_frames(
+    mut writer: WriteHalf<CommandConnection>,
+    mut frames: mpsc::Receiver<bytes::Bytes>,
+) {
     while let Some(frame) = frames.recv().await {
         // The reading task notices the broken connection as well and reports it.
         if writer.write_all(&frame).await.and(writer.flush().await).is_err() {

@@ -24,6 +24,26 @@ const SHELL: &str = "/bin/sh";
 /// Environment variable with the session id.
 const SESSION_VARIABLE: &str = "IONO_SESSION";
 
+/// Runs a command as the user in `$1`. Kubernetes starts every command as the container's user, so only root can switch.
+const SWITCH_USER_SCRIPT: &str = r#"
+wanted=$1 user=${1%%:*}
+shift
+uid=$(id -u "$user" 2> /dev/null) || uid=$user
+[ "$uid" != root ] || uid=0
+gid=${wanted#*:}
+[ "$gid" != "$wanted" ] || gid=$(id -g "$user" 2> /dev/null) || gid=0
+case $uid in *[!0-9]*) echo "the image has no user $user" >&2; exit 126; esac
+if [ "$uid" = "$(id -u)" ] && { [ "$user" = "$wanted" ] || [ "$gid" = "$(id -g)" ]; }; then exec "$@"; fi
+if [ "$(id -u)" != 0 ]; then
+  echo 'on Kubernetes only root can become another user: set `user: root` for this service in the manifest' >&2
+  exit 126
+fi
+if setpriv --reuid=0 true 2> /dev/null; then exec setpriv --reuid="$uid" --regid="$gid" --clear-groups "$@"; fi
+if nsenter -F -S 0 true 2> /dev/null; then exec nsenter -F -S "$uid" -G "$gid" -- "$@"; fi
+echo 'becoming another user takes setpriv or nsenter in the image' >&2
+exit 126
+"#;
+
 /// Runs commands in the replicas of all leases.
 #[derive(Debug)]
 pub(crate) struct Commands {
@@ -47,6 +67,16 @@ impl Commands {
         let namespace = self.cluster.names.namespace(lease);
         let session_id = format!("{:x}-{}", now(), uid_of(&pod));
         let shell = self.has_shell(&namespace, &pod).await?;
+        let request = match &request.user {
+            Some(_) if !shell => {
+                return Err(RuntimeError::Refused("another user takes a shell in the image".to_owned()));
+            }
+            Some(user) => {
+                let switch = iono_runtime::shell::command(SWITCH_USER_SCRIPT, &[user]);
+                ExecRequest { command: [switch, request.command].concat(), ..request }
+            }
+            None => request,
+        };
         let command = if shell {
             let script = format!("export {SESSION_VARIABLE}={session_id}; exec \"$@\"");
             [vec![SHELL.to_owned(), "-c".to_owned(), script, "sh".to_owned()], request.command].concat()

@@ -1,6 +1,7 @@
 //! Log lines: those of existing pods from the cluster, and the saved last lines of deleted containers. The cluster
 //! does not separate standard output from standard error.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use iono_runtime::{
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, LogParams};
+use tokio::sync::watch;
 
 use super::log_lines::{CHUNK_BYTES, parse_lines};
 use super::replicas::select_replicas;
@@ -23,11 +25,11 @@ use crate::cluster::requests::{REQUEST_TIMEOUT, api_call};
 use crate::names::label;
 use crate::pod_status::name_of;
 use crate::replica;
-use crate::snapshot::IndexedPod;
+use crate::snapshot::{Controller, IndexedPod};
 
 /// Most existing lines that are read of a replica.
 const MAX_TAIL_LINES: u32 = 10_000;
-/// Timeout for reading the logs of a terminating pod to their end.
+/// Timeout for reading the logs of a terminating pod to their end, beyond its grace period.
 const EXIT_LOG_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Which lines of a pod to save.
@@ -47,11 +49,13 @@ pub(crate) struct Logs {
     cluster: Arc<Cluster>,
     locks: Arc<LeaseLocks>,
     saved: KeptLogs,
+    /// How many pods' lines are being saved, by lease and service.
+    saving: watch::Sender<HashMap<(LeaseId, String), usize>>,
 }
 
 impl Logs {
     pub(crate) fn new(cluster: Arc<Cluster>, locks: Arc<LeaseLocks>, saved: KeptLogs) -> Self {
-        Self { cluster, locks, saved }
+        Self { cluster, locks, saved, saving: watch::Sender::default() }
     }
 
     /// See [`iono_runtime::Runtime::logs`].
@@ -62,9 +66,13 @@ impl Logs {
         options: LogOptions,
     ) -> Result<LogStream, RuntimeError> {
         let replicas = select_replicas(&self.cluster, lease, service, None).await?;
-        let mut services: Vec<&str> = replicas.iter().map(|(service, _)| service.as_str()).collect();
-        services.dedup();
-        let kept = self.saved.read(lease, services, &options);
+        // A service that was stopped has saved lines and no replicas.
+        let snapshot = self.cluster.snapshot(lease);
+        let kept = self.saved.read(
+            lease,
+            snapshot.controllers_of(lease, service)?.iter().map(Controller::service),
+            &options,
+        );
         let live = if options.follow {
             let (logs, service) = (Arc::clone(self), service.map(str::to_owned));
             follow::follow(FollowedPods { logs, lease, service, options })
@@ -131,8 +139,17 @@ impl Logs {
         }
     }
 
+    /// Waits until the last lines of a service's pods, which have ended, are saved.
+    pub(crate) async fn wait_for_saved(&self, lease: LeaseId, service: &str) {
+        let (mut saving, key) = (self.saving.subscribe(), (lease, service.to_owned()));
+        drop(tokio::time::timeout(REQUEST_TIMEOUT, saving.wait_for(|all| !all.contains_key(&key))).await);
+    }
+
     /// Saves the last lines of a pod. Errors are only logged: they must not stop an update.
     pub(crate) async fn save(&self, lease: LeaseId, pod: &Arc<Pod>, range: LogRange) {
+        let key = (lease, label(&pod.metadata, "service").unwrap_or_default().to_owned());
+        self.saving.send_modify(|all| *all.entry(key.clone()).or_default() += 1);
+        let _count = Saving { logs: self, key };
         if self.locks.is_removing(lease) {
             return;
         }
@@ -157,7 +174,9 @@ impl Logs {
             Ok::<(), RuntimeError>(())
         };
         // If the stream breaks or times out, the lines read so far are saved.
-        let timeout = if range == LogRange::UntilExit { EXIT_LOG_TIMEOUT } else { REQUEST_TIMEOUT };
+        let grace =
+            Duration::from_secs(pod.metadata.deletion_grace_period_seconds.unwrap_or(0).unsigned_abs());
+        let timeout = if range == LogRange::UntilExit { grace + EXIT_LOG_TIMEOUT } else { REQUEST_TIMEOUT };
         let read = tokio::time::timeout(timeout, read).await;
         if let Ok(Err(error)) = read {
             tracing::debug!(%lease, pod = name_of(pod), %error, "some last log lines are lost");
@@ -172,6 +191,21 @@ impl Logs {
         if let Err(error) = self.saved.add(lease, service, new) {
             tracing::warn!(%lease, service, %error, "last log lines are lost");
         }
+    }
+}
+
+/// Counts as one pod whose lines are being saved, until it is dropped.
+struct Saving<'a> {
+    logs: &'a Logs,
+    key: (LeaseId, String),
+}
+
+impl Drop for Saving<'_> {
+    fn drop(&mut self) {
+        self.logs.saving.send_modify(|all| {
+            all.entry(self.key.clone()).and_modify(|count| *count -= 1);
+            all.retain(|_, count| *count > 0);
+        });
     }
 }
 

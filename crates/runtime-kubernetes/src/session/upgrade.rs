@@ -1,4 +1,4 @@
-//! Opens the connection for a command in a pod by an HTTP upgrade.
+//! Opens the connection for a command, the output or a port of a pod by an HTTP upgrade.
 
 use http::{Request, StatusCode};
 use http_body_util::BodyExt;
@@ -12,6 +12,8 @@ use url::form_urlencoded::Serializer;
 use crate::cluster::requests::{api_call, to_runtime_error};
 
 pub(crate) type CommandConnection = TokioIo<hyper::upgrade::Upgraded>;
+
+pub(super) const COMMAND_PROTOCOL: &str = "v4.channel.k8s.io";
 
 /// Starts a command in a pod.
 ///
@@ -29,10 +31,24 @@ pub(crate) async fn connect(
         .extend_pairs([("stderr", (!tty).to_string()), ("tty", tty.to_string())])
         .extend_pairs(command.iter().map(|word| ("command", word)))
         .finish();
-    let request = Request::post(format!("/api/v1/namespaces/{namespace}/pods/{pod}/exec?{query}"))
+    open(client, namespace, pod, &format!("exec?{query}"), COMMAND_PROTOCOL).await
+}
+
+/// Connects to a subresource of a pod, given with its query.
+///
+/// # Errors
+/// As [`connect`].
+pub(super) async fn open(
+    client: &Client,
+    namespace: &str,
+    pod: &str,
+    subresource: &str,
+    protocol: &str,
+) -> Result<CommandConnection, RuntimeError> {
+    let request = Request::post(format!("/api/v1/namespaces/{namespace}/pods/{pod}/{subresource}"))
         .header(http::header::CONNECTION, "Upgrade")
         .header(http::header::UPGRADE, "SPDY/3.1")
-        .header("X-Stream-Protocol-Version", "v4.channel.k8s.io")
+        .header("X-Stream-Protocol-Version", protocol)
         .body(Body::empty())
         .map_err(|error| RuntimeError::Refused(error.to_string()))?;
     let answer = api_call(client.send(request)).await?;

@@ -1,6 +1,7 @@
 //! The controller of a service, and what its pod template says.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PodSpec, PodTemplateSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -58,9 +59,29 @@ impl<'a> Controller<'a> {
     }
 
     /// Whether its pods have a readiness probe.
-    pub(crate) fn has_probe(&self) -> bool {
+    pub(crate) fn has_readiness_probe(&self) -> bool {
         self.pod_spec()
             .is_some_and(|pod| pod.containers.iter().any(|container| container.readiness_probe.is_some()))
+    }
+
+    /// Whether its pods have any probe.
+    pub(crate) fn has_probe(&self) -> bool {
+        self.has_readiness_probe()
+            || self
+                .pod_spec()
+                .is_some_and(|pod| pod.containers.iter().any(|container| container.startup_probe.is_some()))
+    }
+
+    /// How long its processes have to stop.
+    pub(crate) fn stop_grace(&self) -> Duration {
+        Duration::from_secs(
+            self.pod_spec().and_then(|pod| pod.termination_grace_period_seconds).unwrap_or(0).unsigned_abs(),
+        )
+    }
+
+    /// How long a new replica may take, if its manifest says.
+    pub(crate) fn ready_within(&self) -> Option<Duration> {
+        annotation(self.template_metadata()?, "ready-within")?.parse().ok().map(Duration::from_secs)
     }
 
     /// Whether its persistent volumes are mounted at their root instead of a subfolder. Mounts that are not

@@ -12,7 +12,7 @@ use super::{Harness, with_lease};
 use crate::api::NoEndpointUpdater;
 use crate::{RuntimeError, Secret, SecretFile, Volume, VolumeKind};
 
-fn volume(name: &str, path: &str, size_mib: u32, kind: VolumeKind) -> Volume {
+pub(super) fn volume(name: &str, path: &str, size_mib: u32, kind: VolumeKind) -> Volume {
     Volume { name: name.to_owned(), path: path.to_owned(), size_mib, kind, read_only: false }
 }
 

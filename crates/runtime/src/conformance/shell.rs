@@ -20,6 +20,7 @@ pub async fn runs_commands(harness: &dyn Harness) {
         let result = run(&*runtime, lease, "app", "wc -c; sleep 0.3; echo after", "12345").await;
         assert_eq!((result.out.as_str(), result.code), ("5\nafter\n", 0));
         let request = |service: &str| ExecRequest {
+            user: None,
             service: service.to_owned(),
             replica: None,
             command: vec!["/bin/true".to_owned()],
@@ -40,6 +41,7 @@ pub async fn shell_has_a_terminal(harness: &dyn Harness) {
         let service = shell(harness, "app", "exec sleep 1000");
         runtime.apply(&workload(lease, vec![service]), &NoEndpointUpdater).await.expect("applied");
         let request = ExecRequest {
+            user: None,
             service: "app".to_owned(),
             replica: None,
             command: vec!["/bin/sh".to_owned()],
@@ -91,6 +93,7 @@ pub async fn dropping_a_shell_ends_it(harness: &dyn Harness) {
         let line = "while true; do [ -e /proc/$(cat /pid 2>/dev/null || echo x) ] && echo alive || echo gone; sleep 0.1; done";
         runtime.apply(&workload(lease, vec![shell(harness, "app", line)]), &NoEndpointUpdater).await.expect("applied");
         let request = ExecRequest {
+            user: None,
             service: "app".to_owned(),
             replica: None,
             command: ["/bin/sh", "-c", "echo $$ > /pid; exec sleep 1000"].map(str::to_owned).to_vec(),

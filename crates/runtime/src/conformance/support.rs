@@ -166,7 +166,7 @@ pub async fn run(
     input: &str,
 ) -> CommandOutput {
     let command = ["/bin/sh", "-c", line].map(str::to_owned).to_vec();
-    let request = ExecRequest { service: service.to_owned(), replica: None, command, tty: None };
+    let request = ExecRequest { service: service.to_owned(), replica: None, command, tty: None, user: None };
     let mut session = runtime.exec(lease, request).await.expect("the command starts");
     session.input.send(ExecInput::Stdin(input.to_owned().into())).await.expect("it takes input");
     session.input.send(ExecInput::Eof).await.expect("it takes the end of input");

@@ -1,8 +1,10 @@
 //! The provider's side of the lease API (SP-28): what tenants can do with their leases, and access checks.
 
 pub mod access;
+mod forward;
 pub mod problems;
 pub mod public_info;
 pub mod service;
+mod stats;
 pub mod status;
 pub mod stream;

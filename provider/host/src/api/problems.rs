@@ -101,6 +101,13 @@ fn replica_problem(service: &Service, replica: &Replica) -> Problem {
 fn no_answer_problem(service: &Service, replica: &Replica) -> Problem {
     let ports: Vec<String> = ports(service).iter().map(u16::to_string).collect();
     let seconds = now().saturating_sub(replica.started_at.unwrap_or_else(now)) / 1_000;
+    if let Some(http) = service.ready.as_ref().and_then(|ready| ready.http.as_ref()) {
+        let request = format!("GET {} on port {}", http.path, http.port);
+        return problem(
+            Problem::NO_ANSWER,
+            format!("it runs for {seconds} s, and {request} has not succeeded yet"),
+        );
+    }
     let what = match ports.as_slice() {
         [] => return problem(Problem::STARTING, "its process is being started"),
         [port] => format!("port {port} does not accept connections"),

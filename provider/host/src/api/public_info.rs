@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use iono_bindings::words::profile_flags;
-use iono_lease_api::{BidAnswer, BidDecision, Capacity, GpuCount, NoBidReason, PriceList, ProviderInfo};
+use iono_lease_api::{
+    BidAnswer, BidDecision, Capacity, GpuCount, Hosting, NoBidReason, PriceList, ProviderInfo,
+};
+use iono_manifest::LeaseManifest;
 use iono_primitives::{OrderId, StorageClass};
 
 use crate::capacity::Gpu;
@@ -35,7 +38,28 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
         capacity: capacity(offer.cpu, offer.memory, offer.storage, &offer.gpus, addresses),
         free: capacity(free.cpu, free.memory, free.storage, &free.gpus, free_addresses),
         prices: price_list(&config, offer.storage_class),
+        hosting: Hosting {
+            features: features(&config),
+            light_node_features: view.light_node_features,
+            sandbox: config.runtime.sandbox().cloned(),
+            keeps_volumes_seconds: config.leases.keep_volumes.0.as_secs(),
+        },
     }
+}
+
+/// What this host serves beyond the first release.
+#[must_use]
+pub fn features(config: &Config) -> Vec<String> {
+    let routes = [
+        Hosting::RESUMABLE_COPIES,
+        Hosting::FORWARD,
+        Hosting::SHELL_USER,
+        Hosting::STATS,
+        Hosting::UNFINISHED_LINES,
+    ];
+    let named =
+        routes.into_iter().chain(config.acme.as_ref().map(|_| Hosting::CERTIFICATES)).map(str::to_owned);
+    (1..=LeaseManifest::NEWEST_VERSION).filter_map(Hosting::manifest_feature).chain(named).collect()
 }
 
 /// The owner's price table for a machine with this disk class. `None` when an expression or a script sets the

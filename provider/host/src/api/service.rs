@@ -1,5 +1,6 @@
 //! The lease API's methods (SP-28). The server has checked the caller's rights before.
 
+mod files;
 mod quotes;
 
 use std::sync::Arc;
@@ -7,16 +8,17 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use iono_identity::unix_now;
 use iono_lease_api::{
-    ApiError, BidAnswer, ByteStream, EventQuery, EventStream, FilePath, LeaseService, LeaseStatus, LogQuery,
-    LogStream, ManifestReceipt, ProviderInfo, QuoteRequest, RestartRequest, SaltedManifest, ShellRequest,
-    ShellSession, SignedQuote,
+    ApiError, BidAnswer, ByteStream, DownloadRequest, EventQuery, EventStream, FilePath, FileUpload,
+    LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream, ManifestReceipt, ProviderInfo, QuoteRequest,
+    ReplicaPort, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
+use iono_runtime::archive;
 use iono_telemetry::fail_point;
 use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};
-use super::{public_info, status};
+use super::{forward, public_info, stats, status};
 use crate::lease::actions::RouterUpdater;
 use crate::lease::reconcile::Reconciler;
 use crate::lease::routes;
@@ -33,13 +35,19 @@ pub struct LeaseApiService {
     reconciler: Arc<Reconciler>,
     /// Limits how many quotes a script prices at once.
     quote_permits: Semaphore,
+    measurements: stats::Measurements,
 }
 
 impl LeaseApiService {
     /// Serves the leases of `node`.
     #[must_use]
     pub fn new(node: Arc<HostNode>, reconciler: Arc<Reconciler>) -> Self {
-        Self { node, reconciler, quote_permits: Semaphore::new(MAX_CONCURRENT_QUOTES) }
+        Self {
+            node,
+            reconciler,
+            quote_permits: Semaphore::new(MAX_CONCURRENT_QUOTES),
+            measurements: stats::Measurements::default(),
+        }
     }
 
     /// The lease's facts as last read; read from the chain when they are not known yet.
@@ -173,7 +181,11 @@ impl LeaseService for LeaseApiService {
         let observed =
             observed.map_err(|error| api_error(&error))?.into_iter().find(|seen| seen.lease == lease);
         let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
-        let observed = observed.or_else(|| Some(self.node.ended_leases.load(lease)?.observed));
+        // With kept volumes the engine still has the lease and its manifest.
+        let (observed, manifest) = match self.node.ended_leases.load(lease) {
+            Some(ended) => (Some(ended.observed), None),
+            None => (observed, manifest),
+        };
         let status = status::status(&self.node, lease, &facts, manifest.as_deref(), observed.as_ref());
         self.note_warning(&status);
         Ok(status)
@@ -194,7 +206,34 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn shell(&self, lease: LeaseId, request: ShellRequest) -> Result<ShellSession<ApiError>, ApiError> {
-        stream::shell(&*self.node.runtime, lease, request).await
+        stream::shell(&*self.node.runtime, lease, request, None).await
+    }
+
+    async fn shell_as(
+        &self,
+        lease: LeaseId,
+        request: ShellRequest,
+        user: String,
+    ) -> Result<ShellSession<ApiError>, ApiError> {
+        stream::shell(&*self.node.runtime, lease, request, Some(user)).await
+    }
+
+    async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+        let connection = self.node.runtime.connect(lease, &to.service, to.replica, to.port).await;
+        connection.map(forward::session).map_err(|error| api_error(&error))
+    }
+
+    async fn stats(&self, lease: LeaseId) -> Result<LeaseStats, ApiError> {
+        let measured = tokio::try_join!(
+            self.measurements.usage(&*self.node.runtime, lease),
+            self.node.manifests.get(lease)
+        );
+        let (usage, manifest) = measured.map_err(|error| api_error(&error))?;
+        Ok(stats::stats(lease, usage, manifest.as_deref().map(SaltedManifest::manifest)))
+    }
+
+    async fn unfinished_lines(&self, lease: LeaseId, service: Option<String>) -> Result<LogStream, ApiError> {
+        stream::unfinished_lines(&*self.node.runtime, lease, service.as_deref()).await
     }
 
     async fn quote(&self, lease: LeaseId, request: QuoteRequest) -> Result<SignedQuote, ApiError> {
@@ -216,8 +255,41 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn copy_out(&self, lease: LeaseId, source: FilePath) -> Result<ByteStream, ApiError> {
+        self.download(lease, source, DownloadRequest::default()).await
+    }
+
+    async fn download(
+        &self,
+        lease: LeaseId,
+        source: FilePath,
+        request: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
         let FilePath { service, replica, path } = source;
         let archive = self.node.runtime.copy_out(lease, &service, replica, &path).await;
-        archive.map(stream::outgoing).map_err(|error| api_error(&error))
+        Ok(stream::outgoing(archive::without_known(
+            archive.map_err(|error| api_error(&error))?,
+            request.known,
+        )))
+    }
+
+    async fn download_kept(
+        &self,
+        lease: LeaseId,
+        source: FilePath,
+        request: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
+        self.read_kept(lease, source, request).await
+    }
+
+    async fn delete_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
+        self.discard_kept(lease).await
+    }
+
+    async fn upload_state(&self, lease: LeaseId, upload: FileUpload) -> Result<UploadState, ApiError> {
+        self.state_of_upload(lease, upload).await
+    }
+
+    async fn upload(&self, lease: LeaseId, upload: FileUpload, bytes: ByteStream) -> Result<(), ApiError> {
+        self.write_upload(lease, upload, bytes).await
     }
 }

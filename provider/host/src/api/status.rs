@@ -13,6 +13,7 @@ use iono_runtime::{self as runtime, ObservedLease, ObservedService};
 
 use super::problems;
 use crate::config::Leases;
+use crate::lease::ending;
 use crate::lease::snapshot::ARBITER;
 use crate::lease::workload::{WorkloadState, workload_state};
 use crate::market::lease::{Lease, LeaseFacts};
@@ -33,6 +34,7 @@ pub fn status(
     let now = node.view().head.timestamp;
     let runs = matches!(state, LeaseState::Active | LeaseState::Paused);
     let seconds_left = if runs { words.end.saturating_sub(now) } else { 0 };
+    let kept = known.as_ref().filter(|known| ending::is_kept(known, iono_identity::unix_now()));
     LeaseStatus {
         lease,
         state,
@@ -56,7 +58,12 @@ pub fn status(
                 let over = observed.filter(|_| state == LeaseState::Closed);
                 over.into_iter().flat_map(|seen| &seen.services).map(ended_service).collect()
             }),
-        warnings: runs.then(|| MoneyWarning::for_lease(lease, seconds_left)).flatten().into_iter().collect(),
+        warnings: runs
+            .then(|| MoneyWarning::in_proportion(lease, seconds_left, words.duration))
+            .flatten()
+            .into_iter()
+            .collect(),
+        volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until),
     }
 }
 

@@ -45,6 +45,19 @@ pub async fn logs(runtime: &dyn Runtime, lease: LeaseId, query: LogQuery) -> Res
     Ok(lines.map_ok(log_line).map_err(|error| api_error(&error)).boxed())
 }
 
+/// Unfinished lines of a lease.
+///
+/// # Errors
+/// Errors of the runtime.
+pub async fn unfinished_lines(
+    runtime: &dyn Runtime,
+    lease: LeaseId,
+    service: Option<&str>,
+) -> Result<LogStream, ApiError> {
+    let lines = runtime.unfinished_lines(lease, service).await.map_err(|error| api_error(&error))?;
+    Ok(lines.map_ok(log_line).map_err(|error| api_error(&error)).boxed())
+}
+
 /// Stored log lines of a lease that has ended.
 #[must_use]
 pub fn stored_logs(lines: Vec<runtime::LogLine>, query: &LogQuery) -> LogStream {
@@ -131,10 +144,16 @@ pub async fn shell(
     runtime: &dyn Runtime,
     lease: LeaseId,
     request: ShellRequest,
+    user: Option<String>,
 ) -> Result<ShellSession<ApiError>, ApiError> {
     let tty = request.tty.map(|size| runtime::TtySize { rows: size.rows, columns: size.columns });
-    let request =
-        ExecRequest { service: request.service, replica: request.replica, command: request.command, tty };
+    let request = ExecRequest {
+        service: request.service,
+        replica: request.replica,
+        command: request.command,
+        tty,
+        user,
+    };
     let session = runtime.exec(lease, request).await.map_err(|error| api_error(&error))?;
     let (input, mut inputs) = mpsc::channel(SHELL_BUFFER);
     let to_engine = session.input;

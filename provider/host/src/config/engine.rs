@@ -42,6 +42,9 @@ pub struct Runtime {
     /// are allowed.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub private_registries: BTreeSet<String>,
+    /// Docker's name of a runtime that isolates tenants' containers from the kernel, such as `runsc` or `kata`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sandbox: Option<String>,
     /// MiB of Docker's disk for the images of leases; a quarter of the free space when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image_space: Option<Mebibytes>,
@@ -108,13 +111,31 @@ pub struct Kubernetes {
     pub private_registries: BTreeSet<String>,
     /// Name of the GPU resource of nodes: `nvidia.com/gpu`, `amd.com/gpu`.
     pub gpu_resource: String,
-    /// An image with a shell and `nc`, to test whether the cluster enforces network policies. Without it no bids
-    /// are made.
+    /// An image with a shell, `nc` and `tar`, to test whether the cluster enforces network policies and to read kept
+    /// volumes. Without it no bids are made.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub probe_image: Option<String>,
     /// An image with `slark-runner`, such as that of this provider. Without it challenges cannot be answered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub challenge_image: Option<String>,
+}
+
+impl Runtime {
+    /// The sandbox of tenants' containers on the configured engine.
+    #[must_use]
+    pub fn sandbox(&self) -> Option<&String> {
+        match self.engine {
+            Engine::Docker => self.sandbox.as_ref(),
+            Engine::Kubernetes => {
+                self.kubernetes.runtime_class.as_ref().filter(|class| is_sandbox_class(class))
+            }
+        }
+    }
+}
+
+/// Runtime classes also select GPU drivers and other things that isolate nothing.
+fn is_sandbox_class(class: &str) -> bool {
+    ["gvisor", "runsc", "kata"].iter().any(|name| class.contains(name))
 }
 
 impl Kubernetes {
@@ -148,6 +169,7 @@ impl Default for Runtime {
             dns: Vec::new(),
             egress: Egress::Guard,
             private_registries: BTreeSet::new(),
+            sandbox: None,
             image_space: None,
             storage_path: "/var/lib/docker".into(),
             disk_floor: Mebibytes(2_048),

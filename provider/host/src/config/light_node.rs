@@ -112,6 +112,9 @@ impl Config {
                 wrong("keys", "a light node sends nothing to the chain; keep this key elsewhere")
             }
             Role::LightNode if self.subnet.is_some() => wrong("subnet", "a provider has one; leave it out"),
+            Role::LightNode if self.acme.is_some() => {
+                wrong("acme", "the gateway has the certificates; leave it out")
+            }
             Role::LightNode if self.runtime.engine != Engine::Docker => {
                 wrong("runtime.engine", "a light node runs its leases on docker")
             }

@@ -2,6 +2,7 @@
 //! variables (`IONO_PROVIDER__SECTION__KEY`, `IONO_FIZZ__SECTION__KEY`), and `--set section.key=value`. Unknown
 //! keys are refused.
 
+mod acme;
 mod engine;
 mod light_node;
 pub mod public;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::pricing::{AnnouncedPrices, PriceTable, Pricing};
 use crate::values::PortRange;
+pub use acme::Acme;
 pub use engine::{Egress, Engine, Kubernetes, Runtime};
 pub use light_node::{Gateway, Pause, Role, Subnet};
 pub use public::{HostCertificate, Public};
@@ -52,6 +54,9 @@ pub struct Config {
     /// Certificates of tenants' own host names.
     #[serde(default, rename = "certificate", skip_serializing_if = "Vec::is_empty")]
     pub certificates: Vec<HostCertificate>,
+    /// The authority that issues the other ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acme: Option<Acme>,
     /// The container engine.
     #[serde(default)]
     pub runtime: Runtime,
@@ -185,6 +190,7 @@ impl Config {
         }
         self.validate_role(role)?;
         self.certificates.iter().try_for_each(HostCertificate::validate)?;
+        self.acme.iter().try_for_each(Acme::validate)?;
         self.runtime.kubernetes.validate()?;
         if let Err(error) = self.runtime.addresses.parse::<iono_runtime_docker::Ipv4Network>() {
             return wrong("runtime.addresses", &error.to_string());

@@ -70,6 +70,8 @@ pub struct Leases {
     pub pause_after: Seconds,
     /// Time between the first crash warning to the tenant and closing a lease whose other services still run.
     pub crash_notice: Seconds,
+    /// How long persistent volumes stay readable after a lease's end, unless its tenant has closed it.
+    pub keep_volumes: Seconds,
     /// Interval of the reconcile loop.
     pub reconcile_every: Seconds,
 }
@@ -117,6 +119,7 @@ impl Default for Leases {
             crash_limit: 10,
             pause_after: Seconds::secs(60),
             crash_notice: Seconds::secs(600),
+            keep_volumes: Seconds::secs(24 * 3_600),
             reconcile_every: Seconds::secs(5),
         }
     }

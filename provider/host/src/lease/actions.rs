@@ -13,8 +13,8 @@ use iono_router::{PortLease, RouterError};
 use iono_runtime::{EndpointUpdater, RuntimeError, Workload};
 use iono_telemetry::fail_point;
 
-use super::routes;
 use super::used_ports::UsedPorts;
+use super::{ending, routes};
 use crate::market::lease::{FailureKind, LeaseFacts, WorkloadFailure};
 use crate::node::HostNode;
 use crate::transactor::{LeaseAction, LeaseActionError};
@@ -34,6 +34,9 @@ pub enum StepError {
     /// The tenant sent another manifest in the meantime, so this one is no longer applied.
     #[error("another manifest came meanwhile")]
     Replaced,
+    /// The lease has ended or begins to stop, so nothing is started any more.
+    #[error("the lease ends")]
+    Ending,
 }
 
 /// Updates the router when the runtime replaces replicas.
@@ -52,9 +55,7 @@ impl EndpointUpdater for RouterUpdater {
 /// [`StepError`]; call it again to remove the rest.
 pub async fn remove(node: &HostNode, lease: LeaseId) -> Result<(), StepError> {
     fail_point("host.remove.before");
-    node.router.remove(lease).await;
-    node.ports.release(lease).map_err(|error| StepError::Routes(error.to_string()))?;
-    node.addresses.release(lease).map_err(|error| StepError::Routes(error.to_string()))?;
+    unroute(node, lease).await?;
     fail_point("host.remove.unrouted");
     node.ended_leases.save(&*node.runtime, lease).await;
     node.runtime.remove(lease).await?;
@@ -62,6 +63,16 @@ pub async fn remove(node: &HostNode, lease: LeaseId) -> Result<(), StepError> {
     fail_point("host.remove.done");
     tracing::info!(%lease, "workload removed");
     Ok(())
+}
+
+/// Removes the lease's routes, and releases its ports and addresses.
+///
+/// # Errors
+/// [`StepError::Routes`].
+pub async fn unroute(node: &HostNode, lease: LeaseId) -> Result<(), StepError> {
+    node.router.remove(lease).await;
+    node.ports.release(lease).map_err(|error| StepError::Routes(error.to_string()))?;
+    node.addresses.release(lease).map_err(|error| StepError::Routes(error.to_string()))
 }
 
 /// Changes the lease on chain and returns the block of the change, if it is known.
@@ -112,6 +123,7 @@ pub async fn apply(
         biased;
         done = node.runtime.apply(&workload, &updater) => done?,
         () = node.manifests.wait_until_replaced(lease, sent.hash()) => return Err(StepError::Replaced),
+        () = ending::wait_for_end(node, lease, manifest) => return Err(StepError::Ending),
     }
     fail_point("host.apply.done");
     Ok(())

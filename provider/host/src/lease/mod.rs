@@ -2,11 +2,13 @@
 
 pub mod actions;
 pub mod crashes;
+pub mod ending;
 pub mod expiry_metrics;
 pub mod next;
 pub mod reconcile;
 mod reservations;
 pub mod routes;
 pub mod snapshot;
+pub mod stopping;
 pub mod used_ports;
 pub mod workload;

@@ -86,6 +86,8 @@ pub enum Step {
     OnChain(LeaseAction),
     /// Apply the manifest to the workload.
     Apply,
+    /// Stop the services that have a grace period, since the paid time ends.
+    Stop,
     /// Remove the workload, since the lease has ended.
     Remove,
     /// The lease has ended by the chain's time, or was not confirmed in time: expire it on chain.

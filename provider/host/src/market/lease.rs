@@ -36,11 +36,26 @@ pub struct Lease {
     /// Why its workload does not run, if it fails.
     #[serde(rename = "trouble")]
     pub failure: Option<WorkloadFailure>,
-    /// Whether its workload, routes, ports and everything else on this host were removed.
+    /// Whether its workload, routes, ports and everything else on this host were removed, but for kept volumes.
     pub removed: bool,
     /// When the tenant was first warned of the present crashes, unix seconds by this machine's clock; 0 for never.
     #[serde(rename = "told_of_crashes", default)]
     pub crash_notice_at: u64,
+    /// Set while its persistent volumes are kept after its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<KeptVolumes>,
+    /// Whether its tenant has asked for them to be deleted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub discards_volumes: bool,
+}
+
+/// The volumes of a lease that has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptVolumes {
+    /// When they are deleted, unix seconds by this machine's clock.
+    pub until: u64,
+    /// Their size.
+    pub mib: u64,
 }
 
 /// Facts about a lease from the chain.
@@ -122,6 +137,8 @@ impl Lease {
             failure: None,
             removed: false,
             crash_notice_at: 0,
+            kept: None,
+            discards_volumes: false,
         }
     }
 

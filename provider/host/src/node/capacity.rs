@@ -28,17 +28,21 @@ impl HostNode {
         MachineOffer::limited(all, &config.reserve, &config.offer)
     }
 
-    /// Offered capacity that is neither leased nor reserved; the capacity of lease `except` counts as free.
+    /// Offered capacity that is neither leased, reserved nor used by kept volumes; the capacity of lease `except` counts
+    /// as free.
     #[must_use]
     pub fn free_capacity(&self, market: &MarketState, except: Option<u64>) -> FreeCapacity {
         let offer = self.offer();
         let except = except.map(LeaseId);
         let claims: Vec<Claim<'_>> =
             claims(market, self.host_id).filter(|claim| Some(claim.lease) != except).collect();
-        offer.free(&claims, except)
+        let mut free = offer.free(&claims, except);
+        let kept = market.leases().values().filter(|lease| lease.removed).filter_map(|lease| lease.kept);
+        free.storage = free.storage.saturating_sub(kept.map(|kept| kept.mib).sum());
+        free
     }
 
-    /// Offered capacity that no lease holds; open bids do not count.
+    /// Offered capacity that no lease holds; open bids and kept volumes do not count.
     #[must_use]
     pub fn free_beside_leases(&self) -> FreeCapacity {
         free_beside_leases(&self.offer(), &self.market(), self.host_id)

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use alloy::primitives::Address;
 use iono_bindings::TokenWord;
-use iono_primitives::{LightNodeId, TokenId};
+use iono_primitives::{LeaseId, LightNodeId, TokenId};
 use iono_router::{AddressLeases, PortLeases, Router};
-use iono_runtime::Runtime;
+use iono_runtime::{EventKind, Runtime};
 use iono_store::{SharedStore, StoreError};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
@@ -222,6 +222,13 @@ impl HostNode {
     #[must_use]
     pub fn serves(&self, lease: &Lease) -> bool {
         lease.facts.as_ref().is_none_or(|facts| LightNodeId(facts.words.fizz) == self.host_id.light_node)
+    }
+
+    /// Adds an event to a lease, if it runs on this host.
+    pub fn report(&self, lease: LeaseId, kind: EventKind, message: String) {
+        if self.market().leases().get(&lease).is_some_and(|known| !known.removed && self.serves(known)) {
+            self.runtime.report(lease, kind, message);
+        }
     }
 
     /// A payment token and its ERC-20 contract, if it is known and governance enabled it.

@@ -89,6 +89,7 @@ pub async fn engine(engine: &dyn Runtime) -> Vec<CheckResult> {
             Limit::VolumeSize => "limit: volumes",
             Limit::Egress => "limit: egress",
             Limit::SecretFiles => "limit: secrets",
+            Limit::Sandbox => "limit: sandbox",
             // The check of the capacity reports on GPUs.
             Limit::Gpu => continue,
         };

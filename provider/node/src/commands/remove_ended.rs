@@ -4,10 +4,11 @@
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
+use futures::future::join_all;
 use iono_bindings::LeaseWords;
 use iono_identity::unix_now;
-use iono_primitives::{LeaseId, LeaseState, ProviderId};
-use iono_runtime::Runtime;
+use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId};
+use iono_runtime::{ObservedLease, Runtime, RuntimeError};
 use iono_store::{SharedStore, StoreError};
 use serde_json::json;
 
@@ -15,6 +16,7 @@ use crate::cli::Common;
 use crate::{backend, hot_key, registration};
 use iono_host::challenge::container;
 use iono_host::config::Config;
+use iono_host::lease::ending;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::market::state::MarketState;
@@ -51,6 +53,30 @@ impl StoppedProvider {
         Ok(Some(Self { me, book, runtime, challenges, _store: store }))
     }
 
+    /// Removes the workload of a lease that has ended; false if only its kept volumes are left. Nobody can read them
+    /// while the daemon is down, so they stay for the [`OFFLINE_GRACE_PERIOD`].
+    async fn remove(
+        &self,
+        observed: &ObservedLease,
+        words: Option<&LeaseWords>,
+    ) -> Result<bool, RuntimeError> {
+        let (id, known) = (observed.lease, self.book.leases().get(&observed.lease));
+        let has_volumes = known
+            .and_then(|lease| lease.facts.as_ref())
+            .is_none_or(|facts| ending::persistent_mib(facts) > 0);
+        let is_wanted = words.is_some_and(|words| {
+            words.close_reason() != Some(CloseReason::TenantClosed)
+                && unix_now() < words.end + OFFLINE_GRACE_PERIOD
+        });
+        if !has_volumes || !is_wanted || known.is_some_and(|lease| lease.discards_volumes) {
+            return self.runtime.remove(id).await.map(|()| true);
+        }
+        // What does not stop is killed.
+        join_all(observed.services.iter().map(|service| self.runtime.stop(id, &service.name))).await;
+        self.runtime.remove_except_volumes(id).await?;
+        Ok(observed.services.iter().any(|service| !service.replicas.is_empty()))
+    }
+
     /// The end of a lease, as the daemon stored it last.
     fn known_end(&self, lease: LeaseId) -> Option<u64> {
         Some(self.book.leases().get(&lease)?.facts.as_ref()?.words.end)
@@ -72,8 +98,11 @@ pub async fn run(common: &Common, config: &Config) -> Result<()> {
     let (mut removed, mut failed) = (Vec::new(), Vec::new());
     for observed in stopped.runtime.observe().await? {
         if is_over(&reader, stopped.known_end(observed.lease), observed.lease).await {
-            match stopped.runtime.remove(observed.lease).await {
-                Ok(()) => removed.push(observed.lease),
+            let words = reader.lease_words(observed.lease).await;
+            let known =
+                || stopped.book.leases().get(&observed.lease)?.facts.as_ref().map(|facts| facts.words);
+            match stopped.remove(&observed, words.ok().or_else(known).as_ref()).await {
+                Ok(is_new) => removed.extend(is_new.then_some(observed.lease)),
                 Err(error) => failed.push(format!("lease {}: {error}", observed.lease)),
             }
         }

@@ -12,6 +12,8 @@ use iono_host::subnet::{GatewayMessage, Ingress, port_service};
 use iono_primitives::{LeaseId, LeaseState, LightNodeId};
 use iono_router::{HttpOptions, PortKey, Protocol, RetryCase, Route, RouterError, listen_tcp, listen_udp};
 
+use iono_runtime::EventKind;
+
 use super::Gateway;
 use super::member::LeaseIngress;
 
@@ -46,6 +48,34 @@ impl Gateway {
             *slot = entry;
         }
         ingress.entries.iter().all(Option::is_some)
+    }
+
+    /// The light node that has the ingress of a lease.
+    fn light_node_of(&self, lease: LeaseId) -> Option<LightNodeId> {
+        self.members()
+            .iter()
+            .find(|(_, member)| member.leases.contains_key(&lease))
+            .map(|(light_node, _)| *light_node)
+    }
+
+    /// Passes an event to the light node of a lease, if it has one.
+    pub fn report(&self, lease: LeaseId, kind: EventKind, message: &str) {
+        let Some(light_node) = self.light_node_of(lease) else { return };
+        let pin = self
+            .members()
+            .get(&light_node)
+            .filter(|member| !member.offer.features.is_empty())
+            .map(|member| member.pin);
+        if let Some(pin) = pin {
+            self.send(pin, &GatewayMessage::Event { lease, kind, message: message.to_owned() });
+        }
+    }
+
+    /// Sends the light node of a lease its public addresses again, since one has become an HTTPS URL.
+    pub fn announce_addresses(self: &Arc<Self>, lease: LeaseId) {
+        if let Some(light_node) = self.light_node_of(lease) {
+            self.tasks.spawn(Arc::clone(self).open_ingress(light_node, lease));
+        }
     }
 
     /// Whether a lease is open and served by this light node.

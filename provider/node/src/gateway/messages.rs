@@ -35,6 +35,17 @@ impl Gateway {
         }
     }
 
+    /// The features that all connected light nodes with an offer have. An order cannot ask for any, so it may go to each
+    /// of them.
+    pub(super) fn common_features(&self) -> Vec<String> {
+        let members = self.members();
+        let takes_orders = |member: &&Member| member.lost_since.is_none() && member.offer.cpu > 0;
+        let mut offers = members.values().filter(takes_orders).map(|member| &member.offer.features);
+        let mut common = offers.next().cloned().unwrap_or_default();
+        offers.for_each(|features| common.retain(|feature| features.contains(feature)));
+        common
+    }
+
     fn connected_count(&self) -> usize {
         self.members().values().filter(|member| member.lost_since.is_none()).count()
     }

@@ -100,6 +100,7 @@ mod tests {
     fn candidate(light_node: u32, change: impl FnOnce(&mut Candidate)) -> Candidate {
         let prices = PriceList { core: "0.01".into(), memory_gib: "0.002".into(), ..PriceList::default() };
         let offer = LightNodeOffer {
+            features: Vec::new(),
             cpu: 4_000,
             memory: 8_192,
             storage: 10_240,

@@ -75,6 +75,8 @@ impl Gateway {
                 () = tokio::time::sleep(RECONCILE_INTERVAL) => {}
                 () = self.token.cancelled() => return,
             }
+            let features = self.common_features();
+            self.node.change_view(|view| view.light_node_features = features);
             if !self.node.view().caught_up {
                 continue;
             }

@@ -4,7 +4,7 @@
 use alloy::primitives::{B256, U256};
 use alloy::providers::ext::AnvilApi as _;
 use iono_bindings::{IEscrow, ILeaseBook, IProviderRegistry};
-use iono_lease_api::SaltedManifest;
+use iono_lease_api::{FilePath, SaltedManifest};
 use iono_primitives::{CloseReason, LeaseState};
 use iono_provider_testkit::{PlacedOrder, hello, hello_with_volume};
 use iono_testkit::{docker, eventually};
@@ -124,6 +124,26 @@ async fn while_a_workload_is_removed() {
         market.record_survival(point, ordered.lease, 0).await;
         daemon.terminate(TEST_TIMEOUT).await.unwrap();
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn while_volumes_are_kept() {
+    let (market, point) = (Market::open().await, "host.remove.kept");
+    let mut daemon = market.start_with_failpoint(point).await;
+    let ordered = market.order_manifest(point, hello_with_volume(point)).await;
+    market.activate(&ordered).await;
+    market.client().await.put_manifest(ordered.lease, &ordered.manifest).await.unwrap();
+    market.until_served(&ordered).await;
+    market.devnet.anvil.advance(7_200).await.unwrap();
+    daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
+    let _daemon = market.start().await;
+    market.record_survival(point, ordered.lease, 0).await;
+    let client = market.client().await;
+    let volume = FilePath { service: "web".into(), replica: None, path: "/data".into() };
+    let read = || async { client.copy_out(ordered.lease, &volume).await.ok().map(drop) };
+    eventually("the kept volume", TEST_TIMEOUT, read).await.unwrap();
+    client.delete_kept_volumes(ordered.lease).await.unwrap();
+    market.until_removed(ordered.lease).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

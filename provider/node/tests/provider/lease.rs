@@ -33,10 +33,10 @@ async fn from_an_order_to_http_200_and_back_to_nothing() {
     let answer = client.why_no_bid(ordered.lease.into()).await.unwrap();
     assert!(answer.rate.is_some(), "{answer:?}");
 
-    // Less than an hour is left of the paid one: the metrics count the lease at every threshold, and the tenant is
-    // warned.
+    // Less than an hour is left of the paid one: the metrics count the lease at every threshold. Its tenant is
+    // warned only in the last quarter.
     ending(&market, 1).await;
-    assert_eq!(client.status(lease).await.unwrap().warnings[0].hours, 1);
+    assert_eq!(client.status(lease).await.unwrap().warnings, []);
 
     // A restart leaves the workload alone and serves it again.
     let before = market.containers(lease).await;

@@ -34,6 +34,7 @@ pub(crate) fn config(data_dir: &Path) -> DockerConfig {
     DockerConfig {
         quota_interval: Duration::from_millis(500),
         log_mib: 1,
+        sandbox: std::env::var("IONO_TEST_SANDBOX").ok(),
         private_registries: ["127.0.0.1".to_owned()].into(),
         ..DockerConfig::new(vault(), data_dir)
     }

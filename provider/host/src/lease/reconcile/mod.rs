@@ -132,7 +132,7 @@ impl Reconciler {
     }
 
     fn open_leases(&self) -> Vec<Lease> {
-        let mine = |lease: &&Lease| !lease.is_done() && self.node.serves(lease);
+        let mine = |lease: &&Lease| (!lease.is_done() || lease.kept.is_some()) && self.node.serves(lease);
         self.node.market().leases().values().filter(mine).cloned().collect()
     }
 
@@ -166,7 +166,9 @@ impl Reconciler {
                 market.change_lease(observed.lease, |lease| lease.last_running = now);
             }
         }
-        metrics::gauge!("iono_host_workloads").set(all.len() as f64);
+        let kept: Vec<u64> = market.leases().values().filter_map(|lease| Some(lease.kept?.mib)).collect();
+        metrics::gauge!("iono_host_workloads").set(all.len().saturating_sub(kept.len()) as f64);
+        metrics::gauge!("iono_host_kept_volume_bytes").set((kept.iter().sum::<u64>() << 20) as f64);
     }
 
     /// Whether a block is final, so that no re-org can remove it.

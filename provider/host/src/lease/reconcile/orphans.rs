@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use iono_primitives::LeaseState;
+use iono_manifest::VolumeKind;
+use iono_primitives::{CloseReason, LeaseId, LeaseState};
 
 use super::Reconciler;
 use crate::lease::actions;
@@ -22,6 +23,12 @@ impl Reconciler {
         }
     }
 
+    async fn may_have_volumes(&self, lease: LeaseId) -> bool {
+        let Ok(manifest) = self.node.manifests.get(lease).await else { return true };
+        let services = manifest.iter().flat_map(|sent| &sent.manifest().services);
+        services.flat_map(|service| &service.volumes).any(|volume| volume.kind == VolumeKind::Persistent)
+    }
+
     /// Handles workloads without a known lease: adopts those that have a lease on chain, and removes those whose
     /// lease has ended.
     pub(super) async fn handle_orphans(self: &Arc<Self>, observed: &ObservedLeases) {
@@ -34,6 +41,12 @@ impl Reconciler {
             let head = self.node.view().head.number;
             let ours = HostId::of(&words) == self.node.host_id;
             let gone = match words.lease_state() {
+                // Its volumes may have to be kept.
+                Some(LeaseState::Closed)
+                    if ours && words.close_reason() != Some(CloseReason::TenantClosed) =>
+                {
+                    !self.may_have_volumes(lease).await
+                }
                 Some(LeaseState::Closed) => true,
                 Some(LeaseState::None) => {
                     let mut leases = self.progress();

@@ -15,6 +15,7 @@ use super::Reconciler;
 use crate::lease::actions::{self, StepError};
 use crate::lease::next::{Step, Timeouts, next};
 use crate::lease::snapshot::{Clocks, ObservedLeases, snapshot};
+use crate::lease::{ending, stopping};
 use crate::market::lease::{Lease, LeaseFacts, WorkloadFailure};
 use crate::transactor::LeaseAction;
 
@@ -64,7 +65,7 @@ impl Reconciler {
         }
         let manifest = manifest.ok().flatten();
         if step == Step::Idle {
-            if let (Some(observed), Some(manifest)) = (observed, &manifest) {
+            if let (Some(observed), Some(manifest), None) = (observed, &manifest, lease.kept) {
                 self.update_replica_addresses(lease.id, observed.get(&lease.id), manifest).await;
             }
             return;
@@ -100,9 +101,21 @@ impl Reconciler {
         let manifest = manifest.as_ref().map(Option::as_deref);
         let is_routed = !self.node.router.routes(lease.id).is_empty();
         let now = snapshot(lease, facts, manifest, observed, clocks, &config.leases, is_routed);
+        let is_stopping = manifest.is_ok_and(|sent| {
+            sent.is_some_and(|sent| ending::is_stopping(&self.node, sent.manifest(), facts))
+        });
+        let is_removed = lease.removed && lease.kept.is_none();
         match next(&now, timeouts) {
+            Step::Idle | Step::Apply if is_stopping && now.workload.is_some() => Step::Stop,
+            Step::Idle | Step::Remove
+                if lease.removed
+                    && ending::is_kept(lease, clocks.host)
+                    && now.state == LeaseState::Closed =>
+            {
+                Step::Idle
+            }
             // Removes hosts, ports and the stored manifest as well, even if nothing ever ran.
-            Step::Idle if now.state == LeaseState::Closed && !lease.removed && now.workload.is_some() => {
+            Step::Idle if now.state == LeaseState::Closed && !is_removed && now.workload.is_some() => {
                 Step::Remove
             }
             step => step,
@@ -134,9 +147,16 @@ impl Reconciler {
             Step::OnChain(action) => {
                 actions::send(node, id, &facts, action).await.map(drop).map_err(StepError::from)
             }
-            Step::Remove => self.remove(id).await,
+            Step::Stop => match manifest {
+                Some(sent) => {
+                    let stop = stopping::stop_before_end(node, id, sent.manifest(), &facts);
+                    self.token.run_until_cancelled(stop).await.unwrap_or(Ok(()))
+                }
+                None => Ok(()),
+            },
+            Step::Remove => self.remove(&lease, &facts).await,
             Step::Expire { remove } => {
-                let removed = if remove { actions::remove(node, id).await } else { Ok(()) };
+                let removed = if remove { stopping::end(node, &lease, &facts).await } else { Ok(()) };
                 actions::send(node, id, &facts, LeaseAction::Expire)
                     .await
                     .map_err(StepError::from)
@@ -156,6 +176,8 @@ impl Reconciler {
         facts: &LeaseFacts,
         manifest: &SaltedManifest,
     ) -> Result<(), StepError> {
+        // A re-org may have brought back a lease that had ended.
+        self.node.market().change_lease(lease, |lease| (lease.kept, lease.discards_volumes) = (None, false));
         let done = actions::apply(&self.node, lease, facts, manifest).await;
         let mut market = self.node.market();
         match &done {
@@ -164,7 +186,7 @@ impl Reconciler {
                 lease.removed = false;
                 lease.last_running = unix_now();
             }),
-            Err(StepError::Replaced) => {}
+            Err(StepError::Replaced | StepError::Ending) => {}
             Err(error) => market.change_lease(lease, |lease| {
                 let failure = actions::failure(error);
                 // A repeated failure of the same kind keeps its start time.
@@ -177,9 +199,9 @@ impl Reconciler {
         done
     }
 
-    async fn remove(&self, lease: LeaseId) -> Result<(), StepError> {
-        actions::remove(&self.node, lease).await?;
-        self.node.market().change_lease(lease, |lease| {
+    async fn remove(&self, lease: &Lease, facts: &LeaseFacts) -> Result<(), StepError> {
+        stopping::end(&self.node, lease, facts).await?;
+        self.node.market().change_lease(lease.id, |lease| {
             lease.removed = true;
             lease.devices.clear();
             lease.failure = None;
@@ -196,7 +218,7 @@ impl Reconciler {
         progress.busy = false;
         progress.routed = None;
         match done {
-            Ok(()) | Err(StepError::Replaced) => {
+            Ok(()) | Err(StepError::Replaced | StepError::Ending) => {
                 progress.retry_delays = None;
                 progress.not_before = None;
             }

@@ -105,8 +105,12 @@ impl MarketState {
 
     /// Removes the oldest finished leases beyond the limit.
     pub fn forget_done_leases(&mut self) {
-        let done: Vec<LeaseId> =
-            self.leases.values().filter(|lease| lease.is_done()).map(|lease| lease.id).collect();
+        let done: Vec<LeaseId> = self
+            .leases
+            .values()
+            .filter(|lease| lease.is_done() && lease.kept.is_none())
+            .map(|lease| lease.id)
+            .collect();
         for lease in done.iter().take(done.len().saturating_sub(MAX_DONE_LEASES)) {
             self.drop_lease(*lease);
         }

@@ -1,0 +1,81 @@
+//! `iono ssh`: starts OpenSSH, writes its configuration, or serves it.
+
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+
+use iono_client::{Error, ErrorContext, ErrorKind, Result};
+use iono_ssh::Host;
+use serde::Serialize;
+
+use crate::args::access::Ssh;
+use crate::context::Context;
+use crate::output::Report;
+
+#[derive(Serialize)]
+struct Configured {
+    host: String,
+    entry: PathBuf,
+    included_in: PathBuf,
+}
+
+pub(crate) async fn run(context: &Context, args: &Ssh) -> Result<Report> {
+    let (lease, folder) = (context.client().await?.lease(args.lease), context.home.ssh());
+    let replica = lease.replica(args.place.service.as_deref(), args.place.replica).await?;
+    if args.stdio {
+        iono_ssh::serve(replica, folder.host_key()?, stdio()?).await?;
+        return Ok(Report::streamed(0));
+    }
+    // A mistyped service is reported now, and no provider chooses a name in the user's configuration.
+    let is_known = lease.services().await?.iter().any(|service| service.name == replica.service());
+    if !is_known || !replica.service().bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
+        let why = format!("lease {} runs no service {}", args.lease, replica.service());
+        return Err(Error::new(ErrorKind::NotFound, why).hint("`iono status` lists its services"));
+    }
+    let host = host(context, args, replica.service())?;
+    if !args.config {
+        let options = folder.options(&host)?.into_iter().flat_map(|option| ["-o".to_owned(), option]);
+        let error =
+            std::process::Command::new("ssh").args(options).arg(&host.name).args(&args.arguments).exec();
+        return Err(error).or_hint(
+            ErrorKind::Setup,
+            "cannot start ssh",
+            "install OpenSSH's client, or use `iono shell`",
+        );
+    }
+    let home = std::env::home_dir().ok_or_else(|| Error::new(ErrorKind::Setup, "no home folder is known"))?;
+    let included_in = home.join(".ssh/config");
+    let entry = folder.install(&host, &included_in)?;
+    let text = format!("ssh, scp, rsync and editors know the host {} now", host.name);
+    Ok(Report::new(&Configured { host: host.name, entry, included_in }, text))
+}
+
+/// Standard input and output as one stream.
+fn stdio() -> Result<impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + use<>> {
+    use std::os::fd::AsFd as _;
+    // The standard library's own output looks for line ends in all that it writes.
+    let output =
+        std::io::stdout().as_fd().try_clone_to_owned().or_fail(ErrorKind::Failed, "cannot use stdout")?;
+    Ok(tokio::io::join(tokio::io::stdin(), tokio::fs::File::from_std(output.into())))
+}
+
+/// The host, whose proxy works with this command's options from any folder.
+fn host(context: &Context, args: &Ssh, service: &str) -> Result<Host> {
+    let text = |path: &Path| std::path::absolute(path).unwrap_or_default().to_string_lossy().into_owned();
+    let program = std::env::current_exe().or_fail(ErrorKind::Setup, "cannot find this program's path")?;
+    let (global, replica) = (&context.global, args.place.replica.map(|index| index.to_string()));
+    let options = [
+        ("service", Some(service.to_owned())),
+        ("replica", replica.clone()),
+        ("home", Some(text(context.home.root()))),
+        ("address-book", global.address_book.as_deref().map(text)),
+        ("key", global.key.clone()),
+        ("passphrase-file", global.passphrase_file.as_deref().map(text)),
+    ];
+    let options = options.into_iter().chain(global.rpc.iter().map(|url| ("rpc", Some(url.to_string()))));
+    let mut proxy_command =
+        vec![text(&program), "ssh".into(), args.lease.to_string(), "--stdio".into(), "-q".into()];
+    proxy_command.extend(options.filter_map(|(name, value)| Some(format!("--{name}={}", value?))));
+    let parts = [Some(format!("iono-{}", args.lease)), args.place.service.clone(), replica];
+    let name = parts.into_iter().flatten().collect::<Vec<_>>().join("-");
+    Ok(Host { name, user: args.user.clone(), proxy_command })
+}

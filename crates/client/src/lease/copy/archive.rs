@@ -1,0 +1,209 @@
+//! Unpacks archives from a provider. They are not trusted: only files, folders and links are
+//! unpacked, and none of them is outside the destination or leads there.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io::Read;
+use std::path::{Component, Path, PathBuf};
+
+use super::journal::Journal;
+use super::partial_file::{Incoming, Prefix, RESUMABLE_BYTES, open_regular};
+use super::transfer::Position;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+
+/// Largest archive: 32 TiB.
+const MAX_ARCHIVE_BYTES: u64 = 1 << 45;
+
+/// The local destination: a folder, and a new name for the copied file or folder if one is given.
+#[derive(Clone)]
+pub(super) struct Destination {
+    /// Its real path, without links.
+    folder: PathBuf,
+    rename: Option<OsString>,
+}
+
+impl Destination {
+    pub(super) fn new(to: &Path) -> Result<Self> {
+        let slash = to.as_os_str().to_string_lossy().ends_with('/');
+        if to.is_dir() || slash {
+            std::fs::create_dir_all(to)
+                .or_fail(ErrorKind::Usage, format_args!("cannot create {}", to.display()))?;
+            return Self::in_folder(to, None);
+        }
+        let name = to.file_name().map(std::ffi::OsStr::to_owned);
+        let name =
+            name.ok_or_else(|| Error::new(ErrorKind::Usage, format!("{} is no destination", to.display())))?;
+        let folder =
+            to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
+        if folder.is_dir() {
+            Self::in_folder(folder, Some(name))
+        } else {
+            Err(Error::new(ErrorKind::Usage, format!("there is no folder {}", folder.display())))
+        }
+    }
+
+    fn in_folder(folder: &Path, rename: Option<OsString>) -> Result<Self> {
+        let real = folder.canonicalize();
+        let folder = real.or_fail(ErrorKind::Usage, format_args!("cannot open {}", folder.display()))?;
+        Ok(Self { folder, rename })
+    }
+
+    /// The path of an entry below the folder; `None` when it leads outside.
+    fn entry_path(&self, entry: &Path) -> Option<PathBuf> {
+        let mut parts = entry.components().filter(|part| *part != Component::CurDir);
+        let plain = |part: Component<'_>| match part {
+            Component::Normal(name) => Some(name.to_owned()),
+            _ => None,
+        };
+        let first = plain(parts.next()?)?;
+        let mut place = PathBuf::from(self.rename.clone().unwrap_or(first));
+        for part in parts {
+            place.push(plain(part)?);
+        }
+        Some(place)
+    }
+
+    /// Whether a real path is the destination or below it.
+    fn contains(&self, path: &Path) -> bool {
+        match &self.rename {
+            Some(name) => path.starts_with(self.folder.join(name)),
+            None => path.starts_with(&self.folder),
+        }
+    }
+
+    /// Creates an entry's folder and returns its real path; `None` when an existing link leads outside.
+    fn create_folder(&self, place: &Path) -> std::io::Result<Option<PathBuf>> {
+        let mut folder = self.folder.clone();
+        for part in place {
+            folder.push(part);
+            std::fs::create_dir_all(&folder)?;
+            if folder.is_symlink() {
+                folder = folder.canonicalize()?;
+                if !self.contains(&folder) {
+                    return Ok(None);
+                }
+            }
+        }
+        Ok(Some(folder))
+    }
+
+    /// Like [`Self::create_folder`] for the folder that an entry is in; returns the entry's own path.
+    fn real_path(&self, place: &Path) -> std::io::Result<Option<PathBuf>> {
+        let (Some(folder), Some(name)) = (place.parent(), place.file_name()) else { return Ok(None) };
+        Ok(self.create_folder(folder)?.map(|folder| folder.join(name)))
+    }
+
+    /// The real path of an entry; `None` when it leads outside.
+    pub(super) fn file_path(&self, entry: &Path) -> Option<PathBuf> {
+        self.real_path(&self.entry_path(entry)?).ok()?
+    }
+
+    /// Whether a link at this real path leads inside, whatever is copied later. So `..` may only follow a folder:
+    /// a later copy can replace files and links, but not folders.
+    fn keeps_inside(&self, link: &Path, target: &Path) -> bool {
+        let mut end = link.to_owned();
+        end.pop();
+        for part in target.components() {
+            match part {
+                Component::Normal(name) => end.push(name),
+                Component::CurDir => {}
+                Component::ParentDir if self.contains(&end) && is_real_folder(&end) => _ = end.pop(),
+                _ => return false,
+            }
+        }
+        // One of the user's own links on the way may lead outside.
+        self.contains(&end) && end.canonicalize().map_or(true, |real| self.contains(&real))
+    }
+}
+
+/// Whether a path is a folder and has no links in it.
+fn is_real_folder(path: &Path) -> bool {
+    path.is_dir() && path.canonicalize().is_ok_and(|real| real == path)
+}
+
+/// Unpacks the archives of one copy.
+pub(super) struct Unpacker {
+    pub(super) to: Destination,
+    /// The large files that were begun.
+    pub(super) journal: Journal,
+    /// The files whose first bytes the provider leaves out.
+    pub(super) known: BTreeMap<String, Prefix>,
+    pub(super) position: Position,
+}
+
+/// The entries that were not unpacked.
+#[derive(Debug, Default)]
+pub(super) struct Unpacked {
+    pub(super) skipped: Vec<String>,
+    /// Files that do not start with the known bytes.
+    pub(super) differing: Vec<String>,
+    /// The target, if the source itself is a link.
+    pub(super) source_link: Option<PathBuf>,
+}
+
+impl Unpacker {
+    /// Unpacks files, folders and links that stay inside.
+    pub(super) fn unpack(&mut self, reader: impl Read) -> std::io::Result<Unpacked> {
+        let mut archive = tar::Archive::new(reader.take(MAX_ARCHIVE_BYTES));
+        let (mut links, mut left, to) = (Vec::new(), Unpacked::default(), &self.to);
+        for (index, entry) in archive.entries()?.enumerate() {
+            let mut entry = entry?;
+            let name: PathBuf =
+                entry.path()?.components().filter(|part| *part != Component::CurDir).collect();
+            let shown = entry.path()?.display().to_string();
+            let Some(place) = to.entry_path(&name) else {
+                left.skipped.extend(name.iter().next().map(|_| shown));
+                continue;
+            };
+            let (kind, size, position) = (entry.header().entry_type(), entry.size(), &self.position);
+            let (mode, target) =
+                (entry.header().mode().unwrap_or(0o644), entry.link_name()?.map(|to| to.into_owned()));
+            if kind.is_file()
+                && let Some(path) = to.real_path(&place)?
+            {
+                if let Some(name) = name.to_str().filter(|_| size >= RESUMABLE_BYTES) {
+                    self.journal.add(name);
+                }
+                let prefix = name.to_str().and_then(|name| self.known.get(name));
+                if !(Incoming { content: &mut entry, size, mode, position }).write(&path, prefix)? {
+                    left.differing.push(name.display().to_string());
+                }
+            } else if kind.is_hard_link()
+                && let Some(content) = target.as_ref().and_then(|target| open_regular(&to.file_path(target)?))
+                && let Some(path) = to.real_path(&place)?
+            {
+                // What it links to may still be the old file. Then it is written in the next round.
+                if left.differing.is_empty() {
+                    Incoming { size: content.metadata()?.len(), content, mode, position }
+                        .write(&path, None)?;
+                }
+            } else if let Some(target) = target.filter(|_| kind.is_symlink()) {
+                if index == 0 && name.iter().count() == 1 {
+                    // What it leads to gets its name.
+                    left.source_link = Some(target);
+                    self.to.rename = Some(place.into_os_string());
+                    return Ok(left);
+                }
+                links.push((shown, place, target));
+            } else if !kind.is_dir() || to.create_folder(&place)?.is_none() {
+                left.skipped.push(shown);
+            }
+        }
+        // The provider may report a failure after the archive's end.
+        std::io::copy(&mut archive.into_inner().take(RESUMABLE_BYTES), &mut std::io::sink())?;
+        // Links come last: no entry is unpacked through them, and the folders that they lead through exist.
+        for (shown, place, target) in links {
+            match to.real_path(&place)? {
+                Some(path) if to.keeps_inside(&path, &target) && !is_real_folder(&path) => {
+                    let _ = std::fs::remove_file(&path);
+                    std::os::unix::fs::symlink(&target, &path)?;
+                }
+                _ => left.skipped.push(shown),
+            }
+        }
+        Ok(left)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,129 @@
+//! Downloads. After an interruption the provider leaves out what is here already, and proves it equal by its hash.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryStreamExt as _};
+use iono_lease_api::{ClientError, DownloadRequest, FilePath};
+use parking_lot::Mutex;
+use tokio_util::io::{StreamReader, SyncIoBridge};
+
+use super::archive::{Destination, Unpacked, Unpacker};
+use super::journal::Journal;
+use super::partial_file::Prefix;
+use super::transfer::Transfer;
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::event::Event;
+
+const REFUSED: &str = "the provider did not give the files";
+/// A provider cannot keep a copy going for ever with wrong hashes or links.
+const MAX_ROUNDS: u32 = 8;
+
+/// Copies a remote file or folder.
+pub(super) async fn run(
+    transfer: &mut Transfer<'_>,
+    from: &FilePath,
+    to: &Path,
+    journal: Journal,
+) -> Result<Unpacked> {
+    let (position, mut from) = (transfer.position.clone(), from.clone());
+    // The archive of such a path has the folder's content, without one folder around it.
+    let is_content = matches!(from.path.trim_end_matches('/').rsplit('/').next(), Some("" | "."));
+    let to = &if is_content { to.join("") } else { to.to_owned() };
+    let mut unpacker = Unpacker { to: Destination::new(to)?, journal, known: BTreeMap::new(), position };
+    let (mut rounds, mut differing) = (0, Vec::new());
+    while rounds < MAX_ROUNDS {
+        if transfer.is_resumable {
+            unpacker = blocking(move || with_known_files(unpacker, &differing)).await?;
+        }
+        let result;
+        (unpacker, result) = attempt(transfer, &from, unpacker).await?;
+        differing = Vec::new();
+        match result {
+            Ok(Unpacked { source_link: Some(target), .. }) => {
+                (rounds, from.path) = (rounds + 1, follow(&from.path, &target))
+            }
+            Ok(unpacked) if unpacked.differing.is_empty() => {
+                unpacker.journal.finish();
+                return Ok(unpacked);
+            }
+            Ok(unpacked) => (rounds, differing) = (rounds + 1, unpacked.differing),
+            Err(error) => transfer.retry(REFUSED, error).await?,
+        }
+    }
+    Err(Error::new(ErrorKind::Provider, "the files keep changing during the copy, or links lead in a circle"))
+}
+
+/// The remote path to which a link leads.
+fn follow(link: &str, target: &Path) -> String {
+    let mut path = PathBuf::from(link);
+    path.pop();
+    for part in target.components() {
+        match part {
+            Component::ParentDir => _ = path.pop(),
+            Component::CurDir => {}
+            _ => path.push(part),
+        }
+    }
+    path.to_string_lossy().into_owned()
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T> {
+    tokio::task::spawn_blocking(work).await.or_fail(ErrorKind::Failed, "interrupted")
+}
+
+/// Hashes what earlier attempts have written, as far as its names fit into a request.
+fn with_known_files(mut unpacker: Unpacker, differing: &[String]) -> Unpacker {
+    let (mut hashed, mut budget) = (std::mem::take(&mut unpacker.known), DownloadRequest::MAX_BYTES / 2);
+    for name in unpacker.journal.entries().iter().filter(|name| !differing.contains(name)) {
+        let Some(left) = budget.checked_sub(serde_json::Value::from(name.as_str()).to_string().len() + 24)
+        else {
+            break;
+        };
+        if let Some(prefix) =
+            unpacker.to.file_path(Path::new(name)).and_then(|path| Prefix::read(&path, hashed.remove(name)))
+        {
+            unpacker.known.insert(name.clone(), prefix);
+            budget = left;
+        }
+    }
+    unpacker
+}
+
+/// The outer error is a local one.
+async fn attempt(
+    transfer: &Transfer<'_>,
+    from: &FilePath,
+    mut unpacker: Unpacker,
+) -> Result<(Unpacker, Result<Unpacked, ClientError>)> {
+    let known: BTreeMap<_, _> =
+        unpacker.known.iter().map(|(name, prefix)| (name.clone(), prefix.bytes)).collect();
+    let (api, lease) = (&transfer.remote.api, transfer.remote.lease);
+    let archive = if known.is_empty() {
+        api.copy_out(lease, from).await
+    } else {
+        transfer.lease.client.emit(Event::CopyResumed { bytes: known.values().sum() });
+        api.resume_copy_out(lease, from, &DownloadRequest { known }).await
+    };
+    let archive = match archive {
+        Ok(archive) => archive,
+        Err(error) => return Ok((unpacker, Err(error))),
+    };
+    let failure = Arc::new(Mutex::new(None));
+    let failed = Arc::clone(&failure);
+    let archive = archive.map_err(move |error| io::Error::other(failed.lock().insert(error).to_string()));
+    let reader = SyncIoBridge::new(StreamReader::new(archive.boxed()));
+    transfer.position.set(0);
+    let unpack = move || {
+        let unpacked = unpacker.unpack(reader);
+        (unpacker, unpacked)
+    };
+    let (unpacker, unpacked) = transfer.report(blocking(unpack)).await?;
+    let failure = failure.lock().take();
+    match failure {
+        Some(error) => Ok((unpacker, Err(error))),
+        None => Ok((unpacker, Ok(unpacked.or_fail(ErrorKind::Provider, "the copy failed")?))),
+    }
+}

@@ -1,0 +1,224 @@
+//! Writes a downloaded file beside its destination, and renames it when it is complete. So a copy that breaks off leaves
+//! the file that was there.
+
+use std::fs::{File, Permissions};
+use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+
+use alloy::primitives::{hex, keccak256};
+use sha2::{Digest as _, Sha256};
+
+use super::transfer::{PIECE_BYTES, Position, content_id};
+
+/// What has arrived of a file of this size stays for the next attempt.
+pub(super) const RESUMABLE_BYTES: u64 = 1 << 20;
+const HASH_BYTES: usize = 32;
+
+/// What is here of a file: the partial file, else the file itself.
+#[derive(Debug)]
+pub(super) struct Prefix {
+    pub(super) bytes: u64,
+    hash: [u8; HASH_BYTES],
+    content_id: String,
+    is_partial: bool,
+}
+
+impl Prefix {
+    /// `None` if there is too little. An earlier result saves the hashing if it still holds.
+    pub(super) fn read(path: &Path, earlier: Option<Self>) -> Option<Self> {
+        let partial = open_regular(&partial_path(path));
+        let (is_partial, file) = (partial.is_some(), partial.or_else(|| open_regular(path))?);
+        let metadata = file.metadata().ok().filter(|metadata| metadata.len() >= RESUMABLE_BYTES)?;
+        let content_id = content_id(&metadata);
+        earlier.filter(|earlier| earlier.content_id == content_id).or_else(|| {
+            let mut hash = Sha256::new();
+            let bytes = io::copy(&mut io::BufReader::with_capacity(PIECE_BYTES, file), &mut hash).ok()?;
+            Some(Self { bytes, hash: hash.finalize().into(), content_id, is_partial })
+        })
+    }
+
+    fn is_in(&self, file: &File) -> bool {
+        file.metadata().is_ok_and(|now| content_id(&now) == self.content_id)
+    }
+}
+
+/// Opens a regular file, and not a link to one.
+pub(super) fn open_regular(path: &Path) -> Option<File> {
+    path.symlink_metadata().is_ok_and(|metadata| metadata.is_file()).then(|| File::open(path).ok())?
+}
+
+/// A file from the provider.
+pub(super) struct Incoming<'a, R> {
+    pub(super) content: R,
+    pub(super) size: u64,
+    pub(super) mode: u32,
+    pub(super) position: &'a Position,
+}
+
+impl<R: Read> Incoming<'_, R> {
+    /// Writes it. With a prefix, the content starts with the hash of that; if it differs the result is `false`, and the
+    /// file has to come whole. A link at `path` is replaced, not followed.
+    pub(super) fn write(mut self, path: &Path, prefix: Option<&Prefix>) -> io::Result<bool> {
+        // A pipe or a device such as /dev/null stays what it is.
+        if prefix.is_none() && path.symlink_metadata().is_ok_and(|old| !old.is_file() && !old.is_symlink()) {
+            return self.copy_to(&File::create(path)?)?.map(|()| true);
+        }
+        let (mut hash, partial) = ([0; HASH_BYTES], partial_path(path));
+        if prefix.is_some() {
+            self.content.read_exact(&mut hash)?;
+            self.size = self.size.saturating_sub(HASH_BYTES as u64);
+        }
+        let file = open_locked(&partial)?;
+        let is_resumable = prefix.is_some() || self.size >= RESUMABLE_BYTES;
+        let written = match prefix {
+            Some(prefix) if prefix.hash != hash => Ok(Ok(false)),
+            _ => self.fill(&file, path, prefix),
+        };
+        if !(is_resumable && matches!(written, Ok(Err(_)))) && is_at(&file, &partial) {
+            drop(std::fs::remove_file(&partial));
+        }
+        written?
+    }
+
+    /// Completes the partial file and renames it. The inner error is the provider's.
+    fn fill(
+        &mut self,
+        mut file: &File,
+        path: &Path,
+        prefix: Option<&Prefix>,
+    ) -> io::Result<io::Result<bool>> {
+        // No special bits such as set-user-id, and others cannot write to it.
+        let permissions = Permissions::from_mode(self.mode & 0o755 | 0o600);
+        self.position.add(prefix.map_or(0, |prefix| prefix.bytes));
+        match prefix {
+            None => file.set_len(0)?,
+            Some(prefix) if prefix.is_partial && prefix.is_in(file) => _ = file.seek(SeekFrom::End(0))?,
+            Some(prefix) => {
+                let Some(mut old) = open_regular(path).filter(|old| prefix.is_in(old)) else {
+                    return Ok(Ok(false));
+                };
+                if self.size == 0 {
+                    return old.set_permissions(permissions).map(|()| Ok(true));
+                }
+                file.set_len(0)?;
+                io::copy(&mut old, &mut file)?;
+            }
+        }
+        if let Err(error) = self.copy_to(file)? {
+            return Ok(Err(error));
+        }
+        file.set_permissions(permissions)?;
+        if path.exists() {
+            file.sync_data()?;
+        }
+        std::fs::rename(partial_path(path), path).map(|()| Ok(true))
+    }
+
+    /// The inner error is the provider's.
+    fn copy_to(&mut self, mut file: &File) -> io::Result<io::Result<()>> {
+        let mut piece = vec![0; usize::try_from(self.size).map_or(PIECE_BYTES, |size| size.min(PIECE_BYTES))];
+        let mut copied = 0;
+        while copied < self.size {
+            let count = match self.content.read(&mut piece) {
+                Ok(0) => Err(io::Error::other(format!("a file ends after {copied} of {} bytes", self.size))),
+                read => read,
+            };
+            let Ok(count) = count else { return Ok(count.map(drop)) };
+            file.write_all(&piece[..count])?;
+            self.position.add(count as u64);
+            copied += count as u64;
+        }
+        Ok(Ok(()))
+    }
+}
+
+fn is_at(file: &File, path: &Path) -> bool {
+    file.metadata().is_ok_and(|open| path.symlink_metadata().is_ok_and(|now| now.ino() == open.ino()))
+}
+
+/// The same for each copy to a path, so that the next one finds what a killed one has left.
+fn partial_path(path: &Path) -> PathBuf {
+    let hash = keccak256(path.file_name().unwrap_or_default().as_bytes());
+    path.with_file_name(format!(".iono-{}.part", hex::encode(&hash[..8])))
+}
+
+fn open_locked(partial: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    let file =
+        options.write(true).create(true).mode(0o600).custom_flags(nix::libc::O_NOFOLLOW).open(partial)?;
+    // The other copy may also have renamed it since it was opened.
+    let is_in_use =
+        matches!(file.try_lock(), Err(std::fs::TryLockError::WouldBlock)) || !is_at(&file, partial);
+    if is_in_use {
+        return Err(io::Error::other("another copy is writing the same file"));
+    }
+    Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(content: &[u8], size: u64, mode: u32, path: &Path) -> io::Result<bool> {
+        Incoming { content, size, mode, position: &Position::default() }.write(path, None)
+    }
+
+    #[test]
+    fn a_large_file_continues_only_after_the_same_bytes() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, new, cut) = (dir.path().join("file"), vec![7; 2 << 20], 1 << 20);
+        std::fs::write(&path, "old").unwrap();
+        let resume = |known: &[u8]| {
+            let (prefix, content) =
+                (Prefix::read(&path, None).unwrap(), [&Sha256::digest(known), &new[known.len()..]].concat());
+            let (size, position) = (content.len() as u64, &Position::default());
+            Incoming { content: content.as_slice(), size, mode: 0o644, position }
+                .write(&path, Some(&prefix))
+                .unwrap()
+        };
+        for (known, expected) in [(&vec![8; cut][..], &b"old"[..]), (&new[..cut], &new)] {
+            assert!(write(&new[..cut], 2 << 20, 0o644, &path).is_err());
+            assert_eq!(resume(known), expected == new);
+            assert!(std::fs::read(&path).unwrap() == expected);
+            assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1);
+        }
+        // A complete file stays, and one that has grown at the provider gets the rest.
+        assert!(resume(&new));
+        std::fs::write(&path, &new[..cut]).unwrap();
+        assert!(resume(&new[..cut]));
+        assert!(std::fs::read(&path).unwrap() == new);
+    }
+
+    #[test]
+    fn the_old_file_stays_until_the_new_one_is_whole() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, new) = (dir.path().join("n".repeat(255)), [7; 1_000]);
+        std::fs::write(&path, "old").unwrap();
+        let files = || std::fs::read_dir(dir.path()).unwrap().count();
+        for cut in (0..1_000).step_by(50) {
+            assert!(write(&new[..cut], 1_000, 0o644, &path).is_err());
+            assert_eq!((std::fs::read(&path).unwrap(), files()), (b"old".to_vec(), 1));
+        }
+        let other = open_locked(&partial_path(&path)).unwrap();
+        other.set_len(5_000).unwrap();
+        assert!(write(&new[..], 1_000, 0o644, &path).unwrap_err().to_string().contains("another copy"));
+        // That copy is killed.
+        other.unlock().unwrap();
+        write(&new[..], 1_000, 0o644, &path).unwrap();
+        assert_eq!((std::fs::read(&path).unwrap(), files()), (new.to_vec(), 1));
+    }
+
+    #[test]
+    fn a_pipe_is_written_to_and_not_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
+        std::thread::scope(|scope| {
+            scope.spawn(|| write(&b"text"[..], 4, 0o644, &path).unwrap());
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), "text");
+        });
+        assert!(!path.is_file());
+    }
+}

@@ -1,0 +1,169 @@
+//! The local files of an upload: as tar archives, or one by one as streams.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Read, Write};
+use std::mem::ManuallyDrop;
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::{Stream, stream};
+
+use super::transfer::{PIECE_BYTES, Position, content_id};
+
+/// A file, folder or link.
+#[derive(Debug, Clone)]
+pub(super) struct Entry {
+    pub(super) local: PathBuf,
+    /// Its path below the remote folder.
+    pub(super) name: PathBuf,
+    /// The size of a regular file.
+    pub(super) size: Option<u64>,
+}
+
+impl Entry {
+    /// The folders of the copy that it is in, the outermost first.
+    fn folders(&self) -> Vec<Self> {
+        let pairs = self.local.ancestors().zip(self.name.ancestors()).skip(1);
+        let pairs = pairs.take_while(|(_, name)| !name.as_os_str().is_empty());
+        let mut folders: Vec<_> = pairs
+            .map(|(local, name)| Self { local: local.to_owned(), name: name.to_owned(), size: None })
+            .collect();
+        folders.reverse();
+        folders
+    }
+}
+
+/// Everything at and below `from`, each folder directly before its content. Only a link at `from` is followed.
+pub(super) fn list(from: &Path, name: &str) -> io::Result<Vec<Entry>> {
+    let (mut entries, mut open) = (Vec::new(), vec![(from.canonicalize()?, PathBuf::from(name))]);
+    while let Some((local, name)) = open.pop() {
+        let metadata = local.symlink_metadata().map_err(|error| named(&local, &error))?;
+        if metadata.is_dir() {
+            for child in local.read_dir().map_err(|error| named(&local, &error))? {
+                let child = child?;
+                open.push((child.path(), name.join(child.file_name())));
+            }
+        }
+        entries.push(Entry { local, name, size: metadata.is_file().then_some(metadata.len()) });
+    }
+    Ok(entries)
+}
+
+pub(super) fn named(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}
+
+/// Writes an archive of consecutive entries, with the folders above the first.
+pub(super) fn pack(writer: impl Write, entries: &[Entry], position: &Position) -> io::Result<()> {
+    let mut writer = BufWriter::with_capacity(PIECE_BYTES, writer);
+    // When a builder is dropped it writes zeros, which could complete a file that lacks its last bytes.
+    let mut archive = ManuallyDrop::new(tar::Builder::new(&mut writer));
+    archive.follow_symlinks(false);
+    for entry in entries.first().map(Entry::folders).unwrap_or_default().iter().chain(entries) {
+        let appended = match entry.size {
+            None => archive.append_path_with_name(&entry.local, &entry.name),
+            Some(_) => File::open(&entry.local).and_then(|file| {
+                let (metadata, mut header) = (file.metadata()?, tar::Header::new_gnu());
+                header.set_metadata(&metadata);
+                archive.append_data(
+                    &mut header,
+                    &entry.name,
+                    Content { file: file.take(metadata.len()), id: content_id(&metadata), position },
+                )
+            }),
+        };
+        appended.map_err(|error| named(&entry.local, &error))?;
+    }
+    archive.finish()?;
+    writer.flush()
+}
+
+/// As many bytes of a file as its header says. The last ones are held back if it has changed.
+struct Content<'a> {
+    file: io::Take<File>,
+    id: String,
+    position: &'a Position,
+}
+
+impl Read for Content<'_> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let count = self.file.read(into)?;
+        self.position.add(count as u64);
+        let has_changed = match self.file.limit() {
+            0 => count > 0 && content_id(&self.file.get_ref().metadata()?) != self.id,
+            _ => count == 0,
+        };
+        if has_changed { Err(changed()) } else { Ok(count) }
+    }
+}
+
+pub(super) fn changed() -> io::Error {
+    io::Error::other("it was changed during the copy")
+}
+
+/// The bytes of a file in a range. It fails as soon as the file is not the one with `id`, so no mixture is complete.
+pub(super) fn read_range(
+    file: Arc<File>,
+    id: String,
+    range: std::ops::Range<u64>,
+) -> impl Stream<Item = io::Result<Bytes>> + Send + 'static {
+    const READ_BYTES: u64 = 1 << 20;
+    stream::try_unfold(range, move |range| {
+        let (file, id) = (Arc::clone(&file), id.clone());
+        let read = move || {
+            if range.is_empty() {
+                return Ok(None);
+            }
+            let count = (range.end - range.start).min(READ_BYTES);
+            let mut piece = vec![0; usize::try_from(count).map_err(io::Error::other)?];
+            let read = file.read_exact_at(&mut piece, range.start);
+            if content_id(&file.metadata()?) != id {
+                return Err(changed());
+            }
+            read.map(|()| Some((Bytes::from(piece), range.start + count..range.end)))
+        };
+        async move { tokio::task::spawn_blocking(read).await? }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::StreamExt as _;
+
+    use super::*;
+
+    #[test]
+    fn each_archive_has_the_folders_of_its_files() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(dir.path().join("a/b")).unwrap();
+        std::fs::write(dir.path().join("a/b/file"), "hello").unwrap();
+        let (entries, mut archive) = (list(dir.path(), "top").unwrap(), Vec::new());
+        pack(&mut archive, &entries[3..], &Position::default()).unwrap();
+        let mut archive = tar::Archive::new(archive.as_slice());
+        let names: Vec<_> =
+            archive.entries().unwrap().map(|entry| entry.unwrap().path().unwrap().into_owned()).collect();
+        assert_eq!(names, ["top", "top/a", "top/a/b", "top/a/b/file"].map(PathBuf::from));
+    }
+
+    #[test]
+    fn a_small_file_that_changes_lacks_its_end() {
+        let file = tempfile::tempfile().unwrap();
+        file.set_len(10).unwrap();
+        let id = content_id(&file.metadata().unwrap());
+        file.set_len(11).unwrap();
+        Content { file: file.take(10), id, position: &Position::default() }.read(&mut [0; 10]).unwrap_err();
+    }
+
+    #[tokio::test]
+    async fn a_file_that_changes_is_never_complete() {
+        let file = Arc::new(tempfile::tempfile().unwrap());
+        file.set_len(2 << 20).unwrap();
+        let mut pieces =
+            read_range(Arc::clone(&file), content_id(&file.metadata().unwrap()), 0..2 << 20).boxed();
+        pieces.next().await.unwrap().unwrap();
+        file.set_len(3 << 20).unwrap();
+        assert_eq!(pieces.next().await.unwrap().unwrap_err().to_string(), changed().to_string());
+    }
+}

@@ -1,0 +1,144 @@
+//! Uploads. Small files go in archives of a limited size, and each large file by itself, so an interruption costs little.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::sync::Arc;
+
+use futures::TryStreamExt as _;
+use iono_lease_api::{ClientError, FilePath, FileUpload};
+use parking_lot::Mutex;
+use tokio_util::io::{ReaderStream, SyncIoBridge};
+
+use super::journal::Journal;
+use super::source::{self, Entry};
+use super::transfer::{PIECE_BYTES, Transfer, content_id};
+use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::event::Event;
+
+/// Files of this size can be continued. That costs several requests.
+const LARGE_FILE_BYTES: u64 = 16 << 20;
+const MAX_ARCHIVE_BYTES: u64 = 256 << 20;
+const MAX_ARCHIVE_ENTRIES: usize = 10_000;
+const REFUSED: &str = "the provider did not take the files";
+pub(super) const UNREADABLE: &str = "cannot read the files";
+
+/// Copies entries into a remote folder.
+pub(super) async fn run(
+    transfer: &mut Transfer<'_>,
+    entries: Vec<Entry>,
+    folder: &FilePath,
+    journal: &mut Journal,
+) -> Result<()> {
+    let is_large = |entry: &Entry| entry.size >= Some(LARGE_FILE_BYTES) && entry.name.to_str().is_some();
+    let (large, small): (Vec<_>, Vec<_>) =
+        entries.into_iter().partition(|entry| transfer.is_resumable && is_large(entry));
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let mut small = small.into_iter().peekable();
+    while let Some(entry) = small.next() {
+        bytes += entry.size.unwrap_or(0);
+        batch.push(entry);
+        if small.peek().is_none() || bytes >= MAX_ARCHIVE_BYTES || batch.len() == MAX_ARCHIVE_ENTRIES {
+            send_archive(transfer, std::mem::take(&mut batch).into(), folder).await?;
+            bytes = 0;
+        }
+    }
+    for entry in large {
+        if !send_file(transfer, &entry, folder, journal).await? {
+            send_archive(transfer, [entry].into(), folder).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn send_archive(transfer: &mut Transfer<'_>, entries: Arc<[Entry]>, folder: &FilePath) -> Result<()> {
+    let start = transfer.position.get();
+    loop {
+        transfer.position.set(start);
+        let (reader, writer) = tokio::io::duplex(PIECE_BYTES);
+        let (writer, entries, position) =
+            (SyncIoBridge::new(writer), Arc::clone(&entries), transfer.position.clone());
+        let packed = tokio::task::spawn_blocking(move || source::pack(writer, &entries, &position));
+        let (remote, archive) = (&transfer.remote, ReaderStream::with_capacity(reader, PIECE_BYTES));
+        let sent = transfer.report(remote.api.copy_in(remote.lease, folder, archive)).await;
+        match (packed.await.or_fail(ErrorKind::Failed, "interrupted")?, sent) {
+            (Ok(()), Ok(())) => return Ok(()),
+            (Ok(()), Err(error)) => transfer.retry(REFUSED, error).await?,
+            (Err(local), Err(error)) if local.kind() == io::ErrorKind::BrokenPipe => {
+                transfer.retry(REFUSED, error).await?
+            }
+            // The provider only knows that the archive ends early.
+            (Err(local), _) => return Err(local).or_fail(ErrorKind::Failed, UNREADABLE),
+        }
+    }
+}
+
+/// Returns `false` if the file has to go in an archive.
+async fn send_file(
+    transfer: &mut Transfer<'_>,
+    entry: &Entry,
+    folder: &FilePath,
+    journal: &mut Journal,
+) -> Result<bool> {
+    let unreadable = |error: io::Error| {
+        Error::new(ErrorKind::Failed, format!("{UNREADABLE}: {}", source::named(&entry.local, &error)))
+    };
+    let file = Arc::new(File::open(&entry.local).map_err(unreadable)?);
+    let (metadata, start) = (file.metadata().map_err(unreadable)?, transfer.position.get());
+    let mut upload = FileUpload {
+        service: folder.service.clone(),
+        replica: folder.replica,
+        path: format!("{}/{}", folder.path.trim_end_matches('/'), entry.name.display()),
+        id: content_id(&metadata),
+        size: metadata.len(),
+        mode: metadata.mode() & 0o7777,
+        modified: metadata.mtime().try_into().unwrap_or(0),
+        offset: 0,
+    };
+    let done = format!("{} {}", upload.id, upload.path);
+    loop {
+        let state = match transfer.remote.api.upload_state(transfer.remote.lease, &upload).await {
+            Ok(state) => state,
+            Err(error) => {
+                transfer.retry(REFUSED, error).await?;
+                continue;
+            }
+        };
+        if state.destination_matches && journal.entries().contains(&done) {
+            break;
+        }
+        let Some(offset) = state.offset else { return Ok(false) };
+        if let Some(why) = state.no_space {
+            return Err(Error::new(ErrorKind::Provider, format!("{REFUSED}: {why} [no_space]"))
+                .hint("delete files there, or rent more disk with `iono update`"));
+        }
+        upload.offset = offset.min(upload.size);
+        if offset > 0 {
+            transfer.lease.client.emit(Event::CopyResumed { bytes: start + upload.offset });
+        }
+        transfer.position.set(start + upload.offset);
+        match send_rest(transfer, &file, &upload).await.map_err(unreadable)? {
+            Ok(()) => break,
+            Err(error) => transfer.retry(REFUSED, error).await?,
+        }
+    }
+    journal.add(&done);
+    transfer.position.set(start + upload.size);
+    Ok(true)
+}
+
+/// One attempt. The outer error is the local file's.
+async fn send_rest(
+    transfer: &Transfer<'_>,
+    file: &Arc<File>,
+    upload: &FileUpload,
+) -> io::Result<Result<(), ClientError>> {
+    let (position, failure) = (transfer.position.clone(), Arc::new(Mutex::new(None)));
+    let failed = Arc::clone(&failure);
+    let pieces = source::read_range(Arc::clone(file), upload.id.clone(), upload.offset..upload.size)
+        .inspect_ok(move |piece| position.add(piece.len() as u64))
+        .map_err(move |error| failed.lock().insert(error).kind().into());
+    let sent = transfer.report(transfer.remote.api.upload_file(transfer.remote.lease, upload, pieces)).await;
+    let failure = failure.lock().take();
+    failure.map_or(Ok(sent), Err)
+}

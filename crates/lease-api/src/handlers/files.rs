@@ -1,0 +1,173 @@
+//! Files into and out of replicas, and the volumes that are kept after a lease's end.
+
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{RawQuery, State};
+use axum::response::{IntoResponse as _, Response};
+use axum::{Extension, Json};
+use futures::StreamExt as _;
+use http::{StatusCode, header};
+use iono_primitives::LeaseId;
+use tokio::sync::{mpsc, oneshot};
+
+use super::{Reply, SharedState};
+use crate::guard::OpenStream;
+use crate::peer::Peer;
+use crate::request::{Id, limit_size, read};
+#[cfg(test)]
+use crate::schemas::{ArchiveBody, Failed};
+use crate::types::*;
+use crate::{Action, ApiError, ByteStream, query};
+
+/// Media type of archives.
+const TAR_MEDIA_TYPE: &str = "application/x-tar";
+/// A copy ends when its client sends or takes nothing for this long. An engine may do nothing else with the container
+/// meanwhile.
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
+/// Pieces of an archive that wait for the client.
+const MAX_QUEUED_PIECES: usize = 8;
+
+fn stalled() -> ApiError {
+    let message = format!("the copy made no progress for {} seconds", STALL_TIMEOUT.as_secs());
+    ApiError::unavailable("stalled", message, 1)
+}
+
+fn incoming(body: Body, limit: u64) -> ByteStream {
+    let pieces = futures::stream::try_unfold(limit_size(body, limit), |mut pieces| async move {
+        let piece = tokio::time::timeout(STALL_TIMEOUT, pieces.next()).await.map_err(|_| stalled())?;
+        Ok(piece.transpose()?.map(|piece| (piece, pieces)))
+    });
+    pieces.boxed()
+}
+
+/// Unpacks a tar archive below `path`.
+#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/files", tag = "lease",
+    params(("lease" = u64, Path), FilePath),
+    request_body(content = inline(ArchiveBody), content_type = "application/x-tar"),
+    responses((status = 204, description = "Unpacked"), Failed)))]
+pub(crate) async fn copy_in(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+    body: Body,
+) -> Reply<StatusCode> {
+    let mut open = shared.open(&peer, lease.0, Action::CopyIn).await?;
+    let target = query::file(text.as_deref())?;
+    tokio::select! {
+        done = shared.service.copy_in(lease.0, target, incoming(body, shared.limits.upload_bytes)) => done?,
+        error = open.ended() => return Err(error),
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Where the upload of a file continues.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/uploads", tag = "lease",
+    params(("lease" = u64, Path), FileUpload),
+    responses((status = 200, description = "How far it has come", body = UploadState), Failed)))]
+pub(crate) async fn upload_state(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+) -> Reply<Json<UploadState>> {
+    let _open = shared.open(&peer, lease.0, Action::CopyIn).await?;
+    shared.service.upload_state(lease.0, query::upload(text.as_deref())?).await.map(Json)
+}
+
+/// The bytes of a file from `offset` on. It replaces the destination when it is complete.
+#[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/uploads", tag = "lease",
+    params(("lease" = u64, Path), FileUpload),
+    request_body(content = inline(ArchiveBody), content_type = "application/octet-stream"),
+    responses((status = 204, description = "Complete and in its place"), Failed)))]
+pub(crate) async fn upload_file(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+    body: Body,
+) -> Reply<StatusCode> {
+    let mut open = shared.open(&peer, lease.0, Action::CopyIn).await?;
+    let upload = query::upload(text.as_deref())?;
+    tokio::select! {
+        done = shared.service.upload(lease.0, upload, incoming(body, shared.limits.upload_bytes)) => done?,
+        error = open.ended() => return Err(error),
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// A file or directory as a tar archive; after the lease's end, of its kept volumes.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/files", tag = "lease",
+    params(("lease" = u64, Path), FilePath),
+    responses((status = 200, description = "The archive", body = inline(ArchiveBody),
+        content_type = "application/x-tar"), Failed)))]
+pub(crate) async fn copy_out(
+    shared: SharedState,
+    peer: Extension<Peer>,
+    lease: Id<LeaseId>,
+    text: RawQuery,
+) -> Reply<Response> {
+    download(shared, peer, lease, text, Body::from(r#"{"known":{}}"#)).await
+}
+
+/// The same without the bytes that the client has already.
+#[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/downloads", tag = "lease",
+    params(("lease" = u64, Path), FilePath), request_body = DownloadRequest,
+    responses((status = 200, description = "The archive", body = inline(ArchiveBody),
+        content_type = "application/x-tar"), Failed)))]
+pub(crate) async fn download(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+    body: Body,
+) -> Reply<Response> {
+    let open = shared.open(&peer, lease.0, Action::CopyOut).await?;
+    let source = query::file(text.as_deref())?;
+    let request = serde_json::from_slice(&read(body, DownloadRequest::MAX_BYTES).await?);
+    let request = request.map_err(|error| ApiError::bad_request(format!("the body: {error}")))?;
+    let archive = match open.action() {
+        Action::CopyKept => shared.service.download_kept(lease.0, source, request).await?,
+        _ => shared.service.download(lease.0, source, request).await?,
+    };
+    Ok(([(header::CONTENT_TYPE, TAR_MEDIA_TYPE)], Body::from_stream(while_allowed(archive, open)))
+        .into_response())
+}
+
+/// Deletes the volumes that are kept after the lease's end.
+#[cfg_attr(test, utoipa::path(delete, path = "/v1/leases/{lease}/volumes", tag = "lease",
+    params(("lease" = u64, Path)), responses((status = 204, description = "They are being deleted"), Failed)))]
+pub(crate) async fn delete_volumes(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+) -> Reply<StatusCode> {
+    shared.admit(&peer, lease.0, Action::DeleteKept).await?;
+    shared.service.delete_kept(lease.0).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Aborts the download when the caller loses access or stalls; it notices the missing end of the body. A task of its own
+/// does that, since a body is not polled while its client does not read.
+fn while_allowed(mut archive: ByteStream, mut open: OpenStream) -> ByteStream {
+    let ((sender, mut pieces), (finished, end)) = (mpsc::channel(MAX_QUEUED_PIECES), oneshot::channel());
+    tokio::spawn(async move {
+        let forward = async {
+            while let Some(piece) = archive.next().await {
+                sender.send_timeout(Ok(piece?), STALL_TIMEOUT).await.map_err(|_| stalled())?;
+            }
+            Ok(())
+        };
+        let result = tokio::select! {
+            biased;
+            error = open.ended() => Err(error),
+            () = sender.closed() => return,
+            result = forward => result,
+        };
+        drop(finished.send(result));
+    });
+    let end = async move { end.await.unwrap_or_else(|_| Err(ApiError::draining())).err().map(Err) };
+    let pieces = futures::stream::poll_fn(move |context| pieces.poll_recv(context));
+    pieces.chain(futures::stream::once(end).filter_map(std::future::ready)).boxed()
+}

@@ -1,0 +1,60 @@
+//! Running replicas: their ports, their usage and their unfinished lines.
+
+use axum::extract::{RawQuery, Request, State};
+use axum::response::Response;
+use axum::{Extension, Json};
+use iono_primitives::LeaseId;
+
+use super::{Reply, SharedState};
+use crate::peer::Peer;
+use crate::request::{Id, upgrade};
+#[cfg(test)]
+use crate::schemas::Failed;
+use crate::types::*;
+use crate::{Action, ndjson, query, shell_socket};
+
+/// Connects to a port of a replica over a WebSocket (docs/lease-api.md has the frames).
+#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/forward", tag = "lease",
+    params(("lease" = u64, Path), ReplicaPort), responses((status = 101, description = "WebSocket"), Failed)))]
+pub(crate) async fn forward(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+    request: Request,
+) -> Reply<Response> {
+    let open = shared.open(&peer, lease.0, Action::Forward).await?;
+    let port = query::port(text.as_deref())?;
+    let upgrade = upgrade(request).await?;
+    let session = shared.service.forward(lease.0, port).await?;
+    Ok(shell_socket::respond(upgrade, session, open, &shared))
+}
+
+/// Processors, memory, disks, network and GPUs that the replicas use.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/stats", tag = "lease",
+    params(("lease" = u64, Path)),
+    responses((status = 200, description = "One measurement", body = LeaseStats), Failed)))]
+pub(crate) async fn stats(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+) -> Reply<Json<LeaseStats>> {
+    shared.admit(&peer, lease.0, Action::Stats).await?;
+    shared.service.stats(lease.0).await.map(Json)
+}
+
+/// Lines that have no end yet, such as progress bars, whenever they change. The text is empty once a line has ended.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/logs/unfinished", tag = "lease",
+    params(("lease" = u64, Path), ("service" = Option<String>, Query)),
+    responses((status = 200, description = "Lines of JSON, each one of these", body = LogLine,
+        content_type = "application/x-ndjson"), Failed)))]
+pub(crate) async fn unfinished_lines(
+    State(shared): SharedState,
+    Extension(peer): Extension<Peer>,
+    lease: Id<LeaseId>,
+    RawQuery(text): RawQuery,
+) -> Reply<Response> {
+    let open = shared.open(&peer, lease.0, Action::Logs).await?;
+    let lines = shared.service.unfinished_lines(lease.0, query::service(text.as_deref())?).await?;
+    Ok(ndjson::respond(lines, open))
+}

@@ -1,0 +1,68 @@
+//! Copies that continue after an interruption, and forwarded ports.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// One file that is uploaded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+pub struct FileUpload {
+    /// The service.
+    pub service: String,
+    /// Its replica; the first ready one when absent.
+    pub replica: Option<u32>,
+    /// The file's absolute path.
+    pub path: String,
+    /// Stands for its content, in at most 128 bytes: only an upload with the same id continues this one.
+    pub id: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// Its permissions, as a decimal number.
+    pub mode: u32,
+    /// Its time of modification, unix time.
+    pub modified: u64,
+    /// The position of the body's first byte: 0, or what the provider has answered.
+    #[cfg_attr(test, param(value_type = Option<u64>))]
+    pub offset: u64,
+}
+
+/// How far an upload has come.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct UploadState {
+    /// The position at which it continues; `null` if the image lacks the programs for that, so that the file has to
+    /// come in an archive.
+    pub offset: Option<u64>,
+    /// Whether the destination has the upload's size and time already.
+    pub destination_matches: bool,
+    /// A message if the rest does not fit.
+    pub no_space: Option<String>,
+}
+
+/// What the receiver of an archive has already.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct DownloadRequest {
+    /// Numbers of bytes by path in the archive. The content of such a file is the SHA-256 of so many of its first
+    /// bytes, and then the rest.
+    pub known: BTreeMap<String, u64>,
+}
+
+impl DownloadRequest {
+    /// Most bytes of its JSON.
+    pub const MAX_BYTES: usize = 1 << 20;
+}
+
+/// A TCP port of a replica.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
+pub struct ReplicaPort {
+    /// The service.
+    pub service: String,
+    /// Its replica; the first ready one when absent.
+    pub replica: Option<u32>,
+    /// The port in the container; it need not be exposed.
+    pub port: u16,
+}

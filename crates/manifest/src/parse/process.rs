@@ -1,0 +1,71 @@
+//! How a service's process is started, probed and stopped: `init`, `user`, `ready` and `stop_grace`.
+
+use crate::lease::{HttpProbe, Protocol, Ready, User};
+use crate::limits::{MAX_READY_WITHIN, MAX_STOP_GRACE};
+use crate::rules;
+use crate::yaml::YamlNode;
+
+use super::expose::ParsedExpose;
+use super::reader::{Fields, Reader, excerpt};
+
+/// Seconds for a service whose `ready` has no `within`.
+const DEFAULT_READY_WITHIN: u32 = 600;
+
+/// The keys that need version 2 of the canonical form.
+pub(crate) struct ParsedProcess {
+    pub(crate) init: bool,
+    pub(crate) user: Option<User>,
+    pub(crate) ready: Option<Ready>,
+    pub(crate) stop_grace: Option<u32>,
+}
+
+pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Reader) -> ParsedProcess {
+    ParsedProcess {
+        init: fields.get("init").and_then(|node| reader.boolean(node, "init")).unwrap_or(false),
+        user: fields.get("user").and_then(|node| user(node, reader)),
+        ready: fields.get("ready").map(|node| ready(node, ports, reader)),
+        stop_grace: fields
+            .get("stop_grace")
+            .and_then(|node| reader.seconds(node, "stop_grace", MAX_STOP_GRACE)),
+    }
+}
+
+/// Reads `root`, `1000` or `1000:1000`. Other names are in the image, which Kubernetes does not read.
+fn user(node: &YamlNode, reader: &mut Reader) -> Option<User> {
+    let text = reader.text(node, "user")?;
+    let id = |part: &str| if part.eq_ignore_ascii_case("root") { Some(0) } else { part.parse().ok() };
+    let user = match text.split_once(':') {
+        Some((uid, gid)) => id(uid).zip(id(gid)).map(|(uid, gid)| User { uid, gid: Some(gid) }),
+        None => id(text).map(|uid| User { uid, gid: None }),
+    };
+    match &user {
+        Some(user) => reader.check(node.position, rules::user(user)),
+        None => {
+            let message =
+                format!("user: `{}` is none of root, 1000 or 1000:1000; write numbers", excerpt(text));
+            reader.error(node.position, message);
+        }
+    }
+    user
+}
+
+fn ready(node: &YamlNode, ports: &[ParsedExpose], reader: &mut Reader) -> Ready {
+    let fields = reader.fields(node, "ready", &["path", "port", "within"]);
+    let within = fields.get("within").and_then(|node| reader.seconds(node, "within", MAX_READY_WITHIN));
+    let port =
+        fields.get("port").and_then(|node| u16::try_from(reader.number(node, "port", 1, 65_535)?).ok());
+    let first = |protocol| ports.iter().map(|port| &port.expose).find(|port| port.protocol == protocol);
+    let exposed = first(Protocol::Http).or_else(|| first(Protocol::Tcp)).map(|port| port.port);
+    let http = fields.get("path").and_then(|node| {
+        let path = reader.text(node, "path")?.to_owned();
+        reader.check(node.position, rules::ready_path(&path));
+        if fields.get("port").is_none() && exposed.is_none() {
+            reader.error(node.position, "ready: the service exposes no TCP port; name one with `port`");
+        }
+        Some(HttpProbe { path, port: port.or(exposed)? })
+    });
+    if let (Some(position), None) = (fields.position_of("port"), fields.get("path")) {
+        reader.error(position, "ready: `port` needs a `path`");
+    }
+    Ready { http, within: within.unwrap_or(DEFAULT_READY_WITHIN) }
+}

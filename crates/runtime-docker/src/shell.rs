@@ -1,0 +1,40 @@
+//! The shell of a container, in which the provider's scripts run as the container's user.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bollard::query_parameters::InspectContainerOptionsBuilder;
+use iono_runtime::{ExecSession, ReplicaShell, RuntimeError};
+
+use crate::engine::labels::Container;
+use crate::engine::{Engine, to_runtime_error};
+use crate::exec;
+use crate::volumes::{self, Volumes};
+
+pub(crate) struct ContainerShell {
+    pub(crate) engine: Arc<Engine>,
+    pub(crate) volumes: Arc<Volumes>,
+    pub(crate) container: Container,
+}
+
+#[async_trait]
+impl ReplicaShell for ContainerShell {
+    async fn start(&self, command: Vec<String>) -> Result<ExecSession, RuntimeError> {
+        exec::start(&self.engine, &self.container.id, command, None, None).await
+    }
+
+    /// The writable layer and the image's own volumes share a limit that is only measured.
+    async fn room(&self, real_folder: &str) -> Result<Option<u64>, RuntimeError> {
+        let Self { engine, volumes, container } = self;
+        let is_below = |mount: &str| Path::new(real_folder).starts_with(mount);
+        let mut own_limits = container.mounts.iter().filter(|mount| !volumes::is_declared_by_image(mount));
+        if is_below("/dev") || own_limits.any(|mount| mount.destination.as_deref().is_some_and(is_below)) {
+            return Ok(None);
+        }
+        let options = InspectContainerOptionsBuilder::default().size(true).build();
+        let inspected = engine.docker()?.inspect_container(&container.id, Some(options)).await;
+        let layer = inspected.map_err(to_runtime_error)?.size_rw.and_then(|size| u64::try_from(size).ok());
+        Ok(Some(container.quota.saturating_sub(layer.unwrap_or(0) + volumes.image_volume_bytes(container))))
+    }
+}

@@ -1,0 +1,89 @@
+//! No file is lost by an interrupted copy or by the end of a lease.
+
+use std::io::Read as _;
+
+use bytes::Bytes;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
+use super::files::volume;
+use super::support::{eventually, log_text, run, shell, workload};
+use super::{Harness, with_lease};
+use crate::api::NoEndpointUpdater;
+use crate::upload::{BLOCK_BYTES, Upload};
+use crate::{ByteStream, RuntimeError, VolumeKind};
+
+/// These bytes, and then an error unless they are all.
+fn pieces(bytes: &[u8], is_cut: bool) -> ByteStream {
+    let pieces: Vec<_> = bytes.chunks(1 << 16).map(|piece| Ok(Bytes::copy_from_slice(piece))).collect();
+    stream::iter(pieces)
+        .chain(stream::iter(is_cut.then(|| Err(RuntimeError::Refused("cut".to_owned())))))
+        .boxed()
+}
+
+/// Cut copies leave the old file, and an upload continues. After a stop with its whole log, the volume can still be read.
+pub async fn files_outlive_cuts_and_the_end(harness: &dyn Harness) {
+    with_lease(harness, async |lease| {
+        let runtime = harness.runtime();
+        let line = "trap 'sleep 1; echo last > /data/checkpoint; echo saved; exit' TERM; sleep 1000 & wait";
+        let mut service = shell(harness, "app", line);
+        service.volumes = vec![
+            volume("data", "/data", 32, VolumeKind::Persistent),
+            volume("ram", "/ram", 8, VolumeKind::Ram),
+        ];
+        runtime.apply(&workload(lease, vec![service.clone()]), &NoEndpointUpdater).await.expect("applied");
+        let inside = async |line: &str| run(&*runtime, lease, "app", line, "").await.out;
+        inside("echo old > /data/file").await;
+
+        let content = vec![b'n'; 3 << 20];
+        let (mut builder, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_gnu());
+        header.set_size(content.len() as u64);
+        header.set_mode(0o644);
+        builder.append_data(&mut header, "file", &content[..]).expect("an archive");
+        let archive = builder.into_inner().expect("an archive");
+        for (length, is_cut) in [(1 << 20, true), (content.len() + 500, false)] {
+            runtime
+                .copy_in(lease, "app", None, "/data", pieces(&archive[..length], is_cut))
+                .await
+                .expect_err("cut");
+            assert_eq!(inside("cat /data/file").await, "old\n");
+        }
+
+        runtime.copy_in(lease, "app", None, "/ram", pieces(&archive, false)).await.expect("copied to memory");
+        assert_eq!(inside("wc -c < /ram/file").await, "3145728\n");
+
+        let upload = Upload {
+            path: "/data/file".to_owned(),
+            id: "1".to_owned(),
+            size: 3 << 20,
+            mode: 0o640,
+            modified: 7,
+        };
+        let shell = runtime.shell(lease, "app", None).await.expect("a shell");
+        upload.write(&*shell, 0, pieces(&content[..2_500_000], false)).await.expect_err("too short");
+        assert_eq!(inside("cat /data/file").await, "old\n");
+        let offset = upload.state(&*shell).await.expect("a state").expect("resumable").offset;
+        assert_eq!(offset, 2 * BLOCK_BYTES);
+        upload.write(&*shell, offset, pieces(&content[2 << 20..], false)).await.expect("continued");
+        assert_eq!(inside("stat -c '%s %a %Y' /data/file; tr -d n < /data/file").await, "3145728 640 7\n");
+        let listed = async || (inside("ls -A /data | grep -v lost").await == "file\n").then_some(());
+        eventually("no partial files", listed).await;
+
+        runtime.stop(lease, "app").await.expect("stopped");
+        assert_eq!(log_text(&*runtime, lease, "app").await, "saved");
+        runtime.remove_except_volumes(lease).await.expect("removed");
+        let kept = runtime.copy_out_kept(lease, &service, 0, "/data/checkpoint").await.expect("kept");
+        let kept = kept.try_collect::<Vec<Bytes>>().await.expect("whole").concat();
+        let (mut kept, mut text) = (tar::Archive::new(&kept[..]), String::new());
+        kept.entries()
+            .expect("an archive")
+            .next()
+            .expect("a file")
+            .expect("a file")
+            .read_to_string(&mut text)
+            .expect("text");
+        assert_eq!(text, "last\n");
+        runtime.remove(lease).await.expect("removed");
+        assert_eq!(harness.leftovers(lease).await, Vec::<String>::new());
+    })
+    .await;
+}

@@ -1,0 +1,190 @@
+//! Copies archives into and out of a replica with the `tar` of its image.
+//!
+//! `tar` overwrites a file before it has the new content. So each file is unpacked into a staging folder beside its
+//! place, and moved when the whole archive is there.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
+
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use parking_lot::Mutex;
+
+use crate::archive::{self, Entry, UserIds};
+use crate::shell::{self, Finished, ReplicaShell, connection_lost};
+use crate::{ByteStream, ExecOutput, OutputKind, RuntimeError, now};
+
+/// Most bytes of the paths of all folders with files, which are held in memory.
+const MAX_FOLDER_BYTES: usize = 8 << 20;
+
+const EXTRACT_SCRIPT: &str = r#"[ -d "$1" ] || exit 44; exec tar -xf - -C "$1""#;
+const ARCHIVE_SCRIPT: &str = r#"p=${1%/}; [ -e "${p:-/}" ] || exit 44; d=${p%/*}; n=${p##*/}; exec tar -cf - -C "${d:-/}" -- "${n:-.}""#;
+/// The beginning of the script that ends a copy; a call of `move` or `discard` for each folder follows. Staging folders
+/// of another process are left by a provider that was killed.
+const FINISH_SCRIPT: &str = r#"
+stage=$1 own=$2 code=0
+cd "$3" || exit 44
+discard() {
+  for folder in "./$1"/.iono-staged-*; do
+    case ${folder##*/} in "$stage") ;; "$own"*) continue; esac
+    rm -rf "$folder"
+  done
+}
+move() {
+  (
+    cd "./$1/$stage" || exit
+    for pattern in '*' '.[!.]*' '..?*'; do
+      set -- $pattern
+      [ -e "$1" ] || continue
+      mv -f -- "$@" .. 2> /dev/null || for file; do [ ! -e "$file" ] || mv -f -- "$file" .. || exit; done
+    done
+  ) || code=1
+  discard "$1"
+}
+"#;
+
+/// The beginning of the names of this process's staging folders.
+static OWN_PREFIX: LazyLock<String> = LazyLock::new(|| format!(".iono-staged-{:x}-", now()));
+
+/// The staging folders of one copy.
+#[derive(Default)]
+struct Staging {
+    name: String,
+    /// The folders that they are in.
+    folders: BTreeSet<PathBuf>,
+    bytes: usize,
+}
+
+impl Staging {
+    fn staged(&self, path: &Path) -> PathBuf {
+        path.with_file_name(&self.name).join(path.file_name().unwrap_or_default())
+    }
+
+    fn stage(&mut self, entry: &mut Entry<'_>) -> io::Result<()> {
+        let kind = entry.header.entry_type();
+        if kind.is_dir() {
+            // Files have to be moved into it afterwards.
+            entry.header.set_mode(entry.header.mode()? | 0o700);
+        } else if entry.is_file() || kind.is_hard_link() {
+            let folder = entry.path.parent().unwrap_or(Path::new("")).to_owned();
+            let bytes = folder.as_os_str().len() + size_of::<PathBuf>();
+            self.bytes += if self.folders.insert(folder) { bytes } else { 0 };
+            if self.bytes > MAX_FOLDER_BYTES {
+                return Err(io::Error::other("it has too many folders; copy them in parts"));
+            }
+            entry.path = self.staged(&entry.path);
+            entry.link = entry.link.as_ref().map(|target| self.staged(&archive::relative(target)));
+        }
+        Ok(())
+    }
+
+    /// The script that calls `function` for each folder.
+    fn finish_script(&self, function: &str) -> Vec<u8> {
+        let mut script = FINISH_SCRIPT.as_bytes().to_vec();
+        for folder in &self.folders {
+            let parts: Vec<&[u8]> = folder.as_os_str().as_bytes().split(|byte| *byte == b'\'').collect();
+            script.extend([function.as_bytes(), b" '", &parts.join(&br"'\''"[..]), b"'\n"].concat());
+        }
+        [&script, &b"exit $code\n"[..]].concat()
+    }
+}
+
+/// See [`crate::Runtime::copy_in`]. The archive may have `max_bytes`.
+///
+/// # Errors
+/// As there.
+pub async fn copy_in(
+    shell: impl ReplicaShell + 'static,
+    path: &str,
+    archive: ByteStream,
+    max_bytes: u64,
+) -> Result<(), RuntimeError> {
+    let path = path.to_owned();
+    // A task of its own removes the staging folders also when the caller is gone.
+    let copy = tokio::spawn(async move {
+        let user = shell::process_user(&shell).await?;
+        unpack(&shell, &path, at_most(archive, max_bytes), user).await
+    });
+    copy.await.map_err(|error| RuntimeError::Engine(error.to_string()))?
+}
+
+async fn unpack(
+    shell: &dyn ReplicaShell,
+    path: &str,
+    archive: ByteStream,
+    user: Option<UserIds>,
+) -> Result<(), RuntimeError> {
+    static COPIES: AtomicU64 = AtomicU64::new(0);
+    let name = format!("{}{}", *OWN_PREFIX, COPIES.fetch_add(1, Ordering::Relaxed));
+    let staging = Arc::new(Mutex::new(Staging { name: name.clone(), ..Staging::default() }));
+    let shared = Arc::clone(&staging);
+    let staged = archive::rewrite(archive, move |mut entry, builder| {
+        user.into_iter().for_each(|user| entry.chown(user));
+        shared.lock().stage(&mut entry)?;
+        entry.append_to(builder)
+    });
+    let unpacked = shell::run_with_input(shell, EXTRACT_SCRIPT, &[path], staged).await;
+    let unpacked = unpacked.and_then(|finished| finished.check(path));
+    let script = staging.lock().finish_script(if unpacked.is_ok() { "move" } else { "discard" });
+    let (script, arguments) =
+        (stream::iter([Ok(script.into())]).boxed(), [name.as_str(), OWN_PREFIX.as_str(), path]);
+    let finished = shell::run_with_input(shell, r#"exec /bin/sh -s -- "$@""#, &arguments, script).await;
+    unpacked.and(finished.and_then(|finished| finished.check(path)))
+}
+
+/// Fails after `max_bytes`: whatever its target, an archive larger than a replica's whole disk cannot fit.
+#[must_use]
+pub fn at_most(archive: ByteStream, max_bytes: u64) -> ByteStream {
+    let mut left = max_bytes;
+    let counted = archive.map(move |piece| {
+        let too_large = || format!("it is larger than the replica's disk of {} MiB", max_bytes >> 20);
+        let piece = piece?;
+        left = left.checked_sub(piece.len() as u64).ok_or_else(|| RuntimeError::Refused(too_large()))?;
+        Ok(piece)
+    });
+    counted.boxed()
+}
+
+/// See [`crate::Runtime::copy_out`].
+///
+/// # Errors
+/// As there.
+pub async fn copy_out(shell: &dyn ReplicaShell, path: &str) -> Result<ByteStream, RuntimeError> {
+    let session = shell.start(shell::command(ARCHIVE_SCRIPT, &[path])).await?;
+    let state = (session, Finished::default(), path.to_owned());
+    let pieces = stream::try_unfold(state, |(mut session, mut finished, path)| async move {
+        loop {
+            match session.output.try_next().await?.ok_or_else(connection_lost)? {
+                ExecOutput::Output(OutputKind::Stdout, bytes) => {
+                    return Ok(Some((bytes, (session, finished, path))));
+                }
+                other => {
+                    if finished.add(other) {
+                        // GNU tar fails for a file that is written meanwhile, as a log is, and archives it all the same.
+                        let has_changed = |line: &str| line.ends_with("we read it");
+                        if finished.code == 1
+                            && !finished.err.is_empty()
+                            && finished.err.lines().all(has_changed)
+                        {
+                            return Ok(None);
+                        }
+                        return finished.check(&path).map(|()| None);
+                    }
+                }
+            }
+        }
+    });
+    with_first_piece(pieces.boxed()).await
+}
+
+/// Waits for the first piece of an archive, which shows that its path exists.
+///
+/// # Errors
+/// The archive's first error.
+pub async fn with_first_piece(mut archive: ByteStream) -> Result<ByteStream, RuntimeError> {
+    let Some(first) = archive.try_next().await? else { return Ok(stream::empty().boxed()) };
+    Ok(stream::iter([Ok(first)]).chain(archive).boxed())
+}

@@ -1,0 +1,149 @@
+//! Uploads of large files that continue after an interruption. A file is written beside its destination under a name
+//! that stands for its content, and renamed when it is complete.
+//!
+//! Bytes are written at their positions, never appended. So a writer that is still running from an earlier attempt
+//! does no harm: it writes the same bytes.
+
+use futures::StreamExt as _;
+use sha2::{Digest as _, Sha256};
+
+use crate::shell::{self, ReplicaShell};
+use crate::{ByteStream, RuntimeError};
+
+/// An upload continues at a multiple of this.
+pub const BLOCK_BYTES: u64 = 1 << 20;
+/// Exit codes of the scripts.
+const IS_FOLDER: i64 = 45;
+const IS_SHORTER: i64 = 46;
+
+/// Removes what other uploads to this destination have left. Prints the bytes received, size and time of the
+/// destination, the free space and the folder's real path.
+const STATE_SCRIPT: &str = r#"
+for program in stat dd chmod chown touch mv rm df; do command -v "$program" > /dev/null || exit 127; done
+cd "$1" 2> /dev/null || exit 44
+[ ! -d "./$2" ] || exit 45
+[ -w . ] || exit 127
+for other in "${3%-*}"-*.part; do [ "$other" = "$3" ] || rm -f "$other"; done
+stat -c %s "$3" 2> /dev/null || echo 0
+stat -c '%s %Y' "./$2" 2> /dev/null || echo
+df -kP . 2> /dev/null | { read -r _; read -r _ _ _ free _; echo "$free"; }
+pwd -P
+"#;
+const WRITE_SCRIPT: &str = r#"
+name=$2 part=$3 blocks=$4 size=$5 mode=$6 modified=$7 owner=$8
+cd "$1" 2> /dev/null || exit 44
+umask 077
+{
+  [ "$(stat -c %s "$part")" -ge $((blocks * 1048576)) ] || exit 46
+  dd bs=1048576 seek="$blocks" conv=notrunc || { rm -f "$part"; exit 1; }
+} 1<> "$part" || exit
+[ "$(stat -c %s "$part")" = "$size" ] || exit 46
+[ ! -d "./$name" ] || exit 45
+chown "$owner" "$part" 2> /dev/null
+touch -c -d "@$modified" "$part" 2> /dev/null
+chmod "$mode" "$part" && mv -f "$part" "./$name"
+"#;
+
+/// A file that is uploaded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Upload {
+    /// Its absolute path in the replica.
+    pub path: String,
+    /// Stands for its content: only an upload with the same id continues this one.
+    pub id: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// Its permissions.
+    pub mode: u32,
+    /// Its time of modification, seconds since 1970.
+    pub modified: u64,
+}
+
+/// How far an upload has come.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UploadState {
+    /// The position at which it continues.
+    pub offset: u64,
+    /// Whether the destination has the upload's size and time already.
+    pub destination_matches: bool,
+    /// A message if the rest does not fit. On a writable layer it would get the replica stopped.
+    pub no_space: Option<String>,
+}
+
+impl Upload {
+    /// Its folder, its name, and the name of the partial file.
+    fn names(&self) -> (&str, &str, String) {
+        let (folder, name) = self.path.rsplit_once('/').unwrap_or_default();
+        let hash = |text: &str| alloy::hex::encode(&Sha256::digest(text)[..12]);
+        let part = format!(".iono-{}-{}.part", hash(name), hash(&format!("{} {}", self.size, self.id)));
+        (if folder.is_empty() { "/" } else { folder }, name, part)
+    }
+
+    fn check(&self, finished: &shell::Finished) -> Result<(), RuntimeError> {
+        let refused = |text: String| Err(RuntimeError::Refused(text));
+        match finished.code {
+            IS_FOLDER => refused(format!("`{0}` is a folder; write `{0}/` to copy into it", self.path)),
+            IS_SHORTER => refused(format!("the upload of `{}` is not complete; start it again", self.path)),
+            _ => finished.check(self.names().0),
+        }
+    }
+
+    /// Where it continues; `None` if the image lacks the programs for it or its user the right, so that the file has to come in an archive.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`] for its folder, [`RuntimeError::Refused`] if a folder has its name.
+    pub async fn state(&self, shell: &dyn ReplicaShell) -> Result<Option<UploadState>, RuntimeError> {
+        let (folder, name, part) = self.names();
+        let finished = shell::run(shell, STATE_SCRIPT, &[folder, name, &part]).await?;
+        if finished.lacks_program() {
+            return Ok(None);
+        }
+        self.check(&finished)?;
+        let mut lines = finished.out.splitn(4, '\n').map(|line| line.trim_end_matches('\n'));
+        let mut next = || lines.next().unwrap_or_default();
+        let received = next().parse().unwrap_or(0).min(self.size);
+        let destination_matches = next() == format!("{} {}", self.size, self.modified);
+        let free = next().parse::<u64>().ok().map(|kib| kib.saturating_mul(1_024));
+        let room = free.into_iter().chain(shell.room(next()).await?).min().unwrap_or(u64::MAX);
+        let (offset, needed) = (received - received % BLOCK_BYTES, self.size - received);
+        let no_space = (needed > room).then(|| {
+            let (needed, room, path) = (needed.div_ceil(1 << 20), room >> 20, &self.path);
+            format!("`{path}` needs {needed} MiB, and {room} MiB are free there; a file that it replaces stays until the end")
+        });
+        Ok(Some(UploadState { offset, destination_matches, no_space }))
+    }
+
+    /// Writes the bytes from `offset` on, and renames the file if it is complete then.
+    ///
+    /// # Errors
+    /// As [`Upload::state`], [`RuntimeError::NoSpace`], and those of `bytes`. What was written stays, unless the disk
+    /// is full.
+    pub async fn write(
+        &self,
+        shell: &dyn ReplicaShell,
+        offset: u64,
+        bytes: ByteStream,
+    ) -> Result<(), RuntimeError> {
+        let wrong =
+            || RuntimeError::Refused(format!("the upload of `{}` does not have its stated size", self.path));
+        let mut left =
+            self.size.checked_sub(offset).filter(|_| offset.is_multiple_of(BLOCK_BYTES)).ok_or_else(wrong)?;
+        let too_long = wrong();
+        let bytes = bytes.map(move |piece| {
+            let piece = piece?;
+            left = left.checked_sub(piece.len() as u64).ok_or_else(|| too_long.clone())?;
+            Ok(piece)
+        });
+        let (state, owner) = tokio::try_join!(self.state(shell), shell::process_user(shell))?;
+        if let Some(why) = state.and_then(|state| state.no_space) {
+            return Err(RuntimeError::NoSpace(why));
+        }
+        let owner = owner.unwrap_or_default();
+        let (folder, name, part) = self.names();
+        let [blocks, size, modified] =
+            [offset / BLOCK_BYTES, self.size, self.modified].map(|n| n.to_string());
+        let (mode, owner) = (format!("{:o}", self.mode & 0o7777), format!("{}:{}", owner.uid, owner.gid));
+        let arguments = [folder, name, &part, &blocks, &size, &mode, &modified, &owner];
+        self.check(&shell::run_with_input(shell, WRITE_SCRIPT, &arguments, bytes.boxed()).await?)
+    }
+}

@@ -1,0 +1,132 @@
+//! Uploads that can be continued, and the volumes that are kept after a lease's end.
+
+use std::path::Path;
+
+use futures::StreamExt as _;
+use iono_identity::unix_now;
+use iono_lease_api::{ApiError, ByteStream, DownloadRequest, FilePath, FileUpload, UploadState};
+use iono_primitives::{LeaseId, LeaseState};
+use iono_runtime::upload::Upload;
+use iono_runtime::{ReplicaShell, VolumeKind, Workload, archive};
+
+use super::LeaseApiService;
+use crate::api::stream::{self, api_error};
+use crate::lease::ending;
+
+impl LeaseApiService {
+    async fn open_upload(
+        &self,
+        lease: LeaseId,
+        file: FileUpload,
+    ) -> Result<(Upload, Box<dyn ReplicaShell>), ApiError> {
+        let FileUpload { service, replica, path, id, size, mode, modified, .. } = file;
+        let shell =
+            self.node.runtime.shell(lease, &service, replica).await.map_err(|error| api_error(&error))?;
+        Ok((Upload { path, id, size, mode, modified }, shell))
+    }
+
+    pub(super) async fn state_of_upload(
+        &self,
+        lease: LeaseId,
+        file: FileUpload,
+    ) -> Result<UploadState, ApiError> {
+        let (upload, shell) = self.open_upload(lease, file).await?;
+        let state = upload.state(&*shell).await.map_err(|error| api_error(&error))?;
+        Ok(state.map_or_else(UploadState::default, |state| UploadState {
+            offset: Some(state.offset),
+            destination_matches: state.destination_matches,
+            no_space: state.no_space,
+        }))
+    }
+
+    pub(super) async fn write_upload(
+        &self,
+        lease: LeaseId,
+        file: FileUpload,
+        bytes: ByteStream,
+    ) -> Result<(), ApiError> {
+        let offset = file.offset;
+        let (upload, shell) = self.open_upload(lease, file).await?;
+        upload.write(&*shell, offset, stream::incoming(bytes)).await.map_err(|error| api_error(&error))
+    }
+
+    pub(super) async fn read_kept(
+        &self,
+        lease: LeaseId,
+        source: FilePath,
+        request: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
+        let known = self.node.market().leases().get(&lease).cloned();
+        let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, unix_now()));
+        let (true, Some(manifest)) = (is_kept, &manifest) else {
+            if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
+                return Err(ApiError::unavailable(
+                    "stopping",
+                    format!("lease {lease} has ended and is being stopped"),
+                    2,
+                ));
+            }
+            let hint = "only persistent volumes of a lease that you did not close are kept, for the time that the offer states";
+            return Err(ApiError::lease_closed(
+                format!("lease {lease} has ended, and none of its files are kept"),
+                hint,
+            ));
+        };
+        let (workload, replica) =
+            (Workload::from_manifest(lease, "", manifest.manifest()), source.replica.unwrap_or(0));
+        let service = workload
+            .services
+            .iter()
+            .find(|service| service.name == source.service && replica < service.replicas);
+        let volumes = service.iter().flat_map(|service| &service.volumes);
+        let mounts: Vec<&str> = volumes
+            .filter(|volume| volume.kind == VolumeKind::Persistent)
+            .map(|volume| &*volume.path)
+            .collect();
+        let Some(service) =
+            service.filter(|_| mounts.iter().any(|mount| Path::new(&source.path).starts_with(mount)))
+        else {
+            let kept =
+                if mounts.is_empty() { "nothing".to_owned() } else { format!("only {}", mounts.join(", ")) };
+            let message =
+                format!("lease {lease} has ended, and of {}/{replica} {kept} is kept", source.service);
+            return Err(ApiError::not_found(message, ""));
+        };
+        let archive = self.node.runtime.copy_out_kept(lease, service, replica, &source.path).await;
+        let mut archive = archive::without_known(archive.map_err(|error| api_error(&error))?, request.known);
+        // An engine removes nothing while it is read.
+        let node = self.node.clone();
+        archive = archive
+            .map(move |piece| {
+                let is_kept = node
+                    .market()
+                    .leases()
+                    .get(&lease)
+                    .is_some_and(|known| ending::is_kept(known, unix_now()));
+                if is_kept {
+                    piece
+                } else {
+                    Err(iono_runtime::RuntimeError::NotFound("the kept volumes are deleted".to_owned()))
+                }
+            })
+            .boxed();
+        Ok(stream::outgoing(archive))
+    }
+
+    pub(super) async fn discard_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
+        let facts = self.read_facts(lease).await?;
+        if facts.words.lease_state() != Some(LeaseState::Closed)
+            && !ending::has_expired(&facts, self.node.view().head.timestamp)
+        {
+            return Err(ApiError::conflict("lease_open", format!("lease {lease} has not ended"), "close it"));
+        }
+        if ending::persistent_mib(&facts) == 0 {
+            return Err(ApiError::not_found(format!("lease {lease} has no persistent volumes"), ""));
+        }
+        self.node.market().change_lease(lease, |lease| lease.discards_volumes = true);
+        self.node.save().await.map_err(|error| ApiError::internal(&error))?;
+        self.reconciler.retry_now(lease);
+        Ok(())
+    }
+}

@@ -1,0 +1,107 @@
+//! What a lease's replicas use, beside their limits.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use iono_lease_api::{DiskStats, GpuStats, LeaseStats, LimitHit, ReplicaStats};
+use iono_manifest::LeaseManifest;
+use iono_primitives::LeaseId;
+use iono_runtime::{Runtime, RuntimeError, Usage};
+use parking_lot::Mutex;
+
+/// How long a measurement answers further requests.
+const CACHE_TTL: Duration = Duration::from_millis(500);
+/// A disk with less room counts as full, if that is also less than a fiftieth of it.
+const MIN_FREE_BYTES: u64 = 16 << 20;
+
+type Measured = Option<(Instant, Vec<Usage>)>;
+
+/// Measures each lease once at a time, however many ask.
+#[derive(Default)]
+pub(super) struct Measurements(Mutex<HashMap<LeaseId, Arc<tokio::sync::Mutex<Measured>>>>);
+
+impl Measurements {
+    pub(super) async fn usage(
+        &self,
+        runtime: &dyn Runtime,
+        lease: LeaseId,
+    ) -> Result<Vec<Usage>, RuntimeError> {
+        let is_fresh =
+            |measured: &Measured| measured.as_ref().is_some_and(|(at, _)| at.elapsed() < CACHE_TTL);
+        let slot = {
+            let mut all = self.0.lock();
+            all.retain(|_, slot| {
+                Arc::strong_count(slot) > 1 || slot.try_lock().is_ok_and(|last| is_fresh(&last))
+            });
+            Arc::clone(all.entry(lease).or_default())
+        };
+        let mut last = slot.lock().await;
+        if !is_fresh(&last) {
+            let usage = runtime.usage(lease).await?;
+            *last = Some((Instant::now(), usage));
+        }
+        Ok(last.iter().flat_map(|(_, usage)| usage.clone()).collect())
+    }
+}
+
+/// Adds the manifest's limits to a measurement.
+pub(super) fn stats(lease: LeaseId, usage: Vec<Usage>, manifest: Option<&LeaseManifest>) -> LeaseStats {
+    let replica = |usage: Usage| {
+        let resources =
+            manifest.and_then(|manifest| manifest.service(&usage.service)).map(|service| &service.resources);
+        let mib = |count: u32| u64::from(count) << 20;
+        let gpu = |gpu: &iono_runtime::usage::GpuUsage| GpuStats {
+            busy_percent: gpu.busy,
+            memory_bytes: mib(gpu.used_mib),
+            memory_limit_bytes: mib(gpu.total_mib),
+        };
+        ReplicaStats {
+            replica: usage.replica,
+            at_ms: usage.at,
+            cpu_microseconds: usage.cpu.and_then(|time| time.as_micros().try_into().ok()),
+            cpu_limit_millicores: resources.map_or(0, |resources| resources.cpu),
+            memory_bytes: usage.memory,
+            memory_limit_bytes: resources.map_or(0, |resources| mib(resources.memory)),
+            processes: usage.processes,
+            received_bytes: usage.network.map(|(received, _)| received),
+            sent_bytes: usage.network.map(|(_, sent)| sent),
+            gpus: usage.gpus.iter().map(gpu).collect(),
+            limits_hit: limits_hit(lease, &usage),
+            service: usage.service,
+            disks: (usage.disks.into_iter())
+                .map(|disk| DiskStats { path: disk.path, used_bytes: disk.used, free_bytes: disk.free })
+                .collect(),
+        }
+    };
+    let mut replicas: Vec<ReplicaStats> = usage.into_iter().map(replica).collect();
+    replicas.sort_by(|a, b| (&a.service, a.replica).cmp(&(&b.service, b.replica)));
+    LeaseStats { replicas }
+}
+
+fn limits_hit(lease: LeaseId, usage: &Usage) -> Vec<LimitHit> {
+    let hit = |limit: &str, what: String| LimitHit {
+        limit: limit.to_owned(),
+        message: format!("{}/{} {what}", usage.service, usage.replica),
+    };
+    let processes = usage.cannot_fork.then(|| {
+        let count = usage.processes.map(|count| format!(" with {count}")).unwrap_or_default();
+        let what = format!(
+            "has reached its limit of processes and threads{count}, and cannot start more. If they are orphans, \
+             `init: true` in the manifest reaps them; `iono restart {lease}` ends them"
+        );
+        hit("processes", what)
+    });
+    let full = usage.disks.iter().filter(|disk| disk.free < MIN_FREE_BYTES.min(disk.used / 50));
+    let disks = full.map(|disk| {
+        hit(
+            "disk",
+            format!(
+                "has filled {} with {} MiB: delete files, or raise its storage",
+                disk.path,
+                disk.used >> 20
+            ),
+        )
+    });
+    processes.into_iter().chain(disks).collect()
+}

@@ -1,0 +1,95 @@
+//! When a lease begins to stop and has ended, and how long its persistent volumes stay readable.
+
+use std::time::Duration;
+
+use iono_identity::unix_now;
+use iono_manifest::{LeaseManifest, Service};
+use iono_primitives::{CloseReason, LeaseId, LeaseState};
+
+use crate::market::lease::{Lease, LeaseFacts};
+use crate::node::HostNode;
+
+/// Seconds for which the volumes of a short lease are kept at least.
+const MIN_RETENTION: u64 = 3_600;
+/// How often a step that waits looks at its lease.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Seconds for which a lease's volumes are kept: what the offer states, but not longer than the lease ran or an hour.
+/// So a short lease cannot block a large disk for a day.
+#[must_use]
+pub fn retention(offered: Duration, ran: u64) -> u64 {
+    offered.as_secs().min(ran.max(MIN_RETENTION))
+}
+
+/// MiB of a lease's persistent volumes.
+#[must_use]
+pub fn persistent_mib(facts: &LeaseFacts) -> u64 {
+    facts.spec.groups.iter().map(|group| u64::from(group.persistent) * u64::from(group.count)).sum()
+}
+
+pub(super) fn is_closed_by_tenant(facts: &LeaseFacts) -> bool {
+    facts.words.close_reason() == Some(CloseReason::TenantClosed)
+}
+
+/// Whether the paid time of a confirmed lease is over.
+#[must_use]
+pub fn has_expired(facts: &LeaseFacts, now: u64) -> bool {
+    facts.start() > 0 && now >= facts.words.end
+}
+
+/// Whether a lease's volumes are kept and may stay.
+#[must_use]
+pub fn is_kept(lease: &Lease, now: u64) -> bool {
+    let is_unwanted = lease.discards_volumes || lease.facts.as_ref().is_some_and(is_closed_by_tenant);
+    !is_unwanted && lease.kept.is_some_and(|kept| now < kept.until)
+}
+
+/// When a service is asked to stop: its grace period before the paid end, but not in the first half of the lease.
+pub(super) fn stop_time(service: &Service, facts: &LeaseFacts) -> Option<u64> {
+    Some(facts.words.end.saturating_sub(service.stop_grace?.min(facts.words.duration / 2).into()))
+}
+
+/// The clock by which services stop. The newest block is some seconds old.
+pub(super) fn now(node: &HostNode) -> u64 {
+    node.view().head.timestamp.max(unix_now())
+}
+
+/// Whether the first service of a running lease has to stop.
+#[must_use]
+pub fn is_stopping(node: &HostNode, manifest: &LeaseManifest, facts: &LeaseFacts) -> bool {
+    let runs = matches!(facts.words.lease_state(), Some(LeaseState::Active | LeaseState::Paused));
+    runs && manifest
+        .services
+        .iter()
+        .filter_map(|service| stop_time(service, facts))
+        .any(|time| now(node) >= time)
+}
+
+/// Returns when the lease's facts meet a condition.
+pub(super) async fn wait_until(node: &HostNode, lease: LeaseId, condition: impl Fn(&LeaseFacts) -> bool) {
+    let facts = || node.market().leases().get(&lease).and_then(|lease| lease.facts.clone());
+    while !facts().is_some_and(|facts| condition(&facts)) {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+pub(super) fn has_ended(node: &HostNode, facts: &LeaseFacts) -> bool {
+    facts.words.lease_state() == Some(LeaseState::Closed) || has_expired(facts, node.view().head.timestamp)
+}
+
+/// Returns when the lease has ended or begins to stop, so that nothing is to be started any more.
+pub async fn wait_for_end(node: &HostNode, lease: LeaseId, manifest: &LeaseManifest) {
+    wait_until(node, lease, |facts| has_ended(node, facts) || is_stopping(node, manifest, facts)).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn volumes_of_short_leases_are_kept_as_long_as_they_ran() {
+        let (hour, day) = (3_600, Duration::from_secs(86_400));
+        assert_eq!([300, 5 * hour, 100 * hour].map(|ran| retention(day, ran)), [hour, 5 * hour, 24 * hour]);
+        assert_eq!([0, 600].map(|offered| retention(Duration::from_secs(offered), 300)), [0, 600]);
+    }
+}

@@ -1,0 +1,94 @@
+//! The steps at the end of a lease: services get their time to stop, and persistent volumes are kept.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use iono_identity::unix_now;
+use iono_manifest::LeaseManifest;
+use iono_primitives::{LeaseId, LeaseState};
+use iono_runtime::EventKind;
+use iono_telemetry::fail_point;
+
+use super::actions::{self, StepError};
+use super::ending::{
+    has_ended, is_closed_by_tenant, is_kept, now, persistent_mib, retention, stop_time, wait_until,
+};
+use crate::market::lease::{KeptVolumes, Lease, LeaseFacts};
+use crate::node::HostNode;
+
+/// Stops each service that has a grace period at its time, and returns at the paid end. It returns earlier when the
+/// tenant extends or closes the lease.
+///
+/// # Errors
+/// When the engine fails.
+pub async fn stop_before_end(
+    node: &HostNode,
+    lease: LeaseId,
+    manifest: &LeaseManifest,
+    facts: &LeaseFacts,
+) -> Result<(), StepError> {
+    let each = manifest.services.iter().filter_map(|service| {
+        let time = stop_time(service, facts)?;
+        Some(async move {
+            wait_until(node, lease, |facts| now(node) >= time || has_ended(node, facts)).await;
+            let text = format!(
+                "the paid time ends: `{}` is asked to stop; `iono extend {lease} 1h` starts it again",
+                service.name
+            );
+            node.runtime.report(lease, EventKind::Stopping, text);
+            node.router.replace_replicas(lease, &service.name, &[], Duration::ZERO).await;
+            node.runtime.stop(lease, &service.name).await
+        })
+    });
+    let stop_all = async {
+        join_all(each).await.into_iter().collect::<Result<(), _>>()?;
+        wait_until(node, lease, |facts| has_ended(node, facts)).await;
+        Ok(())
+    };
+    let is_extended = |now: &LeaseFacts| {
+        now.words.lease_state() != Some(LeaseState::Closed) && now.words.end != facts.words.end
+    };
+    tokio::select! {
+        stopped = stop_all => stopped,
+        () = wait_until(node, lease, |now| is_extended(now) || is_closed_by_tenant(now)) => Ok(()),
+    }
+}
+
+/// Removes the workload of a lease that has ended. Unless its tenant has closed it, the services are stopped first, and
+/// persistent volumes are kept. Idempotent.
+///
+/// # Errors
+/// [`StepError`]; call it again to remove the rest.
+pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(), StepError> {
+    let id = lease.id;
+    if is_kept(lease, unix_now()) {
+        return Ok(());
+    }
+    let manifest = node.manifests.get(id).await?;
+    let is_wanted = !is_closed_by_tenant(facts) && !lease.discards_volumes && lease.kept.is_none();
+    let manifest = manifest.filter(|_| is_wanted);
+    if let Some(manifest) = &manifest {
+        actions::unroute(node, id).await?;
+        let stops = manifest.manifest().services.iter().map(|service| node.runtime.stop(id, &service.name));
+        // What does not stop is killed below.
+        for error in join_all(stops).await.into_iter().filter_map(Result::err) {
+            tracing::warn!(lease = %id, %error, "a service of an ended lease did not stop");
+        }
+    }
+    let stopped_at = if facts.words.stopped_at == 0 { facts.words.end } else { facts.words.stopped_at };
+    let ran = stopped_at.min(facts.words.end).saturating_sub(facts.start());
+    let (seconds, mib) = (retention(node.config().leases.keep_volumes.0, ran), persistent_mib(facts));
+    let kept = if manifest.is_some() && seconds > 0 && mib > 0 {
+        node.ended_leases.save(&*node.runtime, id).await;
+        node.runtime.remove_except_volumes(id).await?;
+        fail_point("host.remove.kept");
+        tracing::info!(lease = %id, seconds, mib, "workload removed, its volumes are kept");
+        // From now on, since the tenant could not read them while this daemon was down.
+        Some(KeptVolumes { until: unix_now() + seconds, mib })
+    } else {
+        actions::remove(node, id).await?;
+        None
+    };
+    node.market().change_lease(id, |lease| lease.kept = kept);
+    Ok(())
+}

@@ -1,0 +1,95 @@
+//! Keeps orders below the rate limits of Let's Encrypt, whatever tenants ask for. It allows an account 300 orders in
+//! three hours and 5 failed validations of a name in an hour, and issues 5 certificates for a name in a week.
+
+use std::collections::BTreeMap;
+
+use iono_primitives::LeaseId;
+use serde::{Deserialize, Serialize};
+
+const HOUR: u64 = 3_600;
+const DAY: u64 = 24 * HOUR;
+const MAX_ORDERS_IN_THREE_HOURS: usize = 200;
+/// So one lease cannot use up the orders of all.
+const MAX_ORDERS_OF_LEASE_IN_THREE_HOURS: usize = 20;
+/// The wait after a failure. It doubles with each further one, up to a day.
+const FIRST_WAIT: u64 = HOUR / 4;
+/// The wait after a success, in case the certificate is lost or lives for hours.
+const WAIT_AFTER_SUCCESS: u64 = 2 * DAY;
+
+/// The orders that still count. Times are unix seconds.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct RateLimits {
+    orders: Vec<(u64, LeaseId)>,
+    names: BTreeMap<String, Wait>,
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+struct Wait {
+    failures: u32,
+    until: u64,
+}
+
+impl RateLimits {
+    pub(super) fn allows(&self, host: &str, lease: LeaseId, now: u64) -> bool {
+        let recent = || self.orders.iter().filter(|(at, _)| now < at + 3 * HOUR);
+        self.names.get(host).is_none_or(|wait| now >= wait.until)
+            && recent().count() < MAX_ORDERS_IN_THREE_HOURS
+            && recent().filter(|(_, of)| *of == lease).count() < MAX_ORDERS_OF_LEASE_IN_THREE_HOURS
+    }
+
+    /// Counts an order as failed.
+    pub(super) fn record_order(&mut self, host: &str, lease: LeaseId, now: u64) {
+        self.orders.retain(|(at, _)| now < at + 3 * HOUR);
+        self.orders.push((now, lease));
+        self.names.retain(|_, wait| now < wait.until + DAY);
+        let wait = self.names.entry(host.to_owned()).or_default();
+        *wait =
+            Wait { until: now + (FIRST_WAIT << wait.failures.min(16)).min(DAY), failures: wait.failures + 1 };
+    }
+
+    pub(super) fn record_success(&mut self, host: &str, now: u64) {
+        self.names.insert(host.to_owned(), Wait { failures: 0, until: now + WAIT_AFTER_SUCCESS });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The times of the orders in a week in which one is made each minute that allows it.
+    fn week(mut next: impl FnMut(u64) -> (String, LeaseId), succeeds: bool) -> Vec<u64> {
+        let mut limits = RateLimits::default();
+        let order = |now: &u64| {
+            let (host, lease) = next(*now);
+            let is_allowed = limits.allows(&host, lease, *now);
+            if is_allowed {
+                limits.record_order(&host, lease, *now);
+                if succeeds {
+                    limits.record_success(&host, *now);
+                }
+            }
+            is_allowed
+        };
+        (0..7 * DAY).step_by(if succeeds { 600 } else { 30 }).filter(order).collect()
+    }
+
+    fn most_within(times: &[u64], span: u64) -> usize {
+        (0..times.len())
+            .map(|first| times[first..].iter().take_while(|at| **at < times[first] + span).count())
+            .max()
+            .unwrap_or(0)
+    }
+
+    #[test]
+    fn no_sequence_of_requests_exceeds_the_authoritys_limits() {
+        let one_name = |now| ("shop.example".to_owned(), LeaseId(now));
+        assert_eq!(most_within(&week(one_name, false), HOUR), 3);
+        assert_eq!(week(one_name, true).len(), 4);
+        let names = |lease: fn(u64) -> u64| {
+            week(|now| (format!("{}.example", now % 9_000), LeaseId(lease(now))), false)
+        };
+        assert_eq!(most_within(&names(|now| now), 3 * HOUR), MAX_ORDERS_IN_THREE_HOURS);
+        assert_eq!(most_within(&names(|_| 7), 3 * HOUR), MAX_ORDERS_OF_LEASE_IN_THREE_HOURS);
+    }
+}

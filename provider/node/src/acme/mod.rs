@@ -1,0 +1,197 @@
+//! Certificates for the host names that leases accept, from a certificate authority by ACME (RFC 8555). The router
+//! answers the authority's HTTP-01 challenges, also for the leases of light nodes.
+
+mod authority;
+mod limits;
+mod store;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result};
+use iono_host::config::{Acme, Public};
+use iono_host::node::HostNode;
+use iono_identity::unix_now;
+use iono_primitives::LeaseId;
+use iono_router::Certificate;
+use iono_runtime::EventKind;
+use tokio_util::sync::CancellationToken;
+
+use crate::gateway::Gateway;
+use authority::Authority;
+use limits::RateLimits;
+use store::Store;
+
+/// How often the router's names are compared with the certificates.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a name that does not point here is looked up again.
+const DNS_INTERVAL: Duration = Duration::from_secs(60);
+const DNS_TIMEOUT: Duration = Duration::from_secs(5);
+/// For one order, from its creation to its certificate.
+const ORDER_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// Orders, renews and installs certificates.
+pub(crate) struct Issuer {
+    node: Arc<HostNode>,
+    gateway: Option<Arc<Gateway>>,
+    settings: Acme,
+    store: Store,
+    limits: RateLimits,
+    authority: Option<Authority>,
+    /// The names that leases accept now, each with the time from which it needs a certificate.
+    due: HashMap<String, u64>,
+    /// When names were found to point elsewhere.
+    looked_up: HashMap<String, Instant>,
+}
+
+impl Issuer {
+    /// Opens the folder of certificates.
+    ///
+    /// # Errors
+    /// When it cannot be made.
+    pub(crate) fn new(node: Arc<HostNode>, gateway: Option<Arc<Gateway>>, settings: Acme) -> Result<Self> {
+        let store = Store::open(&node.config().data_dir, &settings.directory)?;
+        let (limits, due, looked_up) = (store.limits(), HashMap::new(), HashMap::new());
+        Ok(Self { node, gateway, settings, store, limits, authority: None, due, looked_up })
+    }
+
+    /// Runs until the token is cancelled.
+    pub(crate) async fn run(mut self, token: CancellationToken) {
+        let work = async {
+            loop {
+                self.step().await;
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        };
+        token.run_until_cancelled(work).await;
+    }
+
+    /// Installs stored certificates, and orders one that is missing or due. One at a time, so that a new lease does not
+    /// wait for a long list.
+    async fn step(&mut self) {
+        let (config, now) = (self.node.config(), unix_now());
+        let certificates = self.node.router.certificates().clone();
+        let is_tenants = |host: &String| {
+            is_host_name(host)
+                && !host.ends_with(&format!(".{}", config.public.domain))
+                && !certificates.is_configured(host)
+        };
+        let hosts: BTreeMap<String, LeaseId> =
+            self.node.router.hosts().into_iter().filter(|(host, _)| is_tenants(host)).collect();
+        self.due.retain(|host, _| hosts.contains_key(host));
+        self.looked_up.retain(|host, at| hosts.contains_key(host) && at.elapsed() < DNS_INTERVAL);
+        certificates.retain_issued(|host| hosts.contains_key(host));
+        for (host, lease) in &hosts {
+            if !self.due.contains_key(host) {
+                self.due.insert(host.clone(), 0);
+                if let Some(stored) = self.store.certificate(host).filter(|stored| stored.not_after() > now) {
+                    self.install(host, *lease, stored);
+                }
+            }
+        }
+        let is_next = |(host, lease): &(&String, &LeaseId)| {
+            self.due[*host] <= now
+                && !self.looked_up.contains_key(*host)
+                && self.limits.allows(host, **lease, now)
+        };
+        let Some((host, &lease)) = hosts.iter().find(is_next) else { return };
+        if self.settings.check_dns && !points_here(host, &config.public).await {
+            self.looked_up.insert(host.clone(), Instant::now());
+            let target = config.public.endpoint_host();
+            return self.report(lease, format!("{host} gets a certificate when it points to {target}"));
+        }
+        match self.order(host, lease).await {
+            Ok(certificate) => {
+                metrics::counter!("iono_provider_acme_orders_total", "result" => "issued").increment(1);
+                self.install(host, lease, certificate);
+                self.report(lease, format!("https://{host}/ has a certificate"));
+            }
+            Err(error) => {
+                metrics::counter!("iono_provider_acme_orders_total", "result" => "failed").increment(1);
+                tracing::warn!(%lease, host, error = format!("{error:#}"), "no certificate was issued");
+                self.report(
+                    lease,
+                    format!("{host} got no certificate, which is tried again later: {error:#}"),
+                );
+            }
+        }
+    }
+
+    async fn order(&mut self, host: &str, lease: LeaseId) -> Result<Certificate> {
+        // Counted as failed first, so that a crash in between cannot exceed a limit.
+        self.limits.record_order(host, lease, unix_now());
+        self.store.save_limits(&self.limits)?;
+        let order = async {
+            if self.authority.is_none() {
+                self.authority = Some(Authority::connect(&self.settings, &self.store).await?);
+            }
+            self.authority.as_ref().context("no account")?.order(host, self.node.router.certificates()).await
+        };
+        let pem =
+            tokio::time::timeout(ORDER_TIMEOUT, order).await.context("the authority does not answer")??;
+        let certificate = Certificate::parse(pem.as_bytes(), pem.as_bytes())?;
+        anyhow::ensure!(certificate.covers(host), "the authority's certificate is for another name");
+        self.limits.record_success(host, unix_now());
+        if let Err(error) =
+            self.store.save_certificate(host, &pem).and_then(|()| self.store.save_limits(&self.limits))
+        {
+            tracing::error!(host, %error, "a certificate is used and cannot be stored");
+        }
+        Ok(certificate)
+    }
+
+    fn install(&mut self, host: &str, lease: LeaseId, certificate: Certificate) {
+        // With a third of its life left, as Let's Encrypt advises.
+        let (from, until) = (certificate.not_before(), certificate.not_after());
+        self.due.insert(host.to_owned(), until - until.saturating_sub(from) / 3);
+        self.node.router.certificates().set_issued(host, certificate);
+        if let Some(gateway) = &self.gateway {
+            gateway.announce_addresses(lease);
+        }
+    }
+
+    fn report(&self, lease: LeaseId, message: String) {
+        if let Some(gateway) = &self.gateway {
+            gateway.report(lease, EventKind::Certificate, &message);
+        }
+        self.node.report(lease, EventKind::Certificate, message);
+    }
+}
+
+/// A light node can announce any text, and a name becomes that of a file.
+fn is_host_name(host: &str) -> bool {
+    let is_label =
+        |label: &str| !label.is_empty() && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+    host.len() <= 253 && host.contains('.') && host.split('.').all(is_label)
+}
+
+/// Whether all addresses of a name are this provider's. Authorities limit failed validations, and may use any of them.
+async fn points_here(host: &str, public: &Public) -> bool {
+    let any_service = format!("any.{}", public.domain);
+    let (theirs, endpoint, domain) =
+        tokio::join!(addresses(host), addresses(public.endpoint_host()), addresses(&any_service));
+    !theirs.is_empty() && theirs.is_subset(&(&endpoint | &domain))
+}
+
+async fn addresses(host: &str) -> HashSet<IpAddr> {
+    let found = tokio::time::timeout(DNS_TIMEOUT, tokio::net::lookup_host((host, 0))).await;
+    found.into_iter().flatten().flatten().map(|address| address.ip()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_name_has_to_have_the_providers_address() {
+        let public = Public {
+            endpoint: "127.0.0.1:8443".to_owned(),
+            domain: "localhost".to_owned(),
+            ..Public::default()
+        };
+        assert!(points_here("127.0.0.1", &public).await);
+        assert!(!points_here("127.0.0.2", &public).await);
+    }
+}
