@@ -7,6 +7,7 @@
 mod backfill;
 mod ballots;
 mod cluster;
+mod copy;
 mod economy;
 mod figure;
 mod first_start;
@@ -75,6 +76,8 @@ enum Part {
     Memory,
     /// Renting in the portal against `iono deploy`, and its first page.
     Portal,
+    /// `iono cp` against scp, and `iono port-forward` against `ssh -L`.
+    Copy,
     /// Checks of providers: work for a proof and for its verification, gas of reports, an idle Slark node.
     Slark,
     /// Bytes and verification of a slot's ballots with 10,000 providers and 100 operators.
@@ -117,6 +120,7 @@ impl Part {
             Self::Tls => tls::measure().await,
             Self::Memory => memory::measure().await,
             Self::Portal => portal::measure().await,
+            Self::Copy => copy::measure().await,
             Self::Slark => slark::measure().await,
             Self::Gpu => gpu::measure().await,
             Self::Ballots => ballots::measure().await,
