@@ -30,6 +30,17 @@ async fn a_provider_of_an_earlier_release_gets_no_new_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lease_is_warned_in_its_last_quarter() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let ann = Person::funded(&devnet);
+    ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
+    devnet.anvil.advance(5_500).await.unwrap();
+    assert_eq!(ann.json(&["ps"])[0]["warning"]["hours"], 1);
+    assert!(ann.run(&["ps"]).stderr.contains("`iono extend 1 24h`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_lease_is_deployed_used_and_closed() {
     let devnet = quick_market().await;
     let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
@@ -62,13 +73,10 @@ async fn a_lease_is_deployed_used_and_closed() {
     assert!(seconds("manifest_to_http") < 5.0);
 
     // The lease is found by the key alone. A warning comes only when its two hours end soon.
-    assert!(ann.json(&["ps"])[0]["warning"].is_null());
-    devnet.anvil.advance(5_500).await.unwrap();
     let ps = ann.run(&["ps", "--json"]);
     let leases: Value = serde_json::from_str(&ps.stdout).unwrap();
     assert_eq!((leases[0]["state"].as_str(), leases[0]["lease"].as_u64()), (Some("active"), Some(1)));
-    assert_eq!(leases[0]["warning"]["hours"], 1);
-    assert!(ps.stderr.contains("`iono extend 1 24h`"), "{}", ps.stderr);
+    assert!(leases[0]["warning"].is_null() && !ps.stderr.contains("iono extend"), "{}", ps.stderr);
     let status = ann.json(&["status", "1"]);
     assert_eq!(
         (status["services"][0]["ready"].as_u64(), status["state"].as_str()),
@@ -145,7 +153,7 @@ fn workload(ann: &Person, provider: &TestProvider) {
 /// Tests extension, updates, a lost manifest and ratings.
 async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
     let extended = ann.json(&["extend", "1", "30h"]);
-    assert!(extended["seconds_left"].as_u64().unwrap() > 30 * 3_600 + 600, "{extended}");
+    assert!(extended["seconds_left"].as_u64().unwrap() > 31 * 3_600, "{extended}");
     let message = ann.fails(6, &["extend", "1", "300d"]);
     assert!(message.contains("wallet 1 lacks"), "{message}");
 

@@ -128,7 +128,8 @@ async fn while_a_workload_is_removed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn while_volumes_are_kept() {
-    let (market, point) = (Market::open().await, "host.remove.kept");
+    let (mut market, point) = (Market::open().await, "host.remove.kept");
+    market.set.push("bidding.max_clock_skew=1d".to_owned());
     let mut daemon = market.start_with_failpoint(point).await;
     let ordered = market.order_manifest(point, hello_with_volume(point)).await;
     market.activate(&ordered).await;
