@@ -6,6 +6,7 @@
 //! and operators use [`Client`].
 
 pub mod audit;
+mod batches;
 pub mod challenge;
 pub mod client;
 pub mod error;

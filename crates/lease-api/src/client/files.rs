@@ -6,8 +6,10 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use http::{Method, header};
 use iono_primitives::LeaseId;
+use tokio::sync::mpsc;
 
 use super::{Client, ClientError, RequestResult};
+use crate::batches::batches;
 use crate::{DownloadRequest, FilePath, FileUpload, UploadState, query};
 
 type Archive = BoxStream<'static, Result<Bytes, ClientError>>;
@@ -96,6 +98,16 @@ impl Client {
 
     async fn archive(&self, request: RequestResult) -> Result<Archive, ClientError> {
         let (response, client) = (self.send(request).await?, self.clone());
-        Ok(response.into_body().into_data_stream().map_err(move |error| client.transport(&error)).boxed())
+        let archive = response.into_body().into_data_stream().map_err(move |error| client.transport(&error));
+        let (sender, mut pieces) = mpsc::channel(2);
+        // A task of its own receives while the caller writes.
+        tokio::spawn(async move {
+            let forward = batches(archive).for_each(async |piece| drop(sender.send(piece).await));
+            tokio::select! {
+                () = forward => {}
+                () = sender.closed() => {}
+            }
+        });
+        Ok(futures::stream::poll_fn(move |context| pieces.poll_recv(context)).boxed())
     }
 }

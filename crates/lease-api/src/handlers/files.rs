@@ -12,6 +12,7 @@ use iono_primitives::LeaseId;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Reply, SharedState};
+use crate::batches::batches;
 use crate::guard::OpenStream;
 use crate::peer::Peer;
 use crate::request::{Id, limit_size, read};
@@ -26,7 +27,7 @@ const TAR_MEDIA_TYPE: &str = "application/x-tar";
 /// meanwhile.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// Pieces of an archive that wait for the client.
-const MAX_QUEUED_PIECES: usize = 8;
+const MAX_QUEUED_PIECES: usize = 2;
 
 fn stalled() -> ApiError {
     let message = format!("the copy made no progress for {} seconds", STALL_TIMEOUT.as_secs());
@@ -150,10 +151,11 @@ pub(crate) async fn delete_volumes(
 
 /// Aborts the download when the caller loses access or stalls; it notices the missing end of the body. A task of its own
 /// does that, since a body is not polled while its client does not read.
-fn while_allowed(mut archive: ByteStream, mut open: OpenStream) -> ByteStream {
+fn while_allowed(archive: ByteStream, mut open: OpenStream) -> ByteStream {
     let ((sender, mut pieces), (finished, end)) = (mpsc::channel(MAX_QUEUED_PIECES), oneshot::channel());
     tokio::spawn(async move {
         let forward = async {
+            let mut archive = std::pin::pin!(batches(archive));
             while let Some(piece) = archive.next().await {
                 sender.send_timeout(Ok(piece?), STALL_TIMEOUT).await.map_err(|_| stalled())?;
             }
