@@ -110,14 +110,19 @@ fn gpu(info: &SystemInfo) -> Enforcement {
     )
 }
 
+/// Whether the engine's runtime of this name is gVisor.
+pub(crate) fn is_gvisor(name: &str, info: &SystemInfo) -> bool {
+    let path = info.runtimes.as_ref().and_then(|all| all.get(name)?.path.as_ref());
+    path.is_some_and(|path| path.contains("runsc"))
+}
+
 fn sandbox(name: &str, info: &SystemInfo) -> Enforcement {
     let Some(runtime) = info.runtimes.as_ref().and_then(|all| all.get(name)) else {
         let note = format!("the engine has no runtime `{name}`; add it to `runtimes` in its daemon.json");
         return enforcement(Limit::Sandbox, false, note);
     };
-    let is_gvisor = runtime.path.as_ref().is_some_and(|path| path.contains("runsc"));
     let arguments = runtime.runtime_args.as_deref().unwrap_or_default().join("=");
-    if is_gvisor && !arguments.contains("-network=host") {
+    if is_gvisor(name, info) && !arguments.contains("-network=host") {
         let note = format!(
             "with gVisor's own network stack no name resolves on Docker's networks; give `{name}` the runtimeArgs \
              [\"--network=host\"] in daemon.json"

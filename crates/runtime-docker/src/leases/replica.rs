@@ -10,6 +10,7 @@ use iono_runtime::{EventKind, ExitReason, RestartPolicy, RuntimeError, Service, 
 use iono_telemetry::fail_point;
 
 use super::{Leases, probe, spec};
+use crate::check::is_gvisor;
 use crate::engine::labels::Container;
 use crate::engine::{http_status, ignore_missing, to_runtime_error};
 use crate::images::Image;
@@ -79,7 +80,12 @@ impl Leases {
             mounts: Vec::new(),
         };
         let name = self.engine.names.container(workload.lease, &service.name, replica, spec);
-        let body = self.specs.create_body(&own, image, &container, mounts)?;
+        let mut body = self.specs.create_body(&own, image, &container, mounts)?;
+        if let Some(sandbox) = self.specs.sandbox(service)
+            && is_gvisor(sandbox, &self.engine.info().await?)
+        {
+            body.host_config.iter_mut().for_each(spec::limit_processes_in_gvisor);
+        }
         container.id = self.engine.create_container(&name, body).await?;
         fail_point("docker.after_create");
         let subject = Some((service.name.as_str(), replica));

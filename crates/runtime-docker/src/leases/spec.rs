@@ -166,6 +166,15 @@ impl Specs {
     }
 }
 
+/// The cgroup counts gVisor's own threads, about eight for each process inside, and gVisor crashes when it cannot start
+/// one. So gVisor gets the limit, and the cgroup room for those threads.
+pub(super) fn limit_processes_in_gvisor(config: &mut HostConfig) {
+    let limit = config.pids_limit;
+    config.pids_limit = limit.map(|limit| 10 * limit + 256);
+    let processes = ResourcesUlimits { name: Some("nproc".to_owned()), soft: limit, hard: limit };
+    config.ulimits.get_or_insert_default().push(processes);
+}
+
 /// A service's environment variables. The engine sets NVIDIA's GPUs of a container by itself, if it has some.
 fn env(own: &Service, of_image: &[String]) -> Vec<String> {
     let variables = own.env.iter().filter(|(name, _)| *name != VISIBLE_GPUS);
