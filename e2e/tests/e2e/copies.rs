@@ -141,3 +141,23 @@ async fn a_service_saves_before_the_paid_time_ends_and_its_volume_stays() {
         .unwrap()
         .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_extension_lets_a_service_finish_saving_and_a_close_does_not_wait() {
+    let market = Market::open().await.unwrap();
+    let script = "trap 'echo stopping; until [ -e /data/go ]; do sleep 0.2; done; echo weights > /data/checkpoint; exit' TERM; \
+                  echo found: $(cat /data/checkpoint); rm -f /data/go; sleep 86400 & wait";
+    let spec = Spec { volume: Some("64Mi"), ..Spec::new(script, &["stop_grace: 25m"]) };
+    let app = Workload::deploy(&market.tenant, &spec).await.unwrap();
+    let mut log = market.tenant.stream(&["logs", &app.id, "-f"]).unwrap();
+    market.network.anvil.advance(2_200).await.unwrap();
+    log.line_with("stopping", TEST_TIMEOUT).await.unwrap();
+    market.tenant.json(&["extend", &app.id, "1h"]).await.unwrap();
+    // The service may end, and this command with it, as soon as the file is there.
+    drop(app.run("touch /data/go").await);
+    log.line_with("found: weights", TEST_TIMEOUT).await.unwrap();
+
+    market.network.anvil.advance(3_600).await.unwrap();
+    log.line_with("stopping", TEST_TIMEOUT).await.unwrap();
+    market.close(app.lease).await.unwrap();
+}

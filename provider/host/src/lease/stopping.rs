@@ -16,8 +16,8 @@ use super::ending::{
 use crate::market::lease::{KeptVolumes, Lease, LeaseFacts};
 use crate::node::HostNode;
 
-/// Stops each service that has a grace period at its time, and returns at the paid end. It returns earlier when the
-/// tenant extends or closes the lease.
+/// Stops each service that has a grace period at its time, and returns at the paid end. It returns at once when the
+/// tenant closes the lease. After an extension it waits for the stops that have begun: a service may be saving.
 ///
 /// # Errors
 /// When the engine fails.
@@ -27,10 +27,17 @@ pub async fn stop_before_end(
     manifest: &LeaseManifest,
     facts: &LeaseFacts,
 ) -> Result<(), StepError> {
+    let is_extended = |now: &LeaseFacts| {
+        now.words.lease_state() != Some(LeaseState::Closed) && now.words.end != facts.words.end
+    };
     let each = manifest.services.iter().filter_map(|service| {
         let time = stop_time(service, facts)?;
         Some(async move {
-            wait_until(node, lease, |facts| now(node) >= time || has_ended(node, facts)).await;
+            tokio::select! {
+                biased;
+                () = wait_until(node, lease, is_extended) => return Ok(()),
+                () = wait_until(node, lease, |facts| now(node) >= time || has_ended(node, facts)) => {}
+            }
             let text = format!(
                 "the paid time ends: `{}` is asked to stop; `iono extend {lease} 1h` starts it again",
                 service.name
@@ -42,15 +49,12 @@ pub async fn stop_before_end(
     });
     let stop_all = async {
         join_all(each).await.into_iter().collect::<Result<(), _>>()?;
-        wait_until(node, lease, |facts| has_ended(node, facts)).await;
+        wait_until(node, lease, |facts| has_ended(node, facts) || is_extended(facts)).await;
         Ok(())
-    };
-    let is_extended = |now: &LeaseFacts| {
-        now.words.lease_state() != Some(LeaseState::Closed) && now.words.end != facts.words.end
     };
     tokio::select! {
         stopped = stop_all => stopped,
-        () = wait_until(node, lease, |now| is_extended(now) || is_closed_by_tenant(now)) => Ok(()),
+        () = wait_until(node, lease, is_closed_by_tenant) => Ok(()),
     }
 }
 
