@@ -93,6 +93,8 @@ impl GuideMachine {
     pub fn configure_as(&self, provider: &TestProvider) -> Result<()> {
         let (old, new) = (provider.dir().join("hot-key"), self.root().join("etc/ionosphere/hot-key"));
         let (text, edited) = (std::fs::read_to_string(&provider.config)?, self.file("edited.toml"));
+        // An offer that is bounded by the disk's free space would change between `register` and `check`.
+        let text = text.replace(r#"storage = "20Gi""#, r#"storage = "1Gi""#);
         std::fs::write(&edited, text.replace(path(&old)?, path(&new)?))?;
         self.guide.script("sudoedit", &format!("cp {} \"$1\"", edited.display()))
     }
