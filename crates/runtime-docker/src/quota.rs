@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::engine::labels::Container;
-use crate::engine::{Engine, ignore_missing};
+use crate::engine::{Engine, ignore_missing, to_runtime_error};
 use crate::events::Events;
 use crate::guard::Guard;
 use crate::image_space::ImageSpace;
@@ -110,11 +110,12 @@ impl DiskWatch {
         // Without this the engine would restart it. A later process also reads the reason from it.
         let never = RestartPolicy { name: Some(RestartPolicyNameEnum::NO), maximum_retry_count: None };
         let update = ContainerUpdateBody { restart_policy: Some(never), ..Default::default() };
-        // A sandbox runtime without an `update` command makes the call fail, after the engine has stored the policy.
-        if let Err(error) = docker.update_container(&container.id, update).await {
-            tracing::debug!(%error, "the engine reported an error for a new restart policy");
-        }
+        let updated = docker.update_container(&container.id, update.clone()).await;
         ignore_missing(docker.kill_container(&container.id, None::<KillContainerOptions>).await)?;
+        if updated.is_err() {
+            // A runtime without an `update` command, as gVisor, allows it only once the container has stopped.
+            docker.update_container(&container.id, update).await.map_err(to_runtime_error)?;
+        }
         let (used, limit) = (size >> 20, container.quota >> 20);
         let text = format!("stopped: {used} MiB written, {limit} MiB allowed; {}", ExitReason::DiskQuota);
         tracing::warn!(lease = %container.lease, service = container.service, used, limit, "disk quota exceeded");
