@@ -7,8 +7,16 @@ const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chr
 try {
   const page = await browser.newPage();
   page.setDefaultTimeout(90_000);
-  await page.goto(process.argv[2]);
-  await page.waitForFunction(() => globalThis.Jupyter?.notebook?.kernel?.info_reply?.status === "ok");
+  // On a busy machine the kernel may start too slowly for the page that asked for it.
+  for (let attempt = 1; ; attempt++) {
+    await page.goto(process.argv[2]);
+    try {
+      await page.waitForFunction(() => globalThis.Jupyter?.notebook?.kernel?.info_reply?.status === "ok");
+      break;
+    } catch (error) {
+      if (attempt === 3) throw error;
+    }
+  }
   await page.locator(".CodeMirror").first().click();
   await page.keyboard.insertText(
     "display({'text/plain': f'answer {6 * 7}', 'text/x-data': 'x' * 5_000_000}, raw=True)",
