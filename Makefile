@@ -29,8 +29,8 @@ soak: ## Long random tests with new seeds, and installations from packages; PART
 lint: ## Formatting, warnings, licences, static analysis
 	@tools/setup lint && tools/lint
 
-bench: ## Write bench/results.json
-	@tools/setup test && tools/bench
+bench: ## Write bench/results.json; PARTS=copy chooses a part
+	@tools/setup test && tools/bench $(PARTS)
 
 package: ## Debian packages and a tarball of all programs, in target/packages
 	@tools/setup && tools/package
