@@ -46,6 +46,7 @@ mod shell;
 mod subnets;
 mod usage;
 mod users;
+mod volume_file;
 mod volumes;
 
 pub use config::{DockerConfig, Egress};

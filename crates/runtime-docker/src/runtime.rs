@@ -34,7 +34,7 @@ use crate::quota::DiskWatch;
 use crate::secrets::Secrets;
 use crate::shell::ContainerShell;
 use crate::volumes::Volumes;
-use crate::{check, copy, disks, exec, forward, program_images, usage};
+use crate::{check, copy, disks, exec, forward, program_images, usage, volume_file};
 
 /// Runs leases on Docker. Cheap to clone; its background tasks end with the last clone.
 #[derive(Debug, Clone)]
@@ -298,7 +298,10 @@ impl Runtime for DockerRuntime {
         if copy::needs_shell(&container, path) {
             return shell_copy::copy_out(&self.shell_of(container), path).await;
         }
-        copy::copy_out(&self.parts.engine, &container.id, path).await
+        match volume_file::archive(&container.mounts, path).await {
+            Some(archive) => Ok(archive),
+            None => copy::copy_out(&self.parts.engine, &container.id, path).await,
+        }
     }
 
     async fn store_manifest(&self, lease: LeaseId, sealed: &[u8]) -> Result<(), RuntimeError> {

@@ -1,0 +1,149 @@
+//! Reads one regular file of a volume from the host, as a tar archive. The engine would pass it through a second
+//! process, a pipe and a socket, which takes as long as the rest of a download. Folders and links are left to it.
+
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::path::{Component, Path};
+
+use bollard::models::MountPoint;
+use bytes::Bytes;
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use iono_runtime::{ByteStream, RuntimeError};
+use nix::fcntl::{OFlag, open, openat};
+use nix::sys::stat::Mode;
+use tokio::task::spawn_blocking;
+
+const PIECE_BYTES: u64 = 256 << 10;
+const BLOCK_BYTES: u64 = 512;
+
+/// The archive of the file at `path` in a container; `None` unless it is a regular file in one of the mounts.
+pub(crate) async fn archive(mounts: &[MountPoint], path: &str) -> Option<ByteStream> {
+    // These ask for a folder, and `Path` drops them.
+    if path.ends_with('/') || path.ends_with("/.") {
+        return None;
+    }
+    let inside = mounts.iter().filter_map(|mount| {
+        Some((mount.source.clone()?, Path::new(path).strip_prefix(mount.destination.as_ref()?).ok()?))
+    });
+    let (volume, relative) = inside.min_by_key(|(_, relative)| relative.as_os_str().len())?;
+    let relative = relative.to_owned();
+    let opened = spawn_blocking(move || {
+        let file = open_beneath(Path::new(&volume), &relative)?;
+        let (header, size) = header(&file, Path::new(relative.file_name()?)).ok()?;
+        Some((file, header, size))
+    });
+    let (file, header, size) = opened.await.ok()??;
+    let end = vec![0; (size.wrapping_neg() % BLOCK_BYTES + 2 * BLOCK_BYTES) as usize];
+    let content = stream::try_unfold((file, size), async |(file, left)| {
+        if left == 0 {
+            return Ok(None);
+        }
+        let count = left.min(PIECE_BYTES);
+        spawn_blocking(move || Ok(Some((read_piece(&file, count)?, (file, left - count))))).await?
+    });
+    let pieces = stream::iter([Ok(header)]).chain(content).chain(stream::iter([Ok(end.into())]));
+    let pieces =
+        pieces.map_err(|error: io::Error| RuntimeError::Refused(format!("cannot read the file: {error}")));
+    // Nothing follows an error: the zeros of the end could complete the file.
+    let until_error = pieces.scan(false, |has_failed, piece| {
+        std::future::ready((!std::mem::replace(has_failed, piece.is_err())).then_some(piece))
+    });
+    Some(until_error.boxed())
+}
+
+/// Follows no link and opens no device or pipe, whatever the tenant renames meanwhile. `openat2` would do this in one
+/// call, but systemd's `RestrictSUIDSGID=` blocks it.
+fn open_beneath(volume: &Path, relative: &Path) -> Option<File> {
+    let flags = OFlag::O_PATH | OFlag::O_CLOEXEC;
+    let step = |folder: OwnedFd, part| match part {
+        Component::Normal(name) => openat(folder, name, flags | OFlag::O_NOFOLLOW, Mode::empty()).ok(),
+        _ => None,
+    };
+    let found = File::from(relative.components().try_fold(open(volume, flags, Mode::empty()).ok()?, step)?);
+    found
+        .metadata()
+        .ok()?
+        .is_file()
+        .then(|| File::open(format!("/proc/self/fd/{}", found.as_raw_fd())).ok())?
+}
+
+/// What comes before the content, and the size that it states.
+fn header(file: &File, name: &Path) -> io::Result<(Bytes, u64)> {
+    let (metadata, mut header) = (file.metadata()?, tar::Header::new_gnu());
+    header.set_metadata(&metadata);
+    let mut builder = tar::Builder::new(Vec::new());
+    builder.append_data(&mut header, name, io::empty())?;
+    Ok((Bytes::copy_from_slice(builder.get_ref()), metadata.len()))
+}
+
+fn read_piece(file: &File, count: u64) -> io::Result<Bytes> {
+    let mut piece = vec![0; count as usize];
+    { file }.read_exact(&mut piece).map_err(|error| match error.kind() {
+        io::ErrorKind::UnexpectedEof => io::Error::other("it became shorter during the copy"),
+        _ => error,
+    })?;
+    Ok(piece.into())
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    fn mount(source: &Path, destination: &str) -> MountPoint {
+        std::fs::create_dir_all(source).unwrap();
+        let source = Some(source.display().to_string());
+        MountPoint { source, destination: Some(destination.to_owned()), ..MountPoint::default() }
+    }
+
+    #[tokio::test]
+    async fn a_file_comes_from_the_innermost_mount_with_its_name_and_content() {
+        let dir = tempfile::tempdir().unwrap();
+        let mounts = [mount(&dir.path().join("a"), "/data"), mount(&dir.path().join("a/b"), "/data/in")];
+        let name = "ä ".repeat(60);
+        for size in [0, 1, 512, (256 << 10) + 1] {
+            let content: Vec<u8> = (0..size).map(|index| (index % 251) as u8).collect();
+            std::fs::write(dir.path().join("a/b").join(&name), &content).unwrap();
+            let pieces = archive(&mounts, &format!("/data/in/{name}")).await.unwrap();
+            let bytes = pieces.try_collect::<Vec<_>>().await.unwrap().concat();
+            assert_eq!(bytes.len() % 512, 0);
+            let mut found = Vec::new();
+            for entry in tar::Archive::new(bytes.as_slice()).entries().unwrap() {
+                let (mut entry, mut read) = (entry.unwrap(), Vec::new());
+                entry.read_to_end(&mut read).unwrap();
+                found.push((entry.path().unwrap().display().to_string(), read));
+            }
+            assert!(found == [(name.clone(), content)], "{size} bytes");
+        }
+    }
+
+    #[tokio::test]
+    async fn nothing_but_a_regular_file_inside_the_volume_is_opened() {
+        let dir = tempfile::tempdir().unwrap();
+        let (volume, outside) = (dir.path().join("volume"), dir.path().join("outside"));
+        let mounts = [mount(&volume, "/data")];
+        std::fs::write(&outside, "the host's").unwrap();
+        std::fs::write(volume.join("file"), "the tenant's").unwrap();
+        symlink(&outside, volume.join("link")).unwrap();
+        symlink(dir.path(), volume.join("folder")).unwrap();
+        nix::unistd::mkfifo(&volume.join("pipe"), Mode::S_IRWXU).unwrap();
+        assert!(archive(&mounts, "/data/file").await.is_some());
+        for name in ["link", "folder/outside", "../outside", "pipe", "", "file/", "file/.", "missing"] {
+            assert!(archive(&mounts, &format!("/data/{name}")).await.is_none(), "{name}");
+        }
+        assert!(archive(&mounts, "/datafile").await.is_none());
+    }
+
+    #[tokio::test]
+    async fn a_file_that_shrinks_ends_with_an_error() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("file"), [1; 600]).unwrap();
+        let pieces = archive(&[mount(dir.path(), "/data")], "/data/file").await.unwrap();
+        std::fs::write(dir.path().join("file"), [1; 599]).unwrap();
+        let last = pieces.collect::<Vec<_>>().await.pop().unwrap();
+        assert!(last.unwrap_err().to_string().contains("became shorter"));
+    }
+}
