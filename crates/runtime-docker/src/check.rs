@@ -9,6 +9,15 @@ use crate::folders::MemoryFolder;
 use crate::guard::Guard;
 use crate::volumes;
 
+/// What gVisor needs, and what happens without it.
+const GVISOR_ARGUMENTS: [(&str, &str); 2] = [
+    ("--network=host", "with gVisor's own network stack no name resolves on Docker's networks"),
+    (
+        "--overlay2=none",
+        "with gVisor's own overlay containers are stopped for disk space that they have not used",
+    ),
+];
+
 fn enforcement(limit: Limit, enforced: bool, note: impl Into<String>) -> Enforcement {
     Enforcement { limit, enforced, note: note.into() }
 }
@@ -122,11 +131,10 @@ fn sandbox(name: &str, info: &SystemInfo) -> Enforcement {
         return enforcement(Limit::Sandbox, false, note);
     };
     let arguments = runtime.runtime_args.as_deref().unwrap_or_default().join("=");
-    if is_gvisor(name, info) && !arguments.contains("-network=host") {
-        let note = format!(
-            "with gVisor's own network stack no name resolves on Docker's networks; give `{name}` the runtimeArgs \
-             [\"--network=host\"] in daemon.json"
-        );
+    let missing = GVISOR_ARGUMENTS.iter().find(|(argument, _)| !arguments.contains(&argument[1..]));
+    if let Some((_, why)) = missing.filter(|_| is_gvisor(name, info)) {
+        let needed = GVISOR_ARGUMENTS.map(|(argument, _)| argument);
+        let note = format!("{why}; give `{name}` the runtimeArgs {needed:?} in daemon.json");
         return enforcement(Limit::Sandbox, false, note);
     }
     enforcement(Limit::Sandbox, true, format!("the engine's runtime `{name}`"))
@@ -148,6 +156,24 @@ mod tests {
     use std::collections::HashMap;
 
     use super::*;
+
+    #[test]
+    fn gvisor_needs_both_arguments_in_any_spelling() {
+        let with = |arguments: &str| {
+            let runtime = bollard::models::Runtime {
+                path: Some("/usr/bin/runsc".to_owned()),
+                runtime_args: Some(arguments.split(' ').map(str::to_owned).collect()),
+                ..Default::default()
+            };
+            let runtimes = Some(HashMap::from([("box".to_owned(), runtime)]));
+            sandbox("box", &SystemInfo { runtimes, ..SystemInfo::default() })
+        };
+        assert!(with("-network host --overlay2=none").enforced);
+        for (arguments, cause) in [("--network=host", "own overlay"), ("--overlay2=none", "own network")] {
+            let found = with(arguments);
+            assert!(!found.enforced && found.note.contains(cause), "{found:?}");
+        }
+    }
 
     #[test]
     fn cards_are_assigned_by_nvidias_runtime_alone() {

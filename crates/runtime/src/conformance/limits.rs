@@ -61,7 +61,10 @@ pub async fn disk_filler_is_stopped(harness: &dyn Harness) {
         assert_eq!(seen, ExitReason::DiskQuota);
         runtime.apply(&desired, &NoEndpointUpdater).await.expect("nothing to do");
         assert_eq!(reason(&*runtime).await, Some(ExitReason::DiskQuota));
-        assert_eq!(reason(&*harness.without_state()).await, Some(ExitReason::DiskQuota));
+        // A sandbox takes a moment to end.
+        let fresh = harness.without_state();
+        let seen = eventually("a new runtime sees the stop", async || reason(&*fresh).await).await;
+        assert_eq!(seen, ExitReason::DiskQuota);
         runtime.restart(lease, Some("filler"), &NoEndpointUpdater).await.expect("restarted");
         runtime.apply(&desired, &NoEndpointUpdater).await.expect("started afresh");
         assert_eq!(run(&*runtime, lease, "filler", "[ ! -e /filled ]", "").await.code, 0);
