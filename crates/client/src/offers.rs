@@ -18,6 +18,8 @@ use crate::remote;
 
 /// Limit for a provider's answer, where no option sets it.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// In a larger market a random sample is asked before an order.
+pub(crate) const MAX_ASKED: usize = 256;
 /// Largest number of GPU models that are read per provider.
 const MAX_MODELS: usize = 64;
 /// Decimals that are read of a price.

@@ -46,11 +46,21 @@ pub struct Downloaded {
 impl Lease {
     /// Copies a file or folder into a service. A path that ends with `/` keeps the source's name.
     pub async fn upload(&self, from: &Path, to: &FilePath) -> Result<Uploaded> {
+        self.upload_filtered(from, to, |_| true).await
+    }
+
+    /// [`Lease::upload`] of those files and folders below `from` whose real paths `keeps` accepts.
+    pub async fn upload_filtered(
+        &self,
+        from: &Path,
+        to: &FilePath,
+        keeps: impl Fn(&Path) -> bool + Send + 'static,
+    ) -> Result<Uploaded> {
         std::fs::metadata(from).or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
         let (folder, name) = remote_target(from, &to.path)?;
         let at = format!("{}:{}:{}/{name}", self.id, to.service, folder.trim_end_matches('/'));
         let source = from.to_owned();
-        let entries = tokio::task::spawn_blocking(move || source::list(&source, &name)).await;
+        let entries = tokio::task::spawn_blocking(move || source::list(&source, &name, keeps)).await;
         let entries = entries
             .or_fail(ErrorKind::Failed, "interrupted")?
             .or_fail(ErrorKind::Failed, upload::UNREADABLE)?;
@@ -65,10 +75,16 @@ impl Lease {
     /// Copies a file or folder out of a service, or out of the volumes that are kept after the lease's end. Nothing is
     /// written outside of `to`.
     pub async fn download(&self, from: &FilePath, to: &Path) -> Result<Downloaded> {
+        self.download_within(from, to, u64::MAX).await
+    }
+
+    /// [`Lease::download`] that fails with [`ErrorKind::Usage`] before it writes more than `max_bytes`. Each file, folder
+    /// and link counts 256 bytes besides its content.
+    pub async fn download_within(&self, from: &FilePath, to: &Path, max_bytes: u64) -> Result<Downloaded> {
         let at = format!("{}:{}:{}", self.id, from.service, from.path);
         let mut transfer = Transfer::start(self, None).await?;
-        let unpacked =
-            download::run(&mut transfer, from, to, Journal::open(&self.client, "from", to, &at)).await?;
+        let journal = Journal::open(&self.client, "from", to, &at);
+        let unpacked = download::run(&mut transfer, from, to, journal, max_bytes).await?;
         Ok(Downloaded {
             from: at,
             to: to.to_owned(),

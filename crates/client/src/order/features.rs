@@ -13,12 +13,10 @@ use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
 use crate::manifest::NEW_KEYS;
 use crate::market::eligibility::eligible_providers;
-use crate::offers::{ANSWER_TIMEOUT, ProviderOffer};
+use crate::offers::{ANSWER_TIMEOUT, MAX_ASKED, ProviderOffer};
 use crate::providers::Provider;
 use crate::remote::{self, RemoteLease};
 
-/// In a larger market a random sample is asked.
-const MAX_ASKED: usize = 256;
 /// If none of those that answered in the usual time serves the manifest.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -8,11 +8,15 @@ use std::path::{Component, Path, PathBuf};
 
 use super::journal::Journal;
 use super::partial_file::{Incoming, Prefix, RESUMABLE_BYTES, open_regular};
+use super::source::named;
 use super::transfer::Position;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::size::format_bytes;
 
 /// Largest archive: 32 TiB.
 const MAX_ARCHIVE_BYTES: u64 = 1 << 45;
+/// What an entry counts besides its content: the size of an inode.
+const ENTRY_BYTES: u64 = 256;
 
 /// The local destination: a folder, and a new name for the copied file or folder if one is given.
 #[derive(Clone)]
@@ -129,6 +133,8 @@ pub(super) struct Unpacker {
     /// The files whose first bytes the provider leaves out.
     pub(super) known: BTreeMap<String, Prefix>,
     pub(super) position: Position,
+    /// Most bytes that are written, with [`ENTRY_BYTES`] for each entry.
+    pub(super) max_bytes: u64,
 }
 
 /// The entries that were not unpacked.
@@ -156,6 +162,16 @@ impl Unpacker {
                 continue;
             };
             let (kind, size, position) = (entry.header().entry_type(), entry.size(), &self.position);
+            let (max_bytes, used) = (self.max_bytes, position.get() + index as u64 * ENTRY_BYTES);
+            let require_room = |size: u64| {
+                if used.saturating_add(size) <= max_bytes {
+                    return Ok(());
+                }
+                let why =
+                    format!("the files have more than the {} that are allowed", format_bytes(max_bytes));
+                Err(std::io::Error::new(std::io::ErrorKind::FileTooLarge, why))
+            };
+            require_room(size)?;
             let (mode, target) =
                 (entry.header().mode().unwrap_or(0o644), entry.link_name()?.map(|to| to.into_owned()));
             if kind.is_file()
@@ -165,7 +181,8 @@ impl Unpacker {
                     self.journal.add(name);
                 }
                 let prefix = name.to_str().and_then(|name| self.known.get(name));
-                if !(Incoming { content: &mut entry, size, mode, position }).write(&path, prefix)? {
+                let written = Incoming { content: &mut entry, size, mode, position }.write(&path, prefix);
+                if !written.map_err(|error| named(&place, &error))? {
                     left.differing.push(name.display().to_string());
                 }
             } else if kind.is_hard_link()
@@ -174,8 +191,9 @@ impl Unpacker {
             {
                 // What it links to may still be the old file. Then it is written in the next round.
                 if left.differing.is_empty() {
-                    Incoming { size: content.metadata()?.len(), content, mode, position }
-                        .write(&path, None)?;
+                    let size = content.metadata()?.len();
+                    require_room(size)?;
+                    Incoming { size, content, mode, position }.write(&path, None)?;
                 }
             } else if let Some(target) = target.filter(|_| kind.is_symlink()) {
                 if index == 0 && name.iter().count() == 1 {

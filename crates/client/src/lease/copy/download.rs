@@ -27,12 +27,14 @@ pub(super) async fn run(
     from: &FilePath,
     to: &Path,
     journal: Journal,
+    max_bytes: u64,
 ) -> Result<Unpacked> {
     let (position, mut from) = (transfer.position.clone(), from.clone());
     // The archive of such a path has the folder's content, without one folder around it.
     let is_content = matches!(from.path.trim_end_matches('/').rsplit('/').next(), Some("" | "."));
     let to = &if is_content { to.join("") } else { to.to_owned() };
-    let mut unpacker = Unpacker { to: Destination::new(to)?, journal, known: BTreeMap::new(), position };
+    let mut unpacker =
+        Unpacker { to: Destination::new(to)?, journal, known: BTreeMap::new(), position, max_bytes };
     let (mut rounds, mut differing) = (0, Vec::new());
     while rounds < MAX_ROUNDS {
         if transfer.is_resumable {
@@ -124,6 +126,23 @@ async fn attempt(
     let failure = failure.lock().take();
     match failure {
         Some(error) => Ok((unpacker, Err(error))),
-        None => Ok((unpacker, Ok(unpacked.or_fail(ErrorKind::Provider, "the copy failed")?))),
+        None => {
+            let kind = unpacked.as_ref().err().map_or(ErrorKind::Provider, kind_of);
+            Ok((unpacker, Ok(unpacked.or_fail(kind, "the copy failed")?)))
+        }
+    }
+}
+
+/// Whose fault a failure to unpack is.
+fn kind_of(error: &io::Error) -> ErrorKind {
+    use io::ErrorKind::{
+        FileTooLarge, IsADirectory, PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull,
+    };
+    match error.kind() {
+        FileTooLarge => ErrorKind::Usage,
+        StorageFull | QuotaExceeded | ReadOnlyFilesystem | PermissionDenied | IsADirectory => {
+            ErrorKind::Failed
+        }
+        _ => ErrorKind::Provider,
     }
 }

@@ -36,14 +36,16 @@ impl Entry {
 }
 
 /// Everything at and below `from`, each folder directly before its content. Only a link at `from` is followed.
-pub(super) fn list(from: &Path, name: &str) -> io::Result<Vec<Entry>> {
+pub(super) fn list(from: &Path, name: &str, keeps: impl Fn(&Path) -> bool) -> io::Result<Vec<Entry>> {
     let (mut entries, mut open) = (Vec::new(), vec![(from.canonicalize()?, PathBuf::from(name))]);
     while let Some((local, name)) = open.pop() {
         let metadata = local.symlink_metadata().map_err(|error| named(&local, &error))?;
         if metadata.is_dir() {
             for child in local.read_dir().map_err(|error| named(&local, &error))? {
                 let child = child?;
-                open.push((child.path(), name.join(child.file_name())));
+                if keeps(&child.path()) {
+                    open.push((child.path(), name.join(child.file_name())));
+                }
             }
         }
         entries.push(Entry { local, name, size: metadata.is_file().then_some(metadata.len()) });
@@ -139,7 +141,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::fs::create_dir_all(dir.path().join("a/b")).unwrap();
         std::fs::write(dir.path().join("a/b/file"), "hello").unwrap();
-        let (entries, mut archive) = (list(dir.path(), "top").unwrap(), Vec::new());
+        let (entries, mut archive) = (list(dir.path(), "top", |_| true).unwrap(), Vec::new());
         pack(&mut archive, &entries[3..], &Position::default()).unwrap();
         let mut archive = tar::Archive::new(archive.as_slice());
         let names: Vec<_> =

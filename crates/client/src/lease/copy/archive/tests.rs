@@ -5,7 +5,8 @@ use super::*;
 
 fn unpack(archive: &[u8], to: &Destination) -> std::io::Result<(u64, Vec<String>)> {
     let (journal, position) = (Journal::default(), Position::default());
-    let mut unpacker = Unpacker { to: to.clone(), journal, known: BTreeMap::new(), position };
+    let mut unpacker =
+        Unpacker { to: to.clone(), journal, known: BTreeMap::new(), position, max_bytes: 1 << 20 };
     unpacker.unpack(archive).map(|unpacked| (unpacker.position.get(), unpacked.skipped))
 }
 
@@ -27,7 +28,8 @@ fn folders_are_packed_and_unpacked() {
     std::os::unix::fs::symlink("deep/file", from.join("link")).unwrap();
     std::os::unix::fs::symlink("../deep/../link", from.join("deep/back")).unwrap();
     let mut archive = Vec::new();
-    source::pack(&mut archive, &source::list(&from, "tree").unwrap(), &Position::default()).unwrap();
+    source::pack(&mut archive, &source::list(&from, "tree", |_| true).unwrap(), &Position::default())
+        .unwrap();
     let to = Destination::new(&dir.path().join("copy")).unwrap();
     let (bytes, skipped) = unpack(archive.as_slice(), &to).unwrap();
     assert_eq!((bytes, skipped.len()), (5, 0));
