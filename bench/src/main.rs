@@ -14,6 +14,7 @@ mod first_start;
 mod gas;
 mod gas_snapshot;
 mod gpu;
+mod jobs;
 mod matching;
 mod memory;
 mod network_test;
@@ -78,6 +79,8 @@ enum Part {
     Portal,
     /// `iono cp` against scp, and `iono port-forward` against `ssh -L`.
     Copy,
+    /// `iono run` against `iono deploy`, and arrays against xargs.
+    Jobs,
     /// Checks of providers: work for a proof and for its verification, gas of reports, an idle Slark node.
     Slark,
     /// Bytes and verification of a slot's ballots with 10,000 providers and 100 operators.
@@ -121,6 +124,7 @@ impl Part {
             Self::Memory => memory::measure().await,
             Self::Portal => portal::measure().await,
             Self::Copy => copy::measure().await,
+            Self::Jobs => jobs::measure().await,
             Self::Slark => slark::measure().await,
             Self::Gpu => gpu::measure().await,
             Self::Ballots => ballots::measure().await,

@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod fizz;
 pub(crate) mod gov;
+pub(crate) mod job;
 pub(crate) mod lease;
 pub(crate) mod market;
 #[cfg(test)]
@@ -62,6 +63,7 @@ pub(crate) enum Program {
     #[command(flatten)]
     Command(Command),
     Portal(portal::Portal),
+    Serve(portal::Serve),
 }
 
 /// Options that every command takes.
@@ -102,7 +104,7 @@ pub(crate) struct Global {
 
 /// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may
 /// end a lease, spend money or grant rights.
-const SAFE_SUGGESTIONS: [&str; 34] = [
+const SAFE_SUGGESTIONS: [&str; 35] = [
     "account",
     "admin",
     "balance",
@@ -116,6 +118,7 @@ const SAFE_SUGGESTIONS: [&str; 34] = [
     "get",
     "gov",
     "init",
+    "jobs",
     "list",
     "logs",
     "ls",
@@ -186,6 +189,9 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Manifest(market::Manifest),
     Bids(market::Bids),
+    // Jobs
+    Run(Box<job::Run>),
+    Jobs(job::Jobs),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

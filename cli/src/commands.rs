@@ -25,6 +25,8 @@ mod fizz;
 mod gov;
 mod gov_commands;
 mod init;
+mod job_progress;
+mod jobs;
 mod lifecycle;
 mod logs;
 mod manifest;
@@ -40,6 +42,7 @@ mod provider_view;
 mod ps;
 mod quote;
 mod rewards;
+mod run;
 mod send;
 mod send_manifest;
 mod sent;
@@ -56,6 +59,7 @@ mod tier;
 mod update;
 mod wallet;
 
+pub(crate) use self::deploy::wait_for_signal;
 use crate::args::Command;
 use crate::context::Context;
 use crate::output::Report;
@@ -74,6 +78,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Transfer(args) => escrow::transfer(context, &args).await,
         Command::Send(args) => send::run(context, &args).await,
         Command::CashOut(args) => cash_out::account(context, &args).await,
+        Command::Run(args) => run::run(context, *args).await,
+        Command::Jobs(args) => jobs::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,
         Command::SendManifest(args) => send_manifest::run(context, &args).await,
         Command::Resolve(args) => lifecycle::resolve(context, &args).await,

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use iono_client::account::{Account, AccountSource};
 use iono_client::chain::{Chain, load_book};
 use iono_client::tx::Sender;
-use iono_client::{Client, ClientBuilder, Error, ErrorKind, LocalAccount, Result};
+use iono_client::{Client, ClientBuilder, Error, ErrorKind, Event, LocalAccount, Result};
 use tokio::sync::OnceCell;
 use url::Url;
 
@@ -98,15 +98,20 @@ impl Context {
 
     /// The client, which connects at its first use.
     pub(crate) async fn client(&self) -> Result<&Client> {
-        let connect = || async {
-            let (builder, output) = (self.builder()?.account_source(self.key.clone()), self.output.clone());
-            let client = builder.on_event(move |event| output.event(&event)).connect().await?;
-            if let Some(path) = self.address_book() {
-                self.keep_start_block(path, client.chain().book.start_block);
-            }
-            Ok(client)
-        };
-        self.client.get_or_try_init(connect).await
+        let output = self.output.clone();
+        self.client.get_or_try_init(|| self.client_with(move |event| output.event(&event))).await
+    }
+
+    /// A new client with its own handler of progress.
+    pub(crate) async fn client_with(
+        &self,
+        on_event: impl Fn(Event) + Send + Sync + 'static,
+    ) -> Result<Client> {
+        let client = self.builder()?.account_source(self.key.clone()).on_event(on_event).connect().await?;
+        if let Some(path) = self.address_book() {
+            self.keep_start_block(path, client.chain().book.start_block);
+        }
+        Ok(client)
     }
 
     /// Writes a start block that the client has looked up into the address book, with all else that this has.

@@ -62,6 +62,10 @@ impl Home {
         iono_ssh::SshFolder::new(self.root.join("ssh"))
     }
 
+    pub(crate) fn jobs(&self) -> iono_jobs::JobStore {
+        iono_jobs::JobStore::new(self.root.join("jobs"))
+    }
+
     pub(crate) fn config_file(&self) -> PathBuf {
         self.root.join("config.toml")
     }

@@ -16,17 +16,23 @@ use std::process::ExitCode;
 
 use iono_client::{Error, ErrorKind, Result};
 
+use crate::args::job::JobsCommand;
 use crate::args::{Cli, Command, Program};
 use crate::context::Context;
 use crate::output::{Output, Report};
 
-/// Exit status of `iono shell` when iono itself fails, as with `docker exec`.
-const SHELL_FAILED: u8 = 125;
+/// Exit status when iono itself fails in a command that passes on another's status, as with Docker.
+const OWN_FAILURE: u8 = 125;
 
 fn main() -> ExitCode {
     let cli = Cli::read();
     let output = Output::new(cli.global.json, cli.global.quiet);
-    let shell = matches!(cli.program, Program::Command(Command::Shell(_)));
+    let passes_status = match &cli.program {
+        Program::Command(Command::Jobs(jobs)) => {
+            matches!(jobs.command, Some(JobsCommand::Resume { .. } | JobsCommand::Fetch(_)))
+        }
+        program => matches!(program, Program::Command(Command::Shell(_) | Command::Run(_))),
+    };
     tracing_subscriber_to_stderr();
 
     let result = tokio::runtime::Builder::new_multi_thread()
@@ -45,7 +51,7 @@ fn main() -> ExitCode {
         Ok(status) => ExitCode::from(status),
         Err(failure) => {
             output.fail(&failure);
-            ExitCode::from(if shell { SHELL_FAILED } else { failure.kind as u8 })
+            ExitCode::from(if passes_status { OWN_FAILURE } else { failure.kind as u8 })
         }
     }
 }
@@ -55,6 +61,7 @@ async fn run(cli: Cli, output: &Output) -> Result<Report> {
     let result = match cli.program {
         Program::Command(command) => commands::run(&context, command).await,
         Program::Portal(args) => portal::run(&context, &args).await,
+        Program::Serve(args) => portal::rest::run(&context, &args).await,
     };
     output.end_progress();
     match result {

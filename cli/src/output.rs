@@ -128,12 +128,15 @@ impl Output {
 
     /// Shows the progress of the client.
     pub(crate) fn event(&self, event: &Event) {
-        let text = event.to_string();
-        match event.level() {
-            Level::Waiting => self.wait(&text),
-            Level::Done => self.done(&text),
-            Level::Note => self.note(&text),
-            Level::Warning => self.warn(&text),
+        self.show(event.level(), &event.to_string());
+    }
+
+    pub(crate) fn show(&self, level: Level, text: &str) {
+        match level {
+            Level::Waiting => self.wait(text),
+            Level::Done => self.done(text),
+            Level::Note => self.note(text),
+            Level::Warning => self.warn(text),
         }
     }
 

@@ -10,6 +10,7 @@ pub mod examples;
 pub mod guide_machine;
 pub mod hello;
 pub mod http;
+pub mod jobs;
 pub mod light_node;
 pub mod load_generator;
 pub mod market;

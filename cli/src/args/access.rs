@@ -62,7 +62,7 @@ pub(crate) struct PortForward {
 }
 
 /// The local port, 0 for any, and the remote one.
-fn ports(text: &str) -> Result<(u16, u16), String> {
+pub(super) fn ports(text: &str) -> Result<(u16, u16), String> {
     let (local, remote) = text.split_once(':').unwrap_or((text, text));
     match (if local.is_empty() { Ok(0) } else { local.parse() }, remote.parse()) {
         (Ok(local), Ok(remote @ 1..)) => Ok((local, remote)),

@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::output::{Report, format_pairs};
 
 /// Exit status of an interrupted process, as in shells.
-const INTERRUPTED_STATUS: u8 = 130;
+pub(super) const INTERRUPTED_STATUS: u8 = 130;
 /// Time limit for reading the state of an order after an interrupt.
 const CHAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -70,7 +70,7 @@ fn describe(deployed: &Deployed) -> String {
 }
 
 /// Returns when the process receives SIGINT or SIGTERM.
-async fn wait_for_signal() {
+pub(crate) async fn wait_for_signal() {
     let wait = async |kind| match signal(kind) {
         Ok(mut signal) => _ = signal.recv().await,
         Err(_) => std::future::pending().await,

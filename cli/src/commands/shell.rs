@@ -3,6 +3,7 @@
 use std::io::IsTerminal as _;
 
 use futures::StreamExt as _;
+use iono_client::lease::Replica;
 use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{ShellInput, ShellOutput, TtySize};
 use nix::sys::termios::{self, SetArg, Termios};
@@ -13,7 +14,7 @@ use tokio::sync::mpsc;
 
 use crate::args::lease::Shell;
 use crate::context::Context;
-use crate::output::{Report, write_out};
+use crate::output::{Output, Report, write_out};
 
 /// Largest output in bytes that `--json` keeps in memory, per stream.
 const MAX_CAPTURED_BYTES: usize = 16 << 20;
@@ -34,8 +35,19 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     let command = if args.command.is_empty() { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let wants = if args.tty { true } else { !args.no_tty && at_terminal };
-    let tty = (wants && !context.output.json).then(tty_size);
-    let session = replica.shell(command, tty, args.user.as_deref()).await?;
+    attach(&context.output, &replica, command, wants, args.user.as_deref()).await
+}
+
+/// Runs a command with the input and output of this process.
+pub(super) async fn attach(
+    &Output { json, .. }: &Output,
+    replica: &Replica,
+    command: Vec<String>,
+    wants_tty: bool,
+    user: Option<&str>,
+) -> Result<Report> {
+    let tty = (wants_tty && !json).then(tty_size);
+    let session = replica.shell(command, tty, user).await?;
     // Switch to raw mode only after the session has started, so that earlier errors are printed normally.
     let raw =
         if tty.is_some() && std::io::stdin().is_terminal() { Some(RawTerminal::enter()?) } else { None };
@@ -45,8 +57,8 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     let mut code = None;
     while let Some(item) = output.next().await {
         match item? {
-            ShellOutput::Stdout(bytes) if context.output.json => captured.stdout(&bytes)?,
-            ShellOutput::Stderr(bytes) if context.output.json => captured.stderr(&bytes)?,
+            ShellOutput::Stdout(bytes) if json => captured.stdout(&bytes)?,
+            ShellOutput::Stderr(bytes) if json => captured.stderr(&bytes)?,
             ShellOutput::Stdout(bytes) => write_out(&bytes, false)?,
             ShellOutput::Stderr(bytes) => write_err(&bytes),
             ShellOutput::Exit(exit) => code = Some(exit),
@@ -56,7 +68,7 @@ pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
     drop(raw);
     let code = code.ok_or_else(|| Error::new(ErrorKind::Provider, "the shell ended without an exit code"))?;
     let status = u8::try_from(code.rem_euclid(256)).unwrap_or(1);
-    if context.output.json {
+    if json {
         let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
         let exited =
             Exited { exit_code: code, stdout: text(&captured.stdout), stderr: text(&captured.stderr) };

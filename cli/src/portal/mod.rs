@@ -8,6 +8,7 @@ mod job;
 mod logs;
 mod manifest_input;
 mod network;
+pub(crate) mod rest;
 mod routes;
 mod server;
 mod shell;
@@ -36,12 +37,7 @@ struct Listening<'a> {
 pub(crate) async fn run(context: &Context, args: &Portal) -> Result<Report> {
     // A page without a chain would be of no use.
     context.chain().await?;
-    let wanted = SocketAddr::from((Ipv4Addr::LOCALHOST, args.port));
-    let listener = TcpListener::bind(wanted).await.map_err(|error| {
-        Error::new(ErrorKind::Setup, format!("cannot listen on {wanted}: {error}"))
-            .hint("is another `iono portal` running? --port takes another port")
-    })?;
-    let address = listener.local_addr().or_fail(ErrorKind::Failed, "cannot read the server's address")?;
+    let (listener, address) = listen(args.port).await?;
     let link = move |key: &str| format!("http://{address}/#key={key}");
     let output = context.output.clone();
     let announce = move |key: &str| output.note(&format!("for another browser: {}", link(key)));
@@ -63,4 +59,14 @@ pub(crate) async fn run(context: &Context, args: &Portal) -> Result<Report> {
         _ = tokio::signal::ctrl_c() => {}
     }
     Ok(Report::streamed(0))
+}
+
+async fn listen(port: u16) -> Result<(TcpListener, SocketAddr)> {
+    let wanted = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let listener = TcpListener::bind(wanted).await.map_err(|error| {
+        Error::new(ErrorKind::Setup, format!("cannot listen on {wanted}: {error}"))
+            .hint("is another `iono portal` or `iono serve` running? --port takes another port")
+    })?;
+    let address = listener.local_addr().or_fail(ErrorKind::Failed, "cannot read the server's address")?;
+    Ok((listener, address))
 }

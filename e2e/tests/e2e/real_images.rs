@@ -1,7 +1,7 @@
 //! Real programs in images that `e2e/workloads/images` builds. `tools/soak workloads` runs these tests.
 
 use iono_e2e::light_node::{self, LightNode};
-use iono_e2e::workload::{EXPOSED, Spec, Workload, local};
+use iono_e2e::workload::{EXPOSED, Spec, Workload, local, output};
 use iono_e2e::{Market, Network, ProviderPlan, http};
 
 const IDLE: &str = "exec sleep 86400";
@@ -16,7 +16,7 @@ async fn large_market(extra: String, image: &str) -> Market {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the images of `tools/soak workloads`"]
-async fn openssh_and_rsync_reach_a_provider_and_a_light_node() {
+async fn openssh_rsync_and_jobs_reach_a_provider_and_a_light_node() {
     let (tunnel, image) = (iono_testkit::free_port().unwrap(), "ionosphere/ssh:soak");
     let market = large_market(light_node::gateway_config(tunnel), image).await;
     let (node, _) = LightNode::joined(&market.network, &market.provider, tunnel).await.unwrap();
@@ -45,6 +45,14 @@ async fn openssh_and_rsync_reach_a_provider_and_a_light_node() {
         );
         app.tenant.json(&["close", &app.id]).await.unwrap();
     }
+
+    let options = "--light-nodes --max-rate 1 --cpus 0.25 --memory 128m --disk 128m --in input --out out";
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("input"), "text").unwrap();
+    let mut job = market.tenant.command(&["run", image]);
+    job.args(options.split(' ')).args(["--", "sh", "-c", "tee out/copy < input"]).current_dir(dir.path());
+    assert_eq!(output(job).await.unwrap(), "text");
+    assert_eq!(local(dir.path(), "cat out/copy").await.unwrap(), "text");
 }
 
 #[tokio::test(flavor = "multi_thread")]

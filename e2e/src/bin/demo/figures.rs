@@ -24,6 +24,8 @@ pub(crate) struct Figures {
     #[serde(flatten)]
     pub(crate) light_node: Option<LightNodeFigures>,
     #[serde(flatten)]
+    pub(crate) jobs: Option<JobFigures>,
+    #[serde(flatten)]
     pub(crate) quorum: Option<QuorumFigures>,
     #[serde(flatten)]
     pub(crate) portal: Option<PortalFigures>,
@@ -83,6 +85,15 @@ pub(crate) struct LightNodeFigures {
     pub(crate) fizz_seconds_to_resume: f64,
     /// For the time without network.
     pub(crate) fizz_wei_billed_while_down: u128,
+}
+
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct JobFigures {
+    /// Tasks whose output is here, and right.
+    pub(crate) job_tasks_done: u64,
+    pub(crate) job_leases_left: u64,
+    /// In dollars, by the tenant's balances.
+    pub(crate) job_over_budget: f64,
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
@@ -206,6 +217,16 @@ impl LightNodeFigures {
     }
 }
 
+impl JobFigures {
+    fn checks(&self) -> Vec<Check> {
+        vec![
+            Check::exactly("tasks with the right output", self.job_tasks_done, 40.0),
+            Check::exactly("leases that the job has left", self.job_leases_left, 0.0),
+            Check { name: "dollars above the job's budget", value: self.job_over_budget, allowed: 0.0..=0.0 },
+        ]
+    }
+}
+
 impl QuorumFigures {
     fn checks(&self) -> Vec<Check> {
         vec![
@@ -256,6 +277,7 @@ impl Figures {
         checks.extend(self.update.iter().flat_map(UpdateFigures::checks));
         checks.extend(self.market.iter().flat_map(MarketFigures::checks));
         checks.extend(self.light_node.iter().flat_map(LightNodeFigures::checks));
+        checks.extend(self.jobs.iter().flat_map(JobFigures::checks));
         checks.extend(self.quorum.iter().flat_map(QuorumFigures::checks));
         checks.extend(self.portal.iter().flat_map(PortalFigures::checks));
         checks.extend(self.slark.iter().flat_map(SlarkFigures::checks));

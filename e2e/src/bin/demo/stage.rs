@@ -21,16 +21,19 @@ pub(crate) enum Stage {
     Portal,
     /// Seven Slark nodes challenge four providers. Takes ten minutes, so it runs only when it is named.
     Slark,
+    /// An array of tasks on three providers, one of which is killed. It runs only when it is named.
+    Jobs,
     /// Three eras close: rewards, a penalty, a promotion, a claim.
     Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 8] = [
+    const ALL: [(&str, Self); 9] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
         ("light-node", Self::LightNode),
+        ("jobs", Self::Jobs),
         ("quorum", Self::Quorum),
         ("portal", Self::Portal),
         ("slark", Self::Slark),
@@ -38,14 +41,17 @@ impl Stage {
     ];
 
     /// Stages that run only when they are named.
-    const OPTIONAL: [&str; 2] = ["portal", "slark"];
+    const OPTIONAL: [&str; 3] = ["jobs", "portal", "slark"];
 
     /// The stages of a list such as `rent,quorum`, in the demo's order; for an empty one all that are not optional.
     pub(crate) fn chosen(list: &str) -> Result<Vec<Self>> {
         let names: Vec<&str> = list.split([',', ' ']).filter(|name| !name.is_empty()).collect();
         let known = Self::ALL.map(|(name, _)| name);
+        if names == ["all"] {
+            return Ok(Self::ALL.map(|(_, stage)| stage).into());
+        }
         if let Some(name) = names.iter().find(|name| !known.contains(name)) {
-            bail!("STAGES has no stage `{name}`; there are {}", known.join(", "));
+            bail!("STAGES has no stage `{name}`; there are all, {}", known.join(", "));
         }
         let is_chosen = |name| names.contains(&name) || (names.is_empty() && !Self::OPTIONAL.contains(&name));
         Ok(Self::ALL.into_iter().filter(|(name, _)| is_chosen(name)).map(|(_, stage)| stage).collect())
@@ -60,6 +66,7 @@ mod tests {
     fn stages_are_chosen_by_name() {
         assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
+        assert_eq!(Stage::chosen("all").unwrap().len(), 9);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));
     }

@@ -16,7 +16,7 @@ use iono_e2e::{
 };
 use iono_testkit::{balances, events};
 
-use crate::figures::{Figures, LightNodeFigures, QuorumFigures};
+use crate::figures::{Figures, JobFigures, LightNodeFigures, QuorumFigures};
 use crate::stage::Stage;
 
 /// What the tenant pays at most, in dollars an hour: the expensive provider bids too, and loses by its price.
@@ -112,6 +112,7 @@ impl Story {
                 Stage::Update => self.figures.update = Some(self.update().await?),
                 Stage::Market => self.figures.market = Some(self.market().await?),
                 Stage::LightNode => self.figures.light_node = Some(self.light_node().await?),
+                Stage::Jobs => self.figures.jobs = Some(self.jobs().await?),
                 Stage::Quorum => self.figures.quorum = Some(self.quorum().await?),
                 Stage::Portal => self.figures.portal = Some(self.portal().await?),
                 Stage::Slark => self.figures.slark = Some(self.slark().await?),
@@ -139,6 +140,25 @@ impl Story {
             fizz_http_status: outcome.http_status,
             fizz_seconds_to_resume: outcome.seconds_to_resume,
             fizz_wei_billed_while_down: outcome.billed_while_down,
+        })
+    }
+
+    /// An array of 40 tasks on three providers, one of which is killed.
+    async fn jobs(&mut self) -> Result<JobFigures> {
+        self.start_competitors().await?;
+        self.timeline.step(
+            "tenant",
+            "iono run --array 1-40 --parallel 3 --budget 0.3",
+            None,
+            "a provider is killed meanwhile",
+        );
+        let outcome = iono_e2e::jobs::array_with_a_kill(&self.tenant, &mut self.providers, 40).await?;
+        let note = format!("{} tasks are done for ${:.4}", outcome.tasks_done, outcome.spent);
+        self.timeline.step("tenant", "repeat the lost task elsewhere, fetch the outputs, close", None, &note);
+        Ok(JobFigures {
+            job_tasks_done: outcome.tasks_done,
+            job_leases_left: outcome.leases_left,
+            job_over_budget: outcome.over_budget,
         })
     }
 

@@ -1,0 +1,180 @@
+//! Arguments for jobs.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use iono_jobs::TaskRange;
+use iono_primitives::Region;
+
+/// Run a command on a rented machine, fetch its outputs, and stop paying
+///
+/// Exits with the command's code, with 124 after --timeout, and with 125 if iono itself fails.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  iono run python:3.13 --gpu h100 --in . --out results -- python train.py
+  iono run debian:13 -it
+  iono run python:3.13 --array 0-99 --budget 5 --in . --out results -- python task.py
+  iono run pytorch/pytorch --nodes 2 --gpu a100 --in . -- sh train.sh")]
+pub(crate) struct Run {
+    /// The image; it needs /bin/sh
+    pub(crate) image: String,
+    /// Program and arguments [default with -it: /bin/sh]
+    #[arg(last = true)]
+    pub(crate) command: Vec<String>,
+    /// A file or folder for the working directory, without what .gitignore names; may be repeated
+    #[arg(long = "in", value_name = "PATH")]
+    pub(crate) inputs: Vec<PathBuf>,
+    /// The folder of the working directory that comes back
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    /// A variable; without a value it has the one from here, which keeps secrets out of the command line
+    #[arg(long, short, value_name = "NAME[=VALUE]")]
+    pub(crate) env: Vec<String>,
+    /// Forward a port of this machine while the job runs; may be repeated
+    #[arg(long, short, value_name = "[LOCAL:]PORT", value_parser = super::access::ports, conflicts_with_all = ["array", "detach"])]
+    pub(crate) publish: Vec<(u16, u16)>,
+    /// Pass standard input to the command
+    #[arg(long, short, conflicts_with_all = ["array", "nodes", "detach", "timeout", "retries", "json"])]
+    pub(crate) interactive: bool,
+    /// Give the command a terminal
+    #[arg(long, short, requires = "interactive")]
+    pub(crate) tty: bool,
+    /// Return once the command runs. The lease is billed until `iono jobs fetch` or the end of --duration
+    #[arg(long, short, requires = "duration", conflicts_with_all = ["array", "timeout"])]
+    pub(crate) detach: bool,
+    /// Stop a task after this time
+    #[arg(long, value_name = "TIME", value_parser = super::seconds)]
+    pub(crate) timeout: Option<u32>,
+    /// Further attempts of a failed task, at another provider if there is one [default: 0, with --array 2]
+    #[arg(long, value_name = "N")]
+    pub(crate) retries: Option<u32>,
+    /// Give up a provider that does not answer for this long [default: 10m, with --array 1m]
+    #[arg(long, value_name = "TIME", value_parser = super::seconds)]
+    pub(crate) provider_timeout: Option<u32>,
+    #[command(flatten)]
+    pub(crate) size: Size,
+    #[command(flatten)]
+    pub(crate) array: Array,
+    #[command(flatten)]
+    pub(crate) terms: Terms,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Resources")]
+pub(crate) struct Size {
+    /// Cores [default: 1]
+    #[arg(long, value_name = "N")]
+    pub(crate) cpus: Option<String>,
+    /// Memory, such as 512m or 16g [default: 1g]
+    #[arg(long, short, value_name = "SIZE")]
+    pub(crate) memory: Option<String>,
+    /// Room for the working directory, and as much again for the rest of the container [default: 2g]
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) disk: Option<String>,
+    /// GPU model, such as h100 or a100-sxm-80gi; `any` for any
+    #[arg(long, value_name = "MODEL")]
+    pub(crate) gpu: Option<String>,
+    /// Number of GPUs [default with --gpu: 1]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) gpus: Option<u32>,
+    /// Containers of this size at one provider; each gets IONO_RANK, IONO_NODES and IONO_LEADER
+    #[arg(long, value_name = "N")]
+    pub(crate) nodes: Option<u32>,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Arrays")]
+#[group(id = "array_options")]
+pub(crate) struct Array {
+    /// Run the command once for each IONO_TASK, such as 0-99, 1,5,7-9 or 0-99:10
+    #[arg(long, value_name = "TASKS")]
+    pub(crate) array: Option<TaskRange>,
+    /// Most leases at a time [default: 4]
+    #[arg(long, value_name = "N", requires = "array")]
+    pub(crate) parallel: Option<u32>,
+    /// Repeat this share of the tasks at another provider, such as 10%, and report differences
+    #[arg(long, value_name = "PERCENT", requires = "array", value_parser = percent)]
+    pub(crate) verify: Option<u8>,
+    /// End the job when a task has written this file into its outputs
+    #[arg(long, value_name = "FILE", requires_all = ["array", "out"])]
+    pub(crate) until_output: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Price and providers")]
+pub(crate) struct Terms {
+    /// Most that the job spends, with fees but without gas, in whole tokens
+    #[arg(long, value_name = "AMOUNT")]
+    pub(crate) budget: Option<String>,
+    /// Most you pay for a lease, in whole tokens an hour [default: twice the median of the price lists]
+    #[arg(long, value_name = "PER_HOUR")]
+    pub(crate) max_rate: Option<String>,
+    /// Symbol, number or address of the payment token
+    #[arg(long)]
+    pub(crate) token: Option<String>,
+    /// How long leases are paid ahead; they are extended while iono runs [default: 1h]
+    #[arg(long, value_name = "TIME", value_parser = super::seconds)]
+    pub(crate) duration: Option<u32>,
+    /// Only these providers may bid; may be repeated, at most 8
+    #[arg(long, value_name = "PROVIDER", conflicts_with = "deny")]
+    pub(crate) allow: Vec<u32>,
+    /// These providers may not bid; may be repeated, at most 8
+    #[arg(long, value_name = "PROVIDER")]
+    pub(crate) deny: Vec<u32>,
+    /// Only providers of this region
+    #[arg(long)]
+    pub(crate) region: Option<Region>,
+    /// Only providers whose hardware Slark operators have checked
+    #[arg(long)]
+    pub(crate) verified: bool,
+    /// Run on light nodes, whose owners can see what runs on them
+    #[arg(long, requires = "max_rate")]
+    pub(crate) light_nodes: bool,
+}
+
+/// List, resume, fetch and cancel the jobs of `iono run`
+#[derive(Debug, Args)]
+pub(crate) struct Jobs {
+    #[command(subcommand)]
+    pub(crate) command: Option<JobsCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum JobsCommand {
+    /// The jobs that were started with this IONO_HOME; the default
+    #[command(alias = "ls", after_help = "Examples:\n  iono jobs\n  iono jobs list --json")]
+    List,
+    /// A job's tasks, leases and cost
+    #[command(after_help = "Examples:\n  iono jobs show 3fa8c210")]
+    Show(JobId),
+    /// Follow the tasks that still run, and run those that have not succeeded
+    #[command(after_help = "Examples:\n  iono jobs resume 3fa8c210\n  iono jobs resume 3fa8c210 --budget 10")]
+    Resume {
+        #[command(flatten)]
+        id: JobId,
+        /// A new budget, which includes what the job has spent
+        #[arg(long, value_name = "AMOUNT")]
+        budget: Option<String>,
+    },
+    /// Wait for the tasks that still run, fetch their outputs and close the leases; rents nothing
+    #[command(after_help = "Examples:\n  iono jobs fetch 3fa8c210")]
+    Fetch(JobId),
+    /// Stop a job and close its leases; outputs that were not fetched are lost
+    #[command(after_help = "Examples:\n  iono jobs cancel 3fa8c210")]
+    Cancel(JobId),
+    /// Forget a job that has no leases, with its variables and logs; its outputs stay
+    #[command(alias = "rm", after_help = "Examples:\n  iono jobs remove 3fa8c210")]
+    Remove(JobId),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct JobId {
+    /// The job
+    pub(crate) job: String,
+}
+
+fn percent(text: &str) -> Result<u8, String> {
+    let number = text.trim_end_matches('%').trim().parse().ok().filter(|percent| *percent <= 100);
+    number.ok_or_else(|| "write a whole percentage from 0% to 100%".to_owned())
+}

@@ -1,0 +1,238 @@
+//! Requests about jobs. Their files come in the request and stay in the server's folder, so no other file of this machine
+//! can be read or written.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Component, Path as LocalPath, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Json;
+use axum::body::{Body, Bytes};
+use axum::extract::{Path, Query, State};
+use axum::response::{IntoResponse as _, Response};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_jobs::{
+    Array, Job, JobEvent, JobPath, JobSpec, JobState, Observer, RunMode, RunOptions, Stream, Summary,
+    TaskRange,
+};
+use parking_lot::Mutex;
+use reqwest::{StatusCode, header};
+use serde::{Deserialize, Serialize};
+use tokio_util::io::ReaderStream;
+
+use super::{Server, parse};
+use crate::portal::server::{Answered, Refusal};
+
+const MAX_WAIT_SECONDS: u64 = 600;
+const WAIT_INTERVAL: Duration = Duration::from_millis(250);
+/// The output folder in the working directory.
+const OUTPUTS: &str = "out";
+
+/// Why jobs have stopped, by their ids.
+pub(super) type Failures = Mutex<HashMap<String, Error>>;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct JobRequest {
+    image: String,
+    command: Vec<String>,
+    budget: String,
+    #[serde(default)]
+    env: BTreeMap<String, String>,
+    /// In Base64, by their paths in the working directory.
+    #[serde(default)]
+    files: BTreeMap<PathBuf, String>,
+    cpus: Option<f64>,
+    memory: Option<String>,
+    disk: Option<String>,
+    gpu: Option<String>,
+    gpus: Option<u32>,
+    nodes: Option<u32>,
+    array: Option<TaskRange>,
+    parallel: Option<u32>,
+    retries: Option<u32>,
+    timeout: Option<u32>,
+    max_rate: Option<String>,
+}
+
+#[derive(Serialize)]
+pub(super) struct JobView {
+    #[serde(flatten)]
+    summary: Summary,
+    error: Option<Error>,
+}
+
+/// Callers read the summary and the logs.
+struct Unobserved;
+
+impl Observer for Unobserved {
+    fn event(&self, _: JobEvent) {}
+    fn output(&self, _: u32, _: Stream, _: &[u8]) {}
+}
+
+impl JobRequest {
+    /// Writes the files into a new folder.
+    fn into_spec(self, server: &Server, folder: &LocalPath) -> Result<JobSpec> {
+        let array = self
+            .array
+            .map(Array::new)
+            .map(|array| Array { parallel: self.parallel.unwrap_or(array.parallel), ..array });
+        let mut spec = JobSpec::new(self.image, self.command, array);
+        let inputs = folder.join("in");
+        for (name, content) in &self.files {
+            let doing = format!("the file `{}`", name.display());
+            if !name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
+                return Err(Error::new(
+                    ErrorKind::Usage,
+                    format!("{doing} is outside of the working directory"),
+                ));
+            }
+            if name.components().find(|part| *part != Component::CurDir)
+                == Some(Component::Normal(OUTPUTS.as_ref()))
+            {
+                return Err(Error::new(
+                    ErrorKind::Usage,
+                    format!("{doing} is in the output folder, which each task gets empty"),
+                ));
+            }
+            let (path, content) =
+                (inputs.join(name), STANDARD.decode(content).or_fail(ErrorKind::Usage, &doing)?);
+            let written = std::fs::create_dir_all(path.parent().unwrap_or(folder))
+                .and_then(|()| std::fs::write(&path, content));
+            written.or_fail(ErrorKind::Failed, format_args!("cannot write {doing}"))?;
+        }
+        spec.inputs.extend((!self.files.is_empty()).then(|| JobPath::at(inputs, "")));
+        spec.uses_gitignore = false;
+        spec.output = Some(JobPath::at(folder.join(OUTPUTS), OUTPUTS));
+        spec.size.set(self.cpus.map(|cpus| cpus.to_string()), self.memory, self.disk, self.gpu, self.gpus);
+        (spec.env, spec.timeout) = (self.env, self.timeout);
+        (spec.nodes, spec.retries) = (self.nodes.unwrap_or(spec.nodes), self.retries.unwrap_or(spec.retries));
+        (spec.terms.budget, spec.terms.max_rate) = (Some(self.budget), self.max_rate);
+        spec.terms.token = Some(server.token.id.to_string());
+        Ok(spec)
+    }
+}
+
+/// A task of its own keeps the spending right also if the caller is gone.
+pub(super) async fn start(
+    State(server): State<Arc<Server>>,
+    body: Bytes,
+) -> Result<(StatusCode, Json<JobView>), Refusal> {
+    let (request, (started, answer)) = (parse(&body)?, tokio::sync::oneshot::channel());
+    let shared = Arc::clone(&server);
+    server.running_jobs.spawn(async move {
+        match create(&shared, request).await {
+            Ok((job, budget)) => {
+                drop(started.send(Ok(job.id().to_owned())));
+                let options = RunOptions {
+                    mode: RunMode::Finish,
+                    observer: Box::new(Unobserved),
+                    terminal: None,
+                    budget: None,
+                };
+                if let Err(error) = job.run(&shared.client, options, shared.stop.cancelled()).await {
+                    shared.failures.lock().insert(job.id().to_owned(), error);
+                }
+                shared.spending.release(budget.saturating_sub(job.summary().cost.units));
+            }
+            Err(error) => drop(started.send(Err(error))),
+        }
+    });
+    let id = answer.await.or_fail(ErrorKind::Failed, "the job broke off")??;
+    Ok((StatusCode::ACCEPTED, Json(view(&server, server.store.summary(&id)?))))
+}
+
+async fn create(server: &Server, request: JobRequest) -> Result<(Job, iono_client::U256)> {
+    let (budget, folder) =
+        (server.token.parse(&request.budget)?, server.files.join(format!("{:016x}", rand::random::<u64>())));
+    server.spending.reserve(budget)?;
+    let created =
+        async { server.store.create(&server.client, request.into_spec(server, &folder)?).await }.await;
+    if created.is_err() {
+        server.spending.release(budget);
+        drop(std::fs::remove_dir_all(&folder));
+    }
+    created.map(|job| (job, budget))
+}
+
+fn view(server: &Server, summary: Summary) -> JobView {
+    JobView { error: server.failures.lock().get(&summary.job).cloned(), summary }
+}
+
+pub(super) async fn list(State(server): State<Arc<Server>>) -> Json<Vec<JobView>> {
+    Json(server.store.list().into_iter().flatten().map(|summary| view(&server, summary)).collect())
+}
+
+#[derive(Deserialize)]
+pub(super) struct Wait {
+    #[serde(default)]
+    wait: u64,
+}
+
+pub(super) async fn show(
+    State(server): State<Arc<Server>>,
+    Path(id): Path<String>,
+    Query(query): Query<Wait>,
+) -> Answered<JobView> {
+    let until = Instant::now() + Duration::from_secs(query.wait.min(MAX_WAIT_SECONDS));
+    loop {
+        let summary = server.store.summary(&id)?;
+        if summary.state != JobState::Running || Instant::now() >= until {
+            return Ok(Json(view(&server, summary)));
+        }
+        tokio::time::sleep(WAIT_INTERVAL).await;
+    }
+}
+
+pub(super) async fn cancel(State(server): State<Arc<Server>>, Path(id): Path<String>) -> Answered<JobView> {
+    let job = server.store.take_over(&id).await?;
+    job.cancel(&server.client).await?;
+    Ok(Json(view(&server, job.summary())))
+}
+
+/// Empty while the task has written nothing.
+pub(super) async fn log(
+    State(server): State<Arc<Server>>,
+    Path((id, task)): Path<(String, u32)>,
+) -> Result<Response, Refusal> {
+    let path = server.store.log_file(&id, task)?;
+    Ok(if path.exists() { file(&path).await? } else { ().into_response() })
+}
+
+pub(super) async fn outputs(
+    State(server): State<Arc<Server>>,
+    Path(id): Path<String>,
+) -> Answered<Vec<PathBuf>> {
+    Ok(Json(iono_jobs::output_files(&output_folder(&server, &id)?)))
+}
+
+pub(super) async fn output(
+    State(server): State<Arc<Server>>,
+    Path((id, name)): Path<(String, PathBuf)>,
+) -> Result<Response, Refusal> {
+    let folder = output_folder(&server, &id)?.canonicalize().ok();
+    let path = folder.and_then(|folder| {
+        folder.join(&name).canonicalize().ok().filter(|path| path.starts_with(&folder) && path.is_file())
+    });
+    let missing = || Error::new(ErrorKind::NotFound, format!("job {id} has no output `{}`", name.display()));
+    Ok(file(&path.ok_or_else(missing)?).await?)
+}
+
+fn output_folder(server: &Server, id: &str) -> Result<PathBuf> {
+    let folder = server.store.summary(id)?.output.filter(|folder| folder.starts_with(&server.files));
+    folder.ok_or_else(|| {
+        Error::new(
+            ErrorKind::NotFound,
+            format!("job {id} was not started by a request, so its outputs are not served"),
+        )
+    })
+}
+
+/// A stranger's bytes, which no browser may run.
+async fn file(path: &LocalPath) -> Result<Response> {
+    let file = tokio::fs::File::open(path).await.or_fail(ErrorKind::Failed, "cannot read the file")?;
+    let body = Body::from_stream(ReaderStream::with_capacity(file, 256 << 10));
+    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response())
+}

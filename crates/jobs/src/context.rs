@@ -1,0 +1,47 @@
+//! What all steps of a run share.
+
+use iono_client::token::Token;
+use iono_client::{Client, Result, U256};
+use tokio_util::sync::CancellationToken;
+
+use crate::event::JobEvent;
+use crate::job::{Job, RunOptions};
+use crate::manifest;
+use crate::spec::JobSpec;
+
+pub(crate) struct Context {
+    pub(crate) client: Client,
+    pub(crate) job: Job,
+    pub(crate) options: RunOptions,
+    pub(crate) token: Token,
+    pub(crate) budget: Option<U256>,
+    pub(crate) max_output_bytes: u64,
+    /// Tells workers to give up their tasks, and to fetch what is there.
+    pub(crate) stop: CancellationToken,
+}
+
+impl Context {
+    pub(crate) async fn new(client: &Client, job: &Job, options: RunOptions) -> Result<Self> {
+        let token = client.tokens().await?.by_id(job.description().token)?.clone();
+        let budget = options.budget.as_ref().or(job.spec().terms.budget.as_ref());
+        let budget = budget.map(|text| token.parse(text)).transpose()?;
+        let max_output_bytes = manifest::max_output_bytes(job.spec())?;
+        Ok(Self {
+            client: client.clone(),
+            job: job.clone(),
+            options,
+            token,
+            budget,
+            max_output_bytes,
+            stop: CancellationToken::new(),
+        })
+    }
+
+    pub(crate) fn spec(&self) -> &JobSpec {
+        self.job.spec()
+    }
+
+    pub(crate) fn emit(&self, event: JobEvent) {
+        self.options.observer.event(event);
+    }
+}

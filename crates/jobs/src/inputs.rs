@@ -1,0 +1,122 @@
+//! Brings a job's inputs to its nodes, without what `.gitignore` names.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use ignore::WalkBuilder;
+use iono_client::size::format_bytes;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
+
+use crate::manifest::file_path;
+use crate::node;
+use crate::spec::JobSpec;
+
+/// Whether they can be read, and fit the disk.
+pub(crate) fn check(spec: &JobSpec, disk_bytes: u64) -> Result<()> {
+    let mut bytes = 0;
+    for input in &spec.inputs {
+        let paths =
+            list(&input.local, spec.output.as_ref().map(|output| output.local.clone()), spec.uses_gitignore)?;
+        for path in paths.iter().filter(|path| path.symlink_metadata().is_ok_and(|file| file.is_file())) {
+            let file = File::open(path).and_then(|file| file.metadata());
+            bytes += file
+                .or_fail(ErrorKind::Usage, format_args!("cannot read the input {}", path.display()))?
+                .len();
+        }
+    }
+    if bytes > disk_bytes {
+        let why =
+            format!("the inputs have {}, and the disk {}", format_bytes(bytes), format_bytes(disk_bytes));
+        return Err(Error::new(ErrorKind::Usage, why).hint("raise --disk, or leave files out by .gitignore"));
+    }
+    Ok(())
+}
+
+pub(crate) async fn upload(lease: &Lease, spec: &JobSpec, rank: u32) -> Result<()> {
+    if spec.inputs.is_empty() {
+        return Ok(());
+    }
+    let folders = spec.inputs.iter().filter_map(|input| Some(input.remote.rsplit_once('/')?.0));
+    node::output_of(lease, rank, ["mkdir", "-p"].into_iter().chain(folders)).await?;
+    for input in &spec.inputs {
+        let (root, output) = (input.local.clone(), spec.output.as_ref().map(|output| output.local.clone()));
+        let uses_gitignore = spec.uses_gitignore;
+        let listed = tokio::task::spawn_blocking(move || list(&root, output, uses_gitignore)).await;
+        let paths = listed.or_fail(ErrorKind::Failed, "interrupted")??;
+        lease
+            .upload_filtered(&input.local, &file_path(rank, &input.remote), move |path| paths.contains(path))
+            .await?;
+    }
+    Ok(())
+}
+
+/// The paths below `root` that git would not ignore, without `.git` and the outputs.
+fn list(root: &Path, output: Option<PathBuf>, uses_gitignore: bool) -> Result<HashSet<PathBuf>> {
+    // Outside of a repository, a `.gitignore` further up is not about these files.
+    let is_in_repository = uses_gitignore && root.ancestors().any(|folder| folder.join(".git").exists());
+    let output = output.and_then(|output| output.canonicalize().ok());
+    let mut walk = WalkBuilder::new(root);
+    walk.standard_filters(false)
+        .git_ignore(uses_gitignore)
+        .git_exclude(uses_gitignore)
+        .git_global(is_in_repository);
+    walk.require_git(is_in_repository).parents(is_in_repository);
+    walk.filter_entry(move |entry| entry.file_name() != ".git" && Some(entry.path()) != output.as_deref());
+    let mut paths = HashSet::new();
+    for entry in walk.build() {
+        let doing = format!("cannot read the input {}", root.display());
+        let entry = entry.or_fail(ErrorKind::Usage, &doing)?;
+        // Rules that cannot be read would let out what they keep in.
+        if let Some(error) = entry.error() {
+            return Err(error.clone()).or_fail(ErrorKind::Usage, doing);
+        }
+        paths.insert(entry.into_path());
+    }
+    Ok(paths)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn listed(files: &[(&str, &str)], root: &str) -> Vec<String> {
+        let dir = tempfile::tempdir().unwrap();
+        let dir = dir.path().canonicalize().unwrap();
+        for (name, content) in files {
+            std::fs::create_dir_all(dir.join(name).parent().unwrap()).unwrap();
+            std::fs::write(dir.join(name), content).unwrap();
+        }
+        let paths = list(&dir.join(root), Some(dir.join("results")), true)
+            .unwrap()
+            .into_iter()
+            .filter(|path| path.is_file());
+        let mut names: Vec<_> =
+            paths.map(|path| path.strip_prefix(&dir).unwrap().display().to_string()).collect();
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn ignored_files_the_repository_and_old_outputs_stay_here() {
+        for rules in ["*.env\n!keep.env\n", "\u{feff}*.env\r\n!keep.env"] {
+            let files = [
+                (".gitignore", rules),
+                (".git/HEAD", ""),
+                ("results/old", ""),
+                ("src/a ü", ""),
+                ("src/b.env", ""),
+                ("src/keep.env", ""),
+            ];
+            assert_eq!(listed(&files, ""), [".gitignore", "src/a ü", "src/keep.env"]);
+            assert_eq!(listed(&files, "src"), ["src/a ü", "src/keep.env"]);
+            assert_eq!(listed(&files, "src/b.env"), ["src/b.env"]);
+        }
+    }
+
+    #[test]
+    fn without_a_repository_only_the_rules_inside_count() {
+        let files = [(".gitignore", "*"), ("src/.gitignore", "b"), ("src/a", ""), ("src/b", "")];
+        assert_eq!(listed(&files, "src"), ["src/.gitignore", "src/a"]);
+    }
+}

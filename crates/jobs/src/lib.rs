@@ -1,0 +1,38 @@
+//! Runs commands on rented machines: one, an array of tasks, or one on each node of a cluster. `docs/jobs.md` is the
+//! manual.
+//!
+//! A [`JobStore`] makes a [`Job`] of a [`JobSpec`], and [`Job::run`] rents, uploads, runs, downloads and closes. Each
+//! step is in a journal first, so another process can continue after a kill.
+
+mod context;
+mod event;
+mod inputs;
+mod job;
+mod job_path;
+mod journal;
+mod manifest;
+mod node;
+mod outputs;
+mod payment;
+mod placement;
+mod queue;
+mod rental;
+mod scheduler;
+mod spec;
+mod store;
+mod summary;
+mod supply;
+mod task_log;
+mod task_range;
+mod tasks;
+mod worker;
+
+pub use self::event::{JobEvent, Observer, Stream};
+pub use self::job::{Job, RunMode, RunOptions, Terminal};
+pub use self::job_path::JobPath;
+pub use self::journal::TaskResult;
+pub use self::outputs::output_files;
+pub use self::spec::{Array, JobSpec, Size, Terms};
+pub use self::store::JobStore;
+pub use self::summary::{JobState, LeaseCost, Summary};
+pub use self::task_range::TaskRange;

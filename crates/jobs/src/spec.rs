@@ -1,0 +1,252 @@
+//! What a job runs, on what, and for how much.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::{Path, PathBuf};
+
+use iono_client::order::ProviderFilter;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_primitives::Region;
+use serde::{Deserialize, Serialize};
+
+use crate::job_path::{JobPath, WORK_FOLDER};
+use crate::task_range::TaskRange;
+
+/// Shortest time that a lease is paid for.
+pub(crate) const MIN_SECONDS: u32 = 60;
+/// Each node takes one of the 32 streams that a provider allows a wallet, and a copy another.
+const MAX_NODES: u32 = 24;
+const MAX_PARALLEL: u32 = 256;
+
+/// A job. It has no `Debug`, since variables may be secrets.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct JobSpec {
+    /// The image; it needs `/bin/sh`.
+    pub image: String,
+    /// Program and arguments.
+    pub command: Vec<String>,
+    /// Environment variables.
+    pub env: BTreeMap<String, String>,
+    /// The resources of each node.
+    pub size: Size,
+    /// Containers that run each task together.
+    pub nodes: u32,
+    /// Files and folders for the working directory.
+    pub inputs: Vec<JobPath>,
+    /// Whether inputs are left out by `.gitignore`.
+    pub uses_gitignore: bool,
+    /// The folder that comes back.
+    pub output: Option<JobPath>,
+    /// Local ports, each with the port of the first node that it leads to.
+    pub ports: Vec<(u16, u16)>,
+    /// `None` for one task.
+    pub array: Option<Array>,
+    /// Further attempts of a task that fails.
+    pub retries: u32,
+    /// Seconds after which a task is stopped.
+    pub timeout: Option<u32>,
+    /// Seconds after which a provider that does not answer is given up.
+    pub provider_timeout: u32,
+    /// Whether the command's output also goes to the lease's log.
+    pub is_detached: bool,
+    /// Whether the command runs at a [`Terminal`](crate::Terminal).
+    pub is_interactive: bool,
+    /// Price and providers.
+    pub terms: Terms,
+}
+
+/// Resources. Sizes are as in Docker: `512m` and `4g` are powers of 1024.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Size {
+    /// Cores, such as `0.5`.
+    pub cpus: String,
+    /// Memory.
+    pub memory: String,
+    /// Of the working directory. The rest of the container may take as much again.
+    pub disk: String,
+    /// Number of GPUs.
+    pub gpus: u32,
+    /// Their model; `None` for any.
+    pub gpu_model: Option<String>,
+}
+
+impl Size {
+    /// Replaces what is given. A model without a number is one GPU.
+    pub fn set(
+        &mut self,
+        cpus: Option<String>,
+        memory: Option<String>,
+        disk: Option<String>,
+        gpu_model: Option<String>,
+        gpus: Option<u32>,
+    ) {
+        for (field, given) in [(&mut self.cpus, cpus), (&mut self.memory, memory), (&mut self.disk, disk)] {
+            *field = given.unwrap_or(std::mem::take(field));
+        }
+        self.gpus = gpus.unwrap_or(self.gpus.max(gpu_model.is_some().into()));
+        self.gpu_model = gpu_model.or(self.gpu_model.take());
+    }
+}
+
+/// Many tasks of one command.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Array {
+    /// The values of `IONO_TASK`.
+    pub tasks: TaskRange,
+    /// Most leases at a time.
+    pub parallel: u32,
+    /// The share of tasks that another provider repeats.
+    pub verify_percent: u8,
+    /// The job ends when a task has this file in its outputs.
+    pub until_output: Option<PathBuf>,
+}
+
+impl Array {
+    /// Four at a time, and none verified.
+    pub fn new(tasks: TaskRange) -> Self {
+        Self { tasks, parallel: 4, verify_percent: 0, until_output: None }
+    }
+}
+
+/// What the leases may cost, and who may serve them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Terms {
+    /// The payment token; else the client's.
+    pub token: Option<String>,
+    /// The highest price of a lease in whole tokens an hour; else by providers' price lists.
+    pub max_rate: Option<String>,
+    /// Seconds that a lease is paid ahead.
+    pub duration: u32,
+    /// The most that the job spends and reserves, with fees, in whole tokens.
+    pub budget: Option<String>,
+    /// Only these providers.
+    pub allow: Vec<u32>,
+    /// Not these.
+    pub deny: Vec<u32>,
+    /// Only this region.
+    pub region: Option<Region>,
+    /// Only providers whose hardware is checked.
+    pub verified: bool,
+    /// Light nodes in place of providers' machines.
+    pub light_nodes: bool,
+}
+
+impl Terms {
+    /// The tenant's choice without some more providers; `None` if none is left.
+    pub(crate) fn filter(&self, avoided: &[u32]) -> Option<ProviderFilter> {
+        if self.allow.is_empty() {
+            let mut denied = self.deny.clone();
+            denied.extend(avoided.iter().take(crate::placement::MAX_LISTED.saturating_sub(denied.len())));
+            return Some(if denied.is_empty() {
+                ProviderFilter::Anyone
+            } else {
+                ProviderFilter::Denied(denied)
+            });
+        }
+        let allowed: Vec<u32> = self.allow.iter().copied().filter(|id| !avoided.contains(id)).collect();
+        (!allowed.is_empty()).then_some(ProviderFilter::Allowed(allowed))
+    }
+}
+
+impl JobSpec {
+    /// A job with the defaults of `iono run`. One long task is worth waiting for, and may not be safe to repeat.
+    pub fn new(image: String, command: Vec<String>, array: Option<Array>) -> Self {
+        let (retries, provider_timeout) = if array.is_some() { (2, 60) } else { (0, 600) };
+        Self {
+            image,
+            command,
+            env: BTreeMap::new(),
+            size: Size { cpus: "1".into(), memory: "1g".into(), disk: "2g".into(), gpus: 0, gpu_model: None },
+            nodes: 1,
+            inputs: Vec::new(),
+            uses_gitignore: true,
+            output: None,
+            ports: Vec::new(),
+            array,
+            retries,
+            timeout: None,
+            provider_timeout,
+            is_detached: false,
+            is_interactive: false,
+            terms: Terms { duration: 3_600, ..Terms::default() },
+        }
+    }
+
+    /// The numbers of its tasks.
+    pub(crate) fn tasks(&self) -> Vec<u32> {
+        self.array.as_ref().map_or_else(|| vec![0], |array| array.tasks.tasks().iter().copied().collect())
+    }
+
+    pub(crate) fn parallel(&self) -> usize {
+        self.array.as_ref().map_or(1, |array| array.parallel as usize)
+    }
+
+    /// Finds what would fail only after a lease is paid.
+    pub(crate) fn check(&self) -> Result<()> {
+        let refuse = |why: String| Err(Error::new(ErrorKind::Usage, why));
+        if self.command.is_empty() {
+            return refuse("the job has no command; write it after `--`".to_owned());
+        }
+        if !(1..=MAX_NODES).contains(&self.nodes) {
+            return refuse(format!("a job has 1 to {MAX_NODES} nodes"));
+        }
+        if !(1..=MAX_PARALLEL as usize).contains(&self.parallel()) {
+            return refuse(format!("an array has 1 to {MAX_PARALLEL} leases at a time"));
+        }
+        if self.terms.duration < MIN_SECONDS {
+            return refuse(format!("a lease is paid for at least {MIN_SECONDS} seconds"));
+        }
+        if let Some(name) = self.env.keys().find(|name| name.starts_with("IONO_")) {
+            return refuse(format!("{name}: variables that start with IONO_ are set by the job"));
+        }
+        for input in &self.inputs {
+            let shown = input.local.display();
+            input
+                .local
+                .metadata()
+                .or_fail(ErrorKind::Usage, format_args!("cannot read the input {shown}"))?;
+            if self.output.as_ref().is_some_and(|output| Path::new(&input.remote).starts_with(&output.remote))
+            {
+                return refuse(format!(
+                    "the input {shown} is in the output folder, which each task gets empty"
+                ));
+            }
+        }
+        if self.output.as_ref().is_some_and(|output| output.remote == WORK_FOLDER) {
+            return refuse("the outputs need a folder of their own, such as `results`".to_owned());
+        }
+        for (port, _) in &self.ports {
+            TcpListener::bind((Ipv4Addr::LOCALHOST, *port))
+                .or_fail(ErrorKind::Usage, format_args!("cannot listen on port {port}"))?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub(crate) fn spec() -> JobSpec {
+        serde_json::from_str::<serde_json::Value>(include_str!("../tests/job-1/job.json"))
+            .and_then(|file| serde_json::from_value(file["spec"].clone()))
+            .unwrap()
+    }
+
+    #[test]
+    fn mistakes_are_refused_before_anything_is_paid() {
+        let path = |text: &str| JobPath::new(Path::new(text)).unwrap();
+        let cases = [
+            (JobSpec { command: vec![], ..spec() }, "no command"),
+            (JobSpec { nodes: 0, ..spec() }, "nodes"),
+            (JobSpec { inputs: vec![path("missing")], ..spec() }, "cannot read the input"),
+            (JobSpec { inputs: vec![path("src")], output: Some(path("src")), ..spec() }, "gets empty"),
+            (JobSpec { output: Some(path(".")), ..spec() }, "of their own"),
+            (JobSpec { env: [("IONO_OUT".into(), "/".into())].into(), ..spec() }, "set by the job"),
+        ];
+        spec().check().unwrap();
+        for (spec, cause) in cases {
+            assert!(spec.check().unwrap_err().message.contains(cause), "{cause}");
+        }
+    }
+}

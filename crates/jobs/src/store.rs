@@ -1,0 +1,217 @@
+//! The jobs of a tenant: a folder for each, with its description and its journal.
+
+use std::collections::BTreeSet;
+use std::fs::{DirBuilder, File, TryLockError};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use iono_client::{Address, Client, Error, ErrorContext as _, ErrorKind, Result};
+use rand::seq::IndexedRandom as _;
+use serde::{Deserialize, Serialize};
+
+use crate::job::Job;
+use crate::journal::{Journal, State};
+use crate::spec::JobSpec;
+use crate::summary::Summary;
+use crate::{inputs, manifest, outputs};
+
+const VERSION: u32 = 1;
+const DESCRIPTION: &str = "job.json";
+const JOURNAL: &str = "journal.jsonl";
+pub(crate) const LOGS: &str = "logs";
+/// Asks the process that runs a job to stop.
+pub(crate) const CANCEL_REQUEST: &str = "cancel";
+/// How long that process may take to close the leases.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(300);
+/// A listing holds a job's lock for a moment.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// What stays the same while a job runs.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Description {
+    version: u32,
+    pub(crate) id: String,
+    pub(crate) created: u64,
+    pub(crate) chain_id: u64,
+    pub(crate) order_book: Address,
+    pub(crate) account: Address,
+    pub(crate) token: u16,
+    pub(crate) symbol: String,
+    pub(crate) decimals: u8,
+    /// The tasks that another provider repeats.
+    pub(crate) verified_tasks: BTreeSet<u32>,
+    pub(crate) spec: JobSpec,
+}
+
+/// A folder of jobs. Several processes may share it.
+#[derive(Debug, Clone)]
+pub struct JobStore {
+    root: PathBuf,
+}
+
+impl JobStore {
+    /// The store in this folder, which is created with the first job.
+    pub fn new(root: impl Into<PathBuf>) -> Self {
+        Self { root: root.into() }
+    }
+
+    /// Checks and saves a job for the client's market and account. Nothing is rented yet.
+    pub async fn create(&self, client: &Client, spec: JobSpec) -> Result<Job> {
+        spec.check()?;
+        inputs::check(&spec, manifest::max_output_bytes(&spec)?)?;
+        outputs::check(&spec)?;
+        let (tokens, book) = (client.tokens().await?, &client.chain().book);
+        let token = client.pick_token(&tokens, spec.terms.token.as_deref())?;
+        let (tasks, percent) = (spec.tasks(), spec.array.as_ref().map_or(0, |array| array.verify_percent));
+        let count = (tasks.len() * usize::from(percent)).div_ceil(100);
+        let verified_tasks = tasks.choose_multiple(&mut rand::rng(), count).copied().collect();
+        let description = Description {
+            version: VERSION,
+            id: format!("{:08x}", rand::random::<u32>()),
+            created: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs(),
+            chain_id: book.chain_id,
+            order_book: book.order_book,
+            account: client.address().await?,
+            token: token.id,
+            symbol: token.symbol.clone(),
+            decimals: token.decimals,
+            verified_tasks,
+            spec,
+        };
+        let folder = self.root.join(&description.id);
+        let save = || {
+            DirBuilder::new().recursive(true).mode(0o700).create(&self.root)?;
+            DirBuilder::new().mode(0o700).create(&folder)?;
+            Journal::open(&folder.join(JOURNAL))?;
+            iono_files::replace(&folder.join(DESCRIPTION), 0o600, &serde_json::to_vec(&description)?)
+        };
+        save().or_fail(ErrorKind::Setup, format_args!("cannot write {}", folder.display()))?;
+        self.open(&description.id).await
+    }
+
+    /// A job that no other process runs.
+    pub async fn open(&self, id: &str) -> Result<Job> {
+        self.open_within(id, LOCK_TIMEOUT).await
+    }
+
+    /// Stops the process that runs a job, if there is one, and then opens it.
+    pub async fn take_over(&self, id: &str) -> Result<Job> {
+        let request = self.folder(id)?.join(CANCEL_REQUEST);
+        File::create(&request)
+            .or_fail(ErrorKind::Setup, format_args!("cannot write {}", request.display()))?;
+        self.open_within(id, CANCEL_TIMEOUT).await
+    }
+
+    async fn open_within(&self, id: &str, timeout: Duration) -> Result<Job> {
+        let (folder, start) = (self.folder(id)?, Instant::now());
+        let lock = loop {
+            match try_lock(&folder, File::try_lock)? {
+                Some(lock) => break lock,
+                None if start.elapsed() < timeout => tokio::time::sleep(LOCK_TIMEOUT / 5).await,
+                None => {
+                    return Err(Error::new(ErrorKind::Usage, format!("another process runs job {id}"))
+                        .hint(format!("`iono jobs cancel {id}` stops it")));
+                }
+            }
+        };
+        drop(std::fs::remove_file(folder.join(CANCEL_REQUEST)));
+        let (description, path) = (read_description(&folder)?, folder.join(JOURNAL));
+        let journal =
+            Journal::open(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        Ok(Job::new(folder, description, journal, lock))
+    }
+
+    /// A job as its files tell; no chain is asked.
+    pub fn summary(&self, id: &str) -> Result<Summary> {
+        let folder = self.folder(id)?;
+        let (is_running, path) = (try_lock(&folder, File::try_lock_shared)?.is_none(), folder.join(JOURNAL));
+        let description = read_description(&folder)?;
+        let (state, _) =
+            State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        Ok(Summary::new(&description, &state, is_running))
+    }
+
+    /// The file with the output of a task's latest attempt, if it wrote any.
+    pub fn log_file(&self, id: &str, task: u32) -> Result<PathBuf> {
+        Ok(self.folder(id)?.join(LOGS).join(format!("{task}.log")))
+    }
+
+    /// All jobs, oldest first, after the errors of those that cannot be read.
+    pub fn list(&self) -> Vec<Result<Summary>> {
+        let ids = self.root.read_dir().into_iter().flatten().flatten().map(|entry| entry.file_name());
+        let ids = ids.filter_map(|id| id.into_string().ok()).filter(|id| self.folder(id).is_ok());
+        let mut jobs: Vec<_> = ids.map(|id| self.summary(&id)).collect();
+        jobs.sort_by_key(|job| job.as_ref().ok().map(|job| job.created));
+        jobs
+    }
+
+    fn folder(&self, id: &str) -> Result<PathBuf> {
+        let folder = self.root.join(id.to_ascii_lowercase());
+        if id.bytes().all(|byte| byte.is_ascii_hexdigit()) && folder.join(DESCRIPTION).is_file() {
+            return Ok(folder);
+        }
+        Err(Error::new(ErrorKind::NotFound, format!("there is no job {id}")).hint("`iono jobs` lists yours"))
+    }
+}
+
+/// `None` while another process has it.
+fn try_lock(folder: &Path, lock: fn(&File) -> Result<(), TryLockError>) -> Result<Option<File>> {
+    let locked = File::open(folder).and_then(|file| match lock(&file) {
+        Ok(()) => Ok(Some(file)),
+        Err(TryLockError::WouldBlock) => Ok(None),
+        Err(TryLockError::Error(error)) => Err(error),
+    });
+    locked.or_fail(ErrorKind::Setup, format_args!("cannot lock {}", folder.display()))
+}
+
+fn read_description(folder: &Path) -> Result<Description> {
+    let path = folder.join(DESCRIPTION);
+    let bytes =
+        std::fs::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+    // The parser's message may quote a secret.
+    let refused = |why: &str| Error::new(ErrorKind::Setup, format!("{} {why}", path.display()));
+    let document: serde_json::Value = serde_json::from_slice(&bytes).map_err(|_| refused("is damaged"))?;
+    if document["version"].as_u64() > Some(VERSION.into()) {
+        return Err(refused("is from a later version of iono"));
+    }
+    serde_json::from_value(document).map_err(|_| refused("is damaged"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::JobState;
+
+    fn store(description: &str) -> (tempfile::TempDir, JobStore) {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = dir.path().join("0a1b2c3d");
+        std::fs::create_dir(&folder).unwrap();
+        std::fs::write(folder.join(DESCRIPTION), description).unwrap();
+        std::fs::write(folder.join(JOURNAL), include_str!("../tests/job-1/journal.jsonl")).unwrap();
+        let store = JobStore::new(dir.path());
+        (dir, store)
+    }
+
+    #[tokio::test]
+    async fn a_job_of_version_1_opens_in_one_process_at_a_time() {
+        let (_dir, store) = store(include_str!("../tests/job-1/job.json"));
+        let summary = store.list().remove(0).unwrap();
+        assert_eq!((summary.state, summary.tasks, summary.done), (JobState::Detached, 3, 1));
+        assert_eq!(summary.cost.to_string(), "0.06 DUSD");
+        let _job = store.open("0A1B2C3D").await.unwrap();
+        assert_eq!(store.summary("0a1b2c3d").unwrap().state, JobState::Running);
+        assert!(store.open("0a1b2c3d").await.err().unwrap().message.contains("another process"));
+        assert_eq!(store.summary("../0a1b2c3d").unwrap_err().kind, ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn other_files_are_named_and_not_quoted() {
+        for (text, cause) in
+            [(r#"{"version":2}"#, "later version"), (r#"{"version":"secret"}"#, "damaged"), ("", "damaged")]
+        {
+            let message = store(text).1.list().remove(0).unwrap_err().message;
+            assert!(message.contains(cause) && !message.contains("secret"), "{message}");
+        }
+    }
+}
