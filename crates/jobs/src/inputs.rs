@@ -54,7 +54,8 @@ pub(crate) async fn upload(lease: &Lease, spec: &JobSpec, rank: u32) -> Result<(
 /// The paths below `root` that git would not ignore, without `.git` and the outputs.
 fn list(root: &Path, output: Option<PathBuf>, uses_gitignore: bool) -> Result<HashSet<PathBuf>> {
     // Outside of a repository, a `.gitignore` further up is not about these files.
-    let is_in_repository = uses_gitignore && root.ancestors().any(|folder| folder.join(".git").exists());
+    let repository = root.ancestors().find(|folder| folder.join(".git").exists());
+    let is_in_repository = uses_gitignore && repository.is_some();
     let output = output.and_then(|output| output.canonicalize().ok());
     let mut walk = WalkBuilder::new(root);
     walk.standard_filters(false)
@@ -73,7 +74,24 @@ fn list(root: &Path, output: Option<PathBuf>, uses_gitignore: bool) -> Result<Ha
         }
         paths.insert(entry.into_path());
     }
+    if uses_gitignore {
+        let above = root
+            .ancestors()
+            .skip(1)
+            .take_while(|folder| repository.is_some_and(|top| folder.starts_with(top)));
+        let folders = paths.iter().map(PathBuf::as_path).filter(|path| path.is_dir()).chain(above);
+        folders
+            .map(|folder| folder.join(".gitignore"))
+            .filter(|rules| rules.is_file())
+            .try_for_each(require_utf8)?;
+    }
     Ok(paths)
+}
+
+/// The walk would silently stop reading the rules at the first other byte.
+fn require_utf8(rules: PathBuf) -> Result<()> {
+    let read = std::fs::read_to_string(&rules).map(drop);
+    read.or_hint(ErrorKind::Usage, format_args!("cannot read {}", rules.display()), "save it as UTF-8")
 }
 
 #[cfg(test)]
@@ -111,6 +129,20 @@ mod tests {
             assert_eq!(listed(&files, ""), [".gitignore", "src/a ü", "src/keep.env"]);
             assert_eq!(listed(&files, "src"), ["src/a ü", "src/keep.env"]);
             assert_eq!(listed(&files, "src/b.env"), ["src/b.env"]);
+        }
+    }
+
+    #[test]
+    fn rules_in_another_encoding_are_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        for folder in [".git", "src"] {
+            std::fs::create_dir(dir.path().join(folder)).unwrap();
+        }
+        for rules in [&b"# Schl\xfcssel\n*.key"[..], b"\xff\xfe*\0"] {
+            std::fs::write(dir.path().join(".gitignore"), rules).unwrap();
+            for root in [dir.path(), &dir.path().join("src")] {
+                assert!(list(root, None, true).unwrap_err().message.contains("UTF-8"));
+            }
         }
     }
 
