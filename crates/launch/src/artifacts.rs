@@ -43,7 +43,11 @@ impl Artifact {
             name => vec![name],
         };
         let read = |contract: &str| {
-            let path = repository.artifacts().join(format!("{contract}.sol/{contract}.json"));
+            let file =
+                |profile| repository.artifacts().join(format!("{contract}.sol/{contract}{profile}.json"));
+            // Forge may add the profile's name to a library's contract that the tests use too.
+            let path =
+                Some(file(".default")).filter(|path| path.exists() && !file("").exists()).unwrap_or(file(""));
             let doing = format!("cannot read {}", path.display());
             serde_json::from_slice(&std::fs::read(&path).or_fail(ErrorKind::Setup, &doing)?)
                 .or_fail(ErrorKind::Setup, doing)
