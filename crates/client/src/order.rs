@@ -9,6 +9,7 @@ mod features;
 mod find;
 mod follow;
 mod funding;
+mod listed_prices;
 mod pending;
 mod place;
 mod resume;

@@ -5,8 +5,9 @@ use iono_client::{Client, Result, U256};
 use tokio_util::sync::CancellationToken;
 
 use crate::event::JobEvent;
-use crate::job::{Job, RunOptions};
+use crate::job::Job;
 use crate::manifest;
+use crate::options::RunOptions;
 use crate::spec::JobSpec;
 
 pub(crate) struct Context {

@@ -5,6 +5,7 @@
 //! step is in a journal first, so another process can continue after a kill.
 
 mod context;
+mod description;
 mod event;
 mod inputs;
 mod job;
@@ -12,11 +13,13 @@ mod job_path;
 mod journal;
 mod manifest;
 mod node;
+mod options;
 mod outputs;
 mod payment;
 mod placement;
 mod queue;
 mod rental;
+mod run;
 mod scheduler;
 mod spec;
 mod store;
@@ -28,9 +31,10 @@ mod tasks;
 mod worker;
 
 pub use self::event::{JobEvent, Observer, Stream};
-pub use self::job::{Job, RunMode, RunOptions, Terminal};
+pub use self::job::Job;
 pub use self::job_path::JobPath;
 pub use self::journal::TaskResult;
+pub use self::options::{RunMode, RunOptions, Terminal};
 pub use self::outputs::output_files;
 pub use self::spec::{Array, JobSpec, Size, Terms};
 pub use self::store::JobStore;

@@ -11,10 +11,8 @@ use crate::context::Context;
 use crate::event::JobEvent;
 use crate::manifest::{SERVICE, manifest};
 use crate::payment::OrderPrice;
-use crate::spec::Terms;
+use crate::spec::{MAX_LISTED, Terms};
 
-/// Most providers that an order can allow or deny.
-pub(crate) const MAX_LISTED: usize = 8;
 /// The highest price unless the tenant names one: this many times the median of the price lists.
 const PRICE_FACTOR: f64 = 2.0;
 /// In dollars an hour. Providers have lowest prices, which are not in their lists.

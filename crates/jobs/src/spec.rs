@@ -14,6 +14,8 @@ use crate::task_range::TaskRange;
 
 /// Shortest time that a lease is paid for.
 pub(crate) const MIN_SECONDS: u32 = 60;
+/// Most providers that an order can allow or deny.
+pub(crate) const MAX_LISTED: usize = 8;
 /// Each node takes one of the 32 streams that a provider allows a wallet, and a copy another.
 const MAX_NODES: u32 = 24;
 const MAX_PARALLEL: u32 = 256;
@@ -136,7 +138,7 @@ impl Terms {
     pub(crate) fn filter(&self, avoided: &[u32]) -> Option<ProviderFilter> {
         if self.allow.is_empty() {
             let mut denied = self.deny.clone();
-            denied.extend(avoided.iter().take(crate::placement::MAX_LISTED.saturating_sub(denied.len())));
+            denied.extend(avoided.iter().take(MAX_LISTED.saturating_sub(denied.len())));
             return Some(if denied.is_empty() {
                 ProviderFilter::Anyone
             } else {

@@ -1,16 +1,15 @@
 //! The jobs of a tenant: a folder for each, with its description and its journal.
 
-use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use iono_client::{Address, Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use rand::seq::IndexedRandom as _;
-use serde::{Deserialize, Serialize};
 
-use crate::job::Job;
+use crate::description::Description;
+use crate::job::{CANCEL_REQUEST, Job, LOGS};
 use crate::journal::{Journal, State};
 use crate::spec::JobSpec;
 use crate::summary::Summary;
@@ -19,30 +18,10 @@ use crate::{inputs, manifest, outputs};
 const VERSION: u32 = 1;
 const DESCRIPTION: &str = "job.json";
 const JOURNAL: &str = "journal.jsonl";
-pub(crate) const LOGS: &str = "logs";
-/// Asks the process that runs a job to stop.
-pub(crate) const CANCEL_REQUEST: &str = "cancel";
-/// How long that process may take to close the leases.
+/// How long the process that runs a job may take to close the leases.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(300);
 /// A listing holds a job's lock for a moment.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// What stays the same while a job runs.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Description {
-    version: u32,
-    pub(crate) id: String,
-    pub(crate) created: u64,
-    pub(crate) chain_id: u64,
-    pub(crate) order_book: Address,
-    pub(crate) account: Address,
-    pub(crate) token: u16,
-    pub(crate) symbol: String,
-    pub(crate) decimals: u8,
-    /// The tasks that another provider repeats.
-    pub(crate) verified_tasks: BTreeSet<u32>,
-    pub(crate) spec: JobSpec,
-}
 
 /// A folder of jobs. Several processes may share it.
 #[derive(Debug, Clone)]

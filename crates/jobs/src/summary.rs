@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use iono_client::{Amount, U256};
 use serde::Serialize;
 
+use crate::description::Description;
 use crate::journal::{State, TaskResult};
-use crate::store::Description;
 
 /// How far a job is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

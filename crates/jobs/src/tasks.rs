@@ -6,8 +6,8 @@ use iono_client::Result;
 
 use crate::context::Context;
 use crate::event::JobEvent;
-use crate::job::RunMode;
 use crate::journal::{Attempt, Entry, TaskResult};
+use crate::options::RunMode;
 use crate::queue::{Item, Queue};
 use crate::task_log;
 

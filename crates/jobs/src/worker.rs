@@ -9,10 +9,10 @@ use tokio::task::JoinSet;
 
 use crate::context::Context;
 use crate::event::{JobEvent, Stream};
-use crate::job::RunMode;
 use crate::journal::{Attempt, Rental, TaskResult};
 use crate::manifest::{SERVICE, file_path};
 use crate::node::{Interruption, Node, RunState};
+use crate::options::RunMode;
 use crate::task_log::TaskLog;
 use crate::{outputs, payment};
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use iono_manifest::{Deployment, Diagnostic};
 use iono_primitives::Resources;
-use rand::seq::SliceRandom as _;
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -17,7 +16,6 @@ use crate::error::Result;
 use crate::event::Event;
 use crate::manifest::Manifest;
 use crate::offers::{self, Offers};
-use crate::order::OrderOptions;
 use crate::prices::{BidPrices, PriceRange, dollars};
 use crate::providers::Provider;
 
@@ -116,30 +114,6 @@ impl Client {
         manifest.warn(self, &deployment.warnings);
         manifest.warn(self, &deployment.unavailable);
         self.estimate(&deployment, options).await
-    }
-
-    /// The providers that may bid for an order and have room for it, each with its published price in dollars an hour;
-    /// the cheapest first. In a large market a random sample is asked.
-    pub async fn listed_prices(
-        &self,
-        manifest: &Manifest,
-        options: &OrderOptions,
-    ) -> Result<Vec<(u32, f64)>> {
-        let mut deployment = manifest.parse()?;
-        deployment.verified |= options.verified;
-        let (tokens, all) = tokio::try_join!(self.tokens(), Provider::all(self.chain()))?;
-        let (token, filter) = (self.default_token(), options.providers.clone());
-        let draft = OrderDraft::new(&deployment, &tokens, token, &options.price, options.region, filter)?;
-        let (mut eligible, _) = eligible_providers(&all, &draft);
-        eligible.shuffle(&mut rand::rng());
-        eligible.truncate(offers::MAX_ASKED);
-        self.emit(Event::AskingPrices);
-        let answers = offers::fetch(eligible, offers::ANSWER_TIMEOUT).await.into_iter();
-        let priced =
-            answers.filter_map(|(id, offer)| Some((id, offer.ok()?.estimate(&draft.plan.resources)?)));
-        let mut prices: Vec<_> = priced.collect();
-        prices.sort_by(|(_, one), (_, other)| one.total_cmp(other));
-        Ok(prices)
     }
 
     pub(crate) async fn estimate(&self, deployment: &Deployment, options: &QuoteOptions) -> Result<Quote> {

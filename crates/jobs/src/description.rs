@@ -1,0 +1,25 @@
+//! The content of a job's `job.json`.
+
+use std::collections::BTreeSet;
+
+use iono_client::Address;
+use serde::{Deserialize, Serialize};
+
+use crate::spec::JobSpec;
+
+/// What stays the same while a job runs.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Description {
+    pub(crate) version: u32,
+    pub(crate) id: String,
+    pub(crate) created: u64,
+    pub(crate) chain_id: u64,
+    pub(crate) order_book: Address,
+    pub(crate) account: Address,
+    pub(crate) token: u16,
+    pub(crate) symbol: String,
+    pub(crate) decimals: u8,
+    /// The tasks that another provider repeats.
+    pub(crate) verified_tasks: BTreeSet<u32>,
+    pub(crate) spec: JobSpec,
+}

@@ -1,0 +1,85 @@
+//! Runs or cancels a job, and closes its leases.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use iono_client::{Client, Error, ErrorKind, Result};
+
+use crate::context::Context;
+use crate::description::Description;
+use crate::job::Job;
+use crate::options::{RunMode, RunOptions};
+use crate::rental;
+use crate::scheduler::Scheduler;
+
+const CANCEL_INTERVAL: Duration = Duration::from_millis(500);
+
+impl Job {
+    /// Runs it until it ends or `stop` does, and closes its leases. Failed tasks are no error: they are in the
+    /// [summary](Self::summary). A lease stays open only if it is detached, or has outputs that could not be fetched.
+    pub async fn run(
+        &self,
+        client: &Client,
+        options: RunOptions,
+        stop: impl Future<Output = ()>,
+    ) -> Result<()> {
+        self.check_client(client).await?;
+        if self.spec().is_interactive && options.terminal.is_none() {
+            let hint =
+                format!("`iono shell` reaches its lease, and `iono jobs cancel {}` closes it", self.id());
+            return Err(Error::new(ErrorKind::Usage, "an interactive job cannot be continued").hint(hint));
+        }
+        let is_fetch = options.mode == RunMode::Fetch;
+        let mut scheduler = Scheduler::new(Arc::new(Context::new(client, self, options).await?));
+        let ran = tokio::select! {
+            ran = scheduler.run() => ran,
+            () = stop => if is_fetch { return Ok(()) } else { Ok(()) },
+            () = self.cancel_request() => Ok(()),
+        };
+        // After a failure here, such as a full disk, tasks go on: their outputs can be fetched later.
+        let ran = match ran {
+            Ok(()) => scheduler.stop_tasks().await,
+            Err(error) if error.kind == ErrorKind::Workload => scheduler.stop_tasks().await.and(Err(error)),
+            failed => failed,
+        };
+        let kept = scheduler.end().await;
+        self.close_leases(client, &kept).await.and(ran)
+    }
+
+    /// Closes its leases, which deletes what has not been fetched.
+    pub async fn cancel(&self, client: &Client) -> Result<()> {
+        self.check_client(client).await?;
+        self.close_leases(client, &[]).await
+    }
+
+    async fn cancel_request(&self) {
+        while !self.is_cancel_requested() {
+            tokio::time::sleep(CANCEL_INTERVAL).await;
+        }
+    }
+
+    async fn close_leases(&self, client: &Client, kept: &[usize]) -> Result<()> {
+        let open: Vec<_> = self.state().open_rentals().map(|rental| rental.index).collect();
+        let closing = open.into_iter().filter(|index| !kept.contains(index));
+        let closed = join_all(closing.map(|index| rental::close(client, self, index))).await;
+        closed.into_iter().collect::<Result<()>>().map_err(|error| {
+            let hint = format!(
+                "it may be billed until its paid time ends; `iono jobs cancel {}` tries again",
+                self.id()
+            );
+            Error { message: format!("a lease is not closed: {error}"), ..error }.hint(hint)
+        })
+    }
+
+    async fn check_client(&self, client: &Client) -> Result<()> {
+        let (Description { id, chain_id, order_book, account, .. }, book) =
+            (self.description(), &client.chain().book);
+        if (book.chain_id, book.order_book, client.address().await?) == (*chain_id, *order_book, *account) {
+            return Ok(());
+        }
+        let why =
+            format!("job {id} belongs to {account} on chain {chain_id} with the order book {order_book}");
+        Err(Error::new(ErrorKind::Usage, why).hint("choose them with --key, --rpc and --address-book"))
+    }
+}
