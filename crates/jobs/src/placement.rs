@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use iono_client::market::QuoteOptions;
 use iono_client::order::{Price, ProviderFilter};
-use iono_client::{Error, ErrorKind, OrderOptions, Result};
+use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
 
 use crate::context::Context;
 use crate::event::JobEvent;
@@ -19,6 +19,8 @@ const PRICE_FACTOR: f64 = 2.0;
 const MIN_MAX_PRICE: f64 = 0.02;
 /// Images for GPUs have many gigabytes.
 const START_TIMEOUT: Duration = Duration::from_secs(1_800);
+/// How often providers are asked while none has room, and the time between.
+const PRICE_ATTEMPTS: (u32, Duration) = (4, Duration::from_secs(2));
 /// A dollar in the unit of tokens' prices.
 const DOLLAR: f64 = 1e8;
 
@@ -47,7 +49,7 @@ impl Placement {
         };
         let needs_lists = terms.max_rate.is_none() || spec.parallel() > 1;
         let mut listed =
-            if needs_lists { client.listed_prices(&manifest, &options).await? } else { Vec::new() };
+            if needs_lists { listed_prices(client, &manifest, &options).await? } else { Vec::new() };
         if terms.max_rate.is_none() {
             let Some((_, median)) = listed.get(listed.len() / 2) else {
                 return Err(Error::new(
@@ -69,6 +71,22 @@ impl Placement {
         let groups = Groups::new(listed.into_iter().map(|(provider, _)| provider).collect(), spec.parallel());
         Ok(Self { options, price: OrderPrice { match_fee, bill, seconds: terms.duration }, groups })
     }
+}
+
+/// A provider may be slow to answer, or still be removing the tenant's last job.
+async fn listed_prices(
+    client: &Client,
+    manifest: &Manifest,
+    options: &OrderOptions,
+) -> Result<Vec<(u32, f64)>> {
+    for _ in 1..PRICE_ATTEMPTS.0 {
+        let listed = client.listed_prices(manifest, options).await?;
+        if !listed.is_empty() {
+            return Ok(listed);
+        }
+        tokio::time::sleep(PRICE_ATTEMPTS.1).await;
+    }
+    client.listed_prices(manifest, options).await
 }
 
 /// Providers that bid against each other, with the number of orders that each group got.
