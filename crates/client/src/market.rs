@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use iono_matching::eligibility::in_region;
+use iono_primitives::attributes::VERIFIED_SHIFT;
 use iono_primitives::{GpuModel, Region};
 use serde::Serialize;
 use ts_rs::TS;
@@ -78,6 +79,8 @@ pub struct Listing {
     pub offer: Option<OfferSummary>,
     /// Why it gave no answer.
     pub offer_error: Option<String>,
+    /// Whether Slark operators have checked its hardware, which an order can ask for.
+    pub verified: bool,
     /// The speed that it has registered for its processors.
     pub cpu_speed: Option<CpuSpeed>,
     /// The latest check of its GPUs.
@@ -216,6 +219,7 @@ fn listing(
         registered: provider.summary(),
         offer: offer.map(ProviderOffer::summary),
         offer_error: answer.and_then(|answer| answer.as_ref().err()).cloned(),
+        verified: provider.profile.attributes >> VERIFIED_SHIFT != 0,
         cpu_speed,
         gpu_check: measured.gpu_check(provider),
         gpu_counts: offer.map_or_else(|| provider.format_gpus(), ProviderOffer::format_gpus),

@@ -5,7 +5,7 @@ mod recent_orders;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use iono_primitives::{GpuModel, Rate, Resources};
+use iono_primitives::{GpuModel, Rate, Resources, SIXTIETHS};
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -81,12 +81,17 @@ pub(crate) fn gpu_label(model: &GpuModel) -> &str {
     if *model == GpuModel::ANY { "gpu" } else { model.as_str() }
 }
 
+/// The capacity that a lease of this size takes, in units that are not rounded to whole ones.
+fn exact_units(resources: &Resources) -> f64 {
+    f64::from(resources.sixtieths()) / f64::from(SIXTIETHS)
+}
+
 impl BidPrices {
     /// Reads the stored bids of the orders of the newest `blocks` blocks.
     pub(crate) async fn recent(client: &Client, tokens: &Tokens, blocks: u64) -> Result<Self> {
         let recent = RecentOrders::read(client.chain(), blocks).await?;
-        if !recent.has_all_models {
-            client.emit(Event::OlderLogsSkipped { what: "bids for GPUs" });
+        if !recent.has_all_sizes {
+            client.emit(Event::OlderLogsSkipped { what: "bids" });
         }
         let mut prices = Self { blocks: recent.blocks, ..Self::default() };
         for order in &recent.orders {
@@ -101,7 +106,7 @@ impl BidPrices {
     /// With GPUs the whole price is attributed to them, since they dominate it.
     fn add(&mut self, resources: &Resources, hourly: f64, block: u64) {
         if resources.gpus == 0 {
-            self.units.push(hourly / f64::from(resources.units()));
+            self.units.push(hourly / exact_units(resources));
             self.unit_blocks.push(block);
         } else {
             self.gpus.push((resources.gpu_model, hourly / f64::from(resources.gpus)));
@@ -111,7 +116,7 @@ impl BidPrices {
     /// The price range of these resources in recent bids.
     pub(crate) fn for_resources(&self, resources: &Resources) -> Option<PriceRange> {
         if resources.gpus == 0 {
-            return Some(PriceRange::from_prices(self.units.clone())?.times(f64::from(resources.units())));
+            return Some(PriceRange::from_prices(self.units.clone())?.times(exact_units(resources)));
         }
         let wanted = resources.gpu_model;
         // Without bids for this model, use those for a more general name of it.
@@ -215,8 +220,19 @@ mod tests {
     }
 
     #[test]
+    fn a_bid_for_a_part_of_a_unit_counts_for_that_part() {
+        let size = |cpu: u32, memory: u32| Resources { cpu, memory, ..Resources::default() };
+        let mut prices = BidPrices::default();
+        prices.add(&size(250, 64), 0.5, 1);
+        prices.add(&size(100, 6_144), 3.0, 1);
+        assert_eq!(prices.classes()["unit"], PriceRange { low: 2.0, median: 2.0, high: 2.0, count: 2 });
+        let median = |cpu: u32| prices.for_resources(&size(cpu, 64)).map(|range| range.median);
+        assert_eq!([250, 1_000, 2_500].map(median), [Some(0.5), Some(2.0), Some(5.0)]);
+    }
+
+    #[test]
     fn bids_for_specific_models_count_for_general_ones() {
-        let small = Resources { cpu: 3_500, ..Resources::default() };
+        let small = Resources { cpu: 4_000, ..Resources::default() };
         let with = |gpus: u8, model: &str| Resources { gpus, gpu_model: model.parse().unwrap(), ..small };
         let mut prices = BidPrices::default();
         assert!(prices.for_resources(&small).is_none() && prices.for_resources(&with(1, "h100")).is_none());

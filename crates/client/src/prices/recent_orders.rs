@@ -1,4 +1,4 @@
-//! The newest orders with their bids, from the contracts' state. Only the models of GPUs are in logs.
+//! The newest orders with their bids, from the contracts' state. Their exact sizes are only in logs.
 
 use std::collections::HashMap;
 
@@ -17,7 +17,7 @@ const PAGE: u64 = 1_000;
 /// Largest numbers of orders and bids that are read.
 const MAX_ORDERS: u64 = 3_000;
 const MAX_BIDS: u32 = 5_000;
-/// Ranges of logs that the models of GPUs may take.
+/// Ranges of logs that the sizes of orders may take.
 const MAX_RANGES: u64 = 6;
 
 pub(super) struct RecentOrders {
@@ -25,12 +25,11 @@ pub(super) struct RecentOrders {
     pub(super) orders: Vec<RecentOrder>,
     /// The first and the last block that they are from.
     pub(super) blocks: (u64, u64),
-    /// False if older orders of GPUs are left out.
-    pub(super) has_all_models: bool,
+    /// False if older orders are left out.
+    pub(super) has_all_sizes: bool,
 }
 
 pub(super) struct RecentOrder {
-    /// Its GPUs, or without them a size of as many units.
     pub(super) size: Resources,
     pub(super) token: u16,
     pub(super) block: u64,
@@ -43,33 +42,34 @@ impl RecentOrders {
             async { chain.tokens().termsWord().call().await.or_call("cannot read the market's terms") };
         let (head, count, terms) =
             tokio::try_join!(chain.block_number(), order_count(chain, BlockId::latest()), terms)?;
-        // An order from before a change of this term has another block; its GPUs may then be left out.
+        // An order from before a change of this term has another block; it may then be left out.
         let bid_blocks = u64::from(TermsWord::read([terms]).bid_blocks);
         let block_of = |words: &OrderWords| words.close_block.saturating_sub(bid_blocks).min(head);
         let from = head.saturating_sub(blocks).max(chain.book.start_block).min(head);
         let (orders, first) = with_bids(chain, count, from, block_of).await?;
 
-        let of_gpus = orders.iter().filter(|(_, words)| words.gpus != 0);
-        let of_gpus: BlockRanges = of_gpus.map(|(_, words)| block_of(words)).collect();
-        let created = LogQuery::new(filter::<OrderCreated>(chain.book.order_book, [None; 3]), of_gpus);
+        let of_orders: BlockRanges = orders.iter().map(|(_, words)| block_of(words)).collect();
+        let created = LogQuery::new(filter::<OrderCreated>(chain.book.order_book, [None; 3]), of_orders);
         let created = LogQuery { limit: Limit::Newest(MAX_RANGES), ..created };
         let calls = orders.iter().map(|(order, _)| bidsOfCall { order: U256::from(*order) }).collect();
         let (bids, created) =
-            tokio::try_join!(chain.view_all(chain.book.order_book, calls), chain.history(&created))?;
-        let has_all_models = created.is_complete;
+            tokio::join!(chain.view_all(chain.book.order_book, calls), chain.history(&created));
+        let bids = bids?;
+        // Offers and quotes are also of use on an RPC that refuses logs.
+        let Ok(created) = created else {
+            return Ok(Self { orders: Vec::new(), blocks: (first, head), has_all_sizes: false });
+        };
+        let has_all_sizes = created.is_complete;
         let created = created.events::<OrderCreated>()?.into_iter();
         let specs: HashMap<u64, U256> =
             created.map(|(event, _)| (event.order.saturating_to(), event.spec.resources)).collect();
 
         let orders = orders.into_iter().zip(bids).filter_map(|((order, words), bids)| {
-            let size = match words.gpus {
-                0 => Resources { cpu: u32::from(words.units) * 1_000, ..Resources::default() },
-                _ => Resources::from_word(*specs.get(&order)?)?,
-            };
+            let size = Resources::from_word(*specs.get(&order)?)?;
             let rates = bids.into_iter().map(|bid| BidWord::read([bid]).rate()).collect();
             Some(RecentOrder { size, token: words.token, block: block_of(&words), rates })
         });
-        Ok(Self { orders: orders.collect(), blocks: (first, head), has_all_models })
+        Ok(Self { orders: orders.collect(), blocks: (first, head), has_all_sizes })
     }
 }
 
