@@ -6,9 +6,10 @@ use alloy::primitives::Address;
 use anyhow::{Context as _, Result, ensure};
 use iono_testkit::{free_port, repo_root};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use tokio::process::Command;
 
-use crate::{Iono, Network, hello};
+use crate::{Iono, Network, examples, hello};
 
 /// How long the portal may take to start, and the browser for a whole rental.
 const TIMEOUTS: [Duration; 2] = [Duration::from_secs(30), Duration::from_secs(300)];
@@ -26,6 +27,19 @@ pub struct Rental {
     pub seconds: f64,
     /// From opening the link to the first page.
     pub seconds_to_page: f64,
+    /// Errors, and what is hard to use for some people.
+    pub problems: Vec<String>,
+}
+
+/// What `portal/test/template.mjs` saw.
+#[derive(Debug, Deserialize)]
+pub struct TemplateRental {
+    /// The closed lease.
+    pub lease: u64,
+    /// The HTTP status of its URL.
+    pub status: u16,
+    /// Whether a page had an editor or a manifest's text until then.
+    pub showed_yaml: bool,
     /// Errors, and what is hard to use for some people.
     pub problems: Vec<String>,
 }
@@ -61,12 +75,24 @@ impl PortalUser {
     /// # Errors
     /// With what the page showed when a step failed.
     pub async fn rent(&self) -> Result<Rental> {
+        self.browse("rent.mjs", &self.manifests).await
+    }
+
+    /// Starts a web server from the gallery with the account's test dollars, opens its URL, and closes it.
+    ///
+    /// # Errors
+    /// With what the page showed when a step failed.
+    pub async fn rent_from_template(&self) -> Result<TemplateRental> {
+        self.browse("template.mjs", &[examples::HELLO_IMAGE.to_owned()]).await
+    }
+
+    async fn browse<T: DeserializeOwned>(&self, script: &str, arguments: &[String]) -> Result<T> {
         let port = free_port()?.to_string();
         let mut portal = self.iono.stream(&["portal", "--port", &port, "--no-open"])?;
         let link = portal.line_with("#key=", TIMEOUTS[0]).await?;
         let mut browser = Command::new("node");
-        browser.arg(repo_root()?.join("portal/test/rent.mjs"));
-        browser.args([&link, &self.rpc, &self.account.to_string()]).args(&self.manifests);
+        browser.arg(repo_root()?.join("portal/test").join(script));
+        browser.args([&link, &self.rpc, &self.account.to_string()]).args(arguments);
         let rental = tokio::time::timeout(TIMEOUTS[1], browser.kill_on_drop(true).output()).await;
         let output = rental.context("the browser took too long")??;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

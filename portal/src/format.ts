@@ -34,6 +34,15 @@ export function dollars(amount: number): string {
   return `$${amount.toFixed(amount < 1 ? 4 : 2)}`;
 }
 
+export function dollarRange(low: number, high: number): string {
+  return dollars(low) === dollars(high) ? dollars(low) : `${dollars(low)} to ${dollars(high)}`;
+}
+
+/** A time in unix seconds. */
+export function date(seconds: number): string {
+  return new Date(seconds * 1_000).toLocaleString("en", { dateStyle: "medium", timeStyle: "short" });
+}
+
 /** An amount of tokens without zeros at its end. */
 export function amount(text: string): string {
   return text.includes(".") ? text.replace(/0+$/, "").replace(/\.$/, "") : text;

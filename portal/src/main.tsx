@@ -5,12 +5,15 @@ import { account, call, isSignedOut, startSession } from "./api";
 import { short } from "./format";
 import { jobs, loadJobs, toFailure } from "./jobs";
 import { Deploy } from "./pages/deploy";
+import { Gallery, TemplatePage } from "./pages/gallery";
 import { LeasePage } from "./pages/lease";
 import { Leases } from "./pages/leases";
 import { LightNodes } from "./pages/light-nodes";
 import { MarketPage } from "./pages/market";
 import { Money } from "./pages/money";
 import { RewardsPage } from "./pages/rewards";
+import { RunPage } from "./pages/run";
+import { Runs } from "./pages/runs";
 import { Slark } from "./pages/slark";
 import { StakePage } from "./pages/stake";
 import { VotesPage } from "./pages/votes";
@@ -18,17 +21,22 @@ import type { Failure, Info } from "./types";
 import { JobCard, Problem } from "./ui";
 import { connect, disconnect, findWallets, wallets } from "./wallet";
 
-const PAGES = [
-  ["#/", "Market"],
-  ["#/deploy", "Deploy"],
-  ["#/leases", "Leases"],
-  ["#/money", "Money"],
-  ["#/stake", "Stake"],
-  ["#/rewards", "Rewards"],
-  ["#/votes", "Votes"],
-  ["#/light-nodes", "Light nodes"],
-  ["#/slark", "Slark"],
-] as const;
+const GROUPS = {
+  Rent: [
+    ["#/", "Market"],
+    ["#/deploy", "Deploy"],
+    ["#/leases", "Leases"],
+    ["#/jobs", "Jobs"],
+    ["#/money", "Money"],
+  ],
+  Earn: [
+    ["#/stake", "Stake"],
+    ["#/rewards", "Rewards"],
+    ["#/light-nodes", "Light nodes"],
+    ["#/slark", "Slark"],
+    ["#/votes", "Votes"],
+  ],
+} as const;
 
 const place = signal(location.hash || "#/");
 const info = signal<Info | null>(null);
@@ -42,9 +50,18 @@ function Page({ info }: { info: Info }) {
   const [, lease, update] = /^#\/leases\/(\d+)(\/update)?$/.exec(place.value) ?? [];
   if (lease && update) return <Deploy key={lease} info={info} lease={Number(lease)} />;
   if (lease) return <LeasePage key={lease} lease={Number(lease)} info={info} />;
+  const [, template, yaml] = /^#\/deploy\/templates\/([\w-]+)(\/yaml)?$/.exec(place.value) ?? [];
+  if (template && yaml) return <Deploy key={template} info={info} template={template} />;
+  if (template) return <TemplatePage key={template} info={info} name={template} />;
+  const [, job] = /^#\/jobs\/([\w-]+)$/.exec(place.value) ?? [];
+  if (job) return <RunPage key={job} job={job} />;
   switch (place.value) {
     case "#/deploy":
+      return <Gallery />;
+    case "#/deploy/yaml":
       return <Deploy info={info} />;
+    case "#/jobs":
+      return <Runs />;
     case "#/leases":
       return <Leases info={info} />;
     case "#/money":
@@ -108,13 +125,18 @@ function App() {
     <>
       <header class="top">
         <strong>Ionosphere</strong>
-        <nav aria-label="Pages">
-          {PAGES.map(([to, name]) => (
-            <a key={to} href={to} aria-current={isOpen(to) ? "page" : undefined}>
-              {name}
-            </a>
+        <div class="groups">
+          {Object.entries(GROUPS).map(([group, pages]) => (
+            <nav key={group} aria-label={group}>
+              <span>{group}</span>
+              {pages.map(([to, name]) => (
+                <a key={to} href={to} aria-current={isOpen(to) ? "page" : undefined}>
+                  {name}
+                </a>
+              ))}
+            </nav>
           ))}
-        </nav>
+        </div>
         {present && <WalletButtons info={present} />}
       </header>
       <main>

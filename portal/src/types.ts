@@ -52,6 +52,14 @@ export type HourlyRate = string;
 
 export type Info = { chain_id: number, rpc: string, tokens: Array<string>, token: string | null, is_devnet: boolean, version: string, terminal_account: string | null, examples: Array<Example> };
 
+export type JobDetails = { summary: JobSummary, results: Array<TaskResult>, files: Array<string>, more_files: boolean };
+
+export type JobLease = { lease: number | null, provider: number | null, cost: Amount, is_open: boolean };
+
+export type JobState = "running" | "detached" | "stopped" | "failed" | "done";
+
+export type JobSummary = { job: string, state: JobState, created: number, image: string, command: Array<string>, is_array: boolean, tasks: number, done: number, failed: Array<TaskResult>, result_task: number | null, verified: number, differing: Array<number>, unverified: Array<number>, output: string | null, leases: Array<JobLease>, cost: Amount, token: string };
+
 export type JobView = { id: number, action: string, account: string, version: number, running: boolean, waiting: string | null, messages: Array<Message>, prompt: Prompt | null, result: Record<string, unknown> | null, error: Failure | null };
 
 export type LastExit = { code: number, reason: string, at_ms: number };
@@ -86,7 +94,7 @@ export type ListPrices = { core: number, memory_gib: number, storage_gib: number
 
 export type ListedRange = { low: number, median: number, high: number };
 
-export type Listing = { offer: OfferSummary | null, offer_error: string | null, cpu_speed: CpuSpeed | null, gpu_check: GpuCheck | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
+export type Listing = { offer: OfferSummary | null, offer_error: string | null, verified: boolean, cpu_speed: CpuSpeed | null, gpu_check: GpuCheck | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
 
 export type LogLine = { at_ms: number, service: string, replica: number, output: OutputKind, text: string };
 
@@ -113,6 +121,8 @@ export type OfferedGpus = { model: string, free: number, total: number };
 export type OrderDetails = { order: number, lease: null, wallet: number, state: string, bids: number, close_block: number, max_rate_per_hour: HourlyRate };
 
 export type OutputKind = "stdout" | "stderr";
+
+export type ParameterKind = "text" | "file" | "tasks" | "count" | "port";
 
 export type PortStatus = { container_port: number, protocol: string, host: string, port: number };
 
@@ -148,6 +158,8 @@ export type RewardStatement = { account: string, era: number, claimable: Spon, p
 
 export type ServiceImage = { name: string, image: string, count: number };
 
+export type ServiceManifest = { text: string, secret: string | null, url_path: string | null, connect: string | null, max_rate: string | null };
+
 export type ServiceStatus = { name: string, desired: number, ready: number, restarts: number, last_exit: LastExit | null, urls: Array<string>, ports: Array<PortStatus>, ips: Array<string>, replicas: Array<ReplicaStatus>, problem?: Problem | null, crash_warning?: CrashWarning | null };
 
 export type ServiceSummary = { name: string, ready: number, desired: number, restarts: number, last_exit: LastExit | null, problem: Problem | null, crash_warning: CrashWarning | null };
@@ -163,6 +175,14 @@ export type Stakes = { account: string, stakes: Array<Stake>, unbonding: Array<U
 export type Status = OrderDetails | LeaseDetails;
 
 export type SubnetProposal = { proposal: number, provider: number, change: string, state: string, yes: string, no: string, quorum: string, total: string };
+
+export type TaskResult = { task: number, provider: number, exit_code: number | null, error: string | null, digest: string | null, has_result: boolean };
+
+export type Template = { name: string, title: string, summary: string, kind: TemplateKind, image: string, cpus: string, memory: string, disk: string, parameters: Array<TemplateParameter>, example: string };
+
+export type TemplateKind = "service" | "job";
+
+export type TemplateParameter = { name: string, help: string, kind: ParameterKind, default: string | null };
 
 export type TierEligibility = { tier: number, eligible: number, registered: number };
 

@@ -30,6 +30,35 @@ export function Field({
   );
 }
 
+/** A command or a secret, with a button that copies it. A secret is hidden until the user asks for it. */
+export function Copyable({ label, text, isSecret }: { label: string; text: string; isSecret?: boolean }) {
+  const [isHidden, setHidden] = useState(isSecret);
+  const [copied, setCopied] = useState<string | null>(null);
+  // Where the browser refuses, the text can be selected.
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => setCopied(text),
+      () => setHidden(false),
+    );
+  return (
+    <span class="copyable">
+      <code>{isHidden ? "••••••••••••" : text}</code>
+      {isSecret && (
+        <button
+          type="button"
+          aria-label={`${isHidden ? "Show" : "Hide"} ${label}`}
+          onClick={() => setHidden(!isHidden)}
+        >
+          {isHidden ? "Show" : "Hide"}
+        </button>
+      )}
+      <button type="button" aria-label={`${copied === text ? "Copied" : "Copy"} ${label}`} onClick={copy}>
+        {copied === text ? "Copied" : "Copy"}
+      </button>
+    </span>
+  );
+}
+
 /** A table that scrolls on narrow screens. */
 export function Table({
   label,

@@ -20,10 +20,11 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.inspect("money");
 
   await portal.open("Deploy");
+  await page.getByRole("link", { name: "write a manifest" }).click();
   await page.getByLabel("or open a file").setInputFiles(manifest);
   const before = wallet.confirmed.length;
   await page.getByText("1 of 1 can take it").waitFor();
-  await portal.inspect("deploy");
+  await portal.inspect("editor");
   const started = Date.now();
   await portal.click("Deploy");
   await page.getByText("Your service answers").waitFor();
@@ -65,6 +66,8 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.open("Market");
   await page.getByRole("img", { name: "Bids for a unit" }).waitFor();
   await portal.inspect("market");
+  await page.getByLabel("Free GPU").selectOption("any");
+  await page.getByText("No provider fits.").waitFor();
   await portal.open("Money");
   await portal.click("Withdraw all");
   await portal.finish("withdraw");

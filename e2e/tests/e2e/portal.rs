@@ -28,5 +28,11 @@ async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
     let dollar = IERC20::new(dollar.parse().unwrap(), market.network.anvil.provider());
     let left = dollar.balanceOf(user.account).call().await.unwrap();
     assert!(left < GIFT && left > GIFT * U256::from(99) / U256::from(100), "{left}");
+
+    // A template gets to its URL without showing YAML.
+    let seen = user.rent_from_template().await.with_context(|| market.provider.log()).unwrap();
+    assert_eq!(seen.problems, Vec::<String>::new());
+    assert_eq!((seen.status, seen.showed_yaml), (200, false));
+    market.until_removed(seen.lease).await.unwrap();
     market.check_accounts().await.unwrap();
 }

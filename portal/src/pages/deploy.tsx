@@ -1,51 +1,38 @@
 // Writes a manifest, shows its cost while it is written, and deploys it.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { account, call } from "../api";
-import { amount, dollars, span } from "../format";
-import { start, toFailure } from "../jobs";
-import type { Diagnostic, Failure, Info, ManifestCheck, ManifestSummary, Quote } from "../types";
+import { useState } from "preact/hooks";
+import { account } from "../api";
+import { type Attachments, deploy, draftOf, manifestOf, templateDraft } from "../deployments";
+import { start } from "../jobs";
+import type { Diagnostic, Info } from "../types";
 import { ActionButton, Problem } from "../ui";
 import { Editor } from "./editor-field";
+import { Cost, PriceFields, useQuote } from "./price";
 
-/** Only a valid manifest has a summary. */
-type Check = ManifestCheck & Partial<ManifestSummary>;
-
-const DRAFT = "ionosphere-draft";
-/** What the manifest of a lease is stored as; a change that is not sent yet, too. */
-const manifestOf = (lease: unknown) => `ionosphere-manifest-${lease}`;
-const CHECK_DELAY = 600;
-const DURATIONS: [string, number][] = [
-  ["as in the manifest", 0],
-  ["2 hours", 7_200],
-  ["1 day", 86_400],
-  ["7 days", 604_800],
-  ["30 days", 2_592_000],
-];
-
-type Attachments = Record<string, string>;
-
-/** With a lease, its manifest is replaced. */
-export function Deploy({ info, lease }: { info: Info; lease?: number }) {
-  const place = lease ? manifestOf(lease) : DRAFT;
+/** With a lease, its manifest is replaced. With a template, the draft is the one that its form has written. */
+export function Deploy({
+  info,
+  lease,
+  template,
+}: {
+  info: Info;
+  lease?: number;
+  template?: string | undefined;
+}) {
+  const place = lease ? manifestOf(lease) : draftOf(template);
+  const form = template ? templateDraft(template) : null;
   const first = lease ? "" : info.examples[0]?.text;
   const [text, setText] = useState(() => localStorage.getItem(place) ?? first ?? "");
   const [attachments, setAttachments] = useState<Attachments>({});
-  const [duration, setDuration] = useState(0);
-  const [maxRate, setMaxRate] = useState("");
-  const [token, setToken] = useState(info.token ?? "");
+  const [price, setPrice] = useState(form?.price ?? { token: info.token, max_rate: null, duration: null });
   const manifest = { text, attachments };
-  const price = { token: token || null, max_rate: maxRate || null, duration: duration || null };
   const { check, quote, failure, isCurrent } = useQuote(manifest, price);
   const write = (changed: string) => {
     setText(changed);
     localStorage.setItem(place, changed);
   };
   const openFile = async (file: File | undefined) => file && write(await file.text());
-  const deploy = () =>
-    start(info, { action: "deploy", manifest, ...price }, (result) => {
-      localStorage.setItem(manifestOf(result.lease), text);
-      location.hash = `#/leases/${result.lease}`;
-    });
+  // The secret may have been changed in the text.
+  const login = form && text.includes(form.login.secret ?? "") ? form.login : null;
   const update = () =>
     start(info, { action: "update", lease, manifest, max_rate: price.max_rate }, () => {
       location.hash = `#/leases/${lease}`;
@@ -53,7 +40,12 @@ export function Deploy({ info, lease }: { info: Info; lease?: number }) {
   const findings = check ? [...check.errors, ...check.unavailable, ...(check.missing_secrets ?? [])] : [];
   return (
     <>
-      <h1>{lease ? `Update lease ${lease}` : "Deploy"}</h1>
+      <h1>{lease ? `Update lease ${lease}` : "Deploy a manifest"}</h1>
+      {!lease && (
+        <p>
+          <a href="#/deploy">All templates</a>
+        </p>
+      )}
       {lease && !text && <p>This browser does not have the lease's manifest. Open its file.</p>}
       <div class="columns">
         <section aria-label="Manifest">
@@ -86,39 +78,19 @@ export function Deploy({ info, lease }: { info: Info; lease?: number }) {
           <Attach attachments={attachments} onChange={setAttachments} />
         </section>
         <section aria-label="Price">
-          <label>
-            For{" "}
-            <select value={duration} onChange={(event) => setDuration(Number(event.currentTarget.value))}>
-              {DURATIONS.map(([name, seconds]) => (
-                <option key={seconds} value={seconds}>
-                  {name}
-                </option>
-              ))}
-            </select>
-          </label>
-          <label>
-            Pay with{" "}
-            <select value={token} onChange={(event) => setToken(event.currentTarget.value)}>
-              {info.tokens.map((symbol) => (
-                <option key={symbol}>{symbol}</option>
-              ))}
-            </select>
-          </label>
-          <label>
-            Most you pay an hour, in whole tokens{" "}
-            <input
-              inputMode="decimal"
-              placeholder="as in the manifest"
-              value={maxRate}
-              onInput={(event) => setMaxRate(event.currentTarget.value.trim())}
-            />
-          </label>
+          <PriceFields
+            info={info}
+            price={price}
+            usualRate="as in the manifest"
+            isOptional
+            onChange={setPrice}
+          />
           <Problem failure={failure} />
           {quote && <Cost quote={quote} />}
           <ActionButton
             label={lease ? "Update" : "Deploy"}
             primary
-            run={lease ? update : deploy}
+            run={lease ? update : () => deploy(info, manifest, price, login)}
             disabled={!account.value || !isCurrent || !quote || findings.length > 0}
           />
           {!account.value && <p class="quiet">Connect a wallet to deploy.</p>}
@@ -126,37 +98,6 @@ export function Deploy({ info, lease }: { info: Info; lease?: number }) {
       </div>
     </>
   );
-}
-
-/** Checks the manifest and asks for its price after each pause in typing. Until the answer, the last one is shown. */
-function useQuote(manifest: { text: string; attachments: Attachments }, price: object) {
-  const [state, setState] = useState<{
-    check?: Check;
-    quote?: Quote;
-    failure: Failure | null;
-    /** What it is the answer to. */
-    input?: string;
-  }>({ failure: null });
-  const last = useRef(0);
-  const input = JSON.stringify({ manifest, ...price });
-  useEffect(() => {
-    last.current += 1;
-    const number = last.current;
-    const show = (next: typeof state) => number === last.current && setState({ ...next, input });
-    const ask = async () => {
-      const check = await call<Check>("manifest/check", JSON.parse(input).manifest);
-      show({ check, failure: null });
-      if (check.errors.length > 0) return;
-      try {
-        show({ check, quote: await call<Quote>("manifest/quote", JSON.parse(input)), failure: null });
-      } catch (error) {
-        show({ check, failure: toFailure(error) });
-      }
-    };
-    const timer = setTimeout(() => ask().catch((error) => show({ failure: toFailure(error) })), CHECK_DELAY);
-    return () => clearTimeout(timer);
-  }, [input]);
-  return { ...state, isCurrent: state.input === input };
 }
 
 function Findings({ title, found }: { title: string; found: Diagnostic[] }) {
@@ -207,35 +148,4 @@ function Attach({
 
 function base64(bytes: ArrayBuffer): string {
   return btoa(Array.from(new Uint8Array(bytes), (byte) => String.fromCharCode(byte)).join(""));
-}
-
-function Cost({ quote }: { quote: Quote }) {
-  const { token, providers } = quote;
-  const prices = quote.recent_bids?.dollars_per_hour ?? quote.price_lists?.dollars_per_hour;
-  const lacking = Object.entries(providers.lacking).map(
-    ([what, count]) => `${count} lack ${what.replace("_", " ")}`,
-  );
-  return (
-    <dl>
-      <dt>At most</dt>
-      <dd>
-        {amount(quote.max_cost)} {token} for {span(quote.duration_seconds)}
-      </dd>
-      <dt>Fees</dt>
-      <dd>
-        {amount(quote.payer_fee)} and {amount(quote.match_fee)} {token}
-      </dd>
-      <dt>Usual price</dt>
-      <dd>{prices ? `${dollars(prices.low)} to ${dollars(prices.high)} an hour` : "not known yet"}</dd>
-      <dt>Held until the end</dt>
-      <dd>
-        {amount(quote.reserve)} {token}; what is not used stays yours
-      </dd>
-      <dt>Providers</dt>
-      <dd>
-        {providers.eligible} of {providers.registered} can take it
-        {lacking.length > 0 && ` (${lacking.join(", ")})`}
-      </dd>
-    </dl>
-  );
 }

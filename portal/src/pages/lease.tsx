@@ -1,11 +1,13 @@
 // One lease: its state, its services, its log, and what can be done with it.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { account, send } from "../api";
+import { loginOf } from "../deployments";
 import { amount, span } from "../format";
 import { start, toFailure } from "../jobs";
 import { useLoaded } from "../load";
 import type { Failure, Info, LeaseEvent, LeaseSummary, LogLine, Status } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
+import { LoginDetails } from "./login";
 import { Shell } from "./shell";
 import { Usage } from "./usage";
 
@@ -28,6 +30,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
     });
   const status = answer && "services" in answer ? answer : null;
   const isLive = found.lease !== null && found.state !== "closed";
+  const login = loginOf(info, lease);
   return (
     <>
       <h1>
@@ -52,6 +55,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
           />
         </div>
       )}
+      {isLive && login && <LoginDetails lease={lease} login={login} url={status?.urls[0]} />}
       <dl>
         <dt>State</dt>
         <dd>{found.state}</dd>

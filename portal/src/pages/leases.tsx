@@ -6,6 +6,7 @@ import { start } from "../jobs";
 import { useLoaded } from "../load";
 import type { Info, LeaseSummary } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
+import { UnfinishedLogins } from "./login";
 
 const ENDED = ["closed", "void", "cancelled"];
 
@@ -37,6 +38,7 @@ export function Leases({ info }: { info: Info }) {
         />
       </div>
       <Problem failure={failure} />
+      <UnfinishedLogins info={info} />
       {data && shown.length === 0 && (
         <p>
           No lease here. <a href="#/deploy">Deploy a container</a>

@@ -1,12 +1,16 @@
 // Who offers what, and at which price.
+import { useState } from "preact/hooks";
 import { PriceChart } from "../chart";
 import { dollars, scaled, span } from "../format";
+import { gpuOffers, gpusOf } from "../gpus";
 import { useLoaded } from "../load";
 import type { GpuCheck, Listing, Market } from "../types";
 import { Problem, Table } from "../ui";
+import { applyFilter, Filters, NO_FILTER } from "./market-filter";
 
 export function MarketPage() {
   const { data, failure } = useLoaded<Market>("market", 30_000);
+  const [filter, setFilter] = useState(NO_FILTER);
   if (!data) {
     return (
       <>
@@ -16,6 +20,7 @@ export function MarketPage() {
     );
   }
   const open = data.providers.filter((provider) => provider.state === "open");
+  const shown = applyFilter(open, filter);
   return (
     <>
       <h1>Market</h1>
@@ -24,36 +29,75 @@ export function MarketPage() {
         <a href="#/deploy">Deploy a container</a>
       </p>
       <Problem failure={failure} />
+      <Gpus market={data} />
+      <h2>Providers</h2>
+      <Filters providers={open} filter={filter} onChange={setFilter} />
+      <p class="quiet" role="status">
+        {shown.length === 0 ? "No provider fits." : `${shown.length} shown. Prices are for an hour.`}
+      </p>
+      {shown.length > 0 && (
+        <Table
+          label="Providers"
+          head={[
+            "Provider",
+            "Region",
+            "Core",
+            "GiB of memory",
+            "Free units",
+            "Core speed",
+            "Free GPUs",
+            "Trust tier",
+            "Rating",
+          ]}
+        >
+          {shown.map((provider) => (
+            <ProviderRow key={provider.provider} provider={provider} />
+          ))}
+        </Table>
+      )}
+      <p class="quiet">
+        Verified: Slark operators have checked the provider's hardware. Trust tier 1 is the best of 7.
+      </p>
       <PriceChart periods={data.price_history} unit={data.unit} />
-      <Table
-        label="Providers"
-        head={[
-          "Provider",
-          "Region",
-          "Free units",
-          "Core speed",
-          "Free GPUs",
-          "Trust tier",
-          "Rating",
-          "Core an hour",
-          "GiB of memory an hour",
-        ]}
-      >
-        {open.map((provider) => (
-          <ProviderRow key={provider.provider} provider={provider} />
-        ))}
-      </Table>
+    </>
+  );
+}
+
+function Gpus({ market }: { market: Market }) {
+  const offers = gpuOffers(market.providers);
+  if (offers.length === 0) return null;
+  return (
+    <>
+      <h2>GPUs</h2>
+      <ul class="cards">
+        {offers.map(({ model, free, total, price }) => {
+          const bids = market.prices[model];
+          return (
+            <li class="card" key={model}>
+              <strong>{model}</strong>
+              <span>{price === null ? "No published price" : `From ${dollars(price)} an hour`}</span>
+              <small class="quiet">
+                {free} of {total} free{bids && `; median of recent bids ${dollars(bids.median)}`}
+              </small>
+            </li>
+          );
+        })}
+      </ul>
     </>
   );
 }
 
 function ProviderRow({ provider }: { provider: Listing }) {
   const prices = provider.offer?.dollars_per_hour;
-  const gpus = provider.offer?.gpus.map((gpu) => `${gpu.free}/${gpu.total} ${gpu.model}`).join(", ");
+  const gpus = gpusOf(provider);
   return (
     <tr>
-      <th scope="row">{provider.provider}</th>
+      <th scope="row">
+        {provider.provider} {provider.verified && <span class="mark">✓ verified</span>}
+      </th>
       <td>{provider.region}</td>
+      <td>{prices ? dollars(prices.core) : "–"}</td>
+      <td>{prices ? dollars(prices.memory_gib) : "–"}</td>
       <td>
         <meter value={provider.free_units} max={provider.total_units} aria-label="free units" />{" "}
         {provider.free_units}/{provider.total_units}
@@ -62,13 +106,17 @@ function ProviderRow({ provider }: { provider: Listing }) {
         {provider.cpu_speed ? `${provider.cpu_speed.percent}%` : "–"}
       </td>
       <td>
-        {gpus || "–"}
+        {gpus.length === 0 && "–"}
+        {gpus.map(({ model, free, total, price }) => (
+          <div key={model}>
+            {free}/{total} {model}
+            {price !== null && `, ${dollars(price)}`}
+          </div>
+        ))}
         {provider.gpu_check && <div class="quiet">{describeCheck(provider.gpu_check)}</div>}
       </td>
       <td>{provider.trust_tier}</td>
       <td>{provider.rating?.toFixed(2) ?? "–"}</td>
-      <td>{prices ? dollars(prices.core) : "–"}</td>
-      <td>{prices ? dollars(prices.memory_gib) : "–"}</td>
     </tr>
   );
 }

@@ -1,6 +1,6 @@
 // What a lease's replicas use, as charts of the last minutes.
 import { useEffect, useState } from "preact/hooks";
-import { bytes } from "../format";
+import { bytes, span } from "../format";
 import { useLoaded } from "../load";
 import type { LeaseUsage, ReplicaUsage } from "../types";
 
@@ -80,6 +80,7 @@ function Chart({ reading: { label, value, limit, format }, at }: { reading: Read
   return (
     <figure>
       <figcaption>{text}</figcaption>
+      <span class="quiet scale">{format(top)}</span>
       <svg viewBox={`0 0 ${SIZE.width} ${SIZE.height}`} role="img" aria-label={text}>
         {points.map((point, index) => {
           const height = Math.max(1, (SIZE.height * point.value) / top);
@@ -87,6 +88,10 @@ function Chart({ reading: { label, value, limit, format }, at }: { reading: Read
           return <rect key={point.at} x={x} y={SIZE.height - height} width={width} height={height} />;
         })}
       </svg>
+      <p class="ends quiet scale">
+        <span>{span((POINTS * INTERVAL_MS) / 1_000)} ago</span>
+        <span>now</span>
+      </p>
     </figure>
   );
 }

@@ -1,0 +1,73 @@
+// Starts deployments, and keeps in this browser what the server does not: drafts, manifests and secrets.
+import { account } from "./api";
+import { start } from "./jobs";
+import type { Failure, Info, ServiceManifest } from "./types";
+
+export type Attachments = Record<string, string>;
+export type Manifest = { text: string; attachments: Attachments };
+export type Price = { token: string | null; max_rate: string | null; duration: number | null };
+/** How the service of a template is reached. */
+export type Login = Pick<ServiceManifest, "secret" | "url_path" | "connect"> & { title: string };
+export type UnfinishedLogin = { title: string; secret: string; started: number };
+
+const MAX_UNFINISHED = 20;
+
+export const draftOf = (template?: string) => `ionosphere-draft${template ? `-${template}` : ""}`;
+/** What the manifest of a lease is stored as; a change that is not sent yet, too. */
+export const manifestOf = (lease: unknown) => `ionosphere-manifest-${lease}`;
+const formOf = (template: string) => `ionosphere-form-${template}`;
+/** Leases of other chains have the same numbers. */
+const ownKey = (info: Info, name: string) =>
+  `ionosphere-${name}-${info.chain_id}-${account.value?.toLowerCase()}`;
+
+function read<T>(key: string): T | null {
+  try {
+    return JSON.parse(localStorage.getItem(key) ?? "null") as T | null;
+  } catch {
+    return null;
+  }
+}
+
+export const loginOf = (info: Info, lease: number) => read<Login>(ownKey(info, `login-${lease}`));
+export const templateDraft = (template: string) => read<{ price: Price; login: Login }>(formOf(template));
+
+/** Opens the editor with what the form of a template has written. */
+export function editTemplate(template: string, text: string, price: Price, login: Login): void {
+  localStorage.setItem(draftOf(template), text);
+  localStorage.setItem(formOf(template), JSON.stringify({ price, login }));
+  location.hash = `#/deploy/templates/${template}/yaml`;
+}
+
+/** The secrets of deployments whose end no page has seen, for instance because of a reload. They may have a lease. */
+export const unfinishedLogins = (info: Info) => read<UnfinishedLogin[]>(ownKey(info, "unfinished")) ?? [];
+
+function changeUnfinished(key: string, secret: string, added: UnfinishedLogin[]): void {
+  const others = (read<UnfinishedLogin[]>(key) ?? []).filter((login) => login.secret !== secret);
+  localStorage.setItem(key, JSON.stringify([...others, ...added].slice(-MAX_UNFINISHED)));
+}
+
+export function forgetUnfinished(info: Info, secret: string): void {
+  changeUnfinished(ownKey(info, "unfinished"), secret, []);
+}
+
+/** Orders a manifest, and opens its lease. */
+export function deploy(
+  info: Info,
+  manifest: Manifest,
+  price: Price,
+  login: Login | null,
+): Promise<Failure | null> {
+  if (login?.secret) {
+    const { title, secret } = login;
+    changeUnfinished(ownKey(info, "unfinished"), secret, [{ title, secret, started: Date.now() / 1_000 }]);
+  }
+  const owner = account.value;
+  return start(info, { action: "deploy", manifest, ...price }, (result) => {
+    localStorage.setItem(manifestOf(result.lease), manifest.text);
+    if (account.value === owner) {
+      localStorage.setItem(ownKey(info, `login-${result.lease}`), JSON.stringify(login));
+      if (login?.secret) forgetUnfinished(info, login.secret);
+    }
+    location.hash = `#/leases/${result.lease}`;
+  });
+}

@@ -1,0 +1,80 @@
+// How to reach a service that was started from a template.
+import { useState } from "preact/hooks";
+import { forgetUnfinished, type Login, unfinishedLogins } from "../deployments";
+import { date } from "../format";
+import type { Info } from "../types";
+import { Copyable } from "../ui";
+
+export function LoginDetails({
+  lease,
+  login,
+  url,
+}: {
+  lease: number;
+  login: Login;
+  url: string | undefined;
+}) {
+  const { title, secret, url_path, connect } = login;
+  if (!url && !secret && !connect) return null;
+  return (
+    <section class="notice" aria-label="Access">
+      <dl>
+        {url && (
+          <>
+            <dt>Page</dt>
+            <dd>
+              <a href={url_path ? url.replace(/\/$/, "") + url_path : url} target="_blank" rel="noreferrer">
+                Open {title}
+              </a>
+            </dd>
+          </>
+        )}
+        {secret && (
+          <>
+            <dt>Secret</dt>
+            <dd>
+              <Copyable label="the secret" text={secret} isSecret />
+              <div class="quiet">Only this browser keeps it for you.</div>
+            </dd>
+          </>
+        )}
+        {connect && (
+          <>
+            <dt>Connect</dt>
+            <dd>
+              <Copyable label="the command" text={connect.replace(/\bLEASE\b/g, String(lease))} />
+              <div class="quiet">
+                First <a href="#/money">let the terminal reach your leases</a>.
+              </div>
+            </dd>
+          </>
+        )}
+      </dl>
+    </section>
+  );
+}
+
+export function UnfinishedLogins({ info }: { info: Info }) {
+  const [, setForgotten] = useState("");
+  const logins = unfinishedLogins(info);
+  if (logins.length === 0) return null;
+  const forget = (secret: string) => {
+    if (!window.confirm("Forget this secret? A lease that has it goes on.")) return;
+    forgetUnfinished(info, secret);
+    setForgotten(secret);
+  };
+  return (
+    <details>
+      <summary>Secrets of deployments whose end this browser has not seen</summary>
+      {logins.map(({ title, secret, started }) => (
+        <p class="row" key={secret}>
+          {title}, {date(started)}
+          <Copyable label={`the secret of ${title}`} text={secret} isSecret />
+          <button type="button" onClick={() => forget(secret)}>
+            Forget
+          </button>
+        </p>
+      ))}
+    </details>
+  );
+}

@@ -1,0 +1,221 @@
+// One job of `iono run`. Its logs and outputs come from strangers: logs are shown as text, outputs only saved.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { send } from "../api";
+import { amount, bytes, date } from "../format";
+import { toFailure } from "../jobs";
+import { useLoaded } from "../load";
+import type { Failure, JobDetails, JobState, JobSummary, TaskResult } from "../types";
+import { Copyable, Problem, Table } from "../ui";
+import { costOf, Progress } from "./runs";
+
+/** The last step of an array. */
+const JOIN = 4_294_967_295;
+const MAX_LOG_BYTES = 256 * 1_024;
+/** How long the browser has to start a download. */
+const SAVE_MS = 60_000;
+/** What a state means, and the commands of `iono jobs` that it allows. */
+const STATES: Record<JobState, [string, string[]]> = {
+  running: ["a terminal runs it", ["cancel"]],
+  detached: ["no terminal runs it, and its leases are still paid for", ["fetch", "resume", "cancel"]],
+  stopped: ["some tasks have not run", ["resume"]],
+  failed: ["some tasks have failed or differ", ["resume"]],
+  done: ["", []],
+};
+
+const taskName = (task: number) => (task === JOIN ? "join" : String(task));
+
+export function RunPage({ job }: { job: string }) {
+  const { data, failure } = useLoaded<JobDetails>(`runs/${job}`, 5_000);
+  return (
+    <>
+      <h1>Job {job}</h1>
+      <Problem failure={failure} />
+      {data && (
+        <>
+          <Overview job={data.summary} />
+          <Outputs details={data} />
+          <Tasks details={data} />
+          <JobLeases job={data.summary} />
+        </>
+      )}
+    </>
+  );
+}
+
+function Overview({ job }: { job: JobSummary }) {
+  const [meaning, commands] = STATES[job.state];
+  return (
+    <dl>
+      <dt>State</dt>
+      <dd>
+        {job.state} {meaning && <span class="quiet">({meaning})</span>}
+      </dd>
+      <dt>Tasks</dt>
+      <dd>
+        <Progress job={job} />
+        {job.verified > 0 && `, ${job.verified} verified by a second provider`}
+      </dd>
+      <dt>Started</dt>
+      <dd>{date(job.created)}</dd>
+      <dt>Image</dt>
+      <dd>{job.image}</dd>
+      <dt>Command</dt>
+      <dd>
+        <code>{job.command.join(" ") || "–"}</code>
+      </dd>
+      <dt>Cost</dt>
+      <dd>{costOf(job)}</dd>
+      {commands.map((command) => (
+        <>
+          <dt>To {command}</dt>
+          <dd>
+            <Copyable label={`the command to ${command}`} text={`iono jobs ${command} ${job.job}`} />
+          </dd>
+        </>
+      ))}
+    </dl>
+  );
+}
+
+function describeResult(result: TaskResult, job: JobSummary): string {
+  if (result.error) return result.error;
+  if (result.exit_code !== 0)
+    return `failed${result.exit_code === null ? "" : ` with exit code ${result.exit_code}`}`;
+  if (job.differing.includes(result.task)) return "differs at a second provider";
+  if (job.unverified.includes(result.task)) return "done, not verified";
+  return result.has_result ? "done, has the result" : "done";
+}
+
+function Tasks({ details: { summary, results } }: { details: JobDetails }) {
+  const [opened, setOpened] = useState<number | null>(null);
+  if (results.length === 0) return null;
+  // The results are only the first ones; failures come from all.
+  const failed = new Set(summary.failed.map((result) => result.task));
+  const shown = [...summary.failed, ...results.filter((result) => !failed.has(result.task))];
+  const ended = summary.done + failed.size;
+  return (
+    <>
+      <h2>Tasks</h2>
+      {opened !== null && <TaskLog key={opened} job={summary.job} task={opened} />}
+      <Table label="Tasks" head={["Task", "Log", "Provider", "Result"]}>
+        {shown.map((result) => (
+          <tr key={result.task}>
+            <th scope="row">{taskName(result.task)}</th>
+            <td>
+              <button
+                type="button"
+                class="link"
+                aria-label={`Show the log of task ${taskName(result.task)}`}
+                onClick={() => setOpened(result.task)}
+              >
+                Show
+              </button>
+            </td>
+            <td>{result.provider || "–"}</td>
+            <td class={failed.has(result.task) ? "mark failed" : ""}>{describeResult(result, summary)}</td>
+          </tr>
+        ))}
+      </Table>
+      {ended > shown.length && <p class="quiet">{ended - shown.length} more tasks are done.</p>}
+    </>
+  );
+}
+
+function TaskLog({ job, task }: { job: string; task: number }) {
+  const [log, setLog] = useState<{ text: string; isCut: boolean } | null>(null);
+  const [failure, setFailure] = useState<Failure | null>(null);
+  const section = useRef<HTMLElement>(null);
+  const path = `runs/${job}/logs/${task}`;
+  useEffect(() => {
+    section.current?.scrollIntoView({ block: "nearest" });
+    const read = async () => {
+      const all = await (await send(path)).blob();
+      setLog({ text: await all.slice(-MAX_LOG_BYTES).text(), isCut: all.size > MAX_LOG_BYTES });
+    };
+    read().catch((error) => setFailure(toFailure(error)));
+  }, [path]);
+  return (
+    <section ref={section} aria-label="Log">
+      <div class="row">
+        <strong>Log of task {taskName(task)}</strong>
+        {log?.isCut && <span class="quiet">Its last {bytes(MAX_LOG_BYTES)}</span>}
+        {log && <Download label="Download" path={path} name={`${job}-${taskName(task)}.log`} />}
+      </div>
+      <Problem failure={failure} />
+      {log && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reachable with the keyboard.
+        <pre role="log" tabIndex={0} aria-label="Lines">
+          {log.text || "Nothing was written."}
+        </pre>
+      )}
+    </section>
+  );
+}
+
+function Outputs({ details: { summary, files, more_files } }: { details: JobDetails }) {
+  if (!summary.output) return null;
+  const pathOf = (file: string) =>
+    `runs/${summary.job}/outputs/${file.split("/").map(encodeURIComponent).join("/")}`;
+  return (
+    <>
+      <h2>Outputs</h2>
+      <p>
+        {files.length === 0 ? "No file is in" : more_files ? "The first files in" : "In"}{" "}
+        <code>{summary.output}</code>
+      </p>
+      <ul class="files">
+        {files.map((file) => (
+          <li key={file}>
+            <Download label={file} path={pathOf(file)} name={file.replaceAll("/", "-")} />
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+/** A link cannot send the session, so the page reads the file and hands it to the browser. */
+function Download({ label, path, name }: { label: string; path: string; name: string }) {
+  const [failure, setFailure] = useState<Failure | null>(null);
+  const save = async () => {
+    setFailure(null);
+    const content = new Blob([await (await send(path)).blob()], { type: "application/octet-stream" });
+    const href = URL.createObjectURL(content);
+    Object.assign(document.createElement("a"), { href, download: name }).click();
+    setTimeout(() => URL.revokeObjectURL(href), SAVE_MS);
+  };
+  return (
+    <>
+      <button
+        type="button"
+        class="link"
+        onClick={() => save().catch((error) => setFailure(toFailure(error)))}
+      >
+        {label}
+      </button>
+      <Problem failure={failure} />
+    </>
+  );
+}
+
+function JobLeases({ job }: { job: JobSummary }) {
+  if (job.leases.length === 0) return null;
+  return (
+    <>
+      <h2>Leases</h2>
+      <Table label="Leases" head={["Lease", "Provider", "State", "Cost"]}>
+        {job.leases.map(({ lease, provider, is_open, cost }, index) => (
+          <tr key={index}>
+            <th scope="row">{lease ?? "–"}</th>
+            <td>{provider ?? "–"}</td>
+            <td>{is_open ? "open" : "closed"}</td>
+            <td>
+              {is_open && "at most "}
+              {amount(cost)} {job.token}
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </>
+  );
+}
