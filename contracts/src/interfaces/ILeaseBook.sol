@@ -56,6 +56,8 @@ interface ILeaseBook {
     event LeaseUpdated(uint256 indexed lease, uint256 rate, uint256 version, Spec spec);
     /// The manifest changed, the resources did not.
     event ManifestChanged(uint256 indexed lease, bytes32 manifestHash, uint256 version);
+    /// The provider may close the lease as Completed.
+    event CompletionAllowed(uint256 indexed lease);
     /// By the constructor, in seconds: a lease was matched so long before its confirmation is due.
     event ConfirmWindowSet(uint256 secs);
     /// Before `LeaseClosed` of a lease that held its capacity longer than it was billed: until `time`, in unix seconds.
@@ -123,11 +125,15 @@ interface ILeaseBook {
     function update(Quote calldata quote, Spec calldata spec, bytes calldata signature) external;
     /// @notice Tenant only: another manifest for the same resources.
     function setManifestHash(uint256 lease, bytes32 manifestHash) external;
+    /// @notice Tenant only, in any state but Closed: the provider may close this lease as Completed, at any time and
+    ///         without a penalty. It is for a workload that ends by itself, and lapses when the manifest changes.
+    function allowCompletion(uint256 lease) external;
     /// @notice Tenant only, in any state but Closed. A lease that was not confirmed in time closes as NotConfirmed.
     function close(uint256 lease) external;
     /// @notice Provider's hot key only, with ProviderClosed or a fault of the tenant as the reason. A fault of the
     ///         tenant is accepted from `faultDelay` after the start on, and not while the arbiter has paused the lease.
-    ///         If the lease earned nothing, the provider is penalised as for ProviderClosed.
+    ///         If the lease earned nothing, the provider is penalised as for ProviderClosed. Completed is accepted
+    ///         after `allowCompletion` for a confirmed lease that the arbiter has not paused.
     function closeByProvider(uint256 lease, CloseReason reason) external;
     /// @notice Closes a lease that reached its end (SP-21), was not confirmed in time, or has been paused for longer
     ///         than `maxPause`; anyone may call.
@@ -140,6 +146,8 @@ interface ILeaseBook {
     /// @notice Settled seconds at the lease's present rate, which decide whether it may be rated (SP-9). Refunded
     ///         seconds and those before an update do not count.
     function paidSeconds(uint256 lease) external view returns (uint256);
+    /// @notice Whether `allowCompletion` was called for the lease's present manifest.
+    function isCompletionAllowed(uint256 lease) external view returns (bool);
     /// @return updatedIn block of the lease's latest `LeaseUpdated`; 0 for none
     /// @return manifestChangedIn block of its latest `ManifestChanged`; 0 for none
     /// @return paidBefore price of the seconds before that update, with the payer's fee. Payments round otherwise, so

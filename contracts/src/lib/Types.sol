@@ -115,5 +115,6 @@ enum CloseReason {
     ManifestMissing, // tenant's fault: no manifest in time
     ProviderLost, // the provider was proven down or paused for too long
     PolicyViolation, // tenant's fault: the manifest breaks the rules
-    WrongMatch // the match was proven wrong, and the tenant cannot pay for the right bid
+    WrongMatch, // the match was proven wrong, and the tenant cannot pay for the right bid
+    Completed // the workload has ended, and the tenant allowed this close; nobody's fault
 }

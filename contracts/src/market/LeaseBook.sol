@@ -34,6 +34,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         uint40 countedFrom;
         /// Only for `changesOf`.
         uint40 updatedIn;
+        bool isCompletionAllowed;
         uint40 manifestChangedIn;
         uint216 paidBefore;
     }
@@ -187,6 +188,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         w1 = _leases[lease].word1;
         uint256 held = _lockOf(w0, w1, _payableSeconds(w0, w1));
         _leases[lease].updatedIn = uint40(block.number);
+        _leases[lease].isCompletionAllowed = false;
         // A rate has 80 bits and a time 40.
         // forge-lint: disable-next-line(unsafe-typecast)
         _leases[lease].paidBefore += uint216(_lockOf(w0, w1, paidSeconds(lease)));
@@ -209,18 +211,21 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
 
     /// @inheritdoc ILeaseBook
     function setManifestHash(uint256 lease, bytes32 manifestHash) external {
-        (Lease0 w0, Lease1 w1) = _load(lease);
-        if (w1.state() == LeaseState.None || w1.state() == LeaseState.Closed) {
-            revert LeaseBook_WrongState(lease, w1.state());
-        }
-        _onlyTenant(lease, w0);
-        w0 = w0.withNextVersion();
+        Lease0 w0 = _loadForTenant(lease).withNextVersion();
         _leases[lease].word0 = w0;
+        _leases[lease].isCompletionAllowed = false;
         _leases[lease].manifestChangedIn = uint40(block.number);
         emit ManifestChanged(lease, manifestHash, w0.version());
     }
 
     // ---------------------------------------------------------------- a lease's end
+
+    /// @inheritdoc ILeaseBook
+    function allowCompletion(uint256 lease) external {
+        _loadForTenant(lease);
+        _leases[lease].isCompletionAllowed = true;
+        emit CompletionAllowed(lease);
+    }
 
     /// @inheritdoc ILeaseBook
     function close(uint256 lease) external {
@@ -241,6 +246,13 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         (Lease0 w0, Lease1 w1) = _load(lease);
         _onlyProvider(lease, w0);
         bool pending = w1.isIn(LeaseState.Pending);
+        if (reason == CloseReason.Completed) {
+            if (!_leases[lease].isCompletionAllowed || pending || w1.pausedBy() == LeaseWord.BY_ARBITER) {
+                revert LeaseBook_BadReason(reason);
+            }
+            _close(lease, w0, w1, reason);
+            return;
+        }
         if (reason != CloseReason.ProviderClosed) {
             bool tenantsFault = reason == CloseReason.ImageUnavailable || reason == CloseReason.CrashLoop
                 || reason == CloseReason.ManifestMissing || reason == CloseReason.PolicyViolation;
@@ -298,6 +310,11 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
     }
 
     /// @inheritdoc ILeaseBook
+    function isCompletionAllowed(uint256 lease) external view returns (bool) {
+        return _leases[lease].isCompletionAllowed;
+    }
+
+    /// @inheritdoc ILeaseBook
     function changesOf(uint256 lease) external view returns (uint256, uint256, uint256) {
         Lease storage l = _leases[lease];
         return (l.updatedIn, l.manifestChangedIn, l.paidBefore);
@@ -336,6 +353,16 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
     function _load(uint256 lease) private view returns (Lease0 w0, Lease1 w1) {
         Lease storage l = _leases[lease];
         return (l.word0, l.word1);
+    }
+
+    /// @dev The first word of a lease that is not closed, if the caller is its tenant.
+    function _loadForTenant(uint256 lease) private view returns (Lease0) {
+        (Lease0 w0, Lease1 w1) = _load(lease);
+        if (w1.state() == LeaseState.None || w1.state() == LeaseState.Closed) {
+            revert LeaseBook_WrongState(lease, w1.state());
+        }
+        _onlyTenant(lease, w0);
+        return w0;
     }
 
     function _onlyTenant(uint256 lease, Lease0 w0) private view {

@@ -258,8 +258,14 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         uint256 locked = leases.lockedOf(lease);
         fault = fault && w1.state() != LeaseState.Pending && w1.pausedBy() != LeaseWord.BY_ARBITER
             && vm.getBlockTimestamp() >= w1.end() - w0.duration() + leases.faultDelay();
+        CloseReason reason = fault ? CloseReason.CrashLoop : CloseReason.ProviderClosed;
+        if (!fault && lease % 2 == 0 && w1.state() == LeaseState.Active) {
+            vm.prank(escrow.ownerOf(w0.wallet()));
+            leases.allowCompletion(lease);
+            reason = CloseReason.Completed;
+        }
         vm.prank(hotKeys[w0.provider() - 1]);
-        leases.closeByProvider(lease, fault ? CloseReason.CrashLoop : CloseReason.ProviderClosed);
+        leases.closeByProvider(lease, reason);
         lockRemoved[lease] += locked - leases.lockedOf(lease);
     }
 

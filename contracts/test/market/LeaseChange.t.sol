@@ -106,6 +106,16 @@ contract LeaseChangeTest is MarketBase {
 
     // ---------------------------------------------------------------- update
 
+    function test_update_endsTheAllowanceOfCompletion() public {
+        Spec memory spec = _specOf(4000, 8192, STORAGE, 0, 0);
+        Quote memory q = _quote(spec);
+        bytes memory signature = _sign(q);
+        vm.startPrank(tenant);
+        leases.allowCompletion(lease);
+        leases.update(q, spec, signature);
+        assertFalse(leases.isCompletionAllowed(lease));
+    }
+
     function test_update_changesPriceAndSize() public {
         skip(1000); // within the holdback, but the old terms are paid anyway
         Spec memory spec = _specOf(4000, 8192, STORAGE, 0, 0);

@@ -56,4 +56,5 @@ pub mod close_reason {
     pub const PROVIDER_LOST: u8 = 8;
     pub const POLICY_VIOLATION: u8 = 9;
     pub const WRONG_MATCH: u8 = 10;
+    pub const COMPLETED: u8 = 11;
 }

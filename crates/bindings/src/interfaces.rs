@@ -644,6 +644,7 @@ alloy::sol! {
         error LeaseBook_QuoteMismatch(string what);
         error LeaseBook_TooLong(uint256 duration, uint256 maximum);
         error LeaseBook_WrongState(uint256 lease, uint8 state);
+        event CompletionAllowed(uint256 indexed lease);
         event ConfirmWindowSet(uint256 secs);
         event DowntimeRecorded(uint256 indexed hour, uint256[] providers);
         event LeaseClosed(uint256 indexed lease, uint256 indexed wallet, uint256 indexed provider, uint8 reason, uint256 end, uint256 refund);
@@ -658,6 +659,7 @@ alloy::sol! {
         event LeaseSettled(uint256 indexed lease, uint256 indexed provider, uint256 settledTo, uint256 net, uint256 fee, uint256 fizz);
         event LeaseUpdated(uint256 indexed lease, uint256 rate, uint256 version, Spec spec);
         event ManifestChanged(uint256 indexed lease, bytes32 manifestHash, uint256 version);
+        function allowCompletion(uint256 lease) external;
         function changesOf(uint256 lease) external view returns (uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore);
         function close(uint256 lease) external;
         function closeByProvider(uint256 lease, uint8 reason) external;
@@ -668,6 +670,7 @@ alloy::sol! {
         function extend(uint256 lease, uint32 secs) external;
         function faultDelay() external view returns (uint256);
         function holdback() external view returns (uint256);
+        function isCompletionAllowed(uint256 lease) external view returns (bool);
         function leaseWords(uint256 lease) external view returns (uint256 word0, uint256 word1);
         function lockedOf(uint256 lease) external view returns (uint256 amount);
         function open(uint256 lease, uint256 orderWord0, uint256 orderWord1, uint256 bid) external returns (uint256 locked);

@@ -89,5 +89,6 @@ contract_enum! {
         ProviderLost = 8, "the provider was proven down";
         PolicyViolation = 9, "the manifest breaks the provider's rules";
         WrongMatch = 10, "its match was proven wrong, and the wallet could not pay for the right one";
+        Completed = 11, "its workload has ended";
     }
 }
