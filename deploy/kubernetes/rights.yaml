@@ -20,7 +20,7 @@ rules:
 - {apiGroups: [batch], resources: [jobs], verbs: [get, list, watch]}
 # Changes of leases. Their secrets are written but never read.
 - {apiGroups: [""], resources: [namespaces, resourcequotas, limitranges, services, secrets], verbs: [create, patch, delete]}
-- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch, delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, create, patch, delete]}
 - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [create, patch, delete, list]}
 - {apiGroups: [""], resources: [services], verbs: [list]}
 - {apiGroups: [apps], resources: [deployments, statefulsets], verbs: [create, patch, delete, deletecollection]}

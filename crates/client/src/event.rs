@@ -75,6 +75,8 @@ pub enum Event {
     Reorganised { order: u64 },
     /// The wait has failed, but the lease has not ended.
     LeaseContinues { lease: u64 },
+    /// The market does not let a provider close a lease whose workload has ended.
+    NoCompletion { lease: u64 },
     /// An earlier deployment was interrupted and still holds funds.
     FoundUnfinished { deployment: Unfinished },
     /// An interrupted deployment continues.
@@ -181,6 +183,7 @@ impl Event {
             | Self::Reorganised { .. }
             | Self::ResumeFailed { .. }
             | Self::SkippedUnmined
+            | Self::NoCompletion { .. }
             | Self::ForwardFailed { .. }
             | Self::VolumesNotDeleted { .. }
             | Self::RewardsRemain { .. }
@@ -267,6 +270,10 @@ impl fmt::Display for Event {
             Self::LeaseContinues { lease } => write!(
                 f,
                 "lease {lease} goes on: `iono deploy --resume` continues, `iono close {lease}` ends it"
+            ),
+            Self::NoCompletion { lease } => write!(
+                f,
+                "on this market lease {lease} is billed also after its workload has ended, until `iono close {lease}`"
             ),
             Self::FoundUnfinished { deployment } => write!(f, "unfinished: {deployment}"),
             Self::Resuming { order } => write!(f, "continuing order {order}"),

@@ -1,6 +1,7 @@
 //! Leases: status, logs, usage, shell, ports, files, update, extension and close.
 
 mod check;
+pub(crate) mod completion;
 mod copy;
 pub(crate) mod endpoints;
 mod forward;
@@ -22,8 +23,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use iono_bindings::LeaseWords;
 pub use iono_lease_api::{
-    EventQuery, FilePath, LeaseEvent, LeaseStatus, LogLine, LogQuery, ServiceStatus, ShellInput, ShellOutput,
-    ShellRequest, ShellSession, TtySize,
+    EventQuery, FilePath, Hosting, LeaseEvent, LeaseStatus, LogLine, LogQuery, ServiceStatus, ShellInput,
+    ShellOutput, ShellRequest, ShellSession, TtySize,
 };
 use serde::Serialize;
 
@@ -80,6 +81,11 @@ impl Lease {
         let remote = self.connect(Permission::Read).await?;
         let status = remote.api.status(remote.lease).await;
         Ok(status.or_remote("the provider does not say which services there are")?.services)
+    }
+
+    /// What the machine that runs it serves, by its own statement.
+    pub async fn hosting(&self) -> Result<Hosting> {
+        self.connect(Permission::Read).await?.hosting().await
     }
 
     /// The name of its service; an error unless it has exactly one.

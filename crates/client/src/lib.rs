@@ -33,6 +33,7 @@ mod local_account;
 pub mod manifest;
 pub mod market;
 pub mod measurements;
+pub mod network;
 pub mod offers;
 pub mod order;
 pub mod permit;

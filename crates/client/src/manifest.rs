@@ -14,8 +14,6 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, format_finding};
 use crate::files;
 
-/// The keys of the second canonical form, for messages.
-pub(crate) const NEW_KEYS: &str = "the keys `init`, `user`, `ready` and `stop_grace`";
 /// What findings call a manifest that is not from a file.
 const TEXT_NAME: &str = "deploy.yaml";
 
@@ -117,6 +115,11 @@ impl Manifest {
             (None, None) => Err(std::io::Error::new(std::io::ErrorKind::NotFound, "it is not attached")),
         }
     }
+}
+
+/// The keys that a later version of the canonical form has added, for messages.
+pub(crate) fn new_keys(version: u16) -> &'static str {
+    if version == 2 { "the keys `init`, `user`, `ready` and `stop_grace`" } else { "`restart: never`" }
 }
 
 /// `./a` and `a` name the same file.

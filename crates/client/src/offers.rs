@@ -32,7 +32,7 @@ pub type Offers = BTreeMap<u32, Result<ProviderOffer, String>>;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProviderOffer {
     free: Capacity,
-    hosting: Hosting,
+    pub(crate) hosting: Hosting,
     /// Free and total GPUs by model.
     pub gpus: BTreeMap<GpuModel, (u32, u32)>,
     /// Its prices, if it publishes them.

@@ -20,6 +20,7 @@ use iono_bindings::IOrderBook;
 use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
+pub use self::features::Needs;
 pub use self::pending::{Blocks, Deployed, PendingOrder, Seconds};
 pub use self::place::OrderOptions;
 use crate::client::Client;

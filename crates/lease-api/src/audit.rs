@@ -41,6 +41,8 @@ pub enum Action {
     Forward,
     /// GET stats.
     Stats,
+    /// PUT or DELETE network.
+    Network,
 }
 
 impl Action {
@@ -73,6 +75,7 @@ impl Action {
             Self::DeleteKept => "delete_kept",
             Self::Forward => "forward",
             Self::Stats => "stats",
+            Self::Network => "network",
         }
     }
 }

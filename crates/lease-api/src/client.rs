@@ -6,6 +6,7 @@ mod connect;
 mod error;
 mod files;
 mod gpu_check;
+mod network;
 mod round;
 mod shell;
 mod speed;

@@ -94,7 +94,8 @@ impl ApiError {
     }
 
     /// 501: the provider lacks a feature.
-    pub(crate) fn unsupported() -> Self {
+    #[must_use]
+    pub fn unsupported() -> Self {
         Self::new(
             StatusCode::NOT_IMPLEMENTED,
             "unsupported",

@@ -3,6 +3,7 @@
 pub(crate) mod challenge;
 pub(crate) mod files;
 pub(crate) mod gpu_check;
+pub(crate) mod network;
 pub(crate) mod replicas;
 pub(crate) mod round;
 pub(crate) mod seat;

@@ -10,7 +10,7 @@ use axum::routing::{delete, get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::{challenge, files, gpu_check, replicas, round};
+use crate::handlers::{challenge, files, gpu_check, network, replicas, round};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -28,6 +28,10 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/v1/leases/{lease}/logs/unfinished", get(replicas::unfinished_lines))
         .route("/v1/leases/{lease}/forward", get(replicas::forward))
         .route("/v1/leases/{lease}/stats", get(replicas::stats))
+        .route(
+            "/v1/leases/{lease}/network",
+            put(network::join_network).get(network::network).delete(network::leave_network),
+        )
         .route("/v1/leases/{lease}/volumes", delete(files::delete_volumes))
         .route("/v1/leases/{lease}/quote", post(handlers::quote))
         .route("/v1/heartbeats", post(challenge::heartbeat))

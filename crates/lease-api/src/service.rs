@@ -7,8 +7,9 @@ use iono_primitives::{LeaseId, OrderId};
 
 use crate::{
     ApiError, BidAnswer, DownloadRequest, EventQuery, FilePath, FileUpload, LeaseEvent, LeaseStats,
-    LeaseStatus, LogLine, LogQuery, ManifestReceipt, ProviderInfo, QuoteRequest, ReplicaPort, RestartRequest,
-    SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
+    LeaseStatus, LogLine, LogQuery, ManifestReceipt, NetworkRequest, NetworkStatus, ProviderInfo,
+    QuoteRequest, ReplicaPort, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote,
+    UploadState,
 };
 
 /// The data of a tar archive.
@@ -180,6 +181,30 @@ pub trait LeaseService: Send + Sync + 'static {
     /// # Errors
     /// See the trait.
     async fn stats(&self, _: LeaseId) -> Result<LeaseStats, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Joins a private network, or replaces the peers. Idempotent.
+    ///
+    /// # Errors
+    /// `bad_network` for peers that cannot be used.
+    async fn join_network(&self, _: LeaseId, _: NetworkRequest) -> Result<NetworkStatus, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// The lease's state in its private network.
+    ///
+    /// # Errors
+    /// `not_found` if it is in none.
+    async fn network(&self, _: LeaseId) -> Result<NetworkStatus, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Leaves the private network. Idempotent.
+    ///
+    /// # Errors
+    /// When that cannot be stored.
+    async fn leave_network(&self, _: LeaseId) -> Result<(), ApiError> {
         Err(ApiError::unsupported())
     }
 

@@ -1,6 +1,6 @@
 //! The manifest that the tenant sends to the provider: every service with its image, ports, volumes and secrets.
-//! Field names are those of the canonical JSON (`docs/manifest.md`), where only the fields of version 2
-//! are optional.
+//! Field names are those of the canonical JSON (`docs/manifest.md`), where only the fields of later
+//! versions are optional.
 
 use std::collections::BTreeMap;
 
@@ -63,6 +63,9 @@ pub struct Service {
     /// Seconds between the signal to stop and the kill. The signal comes so long before the paid end. Version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop_grace: Option<u32>,
+    /// Whether its process is never restarted, and the lease ends with it. Version 3.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub run_once: bool,
 }
 
 /// The user of a service's process.
@@ -265,7 +268,13 @@ impl LeaseManifest {
     /// The first version, which all providers serve.
     pub const VERSION: u16 = 1;
     /// The newest version.
-    pub const NEWEST_VERSION: u16 = 2;
+    pub const NEWEST_VERSION: u16 = 3;
+
+    /// Whether its services run once. Either all do, or none.
+    #[must_use]
+    pub fn runs_once(&self) -> bool {
+        self.services.iter().any(|service| service.run_once)
+    }
 
     /// The service with this name.
     #[must_use]
@@ -293,6 +302,9 @@ impl Service {
     /// The lowest version of the format that has all its fields.
     #[must_use]
     pub fn version(&self) -> u16 {
+        if self.run_once {
+            return 3;
+        }
         let has_new_keys =
             self.init || self.user.is_some() || self.ready.is_some() || self.stop_grace.is_some();
         if has_new_keys { 2 } else { LeaseManifest::VERSION }

@@ -27,6 +27,9 @@ pub(crate) fn check(manifest: &LeaseManifest) -> RuleResult {
     if manifest.services.iter().map(Service::version).max() != Some(manifest.version) {
         return Err("a manifest has the lowest version that has all its fields".into());
     }
+    if manifest.runs_once() && !manifest.services.iter().all(|service| service.run_once) {
+        return Err("`restart: never` ends the lease with its services, so all of them need it".into());
+    }
     for service in &manifest.services {
         check_service(service, manifest).map_err(|why| format!("service `{}`: {why}", service.name))?;
     }

@@ -5,6 +5,7 @@
 use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use iono_runtime::{Connection, RuntimeError};
@@ -23,8 +24,7 @@ pub(crate) async fn connect(
     container: &Container,
     port: u16,
 ) -> Result<Connection, RuntimeError> {
-    let network = engine.inspect_container(&container.id).await?.network_settings;
-    let inside = sockets_in(network.and_then(|network| network.sandbox_key).unwrap_or_default(), port).await;
+    let inside = sockets_in(namespace(engine, container).await?, port).await;
     let is_loopback_reached = inside.is_ok() && !container.is_sandboxed;
     let outside = TcpSocket::new_v4().map(|socket| (socket, SocketAddr::from((container.address, port))));
     for (socket, address) in inside.into_iter().flatten().chain(outside) {
@@ -42,8 +42,14 @@ pub(crate) async fn connect(
     )))
 }
 
+/// The file of a container's network namespace.
+pub(crate) async fn namespace(engine: &Engine, container: &Container) -> Result<PathBuf, RuntimeError> {
+    let network = engine.inspect_container(&container.id).await?.network_settings;
+    Ok(network.and_then(|network| network.sandbox_key).unwrap_or_default().into())
+}
+
 /// A socket for each loopback address of a network namespace. A socket stays in the namespace that it was opened in.
-async fn sockets_in(namespace: String, port: u16) -> io::Result<Vec<(TcpSocket, SocketAddr)>> {
+async fn sockets_in(namespace: PathBuf, port: u16) -> io::Result<Vec<(TcpSocket, SocketAddr)>> {
     let open = move || {
         setns(File::open(namespace)?, CloneFlags::CLONE_NEWNET)?;
         let v4 = TcpSocket::new_v4().map(|socket| (socket, SocketAddr::from((Ipv4Addr::LOCALHOST, port))));

@@ -233,6 +233,16 @@ impl Runtime for DockerRuntime {
         forward::connect(&self.parts.engine, &container, port).await
     }
 
+    async fn network_namespace(
+        &self,
+        lease: LeaseId,
+        service: &str,
+        replica: u32,
+    ) -> Result<PathBuf, RuntimeError> {
+        let container = self.parts.engine.running_container(lease, service, Some(replica)).await?;
+        forward::namespace(&self.parts.engine, &container).await
+    }
+
     async fn usage(&self, lease: LeaseId) -> Result<Vec<Usage>, RuntimeError> {
         let mut containers = self.parts.engine.containers(Some(lease), false).await?;
         containers.retain(Container::is_running);

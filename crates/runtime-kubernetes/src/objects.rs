@@ -4,6 +4,7 @@ mod network;
 mod pod;
 mod probe;
 mod quota;
+mod replica_jobs;
 mod validate;
 mod workload;
 
@@ -58,7 +59,7 @@ pub fn build(
     for service in &workload.services {
         objects.extend(pod::secrets(&context, service)?);
         objects.extend(network::service(&context, service)?);
-        objects.push(workload::object(&context, service)?);
+        objects.extend(workload::objects(&context, service)?);
     }
     Ok(objects)
 }
@@ -113,6 +114,18 @@ impl Object {
     /// The `template` label of the pods that this object creates, if any.
     pub(crate) fn template(&self) -> Option<&str> {
         self.value.pointer("/spec/template/metadata/labels")?.get(key("template"))?.as_str()
+    }
+
+    /// Whether it is the Job of a single replica.
+    pub(crate) fn is_replica_job(&self) -> bool {
+        self.value.pointer("/metadata/labels").is_some_and(|labels| labels.get(key("replica")).is_some())
+    }
+
+    /// The number of replicas that this controller stands for.
+    pub(crate) fn replicas(&self) -> Option<u64> {
+        let in_spec =
+            || self.value.pointer("/spec/replicas").or(self.value.pointer("/spec/completions"))?.as_u64();
+        self.annotation("jobs").map_or_else(in_spec, |jobs| jobs.parse().ok())
     }
 
     /// Sizes in MiB of each replica's persistent volumes, by name.

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use iono_primitives::LeaseId;
-use iono_runtime::{Crashes, ObservedLease, ObservedService, Replica, ReplicaState, RuntimeError};
+use iono_runtime::{
+    Crashes, Exit, ExitReason, ObservedLease, ObservedService, Replica, ReplicaState, RuntimeError,
+};
 use k8s_openapi::Metadata;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::batch::v1::Job;
@@ -82,7 +84,7 @@ impl ClusterSnapshot {
     fn service(&self, controller: &Controller<'_>, lease: LeaseId) -> ObservedService {
         let pods = self.replicas(lease, controller.service());
         let (failed, running): (Vec<_>, Vec<_>) =
-            pods.into_iter().partition(|one| controller.kind != "Job" && has_failed(&one.pod));
+            pods.into_iter().partition(|one| !controller.has_jobs() && has_failed(&one.pod));
         let manifest = annotation(controller.metadata, "manifest").unwrap_or_default();
         let is_current = |pod: &Pod| {
             controller.template().is_some() && label(&pod.metadata, "template") == controller.template()
@@ -111,6 +113,7 @@ impl ClusterSnapshot {
         {
             add_history(successor, history.iter());
         }
+        replicas.extend(self.lost_replica(controller, lease, &replicas));
         let is_serving = |(replica, one): (&Replica, &IndexedPod)| {
             replica.state == ReplicaState::Ready && is_current(&one.pod)
         };
@@ -121,6 +124,34 @@ impl ClusterSnapshot {
             ready: u32::try_from(ready).unwrap_or(u32::MAX),
             replicas,
         }
+    }
+
+    /// Stands for a pod that was deleted before its end, as by a drain of its node: its Job makes no other.
+    fn lost_replica(
+        &self,
+        controller: &Controller<'_>,
+        lease: LeaseId,
+        present: &[Replica],
+    ) -> Option<Replica> {
+        let is_own = |job: &&Arc<Job>| {
+            let pods = job.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
+            lease_of(&job.metadata) == Some(lease)
+                && job.metadata.deletion_timestamp.is_none()
+                && pods.is_some_and(|pods| label(pods, "template") == controller.template())
+        };
+        let index =
+            (0..controller.replicas).find(|index| present.iter().all(|replica| replica.index != *index))?;
+        let conditions =
+            self.jobs.iter().filter(is_own).filter_map(|job| job.status.as_ref()?.conditions.as_ref());
+        let failed = conditions.flatten().find(|condition| condition.type_ == "Failed")?;
+        let at =
+            failed.last_transition_time.as_ref().map_or(0, |time| time.0.as_millisecond().unsigned_abs());
+        Some(Replica {
+            state: ReplicaState::Exited,
+            last_exit: Some(Exit { code: 137, reason: ExitReason::Failed, at }),
+            manifest_hash: annotation(controller.metadata, "manifest").unwrap_or_default().to_owned(),
+            ..replica::from_pod(&Pod::default(), index)
+        })
     }
 
     /// All controllers that are not being deleted, ordered by lease and service.
@@ -139,7 +170,8 @@ impl ClusterSnapshot {
         });
         let stateful = self.stateful_sets.iter().map(|controller| {
             let spec = controller.spec.as_ref();
-            let replicas = number(spec.and_then(|spec| spec.replicas));
+            let jobs = annotation(&controller.metadata, "jobs").and_then(|jobs| jobs.parse().ok());
+            let replicas = number(jobs.or(spec.and_then(|spec| spec.replicas)));
             Controller {
                 kind: "StatefulSet",
                 metadata: &controller.metadata,
@@ -148,7 +180,7 @@ impl ClusterSnapshot {
                 claims: spec.and_then(|spec| spec.volume_claim_templates.as_deref()).unwrap_or_default(),
             }
         });
-        let jobs = self.jobs.iter().map(|job| {
+        let jobs = self.jobs.iter().filter(|job| label(&job.metadata, "replica").is_none()).map(|job| {
             let spec = job.spec.as_ref();
             let replicas = number(spec.and_then(|spec| spec.completions));
             let template = spec.map(|spec| &spec.template);
@@ -236,9 +268,10 @@ fn add_history<'a>(successor: &mut Replica, terminations: impl Iterator<Item = &
     successor.last_exit = successor.last_exit.take().or(last);
 }
 
-/// The number at the end of the name of a StatefulSet's pod.
+/// The number at the end of the name of a StatefulSet's pod, or that of a replica's Job.
 fn ordinal(pod: &Pod) -> Option<u32> {
-    pod.metadata.name.as_ref()?.rsplit_once('-')?.1.parse().ok()
+    let in_name = || Some(pod.metadata.name.as_ref()?.rsplit_once('-')?.1);
+    label(&pod.metadata, "replica").or_else(in_name)?.parse().ok()
 }
 
 #[cfg(test)]

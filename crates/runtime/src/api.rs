@@ -166,6 +166,19 @@ pub trait Runtime: Send + Sync {
         port: u16,
     ) -> Result<Connection, RuntimeError>;
 
+    /// The file of a running replica's network namespace on this machine.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`], [`RuntimeError::Refused`] by an engine with machines of its own.
+    async fn network_namespace(
+        &self,
+        _: LeaseId,
+        _service: &str,
+        _replica: u32,
+    ) -> Result<PathBuf, RuntimeError> {
+        Err(RuntimeError::Refused("the replicas of this engine run on other machines".to_owned()))
+    }
+
     /// What the running replicas use, of the first [`crate::MAX_MEASURED_REPLICAS`].
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_manifest::{LeaseManifest, Protocol as Exposed};
 use iono_primitives::LeaseId;
 
-use crate::{Port, Protocol, Service, ServiceLimits, Volume, VolumeKind, Workload};
+use crate::{Port, Protocol, RestartPolicy, Service, ServiceLimits, Volume, VolumeKind, Workload};
 
 /// A memory volume at this path sets the size of the container's shared memory.
 const SHARED_MEMORY: &str = "/dev/shm";
@@ -51,6 +51,7 @@ fn service(from: &iono_manifest::Service) -> Service {
         volumes: from.volumes.iter().filter(|volume| !is_shared_memory(volume)).map(volume).collect(),
         ready_within: from.ready.as_ref().map_or(defaults.ready_within, |ready| seconds(ready.within)),
         ready: from.ready.clone(),
+        restart: if from.run_once { RestartPolicy::Never } else { RestartPolicy::Always },
         init: from.init,
         user: from.user,
         stop_grace: from.stop_grace.map(seconds),

@@ -27,6 +27,7 @@ pub enum VaultError {
 pub struct Vault {
     cipher: ChaCha20Poly1305,
     label_key: [u8; 32],
+    network_key: [u8; 32],
     owner: Owner,
 }
 
@@ -46,6 +47,7 @@ impl Vault {
         Self {
             cipher: ChaCha20Poly1305::new(Key::from_slice(derive("seal").as_slice())),
             label_key: derive("label").0,
+            network_key: derive("network").0,
             owner,
         }
     }
@@ -54,6 +56,12 @@ impl Vault {
     #[must_use]
     pub fn owner(&self) -> &Owner {
         &self.owner
+    }
+
+    /// The secret key of a lease in private networks.
+    #[must_use]
+    pub fn network_key(&self, lease: LeaseId) -> [u8; 32] {
+        keccak256([self.network_key.as_slice(), &self.context(lease)].concat()).0
     }
 
     /// The associated data: what a ciphertext is bound to besides the key.

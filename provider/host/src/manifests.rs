@@ -32,6 +32,12 @@ impl ManifestStore {
         Self { runtime, vault, cache: Mutex::default(), stored: watch::Sender::new(0) }
     }
 
+    /// The secret key of a lease in private networks.
+    #[must_use]
+    pub fn network_key(&self, lease: LeaseId) -> [u8; 32] {
+        self.vault.network_key(lease)
+    }
+
     fn cache(&self) -> MutexGuard<'_, HashMap<LeaseId, Option<Arc<SaltedManifest>>>> {
         self.cache.lock()
     }

@@ -12,7 +12,7 @@ use iono_host::quote;
 use iono_host::transactor::{LeaseAction, LeaseActionError, LeaseTransactor};
 use iono_identity::unix_now;
 use iono_lease_api::SignedQuote;
-use iono_primitives::LeaseId;
+use iono_primitives::{CloseReason, LeaseId};
 use iono_telemetry::fail_point;
 
 /// Sends lease actions with the hot key.
@@ -104,7 +104,10 @@ impl LeaseTransactor for HotKeyTransactor {
                 fail_point("provider.close.before_send");
                 let mined = self.send(&format!("close:{lease}"), call).await?;
                 fail_point("provider.close.after_send");
-                tracing::warn!(%lease, %reason, "lease given up");
+                match reason {
+                    CloseReason::Completed => tracing::info!(%lease, "lease completed"),
+                    _ => tracing::warn!(%lease, %reason, "lease given up"),
+                }
                 mined
             }
             LeaseAction::Expire => {

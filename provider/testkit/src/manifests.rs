@@ -28,6 +28,7 @@ pub fn hello(nonce: &str, count: u16, image: &str) -> LeaseManifest {
         user: None,
         ready: None,
         stop_grace: None,
+        run_once: false,
         name: "web".to_owned(),
         image: image.to_owned(),
         command: Vec::new(),

@@ -169,7 +169,12 @@ impl Entry {
             Some(LeaseState::Active | LeaseState::Paused) => true,
             Some(LeaseState::Closed) => matches!(
                 lease.close_reason(),
-                Some(CloseReason::CrashLoop | CloseReason::ImageUnavailable | CloseReason::ProviderClosed)
+                Some(
+                    CloseReason::CrashLoop
+                        | CloseReason::ImageUnavailable
+                        | CloseReason::ProviderClosed
+                        | CloseReason::Completed
+                )
             ),
             _ => false,
         }

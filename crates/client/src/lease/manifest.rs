@@ -114,6 +114,9 @@ impl Lease {
             }
         }
         let remote = self.connect(Permission::Write).await?;
+        if !kept.done {
+            self.allow_completion(&salted).await?;
+        }
         let receipt = put_manifest(&remote, &salted).await?;
         kept.done = true;
         self.client.store().save_deployment(&kept).await?;

@@ -136,8 +136,9 @@ impl Lease {
         Ok(closed(event.map_or(U256::ZERO, |event| event.refund), vec![sent], has_deleted))
     }
 
-    /// Whether there were any. A failure is reported as an event.
-    async fn delete_volumes(&self) -> bool {
+    /// Deletes the volumes that are kept after its end, and tells whether there were any. A failure is reported as an
+    /// event.
+    pub async fn delete_volumes(&self) -> bool {
         let deleted = async {
             let remote = self.connect(Permission::Write).await?;
             let deleted = remote.api.delete_kept_volumes(remote.lease).await;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use iono_lease_api::{LeaseStatus, SaltedManifest, ServiceStatus};
 use iono_manifest::{LeaseManifest, Service};
-use iono_primitives::LeaseState;
+use iono_primitives::{CloseReason, LeaseState};
 
 use super::manifest::put_manifest;
 use super::problems::ProblemTracker;
@@ -76,14 +76,17 @@ async fn wait_for_rollout(
                 return Ok(Some(failure));
             }
             // The provider is paid until the chain says so too.
-            if status.state == LeaseState::Closed
-                && lease_words(client.chain(), remote.lease.0).await?.lease_state()
-                    == Some(LeaseState::Closed)
-            {
-                return Err(Error::new(
-                    ErrorKind::NoMatch,
-                    format!("lease {} was closed meanwhile", remote.lease),
-                ));
+            if status.state == LeaseState::Closed {
+                let words = lease_words(client.chain(), remote.lease.0).await?;
+                if words.close_reason() == Some(CloseReason::Completed) {
+                    return Ok(None);
+                }
+                if words.lease_state() == Some(LeaseState::Closed) {
+                    return Err(Error::new(
+                        ErrorKind::NoMatch,
+                        format!("lease {} was closed meanwhile", remote.lease),
+                    ));
+                }
             }
         }
         tokio::time::sleep(POLL_INTERVAL).await;

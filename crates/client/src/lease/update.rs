@@ -19,7 +19,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
-use crate::manifest::{Manifest, NEW_KEYS};
+use crate::manifest::{Manifest, new_keys};
 use crate::remote::{Permission, RemoteLease};
 use crate::store::DeploymentRecord;
 use crate::token::Token;
@@ -85,7 +85,7 @@ impl Lease {
         let remote = self.connect(Permission::Write).await?;
         let is_paused = check_state(&remote)?;
         if let Some(feature) = Hosting::manifest_feature(deployment.manifest_version()) {
-            remote.require(&feature, NEW_KEYS).await?;
+            remote.require(&feature, new_keys(deployment.manifest_version())).await?;
         }
         let terms = terms::load(chain, self.id).await?;
         let token = tokens.by_id(remote.words.token)?;
@@ -151,6 +151,7 @@ impl Lease {
             }
         }
         drop(funds);
+        sent.extend(self.allow_completion(&manifest).await?);
         let problem = rollout::run(&self.client, &remote, &terms, &manifest, record, timeout).await?;
         let change = Change {
             resources_changed: !same,

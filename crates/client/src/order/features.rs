@@ -1,5 +1,5 @@
-//! Manifests with keys that older providers do not know. An order cannot ask for them, so only providers that state them
-//! may bid.
+//! Keys of manifests and other features that not all providers have. An order cannot ask for them, so only providers that
+//! state them may bid.
 
 use std::time::Duration;
 
@@ -11,24 +11,54 @@ use rand::seq::SliceRandom as _;
 use crate::client::Client;
 use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
-use crate::manifest::NEW_KEYS;
+use crate::manifest::new_keys;
 use crate::market::eligibility::eligible_providers;
 use crate::offers::{ANSWER_TIMEOUT, MAX_ASKED, ProviderOffer};
 use crate::providers::Provider;
 use crate::remote::{self, RemoteLease};
+use crate::time::format_span;
 
 /// If none of those that answered in the usual time serves the manifest.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What a provider has to state of itself, beside the keys of the manifest.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Needs {
+    /// That leases can join private networks.
+    pub private_network: bool,
+    /// That it keeps volumes for so many seconds after a lease's end.
+    pub kept_volumes_seconds: u64,
+}
+
+impl Needs {
+    /// Whether a machine's statement meets them.
+    pub fn are_met_by(&self, hosting: &Hosting) -> bool {
+        (!self.private_network || hosting.has(Hosting::PRIVATE_NETWORK))
+            && hosting.keeps_volumes_seconds >= self.kept_volumes_seconds
+    }
+
+    fn describe(&self, version: u16) -> String {
+        let all = [
+            Hosting::manifest_feature(version).map(|_| format!("serves {}", new_keys(version))),
+            self.private_network.then(|| "has private networks".to_owned()),
+            (self.kept_volumes_seconds > 0)
+                .then(|| format!("keeps volumes for {}", format_span(self.kept_volumes_seconds))),
+        ];
+        all.into_iter().flatten().collect::<Vec<_>>().join(" and ")
+    }
+}
 
 /// Who may bid for a draft.
 pub(super) async fn serving_providers(
     client: &Client,
     deployment: &Deployment,
     draft: &OrderDraft,
+    needs: Needs,
 ) -> Result<ProviderFilter> {
-    let Some(feature) = Hosting::manifest_feature(deployment.manifest_version()) else {
+    let feature = Hosting::manifest_feature(deployment.manifest_version());
+    if feature.is_none() && needs == Needs::default() {
         return Ok(draft.provider_filter.clone());
-    };
+    }
     let all = Provider::all(client.chain()).await?;
     let (mut eligible, _) = eligible_providers(&all, draft);
     if eligible.is_empty() {
@@ -45,8 +75,12 @@ pub(super) async fn serving_providers(
             .into_iter()
             .flatten()
             .filter(|(_, info)| match deployment.mode {
-                Mode::Fizz => info.hosting.light_node_features.contains(&feature),
-                _ => info.hosting.has(&feature),
+                Mode::Fizz => {
+                    feature.iter().all(|feature| info.hosting.light_node_features.contains(feature))
+                }
+                _ => {
+                    feature.iter().all(|feature| info.hosting.has(feature)) && needs.are_met_by(&info.hosting)
+                }
             })
             .map(|(id, info)| (id, ProviderOffer::read(&info)))
             .collect();
@@ -64,8 +98,11 @@ pub(super) async fn serving_providers(
             return Ok(narrow(&draft.provider_filter, serving, others));
         }
     }
-    Err(Error::new(ErrorKind::NoMatch, format!("no provider that may bid serves {NEW_KEYS}"))
-        .hint("nothing was sent; `iono market --json` shows each provider's features"))
+    Err(Error::new(
+        ErrorKind::NoMatch,
+        format!("no provider that may bid {}", needs.describe(deployment.manifest_version())),
+    )
+    .hint("nothing was sent; `iono market --json` shows each provider's features"))
 }
 
 async fn ask(client: &Client, provider: &Provider, timeout: Duration) -> Option<(u32, ProviderInfo)> {
@@ -99,7 +136,8 @@ pub(super) async fn close_if_unserved(
         return Ok(());
     }
     client.lease(remote.lease.0).close().await?;
-    let why = format!("lease {} went to a provider that lacks {NEW_KEYS}, and is closed", remote.lease);
+    let keys = new_keys(manifest.manifest().version);
+    let why = format!("lease {} went to a provider that lacks {keys}, and is closed", remote.lease);
     Err(Error::new(ErrorKind::NoMatch, why).hint("deploy again"))
 }
 

@@ -30,8 +30,10 @@ impl Client {
         eligible.truncate(offers::MAX_ASKED);
         self.emit(Event::AskingPrices);
         let answers = offers::fetch(eligible, offers::ANSWER_TIMEOUT).await.into_iter();
-        let priced =
-            answers.filter_map(|(id, offer)| Some((id, offer.ok()?.estimate(&draft.plan.resources)?)));
+        let priced = answers.filter_map(|(id, offer)| {
+            let offer = offer.ok().filter(|offer| options.needs.are_met_by(&offer.hosting))?;
+            Some((id, offer.estimate(&draft.plan.resources)?))
+        });
         let mut prices: Vec<_> = priced.collect();
         prices.sort_by(|(_, one), (_, other)| one.total_cmp(other));
         Ok(prices)

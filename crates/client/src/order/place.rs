@@ -11,7 +11,7 @@ use iono_primitives::Region;
 use super::addresses::filter_providers;
 use super::availability::require_provider;
 use super::checkpoint::Checkpoint;
-use super::features;
+use super::features::{self, Needs};
 use super::funding::{explain_needed, insufficient_funds, paying_wallet};
 use super::pending::PendingOrder;
 use crate::allowance;
@@ -45,6 +45,8 @@ pub struct OrderOptions {
     pub region: Option<Region>,
     /// Only providers whose hardware Slark operators have checked.
     pub verified: bool,
+    /// Only providers that state these. Light nodes state nothing before the match.
+    pub needs: Needs,
     /// How long it may take until the workload is ready; ten minutes by default.
     pub timeout: Duration,
 }
@@ -57,6 +59,7 @@ impl Default for OrderOptions {
             providers: ProviderFilter::Anyone,
             region: None,
             verified: false,
+            needs: Needs::default(),
             timeout: Duration::from_secs(600),
         }
     }
@@ -99,7 +102,9 @@ impl Client {
                 filter,
             )
         };
-        let draft = draft_for(features::serving_providers(self, &deployment, &draft_for(filter)?).await?)?;
+        let draft = draft_for(
+            features::serving_providers(self, &deployment, &draft_for(filter)?, options.needs).await?,
+        )?;
         for note in &draft.notes {
             self.emit(note.clone());
         }

@@ -4,13 +4,14 @@
 use std::time::{Duration, Instant};
 
 use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest};
-use iono_primitives::LeaseState;
+use iono_primitives::{CloseReason, LeaseState};
 use url::Url;
 
 use super::features;
 use super::pending::PendingOrder;
 use crate::error::Result;
 use crate::event::Event;
+use crate::lease::completion;
 use crate::lease::endpoints::WorkloadEndpoints;
 use crate::lease::manifest::{is_behind, put_manifest};
 use crate::lease::problems::ProblemTracker;
@@ -26,13 +27,14 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 const MAX_INTERVAL: Duration = Duration::from_secs(1);
 
 impl PendingOrder {
-    /// Sends the manifest and waits until the workload is ready.
+    /// Sends the manifest and waits until the workload is ready, or has ended if it runs once.
     pub(super) async fn start(
         &mut self,
         remote: &RemoteLease,
         manifest: &SaltedManifest,
     ) -> Result<WorkloadEndpoints> {
         features::close_if_unserved(&self.client, remote, manifest).await?;
+        self.receipts.extend(self.client.lease(self.id).allow_completion(manifest).await?);
         self.client.emit(Event::SendingManifest);
         let started = Instant::now();
         put_manifest(remote, manifest).await?;
@@ -41,7 +43,14 @@ impl PendingOrder {
         let mut answered = false;
         let mut problems = ProblemTracker::default();
         loop {
-            if let Some(status) = self.poll_status(remote, manifest).await? {
+            let status = self.poll_status(remote, manifest).await?;
+            if status.is_none() && self.has_completed(manifest).await?
+                || status.as_ref().is_some_and(|status| completion::has_exited(manifest, status))
+            {
+                self.seconds.ready = self.elapsed_seconds();
+                return Ok(WorkloadEndpoints::from_services(&[]));
+            }
+            if let Some(status) = status {
                 if let Some(failure) =
                     problems.update(&status, Instant::now(), |event| self.client.emit(event))
                 {
@@ -75,7 +84,7 @@ impl PendingOrder {
     }
 
     /// The lease's status at the provider; `None` while the provider does not answer. Fails when the chain says
-    /// that the lease is closed. The provider's word is not enough, since it is paid while the lease goes on.
+    /// that the lease is closed and not completed. The provider's word is not enough, since it is paid while the lease goes on.
     async fn poll_status(
         &self,
         remote: &RemoteLease,
@@ -94,12 +103,20 @@ impl PendingOrder {
             }
             _ => {
                 let words = lease_words(self.client.chain(), remote.lease.0).await?;
-                if words.lease_state() == Some(LeaseState::Closed) {
+                if words.lease_state() == Some(LeaseState::Closed)
+                    && words.close_reason() != Some(CloseReason::Completed)
+                {
                     return Err(self.closed_failure(remote.lease.0, &words).await);
                 }
                 Ok(None)
             }
         }
+    }
+
+    async fn has_completed(&self, manifest: &SaltedManifest) -> Result<bool> {
+        Ok(manifest.manifest().runs_once()
+            && lease_words(self.client.chain(), self.id).await?.close_reason()
+                == Some(CloseReason::Completed))
     }
 
     /// Tries the first URL repeatedly for a second.

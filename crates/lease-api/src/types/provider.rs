@@ -42,8 +42,8 @@ pub struct ProviderInfo {
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(default)]
 pub struct Hosting {
-    /// What it serves beyond the first release: `manifest-2`, `resumable-copies`, `forward`, `shell-user`, `stats`,
-    /// `unfinished-lines`, `certificates`. More may be added.
+    /// What it serves beyond the first release: `manifest-2`, `manifest-3`, `resumable-copies`, `forward`, `shell-user`,
+    /// `stats`, `unfinished-lines`, `certificates`, `private-network`. More may be added.
     pub features: Vec<String>,
     /// The features of all its light nodes that are connected.
     pub light_node_features: Vec<String>,
@@ -66,6 +66,8 @@ impl Hosting {
     pub const UNFINISHED_LINES: &str = "unfinished-lines";
     /// Certificates for tenants' own host names.
     pub const CERTIFICATES: &str = "certificates";
+    /// `/network`.
+    pub const PRIVATE_NETWORK: &str = "private-network";
 
     /// The feature of a version of the canonical manifest; `None` for the first, which all serve.
     #[must_use]

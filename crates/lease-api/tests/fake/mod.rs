@@ -122,6 +122,7 @@ pub fn manifest(env: &str) -> SaltedManifest {
         user: None,
         ready: None,
         stop_grace: None,
+        run_once: false,
         name: "web".into(),
         image: "hello:1".into(),
         command: vec![],

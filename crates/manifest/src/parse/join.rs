@@ -249,6 +249,7 @@ fn build_service(entry: &DeploymentEntry<'_>, reader: &mut Reader) -> Service {
         user: service.process.user,
         ready: service.process.ready.clone(),
         stop_grace: service.process.stop_grace,
+        run_once: service.process.run_once,
     }
 }
 

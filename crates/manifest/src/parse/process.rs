@@ -1,4 +1,4 @@
-//! How a service's process is started, probed and stopped: `init`, `user`, `ready` and `stop_grace`.
+//! How a service's process is started, probed and stopped: `init`, `user`, `ready`, `stop_grace` and `restart`.
 
 use crate::lease::{HttpProbe, Protocol, Ready, User};
 use crate::limits::{MAX_READY_WITHIN, MAX_STOP_GRACE};
@@ -11,12 +11,13 @@ use super::reader::{Fields, Reader, excerpt};
 /// Seconds for a service whose `ready` has no `within`.
 const DEFAULT_READY_WITHIN: u32 = 600;
 
-/// The keys that need version 2 of the canonical form.
+/// The keys that need a later version of the canonical form.
 pub(crate) struct ParsedProcess {
     pub(crate) init: bool,
     pub(crate) user: Option<User>,
     pub(crate) ready: Option<Ready>,
     pub(crate) stop_grace: Option<u32>,
+    pub(crate) run_once: bool,
 }
 
 pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Reader) -> ParsedProcess {
@@ -27,7 +28,18 @@ pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Rea
         stop_grace: fields
             .get("stop_grace")
             .and_then(|node| reader.seconds(node, "stop_grace", MAX_STOP_GRACE)),
+        run_once: fields.get("restart").is_some_and(|node| is_never(node, reader)),
     }
+}
+
+/// Reads the words of Kubernetes and of Docker Compose.
+fn is_never(node: &YamlNode, reader: &mut Reader) -> bool {
+    let Some(text) = reader.text(node, "restart") else { return false };
+    let is = |words: [&str; 2]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
+    if !is(["never", "no"]) && !is(["always", "unless-stopped"]) {
+        reader.error(node.position, format!("restart: `{}` is neither always nor never", excerpt(text)));
+    }
+    is(["never", "no"])
 }
 
 /// Reads `root`, `1000` or `1000:1000`. Other names are in the image, which Kubernetes does not read.

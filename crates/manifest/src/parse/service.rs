@@ -37,7 +37,7 @@ pub(crate) struct Mount {
     pub(crate) read_only: bool,
 }
 
-const SERVICE_KEYS: [&str; 16] = [
+const SERVICE_KEYS: [&str; 17] = [
     "image",
     "command",
     "args",
@@ -51,6 +51,7 @@ const SERVICE_KEYS: [&str; 16] = [
     "user",
     "ready",
     "stop_grace",
+    "restart",
     "depends_on",
     "depends-on",
     "dependencies",

@@ -35,10 +35,25 @@ fn only_the_new_keys_make_the_second_version() {
 }
 
 #[test]
+fn a_service_that_runs_once_makes_the_third_version() {
+    assert_eq!(canonical(&with_keys("restart: always")), canonical(HELLO));
+    for word in ["never", "Never", "no", "\"no\""] {
+        let text = canonical(&with_keys(&format!("restart: {word}")));
+        assert!(text.contains(r#""run_once":true"#) && text.ends_with(r#""version":3}"#), "{text}");
+        let mut mixed = LeaseManifest::decode(text.as_bytes()).unwrap();
+        let other =
+            iono_manifest::Service { name: "other".into(), run_once: false, ..mixed.services[0].clone() };
+        mixed.services.push(other);
+        assert!(LeaseManifest::decode(&mixed.canonical()).unwrap_err().to_string().contains("all of them"));
+    }
+}
+
+#[test]
 fn wrong_values_name_their_key() {
     for keys in [
         "user: jovyan",
         "stop_grace: 2h",
+        "restart: on-failure",
         "ready: {path: health}",
         "ready: {port: 80}",
         "ready: {path: \"/a\\r\\nb\"}",

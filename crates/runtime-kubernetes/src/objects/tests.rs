@@ -245,14 +245,20 @@ fn names_of_variables_that_kubernetes_does_not_allow_are_refused() {
 }
 
 #[test]
-fn a_job_with_a_persistent_volume_is_refused() {
+fn replicas_that_run_once_get_a_job_and_claims_each() {
     let mut service = Service::new("job", "img");
-    service.restart = RestartPolicy::Never;
+    (service.restart, service.replicas) = (RestartPolicy::Never, 2);
     service.volumes = vec![volume(VolumeKind::Persistent)];
-    let config = KubernetesConfig::new(Vault::new(&[1; 32], owner()), "data");
-    let workload = Workload { lease: LeaseId(9), manifest_hash: "ab".to_owned(), services: vec![service] };
-    let refused = build(&config, &Names::new(&owner()), &workload, &ExistingState::default()).unwrap_err();
-    assert!(refused.to_string().contains("always restarted"), "{refused}");
+    let objects = objects(vec![service]);
+    assert_eq!(find(&objects, "StatefulSet", "job")["spec"]["replicas"], 0);
+    let pod = &find(&objects, "Job", "job.1")["spec"]["template"]["spec"];
+    assert_eq!((&pod["restartPolicy"], &pod["hostname"]), (&json!("Never"), &json!("job-1")));
+    let claim = pod["volumes"][1]["persistentVolumeClaim"]["claimName"].as_str().unwrap();
+    assert!(claim.ends_with("-job-1"));
+    assert_eq!(
+        find(&objects, "PersistentVolumeClaim", claim)["spec"]["resources"]["requests"]["storage"],
+        "100Mi"
+    );
 }
 
 #[test]

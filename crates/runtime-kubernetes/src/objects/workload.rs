@@ -6,7 +6,7 @@ use iono_runtime::{RestartPolicy, RuntimeError, Service, VolumeKind};
 use k8s_openapi::api::apps::v1::{
     Deployment, DeploymentSpec, DeploymentStrategy, RollingUpdateDeployment, StatefulSet, StatefulSetSpec,
 };
-use k8s_openapi::api::batch::v1::{Job, JobSpec};
+use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{
     PersistentVolumeClaim, PersistentVolumeClaimSpec, PodTemplateSpec, VolumeResourceRequirements,
 };
@@ -15,13 +15,14 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::pod::{label_template, template, volume_name};
 use super::quota::{Resources, quantity};
+use super::replica_jobs::{self, job};
 use super::{Context, Object};
 use crate::names::{controller_name, dns_name, key, service_label};
 
 /// Old revisions that the cluster keeps, for inspection.
 const REVISION_HISTORY: i32 = 1;
 
-pub(super) fn object(context: &Context<'_>, service: &Service) -> Result<Object, RuntimeError> {
+pub(super) fn objects(context: &Context<'_>, service: &Service) -> Result<Vec<Object>, RuntimeError> {
     let mut template = template(context, service)?;
     let persists = service.volumes.iter().any(|volume| volume.kind == VolumeKind::Persistent);
     if service.restart != RestartPolicy::Always
@@ -42,22 +43,22 @@ pub(super) fn object(context: &Context<'_>, service: &Service) -> Result<Object,
         ..ObjectMeta::default()
     };
     let name = controller_name(&service.name, persists);
-    match service.restart {
+    let controller = match service.restart {
         RestartPolicy::Always if persists => {
             context.object(&name, StatefulSet { metadata, ..stateful_set(context, service, template) })
         }
         RestartPolicy::Always => {
             context.object(&name, Deployment { metadata, ..deployment(service, template) })
         }
-        RestartPolicy::OnFailure | RestartPolicy::Never if persists => Err(RuntimeError::Refused(format!(
-            "service `{}`: a persistent volume needs a service that is always restarted",
-            service.name
-        ))),
-        RestartPolicy::OnFailure | RestartPolicy::Never => {
-            let restart_on_failure = service.restart == RestartPolicy::OnFailure;
-            context.object(&name, Job { metadata, ..job(service, template, restart_on_failure) })
+        RestartPolicy::OnFailure | RestartPolicy::Never if persists => {
+            let set = StatefulSet { metadata, ..stateful_set(context, service, template) };
+            return replica_jobs::objects(context, service, &name, set);
         }
-    }
+        RestartPolicy::OnFailure | RestartPolicy::Never => {
+            context.object(&name, Job { metadata, ..job(service, replicas(service), template) })
+        }
+    };
+    Ok(vec![controller?])
 }
 
 /// An update starts new replicas one by one before it ends old ones. With GPUs it is the other way round, since
@@ -118,18 +119,6 @@ fn stateful_set(context: &Context<'_>, service: &Service, template: PodTemplateS
         ..StatefulSetSpec::default()
     };
     StatefulSet { spec: Some(spec), ..StatefulSet::default() }
-}
-
-fn job(service: &Service, template: PodTemplateSpec, restart_on_failure: bool) -> Job {
-    let spec = JobSpec {
-        parallelism: Some(replicas(service)),
-        completions: Some(replicas(service)),
-        // A service that is never restarted is not replaced after a failure either.
-        backoff_limit: Some(if restart_on_failure { i32::MAX } else { 0 }),
-        template,
-        ..JobSpec::default()
-    };
-    Job { spec: Some(spec), ..Job::default() }
 }
 
 fn replicas(service: &Service) -> i32 {

@@ -127,14 +127,15 @@ pub(super) fn is_up_to_date(objects: &[Object], snapshot: &ClusterSnapshot) -> b
     let there = snapshot.controllers();
     let makes_pods = objects.iter().filter(|object| CONTROLLER_KINDS.contains(&object.kind));
     makes_pods.into_iter().all(|object| {
+        if object.is_replica_job() {
+            return snapshot.has_controller(object.kind, &object.name);
+        }
         there.iter().any(|controller| {
-            let replicas =
-                object.value.pointer("/spec/replicas").or(object.value.pointer("/spec/completions"));
             controller.kind == object.kind
                 && controller.name() == object.name
                 && controller.template() == object.template()
                 && annotation(controller.metadata, "manifest") == object.annotation("manifest")
-                && replicas.and_then(serde_json::Value::as_u64) == Some(u64::from(controller.replicas))
+                && object.replicas() == Some(u64::from(controller.replicas))
         })
     })
 }

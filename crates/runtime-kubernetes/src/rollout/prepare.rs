@@ -42,7 +42,9 @@ pub(super) async fn prepare_update(
             let quota = objects.iter().find(|object| object.kind == "ResourceQuota");
             volumes.grow(quota).await?;
         }
-        if !same_kind || !same_claims || loses_probe || (controller.kind == "Job" && !same_pods) {
+        let has_jobs = controller.has_jobs() || next.is_some_and(|next| next.annotation("jobs").is_some());
+        let same_count = next.and_then(Object::replicas) == Some(controller.replicas.into());
+        if !same_kind || !same_claims || loses_probe || (has_jobs && !(same_pods && same_count)) {
             endpoints.route(lease, name, &[], service.drain).await;
             logs.save_service(lease, name).await;
             remove_controller(cluster, lease, &controller).await?;

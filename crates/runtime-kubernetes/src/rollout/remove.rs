@@ -12,6 +12,7 @@ use kube::api::{Api, DeleteParams, ListParams};
 
 use crate::cluster::Cluster;
 use crate::cluster::requests::{api_call, ignore_not_found};
+use crate::names::key;
 use crate::pod_status::is_terminating;
 use crate::snapshot::Controller;
 
@@ -28,12 +29,27 @@ pub(super) fn stop_timeout(controller: &Controller<'_>) -> Duration {
     controller.stop_grace() + CONTROLLER_TIMEOUT
 }
 
+/// Deletes the Jobs of a service's single replicas, if it has such. Their pods end afterwards.
+pub(super) async fn remove_replica_jobs(
+    cluster: &Cluster,
+    lease: LeaseId,
+    controller: &Controller<'_>,
+) -> Result<(), RuntimeError> {
+    if !controller.has_jobs() {
+        return Ok(());
+    }
+    let own = ListParams::default().labels(&format!("{}={}", key("service"), controller.service()));
+    let jobs: Api<Job> = cluster.lease_api(lease).await?;
+    ignore_not_found(api_call(jobs.delete_collection(&DeleteParams::background(), &own)).await)
+}
+
 /// Deletes a controller and waits until its pods have ended.
 pub(super) async fn remove_controller(
     cluster: &Cluster,
     lease: LeaseId,
     controller: &Controller<'_>,
 ) -> Result<(), RuntimeError> {
+    remove_replica_jobs(cluster, lease, controller).await?;
     let object = controller.object(&cluster.names.namespace(lease), serde_json::Value::Null);
     let api = object.api(cluster.api.client().await?);
     ignore_not_found(api_call(api.delete(&object.name, &DeleteParams::foreground())).await)?;

@@ -31,6 +31,9 @@ pub(super) struct Restart<'a> {
 impl Restart<'_> {
     /// Makes the cluster replace the pods of a service; returns the new `template` label.
     pub(super) async fn restart(&self, controller: &Controller<'_>) -> Result<String, RuntimeError> {
+        if controller.has_jobs() && controller.kind != "Job" {
+            return Err(RuntimeError::Refused(format!("service `{}` runs once", controller.service())));
+        }
         self.remove_failed_pods(controller.service()).await?;
         match controller.kind {
             "Job" => self.recreate_job(controller).await,

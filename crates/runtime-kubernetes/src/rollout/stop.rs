@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
 
-use super::remove::{end_pods, may_run, remove_controller, stop_timeout};
+use super::remove::{end_pods, may_run, remove_controller, remove_replica_jobs, stop_timeout};
 use crate::cluster::Cluster;
 use crate::cluster::requests::{self, api_call, ignore_not_found};
 use crate::pod_status::{has_terminated, name_of};
@@ -23,6 +23,7 @@ async fn scale_to_zero(
     if controller.kind == "Job" {
         return remove_controller(cluster, lease, controller).await;
     }
+    remove_replica_jobs(cluster, lease, controller).await?;
     let object = controller.object(&cluster.names.namespace(lease), Value::Null);
     let api = object.api(cluster.api.client().await?);
     ignore_not_found(requests::merge(&api, &object.name, &json!({"spec": {"replicas": 0}})).await)

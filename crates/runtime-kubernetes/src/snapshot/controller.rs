@@ -30,6 +30,11 @@ impl<'a> Controller<'a> {
         self.template_metadata().and_then(|pods| label(pods, "service")).unwrap_or_else(|| self.name())
     }
 
+    /// Whether Jobs make its pods, which stay when they have ended.
+    pub(crate) fn has_jobs(&self) -> bool {
+        self.kind == "Job" || annotation(self.metadata, "jobs").is_some()
+    }
+
     fn template_metadata(&self) -> Option<&'a ObjectMeta> {
         self.template?.metadata.as_ref()
     }

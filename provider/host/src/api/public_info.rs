@@ -11,6 +11,7 @@ use iono_primitives::{OrderId, StorageClass};
 
 use crate::capacity::Gpu;
 use crate::config::Config;
+use crate::lease::network;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use crate::node::HostNode;
 use crate::order::Decision;
@@ -57,8 +58,11 @@ pub fn features(config: &Config) -> Vec<String> {
         Hosting::STATS,
         Hosting::UNFINISHED_LINES,
     ];
-    let named =
-        routes.into_iter().chain(config.acme.as_ref().map(|_| Hosting::CERTIFICATES)).map(str::to_owned);
+    let optional = [
+        config.acme.as_ref().map(|_| Hosting::CERTIFICATES),
+        network::is_offered(config).then_some(Hosting::PRIVATE_NETWORK),
+    ];
+    let named = routes.into_iter().chain(optional.into_iter().flatten()).map(str::to_owned);
     (1..=LeaseManifest::NEWEST_VERSION).filter_map(Hosting::manifest_feature).chain(named).collect()
 }
 

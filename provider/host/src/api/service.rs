@@ -1,6 +1,7 @@
 //! The lease API's methods (SP-28). The server has checked the caller's rights before.
 
 mod files;
+mod network;
 mod quotes;
 
 use std::sync::Arc;
@@ -9,8 +10,9 @@ use async_trait::async_trait;
 use iono_identity::unix_now;
 use iono_lease_api::{
     ApiError, BidAnswer, ByteStream, DownloadRequest, EventQuery, EventStream, FilePath, FileUpload,
-    LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream, ManifestReceipt, ProviderInfo, QuoteRequest,
-    ReplicaPort, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
+    LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream, ManifestReceipt, NetworkRequest,
+    NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, RestartRequest, SaltedManifest, ShellRequest,
+    ShellSession, SignedQuote, UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_runtime::archive;
@@ -241,6 +243,11 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn restart(&self, lease: LeaseId, request: RestartRequest) -> Result<(), ApiError> {
+        let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        if stored.is_some_and(|stored| stored.manifest().runs_once()) {
+            let why = format!("the manifest of lease {lease} has `restart: never`");
+            return Err(ApiError::conflict("runs_once", why, "close the lease, and deploy again"));
+        }
         let updater = RouterUpdater(Arc::clone(&self.node));
         let restarted = self.node.runtime.restart(lease, request.service.as_deref(), &updater).await;
         self.node.leases_changed.notify_one();
@@ -283,6 +290,18 @@ impl LeaseService for LeaseApiService {
 
     async fn delete_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
         self.discard_kept(lease).await
+    }
+
+    async fn join_network(&self, lease: LeaseId, request: NetworkRequest) -> Result<NetworkStatus, ApiError> {
+        self.join(lease, request).await
+    }
+
+    async fn network(&self, lease: LeaseId) -> Result<NetworkStatus, ApiError> {
+        self.network_status(lease).await
+    }
+
+    async fn leave_network(&self, lease: LeaseId) -> Result<(), ApiError> {
+        self.leave(lease).await
     }
 
     async fn upload_state(&self, lease: LeaseId, upload: FileUpload) -> Result<UploadState, ApiError> {

@@ -72,6 +72,8 @@ pub struct Leases {
     pub crash_notice: Seconds,
     /// How long persistent volumes stay readable after a lease's end, unless its tenant has closed it.
     pub keep_volumes: Seconds,
+    /// Whether leases may join private networks with those of other providers.
+    pub private_networks: bool,
     /// Interval of the reconcile loop.
     pub reconcile_every: Seconds,
 }
@@ -120,6 +122,7 @@ impl Default for Leases {
             pause_after: Seconds::secs(60),
             crash_notice: Seconds::secs(600),
             keep_volumes: Seconds::secs(24 * 3_600),
+            private_networks: true,
             reconcile_every: Seconds::secs(5),
         }
     }

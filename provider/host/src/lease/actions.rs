@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use iono_identity::unix_now;
 use iono_lease_api::SaltedManifest;
-use iono_primitives::LeaseId;
+use iono_primitives::{CloseReason, LeaseId};
 use iono_router::{PortLease, RouterError};
 use iono_runtime::{EndpointUpdater, RuntimeError, Workload};
 use iono_telemetry::fail_point;
@@ -31,6 +31,9 @@ pub enum StepError {
     /// Hosts or ports could not be set.
     #[error("{0}")]
     Routes(String),
+    /// The market or the tenant does not let the provider close a lease whose workload has ended.
+    #[error("the workload has ended, and the chain shows no allowance to close the lease")]
+    CompletionNotAllowed,
     /// The tenant sent another manifest in the meantime, so this one is no longer applied.
     #[error("another manifest came meanwhile")]
     Replaced,
@@ -90,6 +93,18 @@ pub async fn send(
         node.market().change_lease(lease, |lease| lease.note_sent(block));
     }
     Ok(block)
+}
+
+/// Closes a lease whose workload has ended. Any other reason would cost a penalty, or blame the tenant falsely.
+///
+/// # Errors
+/// [`StepError::CompletionNotAllowed`]; the tenant may still allow it.
+pub async fn complete(node: &HostNode, lease: LeaseId, facts: &LeaseFacts) -> Result<(), StepError> {
+    if !matches!(node.reader.is_completion_allowed(lease).await, Ok(true)) {
+        return Err(StepError::CompletionNotAllowed);
+    }
+    send(node, lease, facts, LeaseAction::Close { reason: CloseReason::Completed }).await?;
+    Ok(())
 }
 
 /// Applies the manifest to the workload.

@@ -11,6 +11,10 @@ use crate::node::HostNode;
 
 /// Seconds for which the volumes of a short lease are kept at least.
 const MIN_RETENTION: u64 = 3_600;
+/// MiB of volumes that are kept for all of the offered time after a completion.
+const MAX_SMALL_OUTPUTS: u64 = 16 << 10;
+/// Larger ones are kept at most so many times as long as their lease ran.
+const OUTPUT_RETENTION_FACTOR: u64 = 24;
 /// How often a step that waits looks at its lease.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -19,6 +23,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 #[must_use]
 pub fn retention(offered: Duration, ran: u64) -> u64 {
     offered.as_secs().min(ran.max(MIN_RETENTION))
+}
+
+/// The same after a completion. The volumes have the results, and the tenant cannot know when they are there.
+#[must_use]
+pub fn output_retention(offered: Duration, ran: u64, mib: u64) -> u64 {
+    retention(offered, if mib <= MAX_SMALL_OUTPUTS { u64::MAX } else { ran * OUTPUT_RETENTION_FACTOR })
 }
 
 /// MiB of a lease's persistent volumes.
@@ -91,5 +101,12 @@ mod tests {
         let (hour, day) = (3_600, Duration::from_secs(86_400));
         assert_eq!([300, 5 * hour, 100 * hour].map(|ran| retention(day, ran)), [hour, 5 * hour, 24 * hour]);
         assert_eq!([0, 600].map(|offered| retention(Duration::from_secs(offered), 300)), [0, 600]);
+    }
+
+    #[test]
+    fn outputs_stay_for_a_day_unless_a_short_job_has_a_large_disk() {
+        let kept =
+            |(ran, gib): (u64, u64)| output_retention(Duration::from_secs(86_400), ran, gib << 10) / 3_600;
+        assert_eq!([(1, 16), (1, 17), (1_800, 17), (3_600, 1_000)].map(kept), [24, 1, 12, 24]);
     }
 }

@@ -36,6 +36,8 @@ pub struct LeaseSnapshot {
     pub last_running: u64,
     /// State of the workload; `None` when the engine does not answer.
     pub workload: Option<WorkloadState>,
+    /// Whether the workload runs once, and has ended.
+    pub has_completed: bool,
     /// Why the workload does not start and since when, if it fails.
     pub failing: Option<(u64, FailureCause)>,
 }
@@ -88,6 +90,8 @@ pub enum Step {
     Apply,
     /// Stop the services that have a grace period, since the paid time ends.
     Stop,
+    /// Close the lease, if its tenant has allowed that: its workload has ended.
+    Complete,
     /// Remove the workload, since the lease has ended.
     Remove,
     /// The lease has ended by the chain's time, or was not confirmed in time: expire it on chain.
@@ -112,6 +116,8 @@ pub fn next(now: &LeaseSnapshot, timeouts: Timeouts) -> Step {
         LeaseState::Active | LeaseState::Paused if now.chain_now >= now.end => {
             Step::Expire { remove: now.host_now >= now.end }
         }
+        LeaseState::Paused if now.has_completed && now.paused_by_arbiter => Step::Idle,
+        LeaseState::Active | LeaseState::Paused if now.has_completed => Step::Complete,
         LeaseState::Active => next_if_active(now, timeouts),
         // Only the arbiter can resume it; the workload keeps running.
         LeaseState::Paused if now.paused_by_arbiter => restore_workload(now),

@@ -6,9 +6,10 @@ use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ObservedLease, RuntimeError};
 
+use super::completion::{self, Progress};
 use super::crashes;
 use super::next::{FailureCause, LeaseSnapshot, ManifestState};
-use super::workload::workload_state;
+use super::workload::{WorkloadState, workload_state};
 use crate::config::Leases;
 use crate::market::lease::{FailureKind, Lease, LeaseFacts};
 
@@ -42,6 +43,15 @@ pub fn snapshot(
     is_routed: bool,
 ) -> LeaseSnapshot {
     let seen = observed.map(|observed| observed.get(&lease.id));
+    let hash = format!("{:#x}", facts.manifest_hash);
+    let run_once =
+        manifest.ok().flatten().map(SaltedManifest::manifest).filter(|manifest| manifest.runs_once());
+    let progress =
+        run_once.zip(seen.flatten()).map(|(manifest, seen)| completion::progress(manifest, &hash, seen));
+    let workload = seen.map(|seen| match workload_state(seen, &hash) {
+        WorkloadState::Unready if progress == Some(Progress::Running) => WorkloadState::Ready,
+        state => state,
+    });
     let manifest = match manifest {
         Ok(Some(manifest)) if manifest.hash() == facts.manifest_hash => ManifestState::Current,
         Ok(Some(_)) => ManifestState::Outdated,
@@ -69,7 +79,8 @@ pub fn snapshot(
         paused_by_arbiter: facts.words.paused_by == ARBITER,
         records_since: clocks.records_since,
         last_running: lease.last_running,
-        workload: seen.map(|seen| workload_state(seen, &format!("{:#x}", facts.manifest_hash))),
+        workload,
+        has_completed: manifest == ManifestState::Current && progress == Some(Progress::Ended),
         failing,
     }
 }

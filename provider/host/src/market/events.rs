@@ -179,7 +179,9 @@ fn lease_event(event: ILeaseBookEvents) -> Option<MarketEvent> {
         // The next settlement includes the downtime.
         ILeaseBookEvents::DowntimeRecorded(_) => return None,
         // Neither changes a running lease. `LeaseClosed` comes with a late close.
-        ILeaseBookEvents::ConfirmWindowSet(_) | ILeaseBookEvents::LeaseClosedLate(_) => return None,
+        ILeaseBookEvents::CompletionAllowed(_)
+        | ILeaseBookEvents::ConfirmWindowSet(_)
+        | ILeaseBookEvents::LeaseClosedLate(_) => return None,
     };
     Some(MarketEvent::LeaseChanged(LeaseId(lease.try_into().ok()?)))
 }

@@ -2,6 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_bindings::LeaseWords;
+use iono_lease_api::NetworkPeer;
 use iono_primitives::{LeaseId, LeaseState};
 use serde::{Deserialize, Serialize};
 
@@ -47,6 +48,18 @@ pub struct Lease {
     /// Whether its tenant has asked for them to be deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discards_volumes: bool,
+    /// Its place in a private network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network: Option<Membership>,
+}
+
+/// A lease's place in a private network.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Membership {
+    /// How the others reach it.
+    pub member: NetworkPeer,
+    /// The others.
+    pub peers: Vec<NetworkPeer>,
 }
 
 /// The volumes of a lease that has ended.
@@ -139,6 +152,7 @@ impl Lease {
             crash_notice_at: 0,
             kept: None,
             discards_volumes: false,
+            network: None,
         }
     }
 

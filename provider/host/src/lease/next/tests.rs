@@ -24,8 +24,19 @@ fn running() -> LeaseSnapshot {
         records_since: 10,
         last_running: 1_999,
         workload: Some(WorkloadState::Ready),
+        has_completed: false,
         failing: None,
     }
+}
+
+#[test]
+fn a_workload_that_has_ended_is_neither_restarted_nor_blamed() {
+    let (workload, failing) = (Some(WorkloadState::Unready), Some((1, FailureCause::Crashing)));
+    let ended = LeaseSnapshot { has_completed: true, workload, failing, ..running() };
+    assert_eq!(next(&ended, TIMEOUTS), Step::Complete);
+    let paused = LeaseSnapshot { state: LeaseState::Paused, ..ended };
+    assert_eq!(next(&paused, TIMEOUTS), Step::Complete);
+    assert_eq!(next(&LeaseSnapshot { paused_by_arbiter: true, ..paused }, TIMEOUTS), Step::Idle);
 }
 
 #[test]
@@ -180,6 +191,7 @@ fn anything() -> impl Strategy<Value = LeaseSnapshot> {
                 (start, end, settled_to, chain_now, host_now, records_since, last_running),
             )| {
                 LeaseSnapshot {
+                    has_completed: false,
                     state,
                     end,
                     start,

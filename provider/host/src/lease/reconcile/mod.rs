@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::expiry_metrics;
+use super::network::Networks;
 use super::reservations;
 use super::snapshot::ObservedLeases;
 use super::workload::is_running;
@@ -32,6 +33,8 @@ const RUNNING_PRECISION: u64 = 10;
 /// The reconcile loop and its running tasks.
 pub struct Reconciler {
     node: Arc<HostNode>,
+    /// The leases that are in private networks.
+    pub networks: Networks,
     engine: Check,
     tasks: TaskTracker,
     token: CancellationToken,
@@ -49,6 +52,7 @@ impl Reconciler {
         node.router.set_routes_loaded(false);
         Arc::new(Self {
             node,
+            networks: Networks::default(),
             engine,
             tasks,
             token,
@@ -140,14 +144,16 @@ impl Reconciler {
         self.leases.lock()
     }
 
-    /// Observes all workloads; `None` when the engine does not answer.
+    /// Observes all workloads, and keeps them in their private networks; `None` when the engine does not answer.
     async fn observe(&self) -> Option<ObservedLeases> {
         match self.node.runtime.observe().await {
             Ok(all) => {
                 self.engine.ok();
                 self.node.change_view(|view| view.engine_problem = None);
                 self.note_running(&all);
-                Some(all.into_iter().map(|observed| (observed.lease, observed)).collect())
+                let observed = all.into_iter().map(|observed| (observed.lease, observed)).collect();
+                self.networks.reconcile(&self.node, &observed).await;
+                Some(observed)
             }
             Err(error) => {
                 self.engine.fail(error.to_string());

@@ -70,7 +70,7 @@ impl Reconciler {
             }
             return;
         }
-        let sends = matches!(step, Step::OnChain(_) | Step::Expire { .. });
+        let sends = matches!(step, Step::OnChain(_) | Step::Complete | Step::Expire { .. });
         if sends && lease.sent_in.is_some() {
             return;
         }
@@ -147,6 +147,7 @@ impl Reconciler {
             Step::OnChain(action) => {
                 actions::send(node, id, &facts, action).await.map(drop).map_err(StepError::from)
             }
+            Step::Complete => actions::complete(node, id, &facts).await,
             Step::Stop => match manifest {
                 Some(sent) => {
                     let stop = stopping::stop_before_end(node, id, sent.manifest(), &facts);

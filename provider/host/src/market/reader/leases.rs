@@ -31,6 +31,14 @@ impl ChainReader {
         Ok(LeaseWords::read([words.word0, words.word1]))
     }
 
+    /// Whether the tenant lets the provider close a lease as completed.
+    ///
+    /// # Errors
+    /// [`ReadError`], also on a market without that function.
+    pub async fn is_completion_allowed(&self, lease: LeaseId) -> Result<bool, ReadError> {
+        Ok(self.leases().isCompletionAllowed(lease.into()).block(self.block_id()).call().await?)
+    }
+
     /// The packed words of the leases `first` to `last`, read with few calls.
     ///
     /// # Errors

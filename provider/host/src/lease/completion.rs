@@ -1,0 +1,82 @@
+//! Workloads that run once: when they have ended.
+
+use iono_manifest::{LeaseManifest, Service};
+use iono_runtime::{ObservedLease, Replica, ReplicaState};
+
+/// How far a workload that runs once is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// Some replicas are missing or not ready.
+    Starting,
+    /// Each replica is ready or has ended well.
+    Running,
+    /// All have ended, or one has failed: the others may wait for it.
+    Ended,
+}
+
+/// By the replicas of the manifest with this hash.
+pub(super) fn progress(manifest: &LeaseManifest, hash: &str, observed: &ObservedLease) -> Progress {
+    let count = |service: &Service, counts: fn(&Replica) -> bool| {
+        let seen = observed.services.iter().filter(|seen| seen.name == service.name);
+        seen.flat_map(|seen| &seen.replicas).filter(|one| one.manifest_hash == hash && counts(one)).count()
+    };
+    let all = |counts| manifest.services.iter().all(|service| count(service, counts) >= service.count.into());
+    let has_failed = |one: &Replica| {
+        one.state == ReplicaState::Exited && one.last_exit.as_ref().is_some_and(|exit| exit.code != 0)
+    };
+    if all(|one| one.state == ReplicaState::Exited)
+        || manifest.services.iter().any(|service| count(service, has_failed) > 0)
+    {
+        Progress::Ended
+    } else if all(|one| matches!(one.state, ReplicaState::Exited | ReplicaState::Ready)) {
+        Progress::Running
+    } else {
+        Progress::Starting
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_primitives::LeaseId;
+    use iono_runtime::{Exit, ExitReason, ObservedService};
+
+    use super::*;
+
+    /// Of a service with two replicas; each has a manifest's hash and an exit code, or runs.
+    fn progress_of(replicas: &[(&str, Option<i64>)]) -> Progress {
+        let hello = include_str!("../../../../examples/hello.yaml").replace("count: 1", "count: 2");
+        let service = iono_manifest::parse(&hello).unwrap().services.remove(0).service;
+        let replicas = replicas.iter().zip(0..).map(|((hash, code), index)| Replica {
+            id: index.to_string(),
+            index,
+            state: if code.is_some() { ReplicaState::Exited } else { ReplicaState::Ready },
+            address: None,
+            restarts: 0,
+            started_at: None,
+            last_exit: code.map(|code| Exit { code, reason: ExitReason::Failed, at: 0 }),
+            crashes: None,
+            waits_for: None,
+            image_digest: String::new(),
+            manifest_hash: (*hash).to_owned(),
+        });
+        let services = vec![ObservedService {
+            name: service.name.clone(),
+            desired: 2,
+            ready: 0,
+            replicas: replicas.collect(),
+        }];
+        let observed =
+            ObservedLease { lease: LeaseId(1), manifest_hash: "new".into(), services, has_manifest: true };
+        progress(&LeaseManifest { endpoints: vec![], services: vec![service], version: 3 }, "new", &observed)
+    }
+
+    #[test]
+    fn a_workload_has_ended_when_all_replicas_have_or_one_has_failed() {
+        assert_eq!(progress_of(&[]), Progress::Starting);
+        assert_eq!(progress_of(&[("new", Some(0))]), Progress::Starting);
+        assert_eq!(progress_of(&[("old", Some(137)), ("old", Some(0))]), Progress::Starting);
+        assert_eq!(progress_of(&[("new", Some(0)), ("new", None)]), Progress::Running);
+        assert_eq!(progress_of(&[("new", Some(0)), ("new", Some(0))]), Progress::Ended);
+        assert_eq!(progress_of(&[("new", Some(3)), ("new", None)]), Progress::Ended);
+    }
+}

@@ -1,0 +1,195 @@
+//! Keeps leases in their private networks: a UDP port for each lease, and an interface for each running replica.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::io;
+use std::sync::Arc;
+
+use iono_lease_api::{NetworkPeer, NetworkRequest, ReplicaAddress};
+use iono_manifest::LeaseManifest;
+use iono_primitives::{LeaseId, LeaseState};
+use iono_runtime::{ObservedLease, ReplicaState, RuntimeError};
+use iono_wireguard::{Interface, Peer, Tunnel};
+use tokio::net::UdpSocket;
+use tokio::sync::Mutex;
+
+use super::snapshot::ObservedLeases;
+use crate::config::{Config, Engine};
+use crate::market::lease::Membership;
+use crate::node::HostNode;
+
+/// Whether this host can give containers an interface, and has public ports.
+#[must_use]
+pub fn is_offered(config: &Config) -> bool {
+    let is_plain_docker = config.runtime.engine == Engine::Docker && config.runtime.sandbox().is_none();
+    config.leases.private_networks && is_plain_docker && config.gateway.is_none() && Interface::is_supported()
+}
+
+/// The addresses of a lease's first replicas, in the order of the manifest.
+#[must_use]
+pub fn addresses(manifest: &LeaseManifest, number: u8) -> Vec<ReplicaAddress> {
+    let replicas = manifest
+        .services
+        .iter()
+        .flat_map(|service| (0..service.count).map(|replica| (service.name.clone(), replica.into())));
+    let address = |((service, replica), host)| ReplicaAddress {
+        service,
+        replica,
+        address: NetworkRequest::address(number, host),
+    };
+    replicas.take(NetworkRequest::MAX_MEMBERS).zip(1..=u8::MAX).map(address).collect()
+}
+
+/// A container from one start to its end, with its address. Each start has another network namespace.
+#[derive(Clone, PartialEq, Eq)]
+struct Run {
+    place: ReplicaAddress,
+    container: String,
+    started_at: Option<u64>,
+}
+
+struct Member {
+    socket: Arc<UdpSocket>,
+    peers: Vec<NetworkPeer>,
+    interfaces: Vec<(Run, Arc<Interface>)>,
+    tunnel: Option<Tunnel>,
+}
+
+/// The leases of this host that are in private networks.
+#[derive(Default)]
+pub struct Networks(Mutex<HashMap<LeaseId, Member>>);
+
+impl Networks {
+    /// Records the membership that `for_port` makes. A new lease gets the highest UDP port that is free; the router
+    /// avoids ports that are in use.
+    ///
+    /// # Errors
+    /// If none is free.
+    pub async fn join(
+        &self,
+        node: &HostNode,
+        lease: LeaseId,
+        for_port: impl FnOnce(u16) -> Membership,
+    ) -> io::Result<()> {
+        let (mut members, range) = (self.0.lock().await, node.config().listen.ports);
+        let known = membership(node, lease).map(|known| known.member.endpoint.port());
+        let ports = known.into_iter().chain((range.first..=range.last).rev());
+        let port = member(&mut members, node, lease, ports)?.socket.local_addr()?.port();
+        node.market().change_lease(lease, |lease| lease.network = Some(for_port(port)));
+        Ok(())
+    }
+
+    /// For each peer of a lease, whether it has answered.
+    pub async fn connected(&self, lease: LeaseId) -> Vec<bool> {
+        let members = self.0.lock().await;
+        members
+            .get(&lease)
+            .and_then(|member| member.tunnel.as_ref())
+            .map(Tunnel::connected)
+            .unwrap_or_default()
+    }
+
+    /// Follows the stored memberships and the containers, and drops leases that have ended or left.
+    pub async fn reconcile(&self, node: &HostNode, observed: &ObservedLeases) {
+        self.0.lock().await.retain(|lease, _| membership(node, *lease).is_some());
+        for seen in observed.values().filter(|seen| membership(node, seen.lease).is_some()) {
+            if let Err(error) = self.apply(node, seen).await {
+                tracing::warn!(lease = %seen.lease, %error, "the lease is not wholly in its private network");
+            }
+        }
+        metrics::gauge!("iono_host_network_members").set(self.0.lock().await.len() as f64);
+    }
+
+    /// Brings one lease into its network. Sessions with the peers go on unless something has changed.
+    ///
+    /// # Errors
+    /// The first replica that gets no interface; the others have theirs.
+    pub async fn apply(&self, node: &HostNode, seen: &ObservedLease) -> Result<(), RuntimeError> {
+        let (lease, mut members) = (seen.lease, self.0.lock().await);
+        let (Some(joined), Some(sent)) = (membership(node, lease), node.manifests.get(lease).await?) else {
+            return Ok(());
+        };
+        let port = joined.member.endpoint.port();
+        let member = member(&mut members, node, lease, [port]);
+        let member = member.map_err(|error| RuntimeError::Refused(format!("UDP port {port}: {error}")))?;
+        let runs = runs(addresses(sent.manifest(), joined.member.number), seen);
+        let is_stale =
+            member.peers != joined.peers || member.interfaces.iter().any(|(run, _)| !runs.contains(run));
+        if is_stale && let Some(tunnel) = member.tunnel.take() {
+            tunnel.stop().await;
+        }
+        member.interfaces.retain(|(run, _)| runs.contains(run));
+        let (before, mut result) = (member.interfaces.len(), Ok(()));
+        for run in runs {
+            if member.interfaces.iter().all(|(known, _)| *known != run) {
+                let created = create_interface(node, lease, &run.place).await;
+                result =
+                    result.and(created.map(|interface| member.interfaces.push((run, Arc::new(interface)))));
+            }
+        }
+        if member.tunnel.is_none() || member.interfaces.len() > before {
+            let interfaces = member.interfaces.iter().map(|(_, interface)| Arc::clone(interface)).collect();
+            let (socket, peers) = (Arc::clone(&member.socket), joined.peers.iter().map(peer).collect());
+            member.tunnel = Some(Tunnel::start(socket, node.manifests.network_key(lease), peers, interfaces));
+            member.peers = joined.peers;
+        }
+        result
+    }
+}
+
+/// `None` also for a lease that has ended.
+#[must_use]
+pub fn membership(node: &HostNode, lease: LeaseId) -> Option<Membership> {
+    node.market().leases().get(&lease).filter(|known| known.state() != LeaseState::Closed)?.network.clone()
+}
+
+/// A new one gets the first of the ports that is free.
+fn member<'a>(
+    members: &'a mut HashMap<LeaseId, Member>,
+    node: &HostNode,
+    lease: LeaseId,
+    ports: impl IntoIterator<Item = u16>,
+) -> io::Result<&'a mut Member> {
+    let vacant = match members.entry(lease) {
+        Entry::Occupied(member) => return Ok(member.into_mut()),
+        Entry::Vacant(vacant) => vacant,
+    };
+    let address = node.config().listen.lease_api.ip();
+    let socket = ports.into_iter().find_map(|port| std::net::UdpSocket::bind((address, port)).ok());
+    let socket = socket.ok_or(io::ErrorKind::AddrInUse)?;
+    socket.set_nonblocking(true)?;
+    let socket = Arc::new(UdpSocket::from_std(socket)?);
+    Ok(vacant.insert(Member { socket, peers: Vec::new(), interfaces: Vec::new(), tunnel: None }))
+}
+
+/// The newest running container of each replica.
+fn runs(places: Vec<ReplicaAddress>, seen: &ObservedLease) -> Vec<Run> {
+    let run = |place: ReplicaAddress| {
+        let replicas = &seen.services.iter().find(|service| service.name == place.service)?.replicas;
+        let running =
+            replicas.iter().filter(|one| matches!(one.state, ReplicaState::Ready | ReplicaState::Starting));
+        let newest = running.filter(|one| one.index == place.replica).max_by_key(|one| one.started_at)?;
+        Some(Run { place, container: newest.id.clone(), started_at: newest.started_at })
+    };
+    places.into_iter().filter_map(run).collect()
+}
+
+async fn create_interface(
+    node: &HostNode,
+    lease: LeaseId,
+    place: &ReplicaAddress,
+) -> Result<Interface, RuntimeError> {
+    let namespace = node.runtime.network_namespace(lease, &place.service, place.replica).await?;
+    let created = Interface::create(namespace, place.address).await;
+    created.map_err(|error| {
+        RuntimeError::Refused(format!("service `{}` gets no interface: {error}", place.service))
+    })
+}
+
+fn peer(peer: &NetworkPeer) -> Peer {
+    Peer {
+        subnet: NetworkRequest::address(peer.number, 0),
+        public_key: peer.public_key.0,
+        endpoint: peer.endpoint,
+    }
+}
