@@ -192,6 +192,8 @@ pub(crate) enum Command {
     // Jobs
     Run(Box<job::Run>),
     Jobs(job::Jobs),
+    #[command(alias = "templates")]
+    Template(job::Templates),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),
@@ -206,6 +208,8 @@ pub(crate) enum Command {
     Shell(lease::Shell),
     Ssh(access::Ssh),
     PortForward(access::PortForward),
+    #[command(subcommand)]
+    Network(access::Network),
     Stats(access::Stats),
     Cp(lease::Cp),
     Check(lease::Check),

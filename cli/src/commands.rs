@@ -31,6 +31,7 @@ mod lifecycle;
 mod logs;
 mod manifest;
 mod market;
+mod network;
 mod operator;
 mod operator_register;
 mod operator_seat;
@@ -55,6 +56,7 @@ mod stake;
 mod stats;
 mod status;
 mod subnet;
+mod template;
 mod tier;
 mod update;
 mod wallet;
@@ -80,6 +82,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::CashOut(args) => cash_out::account(context, &args).await,
         Command::Run(args) => run::run(context, *args).await,
         Command::Jobs(args) => jobs::run(context, args).await,
+        Command::Template(args) => template::run(args),
+        Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,
         Command::SendManifest(args) => send_manifest::run(context, &args).await,
         Command::Resolve(args) => lifecycle::resolve(context, &args).await,

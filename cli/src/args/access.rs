@@ -1,6 +1,30 @@
 //! Arguments for working in a lease: SSH, forwarded ports and usage.
 
-use clap::Args;
+use clap::{Args, Subcommand};
+
+/// Join leases of different providers in a private network
+#[derive(Debug, Subcommand)]
+pub(crate) enum Network {
+    /// Join leases, in place of the networks that they are in; the first gets 100.96.0.1, the second 100.96.1.1
+    #[command(after_help = "Examples:\n  iono network join 12 13 14")]
+    Join {
+        /// The leases
+        #[arg(required = true, num_args = 2..)]
+        leases: Vec<u64>,
+    },
+    /// A lease's addresses, and the peers that do not answer
+    #[command(after_help = "Examples:\n  iono network show 12")]
+    Show {
+        /// The lease
+        lease: u64,
+    },
+    /// Take a lease out of its network
+    #[command(after_help = "Examples:\n  iono network leave 12")]
+    Leave {
+        /// The lease
+        lease: u64,
+    },
+}
 
 /// Log in with OpenSSH; the lease needs neither a public port nor sshd
 ///

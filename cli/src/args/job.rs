@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use iono_jobs::TaskRange;
 use iono_primitives::Region;
 
@@ -10,18 +10,31 @@ use iono_primitives::Region;
 ///
 /// Exits with the command's code, with 124 after --timeout, and with 125 if iono itself fails.
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("tasks").args(["array", "template"])))]
 #[command(after_help = "\
 Examples:
   iono run python:3.13 --gpu h100 --in . --out results -- python train.py
   iono run debian:13 -it
   iono run python:3.13 --array 0-99 --budget 5 --in . --out results -- python task.py
-  iono run pytorch/pytorch --nodes 2 --gpu a100 --in . -- sh train.sh")]
+  iono run pytorch/pytorch --nodes 2 --gpu a100 --in . -- sh train.sh
+  iono run --template jupyter --gpu any --duration 4h
+  iono run --template blender --set scene=film.blend --set frames=1-250")]
 pub(crate) struct Run {
     /// The image; it needs /bin/sh
-    pub(crate) image: String,
+    #[arg(required_unless_present_any = ["template", "resume"])]
+    pub(crate) image: Option<String>,
     /// Program and arguments [default with -it: /bin/sh]
     #[arg(last = true)]
     pub(crate) command: Vec<String>,
+    /// Start from a template of `iono template list`; an image and other options replace its own
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["array", "interactive"])]
+    pub(crate) template: Option<String>,
+    /// A parameter of the template; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", requires = "template", value_parser = parameter)]
+    pub(crate) set: Vec<(String, String)>,
+    /// Continue a job, as `iono jobs resume` does; of the other options only --budget counts
+    #[arg(long, value_name = "JOB", conflicts_with_all = ["image", "command", "template"])]
+    pub(crate) resume: Option<String>,
     /// A file or folder for the working directory, without what .gitignore names; may be repeated
     #[arg(long = "in", value_name = "PATH")]
     pub(crate) inputs: Vec<PathBuf>,
@@ -40,8 +53,8 @@ pub(crate) struct Run {
     /// Give the command a terminal
     #[arg(long, short, requires = "interactive")]
     pub(crate) tty: bool,
-    /// Return once the command runs. The lease is billed until `iono jobs fetch` or the end of --duration
-    #[arg(long, short, requires = "duration", conflicts_with_all = ["array", "timeout"])]
+    /// Return once the command runs; billing ends with it. `iono jobs fetch` gets the outputs within a day
+    #[arg(long, short, conflicts_with_all = ["array", "timeout"])]
     pub(crate) detach: bool,
     /// Stop a task after this time
     #[arg(long, value_name = "TIME", value_parser = super::seconds)]
@@ -81,6 +94,9 @@ pub(crate) struct Size {
     /// Containers of this size at one provider; each gets IONO_RANK, IONO_NODES and IONO_LEADER
     #[arg(long, value_name = "N")]
     pub(crate) nodes: Option<u32>,
+    /// Give each node a lease of its own, at different providers where possible, in a private network
+    #[arg(long)]
+    pub(crate) spread: bool,
 }
 
 #[derive(Debug, Args)]
@@ -91,14 +107,17 @@ pub(crate) struct Array {
     #[arg(long, value_name = "TASKS")]
     pub(crate) array: Option<TaskRange>,
     /// Most leases at a time [default: 4]
-    #[arg(long, value_name = "N", requires = "array")]
+    #[arg(long, value_name = "N", requires = "tasks")]
     pub(crate) parallel: Option<u32>,
     /// Repeat this share of the tasks at another provider, such as 10%, and report differences
-    #[arg(long, value_name = "PERCENT", requires = "array", value_parser = percent)]
+    #[arg(long, value_name = "PERCENT", requires = "tasks", value_parser = percent)]
     pub(crate) verify: Option<u8>,
     /// End the job when a task has written this file into its outputs
     #[arg(long, value_name = "FILE", requires_all = ["array", "out"])]
     pub(crate) until_output: Option<PathBuf>,
+    /// Run the command once more at the end, with IONO_TASK=join and the outputs of all tasks in IONO_PARTS
+    #[arg(long, requires_all = ["array", "out"])]
+    pub(crate) join: bool,
 }
 
 #[derive(Debug, Args)]
@@ -113,7 +132,7 @@ pub(crate) struct Terms {
     /// Symbol, number or address of the payment token
     #[arg(long)]
     pub(crate) token: Option<String>,
-    /// How long leases are paid ahead; they are extended while iono runs [default: 1h]
+    /// How long leases are paid ahead; they are extended while a job is followed [default: 1h, with --detach 1d]
     #[arg(long, value_name = "TIME", value_parser = super::seconds)]
     pub(crate) duration: Option<u32>,
     /// Only these providers may bid; may be repeated, at most 8
@@ -172,6 +191,31 @@ pub(crate) enum JobsCommand {
 pub(crate) struct JobId {
     /// The job
     pub(crate) job: String,
+}
+
+/// List and show the templates of `iono run --template`
+#[derive(Debug, Args)]
+pub(crate) struct Templates {
+    #[command(subcommand)]
+    pub(crate) command: Option<TemplateCommand>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TemplateCommand {
+    /// All templates; the default
+    #[command(alias = "ls", after_help = "Examples:\n  iono template list")]
+    List,
+    /// A template's image, size and parameters
+    #[command(after_help = "Examples:\n  iono template show blender")]
+    Show {
+        /// The template
+        name: String,
+    },
+}
+
+fn parameter(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 fn percent(text: &str) -> Result<u8, String> {

@@ -26,8 +26,17 @@ struct Interrupted {
 
 pub(crate) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let client = context.client().await?;
+    unless_interrupted(context, client, deploy(client, args)).await
+}
+
+/// After a signal, reports the orders and leases that `work` leaves.
+pub(super) async fn unless_interrupted(
+    context: &Context,
+    client: &Client,
+    work: impl Future<Output = Result<Report>>,
+) -> Result<Report> {
     tokio::select! {
-        done = deploy(client, args) => done,
+        done = work => done,
         () = wait_for_signal() => report_interrupted(context, client).await,
     }
 }
@@ -51,18 +60,23 @@ async fn deploy(client: &Client, args: &Deploy) -> Result<Report> {
         region: args.region,
         verified: args.verified,
         timeout: args.timeout.unwrap_or_else(|| OrderOptions::default().timeout + manifest.ready_within()),
+        ..OrderOptions::default()
     };
     let deployed = client.place_order(&manifest, &options).await?.wait().await?;
     Ok(Report::new(&deployed, describe(&deployed)))
 }
 
-fn describe(deployed: &Deployed) -> String {
-    let mut pairs = vec![
+pub(super) fn terms(deployed: &Deployed) -> Vec<(&'static str, String)> {
+    vec![
         ("lease", deployed.lease.to_string()),
         ("provider", format!("{} ({}, {})", deployed.provider, deployed.endpoint, deployed.region)),
         ("price", deployed.rate_per_hour.to_string()),
         ("paid for", time::format_span(deployed.duration_seconds.into())),
-    ];
+    ]
+}
+
+fn describe(deployed: &Deployed) -> String {
+    let mut pairs = terms(deployed);
     pairs.extend(deployed.urls.iter().map(|url| ("url", url.clone())));
     pairs.extend(deployed.ports.iter().map(|port| ("port", port.to_string())));
     pairs.extend(deployed.ips.iter().map(|ip| ("address", ip.clone())));

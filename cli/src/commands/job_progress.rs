@@ -1,8 +1,9 @@
 //! Shows the progress of a job, and the output of its command.
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal as _;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use iono_client::{Client, Event, Level, Result};
 use iono_jobs::{JobEvent, JobSpec, Observer, RunMode, RunOptions, Stream, Terminal};
@@ -20,6 +21,7 @@ pub(super) struct JobProgress {
     has_ranks: bool,
     /// Whether the command has the terminal, where a spinner would disturb.
     is_hidden: Arc<AtomicBool>,
+    logged_tenths: Arc<AtomicUsize>,
     unfinished_lines: Arc<Mutex<BTreeSet<(u32, Stream)>>>,
 }
 
@@ -31,6 +33,7 @@ impl JobProgress {
             is_array,
             has_ranks,
             is_hidden: Arc::default(),
+            logged_tenths: Arc::default(),
             unfinished_lines: Arc::default(),
         }
     }
@@ -95,6 +98,12 @@ impl Observer for JobProgress {
             JobEvent::Progress { done, failed, total, .. } if self.is_array => {
                 let filled = "#".repeat((done + failed) * BAR_WIDTH / total.max(&1));
                 self.show(Level::Waiting, &format!("[{filled:-<BAR_WIDTH$}] {event}"));
+                // A log gets a line for each tenth.
+                let tenths = (done + failed) * 10 / total.max(&1);
+                if !std::io::stderr().is_terminal() && self.logged_tenths.fetch_max(tenths, Relaxed) < tenths
+                {
+                    self.output.note(&event.to_string());
+                }
             }
             JobEvent::Progress { .. } => {}
             // The exit code tells.

@@ -1,23 +1,46 @@
-//! `iono run`: makes a job of the options, and runs it.
+//! `iono run`: makes a job or a service of the options, and runs it.
 
 use std::collections::BTreeMap;
 
 use futures::FutureExt as _;
 use iono_client::{Error, ErrorKind, Result};
-use iono_jobs::{Array, JobPath, JobSpec, RunMode, Terminal, Terms};
+use iono_jobs::{Array, JobPath, JobSpec, RunMode, Service, Size, Template, Terminal, Terms, Workload};
 
 use super::job_progress::JobProgress;
-use super::{jobs, shell};
-use crate::args::job::Run;
+use super::{deploy, jobs, shell};
+use crate::args::job::{JobId, Jobs, JobsCommand, Run};
 use crate::context::Context;
-use crate::output::Report;
+use crate::output::{Report, format_pairs};
 
 pub(crate) async fn run(context: &Context, args: Run) -> Result<Report> {
-    let (mode, tty) = (if args.detach { RunMode::Detach } else { RunMode::Finish }, args.tty);
-    let spec = spec(args)?;
+    if let Some(job) = args.resume {
+        let resume = JobsCommand::Resume { id: JobId { job }, budget: args.terms.budget };
+        return jobs::run(context, Jobs { command: Some(resume) }).await;
+    }
+    let Some(name) = &args.template else {
+        let is_shell = args.interactive && args.command.is_empty();
+        let command = if is_shell { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
+        let spec = JobSpec::new(String::new(), command, args.array.array.clone().map(Array::new));
+        return run_job(context, with_options(spec, &args)?, &args).await;
+    };
+    let template = Template::find(name)?;
+    match template.fill(&args.set.iter().cloned().collect(), args.command.clone())? {
+        Workload::Job(spec) => {
+            context.output.note(&template.summary);
+            run_job(context, with_options(*spec, &args)?, &args).await
+        }
+        Workload::Service(service) => run_service(context, *service, &args).await,
+    }
+}
+
+async fn run_job(context: &Context, mut spec: JobSpec, args: &Run) -> Result<Report> {
     let progress = JobProgress::new(&context.output, &spec);
-    let terminal = spec.is_interactive.then(|| terminal(progress.clone(), tty));
+    let terminal = spec.is_interactive.then(|| terminal(progress.clone(), args.tty));
     let client = progress.client(context).await?;
+    if args.detach {
+        spec.detach(&client, args.terms.duration).await?;
+    }
+    let mode = if args.detach { RunMode::Detach } else { RunMode::Finish };
     let job = context.home.jobs().create(&client, spec).await?;
     let report = jobs::follow(&client, &job, progress.options(mode, terminal, None), context).await;
     if report.is_err() && job.summary().leases.is_empty() {
@@ -27,6 +50,34 @@ pub(crate) async fn run(context: &Context, args: Run) -> Result<Report> {
     report
 }
 
+async fn run_service(context: &Context, mut service: Service, args: &Run) -> Result<Report> {
+    let has_files = !args.inputs.is_empty() || args.out.is_some() || !args.publish.is_empty();
+    if has_files || args.size.nodes.is_some() || args.size.spread || args.timeout.is_some() {
+        return Err(Error::new(
+            ErrorKind::Usage,
+            "--in, --out, --publish, --nodes, --spread and --timeout are for jobs, and this is a service",
+        )
+        .hint("`iono cp` and `iono port-forward` reach its lease, and --duration ends it"));
+    }
+    service.image = args.image.clone().unwrap_or(service.image);
+    service.env.extend(variables(&args.env)?);
+    set_size(&mut service.size, args);
+    service.terms = terms(args, service.terms.duration);
+    let client = context.client().await?;
+    let started = async {
+        let started = service.start(client).await?;
+        if started.secret.is_some() && started.url.as_ref().is_some_and(|url| url.starts_with("http:")) {
+            context.output.warn("the provider has no certificate, so others can read the secret at this URL: forward the port");
+        }
+        let mut pairs = deploy::terms(&started.deployed);
+        let access = [("url", &started.url), ("secret", &started.secret), ("connect", &started.connect)];
+        pairs.extend(access.into_iter().filter_map(|(name, value)| Some((name, value.clone()?))));
+        pairs.push(("end", format!("iono close {}", started.deployed.lease)));
+        Ok(Report::new(&started, format_pairs(&pairs)))
+    };
+    deploy::unless_interrupted(context, client, started).await
+}
+
 fn terminal(progress: JobProgress, tty: bool) -> Terminal {
     Box::new(move |replica, command| {
         let output = progress.hide();
@@ -34,42 +85,52 @@ fn terminal(progress: JobProgress, tty: bool) -> Terminal {
     })
 }
 
-fn spec(args: Run) -> Result<JobSpec> {
-    let Run { size, array, terms, .. } = args;
-    let array = array.array.map(Array::new).map(|defaults| Array {
-        parallel: array.parallel.unwrap_or(defaults.parallel),
-        verify_percent: array.verify.unwrap_or(0),
-        until_output: array.until_output,
-        ..defaults
-    });
-    let is_shell = args.interactive && args.command.is_empty();
-    let command = if is_shell { vec!["/bin/sh".to_owned()] } else { args.command };
-    let mut spec = JobSpec::new(args.image, command, array);
-    spec.size.set(size.cpus, size.memory, size.disk, size.gpu, size.gpus);
+/// Replaces what the options name.
+fn with_options(mut spec: JobSpec, args: &Run) -> Result<JobSpec> {
+    if let Some(array) = &mut spec.array {
+        array.parallel = args.array.parallel.unwrap_or(array.parallel);
+        array.verify_percent = args.array.verify.unwrap_or(array.verify_percent);
+        array.until_output = args.array.until_output.clone().or(array.until_output.take());
+        array.has_join |= args.array.join;
+    }
+    spec.env.extend(variables(&args.env)?);
+    set_size(&mut spec.size, args);
+    for path in &args.inputs {
+        spec.inputs.push(JobPath::new(path)?);
+    }
     Ok(JobSpec {
-        env: variables(&args.env)?,
-        nodes: size.nodes.unwrap_or(spec.nodes),
-        inputs: args.inputs.iter().map(|path| JobPath::new(path)).collect::<Result<_>>()?,
-        output: args.out.as_deref().map(JobPath::new).transpose()?,
-        ports: args.publish,
+        image: args.image.clone().unwrap_or(spec.image),
+        nodes: args.size.nodes.unwrap_or(spec.nodes),
+        is_spread: args.size.spread,
+        output: args.out.as_deref().map(JobPath::new).transpose()?.or(spec.output),
+        ports: args.publish.clone(),
         retries: args.retries.unwrap_or(spec.retries),
         timeout: args.timeout,
         provider_timeout: args.provider_timeout.unwrap_or(spec.provider_timeout),
-        is_detached: args.detach,
         is_interactive: args.interactive,
-        terms: Terms {
-            token: terms.token,
-            max_rate: terms.max_rate,
-            duration: terms.duration.unwrap_or(spec.terms.duration),
-            budget: terms.budget,
-            allow: terms.allow,
-            deny: terms.deny,
-            region: terms.region,
-            verified: terms.verified,
-            light_nodes: terms.light_nodes,
-        },
+        terms: terms(args, spec.terms.duration),
         ..spec
     })
+}
+
+fn set_size(size: &mut Size, args: &Run) {
+    let given = &args.size;
+    size.set(given.cpus.clone(), given.memory.clone(), given.disk.clone(), given.gpu.clone(), given.gpus);
+}
+
+fn terms(args: &Run, duration: u32) -> Terms {
+    let terms = &args.terms;
+    Terms {
+        token: terms.token.clone(),
+        max_rate: terms.max_rate.clone(),
+        duration: terms.duration.unwrap_or(duration),
+        budget: terms.budget.clone(),
+        allow: terms.allow.clone(),
+        deny: terms.deny.clone(),
+        region: terms.region,
+        verified: terms.verified,
+        light_nodes: terms.light_nodes,
+    }
 }
 
 fn variables(arguments: &[String]) -> Result<BTreeMap<String, String>> {

@@ -5,13 +5,16 @@ mod action;
 mod browser_account;
 mod browser_link;
 mod job;
+mod job_files;
 mod logs;
 mod manifest_input;
 mod network;
 pub(crate) mod rest;
 mod routes;
+mod runs;
 mod server;
 mod shell;
+mod templates;
 #[cfg(test)]
 mod typescript;
 

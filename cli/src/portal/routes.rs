@@ -24,7 +24,7 @@ use super::action::{Action, TenantAction};
 use super::job::{Answer, Job, JobView, Jobs};
 use super::manifest_input::ManifestInput;
 use super::server::{Answered, Portal, Reader, connected};
-use super::{logs, network, shell};
+use super::{logs, network, runs, shell, templates};
 use crate::args::Global;
 use crate::keys;
 
@@ -53,6 +53,8 @@ pub(super) fn api(global: Global) -> Router {
         .route("/api/leases/{lease}/events", get(logs::events))
         .route("/api/leases/{lease}/shell", get(shell::open))
         .merge(network::routes())
+        .merge(runs::routes())
+        .merge(templates::routes())
         .route("/api/manifest/check", post(check))
         .route("/api/manifest/quote", post(quote))
         .route("/api/jobs", get(jobs).post(start))

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{job, routes};
+use super::{job, routes, runs};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../portal/src/types.ts");
 const HEADER: &str =
@@ -46,6 +46,9 @@ fn generate() -> String {
     all.visit::<routes::Info>();
     all.visit::<routes::Funds>();
     all.visit::<job::JobView>();
+    all.visit::<runs::JobDetails>();
+    all.visit::<iono_jobs::Template>();
+    all.visit::<iono_jobs::ServiceManifest>();
     all.visit::<market::Market>();
     all.visit::<market::Quote>();
     all.visit::<market::ManifestCheck>();

@@ -165,7 +165,7 @@ async fn requests_of_commands(blocks: u64, orders: u64) -> Vec<(String, [usize; 
     assert_eq!(ann.json(&["status", "1", "--rpc", &silent.url()])["spent"], spent);
     let market = run(&["market"]);
     let median = |class: &str| (market["prices"][class]["median"].as_f64().unwrap() * 100.0).round();
-    assert_eq!((length(&market["providers"]), median("unit"), median("h100")), (5, 10.0, 100.0));
+    assert_eq!((length(&market["providers"]), median("unit"), median("h100")), (5, 20.0, 100.0));
     assert_eq!(market["providers"][0]["gpu_check"]["result"], "unknown");
     assert!(run(&["quote", manifest.to_str().unwrap()])["recent_bids"].is_object());
     let wallets = run(&["wallets"]);

@@ -19,6 +19,8 @@ pub(crate) struct Context {
     pub(crate) max_output_bytes: u64,
     /// Tells workers to give up their tasks, and to fetch what is there.
     pub(crate) stop: CancellationToken,
+    /// Held by a download into the output folder itself, which the leases of a spread job share.
+    pub(crate) output_lock: tokio::sync::Mutex<()>,
 }
 
 impl Context {
@@ -35,6 +37,7 @@ impl Context {
             budget,
             max_output_bytes,
             stop: CancellationToken::new(),
+            output_lock: tokio::sync::Mutex::default(),
         })
     }
 

@@ -8,7 +8,7 @@ use ignore::WalkBuilder;
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
 
-use crate::manifest::file_path;
+use crate::manifest::{PARTS_FOLDER, file_path};
 use crate::node;
 use crate::spec::JobSpec;
 
@@ -49,6 +49,21 @@ pub(crate) async fn upload(lease: &Lease, spec: &JobSpec, rank: u32) -> Result<(
             .await?;
     }
     Ok(())
+}
+
+/// Brings the outputs of an array's tasks to the first node of the lease that joins them.
+pub(crate) async fn upload_parts(lease: &Lease, spec: &JobSpec) -> Result<()> {
+    let (Some(output), Some(array)) = (&spec.output, &spec.array) else { return Ok(()) };
+    let root = std::fs::create_dir_all(&output.local).and_then(|()| output.local.canonicalize());
+    let root = root.or_fail(ErrorKind::Setup, format_args!("cannot read {}", output.local.display()))?;
+    let (top, tasks) = (root.clone(), array.tasks.tasks().clone());
+    let is_part = move |path: &Path| {
+        let first = path.strip_prefix(&top).ok().and_then(|inner| inner.iter().next());
+        first.is_none_or(|name| {
+            name.to_str().and_then(|name| name.parse().ok()).is_some_and(|task| tasks.contains(&task))
+        })
+    };
+    lease.upload_filtered(&root, &file_path(0, PARTS_FOLDER), is_part).await.map(drop)
 }
 
 /// The paths below `root` that git would not ignore, without `.git` and the outputs.

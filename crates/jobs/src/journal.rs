@@ -9,6 +9,9 @@ use std::path::Path;
 
 use iono_client::U256;
 use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::task_range::JOIN_TASK;
 
 /// One of a job's orders, and its lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,9 +42,9 @@ pub(crate) struct Attempt {
 }
 
 /// How an attempt of a task ended.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct TaskResult {
-    /// The task's number; 0 without an array.
+    /// The task's number; without an array 0, or the rank of a spread job's node.
     pub task: u32,
     /// Who ran it.
     pub provider: u32,
@@ -68,7 +71,10 @@ impl TaskResult {
 
 impl fmt::Display for TaskResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "task {} at provider {}: ", self.task, self.provider)?;
+        match self.task {
+            JOIN_TASK => write!(f, "the join at provider {}: ", self.provider)?,
+            task => write!(f, "task {task} at provider {}: ", self.provider)?,
+        }
         match &self.error {
             Some(error) => f.write_str(error),
             None => write!(f, "exit code {}", self.exit_code.unwrap_or_default()),

@@ -4,8 +4,10 @@
 //! A [`JobStore`] makes a [`Job`] of a [`JobSpec`], and [`Job::run`] rents, uploads, runs, downloads and closes. Each
 //! step is in a journal first, so another process can continue after a kill.
 
+mod answer;
 mod context;
 mod description;
+mod ended;
 mod event;
 mod inputs;
 mod job;
@@ -21,6 +23,7 @@ mod queue;
 mod rental;
 mod run;
 mod scheduler;
+mod service;
 mod spec;
 mod store;
 mod summary;
@@ -28,6 +31,7 @@ mod supply;
 mod task_log;
 mod task_range;
 mod tasks;
+mod template;
 mod worker;
 
 pub use self::event::{JobEvent, Observer, Stream};
@@ -36,7 +40,9 @@ pub use self::job_path::JobPath;
 pub use self::journal::TaskResult;
 pub use self::options::{RunMode, RunOptions, Terminal};
 pub use self::outputs::output_files;
+pub use self::service::{Service, ServiceManifest, StartedService};
 pub use self::spec::{Array, JobSpec, Size, Terms};
 pub use self::store::JobStore;
 pub use self::summary::{JobState, LeaseCost, Summary};
-pub use self::task_range::TaskRange;
+pub use self::task_range::{JOIN_TASK, TaskRange};
+pub use self::template::{Parameter, ParameterKind, Template, TemplateKind, Workload};

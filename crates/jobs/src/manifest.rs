@@ -1,12 +1,15 @@
 //! The manifest of a job's lease.
 
 use iono_client::lease::FilePath;
+use iono_client::manifest::Deployment;
 use iono_client::{Error, ErrorKind, Manifest, Result};
 use serde_json::{Value, json};
 
-use crate::spec::{JobSpec, Size};
+use crate::spec::{JobSpec, Size, Terms};
 
 pub(crate) const SERVICE: &str = "job";
+/// Where the join of an array gets the outputs of the other tasks.
+pub(crate) const PARTS_FOLDER: &str = "/job/parts";
 
 /// A path in a node.
 pub(crate) fn file_path(rank: u32, path: impl Into<String>) -> FilePath {
@@ -19,27 +22,48 @@ pub(crate) fn manifest(spec: &JobSpec, name: &str) -> Manifest {
     env.push(format!("IONO_NODES={}", spec.nodes));
     env.extend(spec.output.iter().map(|output| format!("IONO_OUT={}", output.remote)));
     env.extend(spec.is_detached.then(|| "IONO_DETACHED=1".to_owned()));
-    let document = json!({
+    env.extend(spec.runs_once.then(|| "IONO_ONCE=1".to_owned()));
+    env.extend(spec.has_join().then(|| format!("IONO_PARTS={PARTS_FOLDER}")));
+    let service = json!({
+        "image": spec.image,
+        "init": true,
+        "restart": if spec.runs_once { "never" } else { "always" },
+        "command": ["/bin/sh", "-c", include_str!("runner.sh"), "job"],
+        "args": spec.command,
+        "env": env,
+        "params": {"storage": {"work": {"mount": "/job"}}},
+    });
+    Manifest::from_text(as_yaml(&document(
+        name,
+        (SERVICE, service),
+        spec.replicas(),
+        &spec.size,
+        &spec.terms,
+    )))
+}
+
+/// A manifest with one service, given with its name. If that mounts a volume, it is `work`.
+pub(crate) fn document(
+    name: &str,
+    (key, service): (&str, Value),
+    count: u32,
+    size: &Size,
+    terms: &Terms,
+) -> Value {
+    let resources = resources(size, service.get("params").is_some());
+    json!({
         "version": "1.0",
-        "services": {SERVICE: {
-            "image": spec.image,
-            "init": true,
-            "command": ["/bin/sh", "-c", include_str!("runner.sh"), "job"],
-            "args": spec.command,
-            "env": env,
-            "params": {"storage": {"work": {"mount": "/job"}}},
-        }},
+        "services": {key: service},
         "profiles": {
             "name": name,
-            "mode": if spec.terms.light_nodes { "fizz" } else { "provider" },
+            "mode": if terms.light_nodes { "fizz" } else { "provider" },
             "duration": "1h",
-            "compute": {SERVICE: {"resources": resources(&spec.size)}},
+            "compute": {key: {"resources": resources}},
             // Each order states its own price and duration.
-            "placement": {"anywhere": {"pricing": {SERVICE: {"token": "USD", "amount": 1}}}},
+            "placement": {"anywhere": {"pricing": {key: {"token": "USD", "amount": 1}}}},
         },
-        "deployment": {SERVICE: {"anywhere": {"profile": SERVICE, "count": spec.nodes}}},
-    });
-    Manifest::from_text(as_yaml(&document))
+        "deployment": {key: {"anywhere": {"profile": key, "count": count}}},
+    })
 }
 
 /// JSON is YAML, but for some characters that YAML forbids or takes for line ends.
@@ -56,12 +80,16 @@ fn as_yaml(document: &Value) -> String {
     text
 }
 
-fn resources(size: &Size) -> Value {
+fn resources(size: &Size, has_volume: bool) -> Value {
     let disk = binary_size(&size.disk);
+    let mut storage = vec![json!({"size": disk})];
+    storage.extend(
+        has_volume.then(|| json!({"name": "work", "size": disk, "attributes": {"persistent": true}})),
+    );
     let mut resources = json!({
         "cpu": {"units": size.cpus},
         "memory": {"size": binary_size(&size.memory)},
-        "storage": [{"size": disk}, {"name": "work", "size": disk, "attributes": {"persistent": true}}],
+        "storage": storage,
     });
     if size.gpus > 0 {
         resources["gpu"] = json!({"units": size.gpus});
@@ -85,7 +113,12 @@ fn binary_size(text: &str) -> String {
 
 /// The most that the outputs of a task can have: the size of the volumes. Fails if the options make no valid manifest.
 pub(crate) fn max_output_bytes(spec: &JobSpec) -> Result<u64> {
-    let deployment = manifest(spec, SERVICE).parse().map_err(|error| {
+    Ok(u64::from(parse(&manifest(spec, SERVICE))?.order().resources.storage) << 19)
+}
+
+/// Parses a manifest that was made of options.
+pub(crate) fn parse(manifest: &Manifest) -> Result<Deployment> {
+    manifest.parse().map_err(|error| {
         // Places in a file that the tenant has never seen are of no use.
         let lines = error.message.lines().map(|line| {
             line.strip_prefix("deploy.yaml:")
@@ -93,8 +126,7 @@ pub(crate) fn max_output_bytes(spec: &JobSpec) -> Result<u64> {
                 .map_or(line, |(_, why)| why)
         });
         Error::new(ErrorKind::Usage, lines.collect::<Vec<_>>().join("\n"))
-    })?;
-    Ok(u64::from(deployment.order().resources.storage) << 19)
+    })
 }
 
 #[cfg(test)]

@@ -6,36 +6,14 @@ use futures::TryStreamExt as _;
 use iono_client::lease::{ShellInput, ShellOutput, ShellSession};
 use iono_client::{Error, ErrorKind, Lease, Result};
 
+use crate::answer::{Answer, Invalid, MAX_LINE_BYTES, parse};
 use crate::context::Context;
 use crate::event::JobEvent;
 use crate::manifest::SERVICE;
 use crate::payment;
 
-/// As in `follower.sh`.
-const MAX_LOG_BYTES: usize = 262_144;
-const MAX_LINE_BYTES: usize = 100;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(45);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RunState {
-    Waiting,
-    /// It cannot start.
-    DiskFull,
-    Running,
-    /// All of its log has been sent.
-    Exited {
-        code: u8,
-        has_outputs: bool,
-    },
-}
-
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Answer {
-    pub(crate) state: RunState,
-    pub(crate) stdout: Vec<u8>,
-    pub(crate) stderr: Vec<u8>,
-}
 
 /// Why a node gives no answer.
 #[derive(Debug)]
@@ -98,7 +76,7 @@ impl Node {
         while let Some(output) = session.output.try_next().await? {
             if let ShellOutput::Stdout(bytes) = output {
                 received.extend_from_slice(&bytes);
-                if let Some(answer) = parse(&received)? {
+                if let Some(answer) = parse(&received).map_err(failure)? {
                     self.session = Some(session);
                     return Ok(answer);
                 }
@@ -140,62 +118,12 @@ async fn in_time<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
     tokio::time::timeout(ANSWER_TIMEOUT, request).await.unwrap_or_else(late)
 }
 
-/// `None` while the answer is not complete.
-fn parse(bytes: &[u8]) -> Result<Option<Answer>> {
-    let invalid = || Error::new(ErrorKind::Provider, "the container's answer cannot be read");
-    let Some(end) = bytes.iter().take(MAX_LINE_BYTES).position(|byte| *byte == b'\n') else {
-        return if bytes.len() < MAX_LINE_BYTES { Ok(None) } else { Err(invalid()) };
-    };
-    let (line, logs) = (String::from_utf8_lossy(&bytes[..end]), &bytes[end + 1..]);
-    let (state, stdout, stderr, has_outputs) = match line.split(' ').collect::<Vec<_>>()[..] {
-        ["lacks", program] => {
-            return Err(Error::new(
-                ErrorKind::Workload,
-                format!("the image lacks `{program}`, which a job needs"),
-            )
-            .hint("take an image with coreutils or busybox"));
-        }
-        [state, stdout, stderr, has_outputs] => (state, stdout, stderr, has_outputs == "1"),
-        _ => return Err(invalid()),
-    };
-    let state = match state {
-        "waiting" => RunState::Waiting,
-        "full" => RunState::DiskFull,
-        "running" => RunState::Running,
-        code => RunState::Exited { code: code.parse().map_err(|_| invalid())?, has_outputs },
-    };
-    let size = |text: &str| text.parse().ok().filter(|size| *size <= MAX_LOG_BYTES).ok_or_else(invalid);
-    let (stdout, stderr): (usize, usize) = (size(stdout)?, size(stderr)?);
-    if logs.len() > stdout + stderr {
-        return Err(invalid());
-    }
-    let whole = (logs.len() == stdout + stderr).then(|| logs.split_at(stdout));
-    Ok(whole.map(|(stdout, stderr)| Answer { state, stdout: stdout.to_vec(), stderr: stderr.to_vec() }))
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    #[test]
-    fn wrong_answers_are_refused_at_once() {
-        for answer in
-            ["256 0 0 0\n", "running 262145 0 0\n", "0 -1 0 0\n", "0 1 0 0\nab", "\n", &"x".repeat(100)]
-        {
-            assert_eq!(parse(answer.as_bytes()).unwrap_err().kind, ErrorKind::Provider, "{answer}");
-        }
-        assert!(parse(b"lacks mkfifo\n").unwrap_err().message.contains("`mkfifo`"));
-    }
-
-    proptest! {
-        #[test]
-        fn an_answer_is_whole_only_at_its_last_byte(code: u8, stdout: Vec<u8>, stderr: Vec<u8>) {
-            let bytes = [format!("{code} {} {} 1\n", stdout.len(), stderr.len()).as_bytes(), &stdout, &stderr].concat();
-            prop_assert!((0..bytes.len()).all(|cut| parse(&bytes[..cut]) == Ok(None)));
-            let state = RunState::Exited { code, has_outputs: true };
-            prop_assert_eq!(parse(&bytes), Ok(Some(Answer { state, stdout, stderr })));
+fn failure(invalid: Invalid) -> Error {
+    match invalid {
+        Invalid::Unreadable => Error::new(ErrorKind::Provider, "the container's answer cannot be read"),
+        Invalid::Lacks(program) => {
+            Error::new(ErrorKind::Workload, format!("the image lacks `{program}`, which a job needs"))
+                .hint("take an image with coreutils or busybox")
         }
     }
 }

@@ -14,6 +14,10 @@ use crate::event::JobEvent;
 use crate::journal::{Attempt, TaskResult};
 use crate::manifest::file_path;
 use crate::spec::JobSpec;
+use crate::task_range::JOIN_TASK;
+
+/// The folder with the outputs of an array's join.
+const JOINED: &str = "joined";
 
 /// Whether the outputs can be written, and no folder of an earlier array is in a task's place.
 pub(crate) fn check(spec: &JobSpec) -> Result<()> {
@@ -22,7 +26,10 @@ pub(crate) fn check(spec: &JobSpec) -> Result<()> {
     tempfile::tempfile_in(existing)
         .or_fail(ErrorKind::Usage, format_args!("cannot write into {}", existing.display()))?;
     let Some(array) = &spec.array else { return Ok(()) };
-    let is_task = |name: &str| name.parse().is_ok_and(|task| array.tasks.tasks().contains(&task));
+    let is_task = |name: &str| {
+        (array.has_join && name == JOINED)
+            || name.parse().is_ok_and(|task| array.tasks.tasks().contains(&task))
+    };
     let mut entries = output.local.read_dir().into_iter().flatten().flatten();
     match entries.find(|entry| entry.file_name().to_str().is_some_and(is_task)) {
         Some(entry) => Err(Error::new(
@@ -35,9 +42,9 @@ pub(crate) fn check(spec: &JobSpec) -> Result<()> {
 }
 
 /// The paths of the regular files in an output folder, in order.
-pub fn output_files(folder: &Path) -> Vec<PathBuf> {
+pub fn output_files(folder: &Path) -> impl Iterator<Item = PathBuf> {
     let files = walk(folder).flatten().filter(|entry| entry.file_type().is_some_and(|kind| kind.is_file()));
-    files.filter_map(|entry| entry.path().strip_prefix(folder).ok().map(Path::to_owned)).collect()
+    files.filter_map(move |entry| entry.path().strip_prefix(folder).ok().map(Path::to_owned))
 }
 
 fn walk(folder: &Path) -> ignore::Walk {
@@ -56,9 +63,9 @@ pub(crate) async fn fetch(
     let mut hash = context.job.description().verified_tasks.contains(&task).then_some(stdout);
     if let Some(output) = spec.output.as_ref().filter(|_| !ranks.is_empty()) {
         let unwritable = format!("cannot write into {}", output.local.display());
-        let folder = match spec.array {
-            Some(_) => output.local.join(format!(".{task}.part")),
-            None => output.local.clone(),
+        let (folder, _lock) = match spec.array {
+            Some(_) => (output.local.join(format!(".{task}.part")), None),
+            None => (output.local.clone(), Some(context.output_lock.lock().await)),
         };
         if spec.array.is_some() {
             remove(&folder).or_fail(ErrorKind::Setup, &unwritable)?;
@@ -101,6 +108,9 @@ pub(crate) async fn fetch(
 
 /// `None` for a repetition with the same results.
 fn final_name(context: &Context, attempt: Attempt, result: &TaskResult) -> Option<PathBuf> {
+    if attempt.task == JOIN_TASK {
+        return Some(JOINED.into());
+    }
     if !attempt.is_check {
         return Some(attempt.task.to_string().into());
     }

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use iono_client::market::QuoteOptions;
-use iono_client::order::{Price, ProviderFilter};
+use iono_client::order::{Needs, Price, ProviderFilter};
+use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
 
 use crate::context::Context;
@@ -35,31 +36,13 @@ impl Placement {
     pub(crate) async fn quote(context: &Context) -> Result<Self> {
         let (Context { client, token, .. }, spec) = (context, context.spec());
         let (terms, manifest) = (&spec.terms, manifest(spec, SERVICE));
-        let mut options = OrderOptions {
-            price: Price {
-                token: Some(token.id.to_string()),
-                max_rate: terms.max_rate.clone(),
-                duration: Some(terms.duration),
-            },
-            providers: terms.filter(&[]).unwrap_or_default(),
-            region: terms.region,
-            verified: terms.verified,
-            timeout: START_TIMEOUT,
-            ..OrderOptions::default()
-        };
+        let mut options = OrderOptions { needs: spec.needs(), ..order_options(terms, token) };
         let needs_lists = terms.max_rate.is_none() || spec.parallel() > 1;
         let mut listed =
             if needs_lists { listed_prices(client, &manifest, &options).await? } else { Vec::new() };
         if terms.max_rate.is_none() {
-            let Some((_, median)) = listed.get(listed.len() / 2) else {
-                return Err(Error::new(
-                    ErrorKind::NoMatch,
-                    "no provider with room for the job publishes a price",
-                )
-                .hint("`iono market` shows what is free; ask for less, or name your price with --max-rate"));
-            };
-            let dollars = (median * PRICE_FACTOR).max(MIN_MAX_PRICE);
-            options.price.max_rate = Some(format!("{:.9}", dollars * DOLLAR / token.price as f64));
+            options.price.max_rate =
+                Some(usual_max_rate(&listed, token).ok_or_else(|| no_price(options.needs))?);
         }
         let quote = client
             .quote(&manifest, &QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None })
@@ -73,8 +56,42 @@ impl Placement {
     }
 }
 
+pub(crate) fn order_options(terms: &Terms, token: &Token) -> OrderOptions {
+    OrderOptions {
+        price: Price {
+            token: Some(token.id.to_string()),
+            max_rate: terms.max_rate.clone(),
+            duration: Some(terms.duration),
+        },
+        providers: terms.filter(&[]).unwrap_or_default(),
+        region: terms.region,
+        verified: terms.verified,
+        timeout: START_TIMEOUT,
+        ..OrderOptions::default()
+    }
+}
+
+/// The highest price unless the tenant names one, in whole tokens an hour.
+pub(crate) fn usual_max_rate(listed: &[(u32, f64)], token: &Token) -> Option<String> {
+    let dollars = (listed.get(listed.len() / 2)?.1 * PRICE_FACTOR).max(MIN_MAX_PRICE);
+    Some(format!("{:.9}", dollars * DOLLAR / token.price as f64))
+}
+
+pub(crate) fn no_price(needs: Needs) -> Error {
+    let (network, outputs) = (needs.private_network, needs.kept_volumes_seconds > 0);
+    let also = if network {
+        " and private networks"
+    } else if outputs {
+        " and a day's room for its outputs"
+    } else {
+        ""
+    };
+    Error::new(ErrorKind::NoMatch, format!("no provider with room for the job{also} publishes a price"))
+        .hint("`iono market` shows what is free; ask for less, or name your price with --max-rate")
+}
+
 /// A provider may be slow to answer, or still be removing the tenant's last job.
-async fn listed_prices(
+pub(crate) async fn listed_prices(
     client: &Client,
     manifest: &Manifest,
     options: &OrderOptions,

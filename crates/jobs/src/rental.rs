@@ -30,8 +30,15 @@ pub(crate) async fn start(context: &Context, index: usize, options: OrderOptions
     if let Ok((1.., cost, false)) = payment::bill(client, lease.id()).await {
         job.update_rental(index, |rental| rental.cost = cost)?;
     }
+    // A light node could not be asked before.
+    if spec.runs_once && !spec.needs().are_met_by(&lease.hosting().await?) {
+        return Err(Error::new(
+            ErrorKind::Provider,
+            format!("the machine of lease {} keeps no outputs for a day", lease.id()),
+        ));
+    }
     context.emit(JobEvent::LeaseReady { lease: lease.id(), provider, rate: deployed.rate_per_hour });
-    let uploads = try_join_all((0..spec.nodes).map(|rank| inputs::upload(&lease, spec, rank)));
+    let uploads = try_join_all((0..spec.replicas()).map(|rank| inputs::upload(&lease, spec, rank)));
     tokio::select! {
         uploaded = uploads => drop(uploaded?),
         () = payment::keep_paid(context, index) => {}
@@ -59,6 +66,9 @@ pub(crate) async fn close(client: &Client, job: &Job, index: usize) -> Result<()
         }
         tokio::time::sleep(CLOSE_INTERVAL).await;
     };
+    if let Some(lease) = order.filter(|_| job.spec().runs_once && job.rental(index).is_ready) {
+        client.lease(lease).delete_volumes().await;
+    }
     job.update_rental(index, |rental| {
         (rental.order, rental.provider, rental.cost, rental.is_closed) = (order, provider, cost, true)
     })?;

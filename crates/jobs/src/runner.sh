@@ -8,6 +8,11 @@ for iono_run in /job/run-*; do
 done
 # In a process group of its own, a command's `kill 0` does not end this script.
 iono_setsid=$(command -v setsid)
+# If the client has gone before the start, the lease ends once no more inputs come.
+[ -z "$IONO_ONCE" ] || while sleep 900 && set -- /job/run-* && [ ! -d "$1" ] && iono_size=$(du -s /job); do
+  [ "$iono_size" != "$iono_last" ] || kill $$
+  iono_last=$iono_size
+done >/dev/null 2>&1 &
 exec 3<>/job/start
 while read -r iono_run IONO_TASK IONO_RANK IONO_LEADER <&3; do
   iono_run=/job/run-$iono_run
@@ -31,4 +36,6 @@ while read -r iono_run IONO_TASK IONO_RANK IONO_LEADER <&3; do
   wait $iono_copies
   kill $iono_timer 2>/dev/null
   true >"$iono_run/exit-$iono_code"
+  # A client that follows gets the time to see the end.
+  [ -z "$IONO_ONCE" ] || { sleep 2; exit $iono_code; }
 done

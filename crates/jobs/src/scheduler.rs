@@ -59,7 +59,7 @@ impl Scheduler {
     /// Until no task is left, or none can get a lease. Leases may be open afterwards.
     pub(crate) async fn run(&mut self) -> Result<()> {
         self.take_over_rentals();
-        while self.kept.is_empty() && !self.tasks.has_result {
+        while self.kept.is_empty() && !self.tasks.is_over {
             self.dispatch().await?;
             self.context.emit(self.tasks.progress(self.busy.len()));
             if self.tasks.queue.is_empty() && self.busy.is_empty() {
@@ -111,6 +111,9 @@ impl Scheduler {
     }
 
     async fn dispatch(&mut self) -> Result<()> {
+        if self.context.spec().is_spread && !self.tasks.queue.is_empty() && !self.gather_nodes().await? {
+            return Ok(());
+        }
         loop {
             for worker in std::mem::take(&mut self.idle) {
                 match self.tasks.start(&self.context, worker.index, worker.provider)? {
@@ -133,11 +136,26 @@ impl Scheduler {
         Ok(())
     }
 
+    /// Orders a lease for each node of a spread job. Once all are ready, joins them in the order of their ranks.
+    async fn gather_nodes(&mut self) -> Result<bool> {
+        if self.idle.len() == self.context.spec().parallel() {
+            let leases: Vec<u64> = self.idle.iter().map(Worker::lease_id).collect();
+            return self.context.client.join_network(&leases).await.map(|_| true);
+        }
+        self.order_leases().await?;
+        if self.renting.is_empty() { Err(self.supply.failure()) } else { Ok(false) }
+    }
+
     /// Gives the groups of tasks for which no other provider can be had.
     async fn order_leases(&mut self) -> Result<Vec<Vec<u32>>> {
         let mut unserved = Vec::new();
         for (avoided, count) in self.tasks.queue.groups() {
-            let room = self.context.spec().parallel().saturating_sub(self.busy.len() + self.renting.len());
+            let gathered = if self.context.spec().is_spread { self.idle.len() } else { 0 };
+            let room = self
+                .context
+                .spec()
+                .parallel()
+                .saturating_sub(self.busy.len() + self.renting.len() + gathered);
             let ordered = self.renting.values().filter(|open| **open == avoided).count();
             let is_served = self.busy.values().any(|provider| !avoided.contains(provider));
             if room == 0 || (!avoided.is_empty() && is_served) {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
-use iono_client::order::ProviderFilter;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::order::{Needs, ProviderFilter};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::Region;
 use serde::{Deserialize, Serialize};
 
 use crate::job_path::{JobPath, WORK_FOLDER};
-use crate::task_range::TaskRange;
+use crate::task_range::{JOIN_TASK, TaskRange};
 
 /// Shortest time that a lease is paid for.
 pub(crate) const MIN_SECONDS: u32 = 60;
@@ -19,6 +19,8 @@ pub(crate) const MAX_LISTED: usize = 8;
 /// Each node takes one of the 32 streams that a provider allows a wallet, and a copy another.
 const MAX_NODES: u32 = 24;
 const MAX_PARALLEL: u32 = 256;
+/// How long a detached job is paid ahead unless the tenant says, and how long its outputs have to stay.
+const DAY: u32 = 86_400;
 
 /// A job. It has no `Debug`, since variables may be secrets.
 #[derive(Clone, Serialize, Deserialize)]
@@ -33,6 +35,9 @@ pub struct JobSpec {
     pub size: Size,
     /// Containers that run each task together.
     pub nodes: u32,
+    /// Whether each node has a lease of its own, and a private network joins them.
+    #[serde(default)]
+    pub is_spread: bool,
     /// Files and folders for the working directory.
     pub inputs: Vec<JobPath>,
     /// Whether inputs are left out by `.gitignore`.
@@ -51,6 +56,9 @@ pub struct JobSpec {
     pub provider_timeout: u32,
     /// Whether the command's output also goes to the lease's log.
     pub is_detached: bool,
+    /// Whether the container ends with the command, and the provider closes the lease then.
+    #[serde(default)]
+    pub runs_once: bool,
     /// Whether the command runs at a [`Terminal`](crate::Terminal).
     pub is_interactive: bool,
     /// Price and providers.
@@ -101,12 +109,15 @@ pub struct Array {
     pub verify_percent: u8,
     /// The job ends when a task has this file in its outputs.
     pub until_output: Option<PathBuf>,
+    /// Whether a last task gets the outputs of all others.
+    #[serde(default)]
+    pub has_join: bool,
 }
 
 impl Array {
     /// Four at a time, and none verified.
     pub fn new(tasks: TaskRange) -> Self {
-        Self { tasks, parallel: 4, verify_percent: 0, until_output: None }
+        Self { tasks, parallel: 4, verify_percent: 0, until_output: None, has_join: false }
     }
 }
 
@@ -160,6 +171,7 @@ impl JobSpec {
             env: BTreeMap::new(),
             size: Size { cpus: "1".into(), memory: "1g".into(), disk: "2g".into(), gpus: 0, gpu_model: None },
             nodes: 1,
+            is_spread: false,
             inputs: Vec::new(),
             uses_gitignore: true,
             output: None,
@@ -169,18 +181,56 @@ impl JobSpec {
             timeout: None,
             provider_timeout,
             is_detached: false,
+            runs_once: false,
             is_interactive: false,
             terms: Terms { duration: 3_600, ..Terms::default() },
         }
     }
 
-    /// The numbers of its tasks.
+    /// Makes it a job that goes on without this process, for at most `limit` seconds. Billing ends with its command; on
+    /// an older market only with the limit, so one is needed there.
+    pub async fn detach(&mut self, client: &Client, limit: Option<u32>) -> Result<()> {
+        (self.is_detached, self.runs_once) = (true, client.has_completion().await?);
+        self.terms.duration = limit.or(self.runs_once.then_some(DAY)).ok_or_else(|| {
+            Error::new(ErrorKind::Usage, "this market bills a detached job also after its command has ended")
+                .hint("name a time limit with --duration")
+        })?;
+        Ok(())
+    }
+
+    /// The numbers of its tasks. Each node of a spread job is a task.
     pub(crate) fn tasks(&self) -> Vec<u32> {
-        self.array.as_ref().map_or_else(|| vec![0], |array| array.tasks.tasks().iter().copied().collect())
+        match &self.array {
+            Some(array) => {
+                array.tasks.tasks().iter().copied().chain(array.has_join.then_some(JOIN_TASK)).collect()
+            }
+            None => (0..self.nodes / self.replicas()).collect(),
+        }
+    }
+
+    pub(crate) fn has_join(&self) -> bool {
+        self.array.as_ref().is_some_and(|array| array.has_join)
+    }
+
+    /// The nodes of one lease.
+    pub(crate) fn replicas(&self) -> u32 {
+        if self.is_spread { 1 } else { self.nodes.max(1) }
+    }
+
+    /// The rank of the first node of a task's lease.
+    pub(crate) fn first_rank(&self, task: u32) -> u32 {
+        if self.is_spread { task } else { 0 }
+    }
+
+    pub(crate) fn needs(&self) -> Needs {
+        Needs {
+            private_network: self.is_spread,
+            kept_volumes_seconds: if self.runs_once { DAY.into() } else { 0 },
+        }
     }
 
     pub(crate) fn parallel(&self) -> usize {
-        self.array.as_ref().map_or(1, |array| array.parallel as usize)
+        self.array.as_ref().map_or(self.nodes / self.replicas(), |array| array.parallel) as usize
     }
 
     /// Finds what would fail only after a lease is paid.
@@ -194,6 +244,20 @@ impl JobSpec {
         }
         if !(1..=MAX_PARALLEL as usize).contains(&self.parallel()) {
             return refuse(format!("an array has 1 to {MAX_PARALLEL} leases at a time"));
+        }
+        let is_plain =
+            self.array.is_none() && self.retries == 0 && !self.is_detached && !self.terms.light_nodes;
+        if self.is_spread && (self.nodes < 2 || !is_plain) {
+            return refuse(
+                "--spread needs several --nodes, and excludes --array, --retries, --detach and --light-nodes"
+                    .to_owned(),
+            );
+        }
+        if self.array.is_some() && (self.is_detached || self.is_interactive || !self.ports.is_empty()) {
+            return refuse("an array excludes --detach, --interactive and --publish".to_owned());
+        }
+        if self.has_join() && self.output.is_none() {
+            return refuse("the join needs the outputs of the other tasks: name --out".to_owned());
         }
         if self.terms.duration < MIN_SECONDS {
             return refuse(format!("a lease is paid for at least {MIN_SECONDS} seconds"));
@@ -241,6 +305,8 @@ pub(crate) mod tests {
         let cases = [
             (JobSpec { command: vec![], ..spec() }, "no command"),
             (JobSpec { nodes: 0, ..spec() }, "nodes"),
+            (JobSpec { nodes: 2, is_spread: true, ..spec() }, "excludes --array"),
+            (JobSpec { is_detached: true, ..spec() }, "an array excludes"),
             (JobSpec { inputs: vec![path("missing")], ..spec() }, "cannot read the input"),
             (JobSpec { inputs: vec![path("src")], output: Some(path("src")), ..spec() }, "gets empty"),
             (JobSpec { output: Some(path(".")), ..spec() }, "of their own"),

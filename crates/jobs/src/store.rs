@@ -10,9 +10,10 @@ use rand::seq::IndexedRandom as _;
 
 use crate::description::Description;
 use crate::job::{CANCEL_REQUEST, Job, LOGS};
-use crate::journal::{Journal, State};
+use crate::journal::{Journal, State, TaskResult};
 use crate::spec::JobSpec;
 use crate::summary::Summary;
+use crate::task_range::JOIN_TASK;
 use crate::{inputs, manifest, outputs};
 
 const VERSION: u32 = 1;
@@ -43,6 +44,7 @@ impl JobStore {
         let (tokens, book) = (client.tokens().await?, &client.chain().book);
         let token = client.pick_token(&tokens, spec.terms.token.as_deref())?;
         let (tasks, percent) = (spec.tasks(), spec.array.as_ref().map_or(0, |array| array.verify_percent));
+        let tasks: Vec<u32> = tasks.into_iter().filter(|task| *task != JOIN_TASK).collect();
         let count = (tasks.len() * usize::from(percent)).div_ceil(100);
         let verified_tasks = tasks.choose_multiple(&mut rand::rng(), count).copied().collect();
         let description = Description {
@@ -109,6 +111,14 @@ impl JobStore {
         let (state, _) =
             State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
         Ok(Summary::new(&description, &state, is_running))
+    }
+
+    /// The latest result of each task that has run, in their order.
+    pub fn results(&self, id: &str) -> Result<Vec<TaskResult>> {
+        let path = self.folder(id)?.join(JOURNAL);
+        let (state, _) =
+            State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        Ok(state.results.into_values().collect())
     }
 
     /// The file with the output of a task's latest attempt, if it wrote any.

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use iono_client::{Amount, U256};
 use serde::Serialize;
+use ts_rs::TS;
 
 use crate::description::Description;
 use crate::journal::{State, TaskResult};
 
 /// How far a job is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum JobState {
     /// A process runs it.
@@ -32,7 +33,8 @@ impl fmt::Display for JobState {
 }
 
 /// An order of a job, and its lease.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
+#[ts(rename = "JobLease")]
 pub struct LeaseCost {
     /// Their number; `None` while it is not known.
     pub lease: Option<u64>,
@@ -45,7 +47,8 @@ pub struct LeaseCost {
 }
 
 /// A job as its journal tells.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
+#[ts(rename = "JobSummary")]
 pub struct Summary {
     /// Its id.
     pub job: String,
@@ -97,11 +100,13 @@ impl Summary {
         }
         let (tasks, result_task) =
             (job.spec.tasks().len(), done.iter().find(|done| done.has_result).map(|done| done.task));
+        let is_join_left = job.spec.has_join() && state.results.len() + 1 == tasks;
         let job_state = match () {
             () if is_running => JobState::Running,
             () if state.open_rentals().next().is_some() => JobState::Detached,
             () if result_task.is_some() || (done.len() == tasks && differing.is_empty()) => JobState::Done,
             () if state.results.len() == tasks => JobState::Failed,
+            () if !failed.is_empty() && (job.spec.is_spread || is_join_left) => JobState::Failed,
             () => JobState::Stopped,
         };
         let leases = state.rentals.values().filter(|rental| rental.order.is_some() || !rental.is_closed);

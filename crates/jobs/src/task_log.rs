@@ -17,6 +17,7 @@ const MAX_FILE_BYTES: usize = 16 << 20;
 pub(crate) struct TaskLog<'a> {
     context: &'a Context,
     path: PathBuf,
+    first_rank: u32,
     file: Option<File>,
     written: usize,
     /// The bytes that have come, by rank and stream.
@@ -34,7 +35,15 @@ impl<'a> TaskLog<'a> {
     pub(crate) fn new(context: &'a Context, attempt: Attempt) -> Self {
         let path = path(context, attempt);
         drop(std::fs::remove_file(&path));
-        Self { context, path, file: None, written: 0, offsets: BTreeMap::new(), hash: Sha256::new() }
+        Self {
+            context,
+            path,
+            first_rank: context.spec().first_rank(attempt.task),
+            file: None,
+            written: 0,
+            offsets: BTreeMap::new(),
+            hash: Sha256::new(),
+        }
     }
 
     pub(crate) fn offset(&self, rank: u32, stream: Stream) -> u64 {
@@ -63,7 +72,7 @@ impl<'a> TaskLog<'a> {
             self.hash.update(bytes);
         }
         if self.context.spec().array.is_none() {
-            self.context.options.observer.output(rank, stream, bytes);
+            self.context.options.observer.output(self.first_rank + rank, stream, bytes);
         }
         if self.written == 0 {
             self.file =

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 /// Most tasks of an array.
 const MAX_TASKS: usize = 1_000_000;
 
+/// The number of the task that joins the outputs of an array.
+pub const JOIN_TASK: u32 = u32::MAX;
+
 /// Numbers as Slurm writes them: `0-99`, `1,5,7-9`, or `0-99:10` for every tenth.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -41,6 +44,9 @@ impl FromStr for TaskRange {
             count += ((last - first) / step) as usize + 1;
             if count > MAX_TASKS {
                 return Err(format!("an array has at most {MAX_TASKS} tasks"));
+            }
+            if last == JOIN_TASK {
+                return Err(format!("tasks have numbers below {JOIN_TASK}"));
             }
             tasks.extend((first..=last).step_by(step as usize));
         }

@@ -10,14 +10,15 @@ use crate::journal::{Attempt, Entry, TaskResult};
 use crate::options::RunMode;
 use crate::queue::{Item, Queue};
 use crate::task_log;
+use crate::task_range::JOIN_TASK;
 
 #[derive(Default)]
 pub(crate) struct Tasks {
     pub(crate) queue: Queue,
     /// The providers of the failed attempts in this run, by task and whether it is a check.
     failures: HashMap<(u32, bool), Vec<u32>>,
-    /// Whether a task has the output that ends the job.
-    pub(crate) has_result: bool,
+    /// Whether a task has the output that ends the job, or a node of a spread job has failed.
+    pub(crate) is_over: bool,
     done: usize,
     failed: usize,
     total: usize,
@@ -32,16 +33,24 @@ impl Tasks {
         for task in all {
             let success = state.results.get(&task).filter(|result| result.is_success());
             tasks.done += usize::from(success.is_some());
-            tasks.has_result |= success.is_some_and(|result| result.has_result);
+            tasks.is_over |= success.is_some_and(|result| result.has_result);
             let needs_check =
                 context.job.description().verified_tasks.contains(&task) && !state.checks.contains_key(&task);
+            let is_early = task == JOIN_TASK && tasks.done + 1 < tasks.total;
             if context.options.mode != RunMode::Fetch
                 && (success.is_none() || needs_check)
                 && !running.contains(&task)
+                && !is_early
             {
                 let first = success.map(|result| result.provider);
                 tasks.queue.push(Item { task, is_check: success.is_some() }, Vec::from_iter(first));
             }
+        }
+        // The nodes of a spread job start together or not at all.
+        if context.spec().is_spread && !tasks.queue.is_empty() {
+            (tasks.queue, tasks.is_over) = (Queue::default(), !running.is_empty());
+            let ranks = (0..context.spec().nodes).filter(|_| running.is_empty());
+            ranks.for_each(|task| tasks.queue.push(Item { task, is_check: false }, Vec::new()));
         }
         tasks
     }
@@ -76,7 +85,10 @@ impl Tasks {
                 context.emit(JobEvent::Differs { task, providers: [first.provider, result.provider] });
             }
         } else if result.is_success() {
-            (self.done, self.has_result) = (self.done + 1, self.has_result || result.has_result);
+            (self.done, self.is_over) = (self.done + 1, self.is_over || result.has_result);
+            if may_start && context.spec().has_join() && self.done + 1 == self.total {
+                self.queue.push(Item { task: JOIN_TASK, is_check: false }, Vec::new());
+            }
             if may_start && context.job.description().verified_tasks.contains(&task) {
                 self.queue.push(Item { task, is_check: true }, vec![result.provider]);
             }
@@ -90,6 +102,7 @@ impl Tasks {
                     providers.iter().copied().chain([first.provider]).collect(),
                 );
             }
+            self.is_over |= context.spec().is_spread;
             self.failed += usize::from(!is_retried && !is_check);
             let log = Some(task_log::path(context, attempt)).filter(|log| log.exists());
             context.emit(JobEvent::TaskFailed { result, is_retried, log });

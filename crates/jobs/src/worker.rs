@@ -4,17 +4,20 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
+use iono_client::network::NetworkRequest;
 use iono_client::{Error, ErrorKind, Lease, Result};
 use tokio::task::JoinSet;
 
+use crate::answer::RunState;
 use crate::context::Context;
 use crate::event::{JobEvent, Stream};
 use crate::journal::{Attempt, Rental, TaskResult};
-use crate::manifest::{SERVICE, file_path};
-use crate::node::{Interruption, Node, RunState};
+use crate::manifest::SERVICE;
+use crate::node::{Interruption, Node};
 use crate::options::RunMode;
 use crate::task_log::TaskLog;
-use crate::{outputs, payment};
+use crate::task_range::JOIN_TASK;
+use crate::{ended, inputs, outputs, payment};
 
 /// As with timeout(1).
 const TIMEOUT_CODE: u8 = 124;
@@ -62,9 +65,13 @@ struct Exit {
 impl Worker {
     pub(crate) fn new(context: &Context, rental: &Rental) -> Self {
         let (lease, nodes) =
-            (context.client.lease(rental.order.unwrap_or_default()), 0..context.spec().nodes);
+            (context.client.lease(rental.order.unwrap_or_default()), 0..context.spec().replicas());
         let nodes = nodes.map(Node::new).collect();
         Self { index: rental.index, provider: rental.provider, lease, nodes, forwards: JoinSet::new() }
+    }
+
+    pub(crate) fn lease_id(&self) -> u64 {
+        self.lease.id()
     }
 
     /// Starts an attempt, or follows it if it runs already. An error ends the job.
@@ -72,14 +79,19 @@ impl Worker {
         let (spec, mut log) = (context.spec(), TaskLog::new(context, attempt));
         let mut result = TaskResult { task: attempt.task, provider: self.provider, ..TaskResult::default() };
         let follow = async {
-            self.forward_ports(context).await;
+            if spec.first_rank(attempt.task) == 0 {
+                self.forward_ports(context).await;
+            }
+            if attempt.task == JOIN_TASK {
+                inputs::upload_parts(&self.lease, spec).await.map_err(Interruption::Failed)?;
+            }
             match &context.options.terminal {
                 Some(_) => self.interact(context).await.map(Some),
                 None => self.follow(context, attempt, &mut log).await,
             }
         };
         let Some(followed) = context.stop.run_until_cancelled(follow).await else {
-            let ranks: Vec<u32> = (0..spec.nodes).filter(|_| spec.array.is_none()).collect();
+            let ranks: Vec<u32> = (0..spec.replicas()).filter(|_| spec.array.is_none()).collect();
             // It may have checkpoints.
             return Ok(
                 match outputs::fetch(context, &self.lease, &ranks, (attempt, log.hash), &mut result).await {
@@ -94,7 +106,12 @@ impl Worker {
             Ok(None) => return Ok(Outcome::Detached),
             Ok(Some(exit)) => {
                 (result.exit_code, result.error) = (Some(exit.code), exit.error);
-                (exit.ranks_with_outputs, false)
+                if spec.runs_once
+                    && let Err(error) = ended::wait_for_close(context, &self.lease).await
+                {
+                    return Ok(Outcome::Unfetched(error));
+                }
+                (exit.ranks_with_outputs, spec.runs_once)
             }
             Err(Interruption::Failed(error)) if error.kind == ErrorKind::Workload => return Err(error),
             Err(Interruption::Failed(error)) => return Ok(self.lost(context, result, error)),
@@ -103,13 +120,14 @@ impl Worker {
                 return Ok(Outcome::Ended(TaskResult { error, ..result }));
             }
             Err(Interruption::LeaseEnded) => {
-                result.exit_code = self.kept_exit_code(context, attempt, &mut log).await;
+                result.exit_code = ended::exit_code(context, &self.lease, attempt, &mut log).await;
                 result.error =
                     result.exit_code.is_none().then(|| format!("lease {} ended before it", self.lease.id()));
-                ((0..spec.nodes).collect(), true)
+                ((0..spec.replicas()).collect(), true)
             }
         };
-        if let Some(output) = spec.output.as_ref().filter(|_| spec.array.is_none() && ranks.is_empty()) {
+        let lacks_outputs = spec.array.is_none() && attempt.task == 0 && ranks.is_empty();
+        if let Some(output) = spec.output.as_ref().filter(|_| lacks_outputs) {
             context.emit(JobEvent::NoOutputs { folder: output.remote.clone() });
         }
         // One task's outputs are wanted also after a failure: they may be checkpoints.
@@ -184,8 +202,13 @@ impl Worker {
         attempt: Attempt,
         log: &mut TaskLog<'_>,
     ) -> Result<Option<Exit>, Interruption> {
-        let (Attempt { run, task, .. }, leader, start) =
-            (attempt, self.leader(context).await?, Instant::now());
+        let (run, leader, start) = (attempt.run, self.leader(context).await?, Instant::now());
+        let first_rank = context.spec().first_rank(attempt.task);
+        let task = if attempt.task == JOIN_TASK {
+            "join".to_owned()
+        } else {
+            (attempt.task - first_rank).to_string()
+        };
         let mut states = vec![RunState::Waiting; self.nodes.len()];
         let (mut failure, mut restarted, mut is_late) = (None, None, false);
         loop {
@@ -194,7 +217,8 @@ impl Worker {
             let asked = self.nodes.iter_mut().map(|node| {
                 let [stdout, stderr] =
                     [Stream::Stdout, Stream::Stderr].map(|stream| log.offset(node.rank, stream));
-                let request = format!("{run} {task} {} {leader} {stdout} {stderr} {pause:.3}", node.rank);
+                let request =
+                    format!("{run} {task} {} {leader} {stdout} {stderr} {pause:.3}", first_rank + node.rank);
                 async move { node.ask(context, lease, &request).await }
             });
             let asked: Vec<_> = asked.collect();
@@ -219,7 +243,7 @@ impl Worker {
                 let has_outputs =
                     |rank: &u32| matches!(states[*rank as usize], RunState::Exited { has_outputs: true, .. });
                 let code = if is_late { TIMEOUT_CODE } else { failure.unwrap_or(0) };
-                let ranks_with_outputs = (0..context.spec().nodes).filter(has_outputs).collect();
+                let ranks_with_outputs = (0..context.spec().replicas()).filter(has_outputs).collect();
                 let error = is_late.then(|| "its time limit is over".to_owned());
                 return Ok(Some(Exit { code, error, ranks_with_outputs }));
             }
@@ -240,6 +264,9 @@ impl Worker {
 
     /// The address of the first node, else its name.
     async fn leader(&mut self, context: &Context) -> Result<String, Interruption> {
+        if context.spec().is_spread {
+            return Ok(NetworkRequest::address(0, 1).to_string());
+        }
         let [first, _, ..] = &mut self.nodes[..] else { return Ok("127.0.0.1".to_owned()) };
         let answer =
             String::from_utf8(first.ask(context, &self.lease, "address").await?.stdout).unwrap_or_default();
@@ -247,26 +274,5 @@ impl Worker {
             .split_whitespace()
             .find(|word| word.parse::<IpAddr>().is_ok_and(|address| !address.is_loopback()));
         Ok(address.map_or_else(|| format!("{SERVICE}-0"), str::to_owned))
-    }
-
-    /// The log and the exit code that a task has left in the volumes of an ended lease.
-    async fn kept_exit_code(
-        &mut self,
-        context: &Context,
-        attempt: Attempt,
-        log: &mut TaskLog<'_>,
-    ) -> Option<u8> {
-        let mut codes = Vec::new();
-        for rank in 0..context.spec().nodes {
-            let (from, copy) =
-                (file_path(rank, format!("/job/run-{}/.", attempt.run)), tempfile::tempdir().ok()?);
-            self.lease.download_within(&from, copy.path(), context.max_output_bytes).await.ok()?;
-            for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
-                log.complete(rank, stream, &copy.path().join(name)).ok()?;
-            }
-            let mut names = copy.path().read_dir().ok()?.flatten().map(|entry| entry.file_name());
-            codes.push(names.find_map(|name| name.to_str()?.strip_prefix("exit-")?.parse().ok())?);
-        }
-        codes.into_iter().max()
     }
 }

@@ -56,6 +56,8 @@ async fn continue_market(market: &SavedMarket) -> Result<ObservedInterface> {
     ensure!(http::answers(&text(&deployed, "/urls/0")?, "nonce new").await, "{deployed}");
     documents.run(&tenant, &["update", &new_lease.to_string(), &hello]).await?;
     documents.run(&tenant, &["extend", &new_lease.to_string(), "1h"]).await?;
+    let (_, refusal) = tenant.expect_failure(&["run", "-d", examples::HELLO_IMAGE, "--", "true"]).await?;
+    ensure!(refusal.contains("bills a detached job"), "{refusal}");
     for lease in [provider_lease, light_node_lease, new_lease] {
         documents.run(&tenant, &["close", &lease.to_string()]).await?;
     }

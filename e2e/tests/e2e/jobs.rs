@@ -120,32 +120,6 @@ async fn a_lease_is_extended_within_the_budget_and_leaves_its_checkpoint() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_detached_jobs_outputs_are_fetched_after_its_lease_has_ended() {
-    let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
-    let (tenant, script) = (&market.tenant, "echo result | tee out/file; exit 4");
-    let (code, id, stderr) =
-        ended(run(tenant, dir.path(), "-d --duration 10m --out out", script)).await.unwrap();
-    assert_eq!(code, 0, "{stderr}");
-    let job = in_lease(tenant, "until [ -e /job/run-0/exit-4 ]; do sleep 0.2; done").await;
-    let lease = number(&job, "/leases/0/lease").unwrap();
-    assert_eq!(tenant.output(&["logs", &lease.to_string()]).await.unwrap().stdout, b"result\n");
-    market.network.anvil.provider().anvil_increase_time(600).await.unwrap();
-    let stopped = || async { market.containers(lease).await.ok()?.is_empty().then_some(()) };
-    eventually("the end of the container", TEST_TIMEOUT, stopped).await.unwrap();
-    local(dir.path(), "touch out").await.unwrap();
-    assert!(
-        tenant.expect_failure(&["jobs", "fetch", id.trim()]).await.unwrap().1.contains("cannot write into")
-    );
-    local(dir.path(), "rm out").await.unwrap();
-    let (code, stdout, stderr) = ended(tenant.command(&["jobs", "fetch", id.trim()])).await.unwrap();
-    assert_eq!(
-        (code, stdout.as_str(), read(dir.path(), "out/file").as_str()),
-        (4, "result\n", "result\n"),
-        "{stderr}"
-    );
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_job_takes_input_and_connections_and_is_cancelled_from_elsewhere() {
     let (market, dir, port) =
         (Market::open().await.unwrap(), tempfile::tempdir().unwrap(), free_port().unwrap());

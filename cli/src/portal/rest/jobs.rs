@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::Json;
-use axum::body::{Body, Bytes};
+use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
@@ -18,11 +18,11 @@ use iono_jobs::{
     TaskRange,
 };
 use parking_lot::Mutex;
-use reqwest::{StatusCode, header};
+use reqwest::StatusCode;
 use serde::{Deserialize, Serialize};
-use tokio_util::io::ReaderStream;
 
 use super::{Server, parse};
+use crate::portal::job_files;
 use crate::portal::server::{Answered, Refusal};
 
 const MAX_WAIT_SECONDS: u64 = 600;
@@ -192,32 +192,25 @@ pub(super) async fn cancel(State(server): State<Arc<Server>>, Path(id): Path<Str
     Ok(Json(view(&server, job.summary())))
 }
 
-/// Empty while the task has written nothing.
 pub(super) async fn log(
     State(server): State<Arc<Server>>,
     Path((id, task)): Path<(String, u32)>,
 ) -> Result<Response, Refusal> {
-    let path = server.store.log_file(&id, task)?;
-    Ok(if path.exists() { file(&path).await? } else { ().into_response() })
+    Ok(job_files::log(&server.store, &id, task).await?)
 }
 
 pub(super) async fn outputs(
     State(server): State<Arc<Server>>,
     Path(id): Path<String>,
 ) -> Answered<Vec<PathBuf>> {
-    Ok(Json(iono_jobs::output_files(&output_folder(&server, &id)?)))
+    Ok(Json(iono_jobs::output_files(&output_folder(&server, &id)?).collect()))
 }
 
 pub(super) async fn output(
     State(server): State<Arc<Server>>,
     Path((id, name)): Path<(String, PathBuf)>,
 ) -> Result<Response, Refusal> {
-    let folder = output_folder(&server, &id)?.canonicalize().ok();
-    let path = folder.and_then(|folder| {
-        folder.join(&name).canonicalize().ok().filter(|path| path.starts_with(&folder) && path.is_file())
-    });
-    let missing = || Error::new(ErrorKind::NotFound, format!("job {id} has no output `{}`", name.display()));
-    Ok(file(&path.ok_or_else(missing)?).await?)
+    Ok(job_files::output(&id, Some(&output_folder(&server, &id)?), &name).await?)
 }
 
 fn output_folder(server: &Server, id: &str) -> Result<PathBuf> {
@@ -228,11 +221,4 @@ fn output_folder(server: &Server, id: &str) -> Result<PathBuf> {
             format!("job {id} was not started by a request, so its outputs are not served"),
         )
     })
-}
-
-/// A stranger's bytes, which no browser may run.
-async fn file(path: &LocalPath) -> Result<Response> {
-    let file = tokio::fs::File::open(path).await.or_fail(ErrorKind::Failed, "cannot read the file")?;
-    let body = Body::from_stream(ReaderStream::with_capacity(file, 256 << 10));
-    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response())
 }

@@ -1,0 +1,65 @@
+//! The jobs of `iono run`, which the page only reads.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use axum::routing::get;
+use axum::{Json, Router};
+use iono_jobs::{Summary, TaskResult};
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::job_files;
+use super::server::{Answered, Portal, Refusal};
+
+/// Most results and most files of an answer.
+const MAX_SHOWN: usize = 1_000;
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new()
+        .route("/api/runs", get(list))
+        .route("/api/runs/{job}", get(show))
+        .route("/api/runs/{job}/logs/{task}", get(log))
+        .route("/api/runs/{job}/outputs/{*name}", get(output))
+}
+
+/// A job with its first tasks and outputs.
+#[derive(Serialize, TS)]
+pub(super) struct JobDetails {
+    summary: Summary,
+    results: Vec<TaskResult>,
+    files: Vec<String>,
+    more_files: bool,
+}
+
+async fn list(State(portal): State<Arc<Portal>>) -> Answered<Vec<Summary>> {
+    Ok(Json(portal.context()?.home.jobs().list().into_iter().flatten().collect()))
+}
+
+async fn show(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobDetails> {
+    let store = portal.context()?.home.jobs();
+    let (summary, results) = (store.summary(&id)?, store.results(&id)?.into_iter().take(MAX_SHOWN).collect());
+    let mut names = summary.output.iter().flat_map(|folder| iono_jobs::output_files(folder));
+    let files = names.by_ref().take(MAX_SHOWN).map(|name| name.to_string_lossy().into_owned()).collect();
+    let more_files = names.next().is_some();
+    drop(names);
+    Ok(Json(JobDetails { summary, results, files, more_files }))
+}
+
+async fn log(
+    State(portal): State<Arc<Portal>>,
+    Path((id, task)): Path<(String, u32)>,
+) -> Result<Response, Refusal> {
+    let store = portal.context()?.home.jobs();
+    Ok(job_files::log(&store, &id, task).await?)
+}
+
+async fn output(
+    State(portal): State<Arc<Portal>>,
+    Path((id, name)): Path<(String, PathBuf)>,
+) -> Result<Response, Refusal> {
+    let folder = portal.context()?.home.jobs().summary(&id)?.output;
+    Ok(job_files::output(&id, folder.as_deref(), &name).await?)
+}

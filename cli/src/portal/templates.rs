@@ -1,0 +1,50 @@
+//! The gallery: templates, and the manifest of a service that the page then orders.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use iono_client::{Error, ErrorKind};
+use iono_jobs::{ServiceManifest, Template, TemplateKind, Workload};
+use serde::Deserialize;
+
+use super::server::{Answered, Portal, Reader};
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new()
+        .route("/api/templates", get(async || Json(Template::all())))
+        .route("/api/templates/manifest", post(manifest))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Form {
+    template: String,
+    image: Option<String>,
+    cpus: Option<String>,
+    memory: Option<String>,
+    disk: Option<String>,
+    gpu: Option<String>,
+    gpus: Option<u32>,
+    token: Option<String>,
+    #[serde(default)]
+    values: BTreeMap<String, String>,
+}
+
+async fn manifest(Reader(client): Reader, Json(form): Json<Form>) -> Answered<ServiceManifest> {
+    // A job's parameters name files of this machine.
+    let template =
+        Some(Template::find(&form.template)?).filter(|template| template.kind == TemplateKind::Service);
+    let Some(Workload::Service(mut service)) =
+        template.map(|one| one.fill(&form.values, Vec::new())).transpose()?
+    else {
+        return Err(Error::new(ErrorKind::Usage, "this template is a job")
+            .hint("start it with `iono run --template`")
+            .into());
+    };
+    service.image = form.image.unwrap_or(service.image);
+    service.size.set(form.cpus, form.memory, form.disk, form.gpu, form.gpus);
+    service.terms.token = form.token;
+    Ok(Json(service.prepare(&client).await?))
+}

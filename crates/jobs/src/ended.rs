@@ -1,0 +1,58 @@
+//! Tasks whose lease has ended: their logs and exit codes are in the volumes that the provider keeps.
+
+use std::time::{Duration, Instant};
+
+use iono_client::{Error, ErrorKind, Lease, Result};
+
+use crate::context::Context;
+use crate::event::Stream;
+use crate::journal::Attempt;
+use crate::manifest::file_path;
+use crate::payment;
+use crate::task_log::TaskLog;
+
+/// How long a provider may take to close a lease whose workload has ended.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Until the provider has closed a lease that runs once. Before that its ended containers give no files.
+pub(crate) async fn wait_for_close(context: &Context, lease: &Lease) -> Result<()> {
+    let start = Instant::now();
+    while payment::seconds_left(&context.client, lease.id()).await != Ok(0) {
+        if start.elapsed() > CLOSE_TIMEOUT {
+            let why = format!("the command has ended, and the provider does not close lease {}", lease.id());
+            return Err(Error::new(ErrorKind::Provider, why));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Completes the log, and gives the task's exit code if it has one. The failure of one node has stopped the others.
+pub(crate) async fn exit_code(
+    context: &Context,
+    lease: &Lease,
+    attempt: Attempt,
+    log: &mut TaskLog<'_>,
+) -> Option<u8> {
+    let mut codes = Vec::new();
+    for rank in 0..context.spec().replicas() {
+        codes.push(node_exit_code(context, lease, (attempt, rank), log).await);
+    }
+    codes.iter().flatten().copied().find(|code| *code != 0).or(codes.iter().all(Option::is_some).then_some(0))
+}
+
+async fn node_exit_code(
+    context: &Context,
+    lease: &Lease,
+    (attempt, rank): (Attempt, u32),
+    log: &mut TaskLog<'_>,
+) -> Option<u8> {
+    let (from, copy) = (file_path(rank, format!("/job/run-{}/.", attempt.run)), tempfile::tempdir().ok()?);
+    lease.download_within(&from, copy.path(), context.max_output_bytes).await.ok()?;
+    for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
+        log.complete(rank, stream, &copy.path().join(name)).ok()?;
+    }
+    let mut names = copy.path().read_dir().ok()?.flatten().map(|entry| entry.file_name());
+    names.find_map(|name| name.to_str()?.strip_prefix("exit-")?.parse().ok())
+}

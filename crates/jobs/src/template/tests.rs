@@ -1,0 +1,70 @@
+use super::*;
+use crate::manifest;
+
+/// Parameters as `NAME=VALUE`, and a command after `--`.
+fn fill(name: &str, words: &[&str]) -> Result<Workload> {
+    let (set, command) = words.split_at(words.iter().position(|word| *word == "--").unwrap_or(words.len()));
+    let values =
+        set.iter().filter_map(|word| word.split_once('=')).map(|(name, value)| (name.into(), value.into()));
+    Template::find(name)?
+        .fill(&values.collect(), command.iter().skip(1).map(|word| (*word).to_owned()).collect())
+}
+
+fn service(name: &str, words: &[&str]) -> Service {
+    let Ok(Workload::Service(service)) = fill(name, words) else { panic!("{name} is no service") };
+    *service
+}
+
+#[test]
+fn the_example_of_each_template_makes_a_manifest_without_warnings() {
+    for template in Template::all() {
+        assert!(template.image.contains(':') && !template.image.ends_with(":latest"), "{}", template.name);
+        assert!(template.service.is_some() != template.job.is_some(), "{}", template.name);
+        let words: Vec<_> = template.example.split(' ').collect();
+        assert_eq!(words[..4], ["iono", "run", "--template", &template.name]);
+        let manifest = match fill(&template.name, &words).unwrap() {
+            Workload::Job(spec) => manifest::manifest(&spec, "a"),
+            Workload::Service(service) => iono_client::Manifest::from_text(service.text().unwrap()),
+        };
+        let warnings = manifest.parse().unwrap().warnings;
+        assert!(warnings.is_empty() || template.job.is_some(), "{}: {warnings:?}", template.name);
+    }
+}
+
+#[test]
+fn mistakes_name_the_parameter() {
+    for (name, words, cause) in [
+        ("blend", &[][..], "no template"),
+        ("blender", &["frames=1"], "needs `scene`"),
+        ("blender", &["scene=a", "frames=9-1"], "frames: `9-1` has no tasks"),
+        ("Blender", &["Scene=a", "frame=1"], "no parameter `frame`"),
+        ("ffmpeg", &["video=a", "parts=0"], "parts: write a number"),
+        ("ffmpeg", &["video=a", "parts=4000000000"], "at most"),
+        ("hashcat", &["hash=a", "mode=0"], "either wordlist or mask"),
+        ("web", &["port=http"], "port: write"),
+        ("web", &["--", "true"], "takes no command"),
+        ("ray", &[], "needs a command"),
+    ] {
+        let message = fill(name, words).err().unwrap().message;
+        assert!(message.contains(cause), "{message}");
+    }
+}
+
+#[test]
+fn each_service_gets_a_secret_of_its_own() {
+    for name in ["jupyter", "livebook", "llama-cpp", "postgres"] {
+        let [one, other] = [(); 2].map(|()| service(name, &[]));
+        let secret = one.secret().unwrap();
+        assert!(secret.len() == 32 && one.text().unwrap().contains(secret) && other.secret() != Some(secret));
+    }
+}
+
+proptest::proptest! {
+    #[test]
+    fn parameters_stay_text(text in "[^\u{0}]{0,20}", end in "( #x|: y|\\$\\(id\\)|\n|\u{85}|\u{2028}|'| )") {
+        let value = format!("{text}{end}");
+        let manifest = service("llama-cpp", &[&format!("model={value}")]).text().unwrap();
+        let parsed = iono_client::Manifest::from_text(manifest).parse().unwrap();
+        proptest::prop_assert_eq!(parsed.services[0].service.env["LLAMA_ARG_HF_REPO"].expose(), &value);
+    }
+}
