@@ -147,8 +147,11 @@ async fn hashcat_finds_a_password_by_rules_and_by_a_mask() {
 async fn two_torchrun_nodes_train_one_model() {
     let both = TwoProviders::open(PYTHON).await;
     std::fs::write(both.dir().join("train.py"), include_str!("../../workloads/train.py")).unwrap();
+    // Under Python 3.11, Debian 12's torchrun fails on the default of these two settings.
+    let settings = "-e PET_REDIRECTS=1 -e PET_TEE=1";
     for (folder, placement) in [("together", ""), ("spread", "--spread")] {
-        both.run("torchrun", &format!("{placement} --in train.py --out {folder} -- train.py")).await;
+        both.run("torchrun", &format!("{placement} {settings} --in train.py --out {folder} -- train.py"))
+            .await;
         assert_eq!(
             [0, 1].map(|rank| read(both.dir(), &format!("{folder}/{rank}"))),
             ["3.0 -2.0", "3.0 -2.0"]
