@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use iono_client::lease::Status;
 use iono_client::{Error, ErrorKind, Lease, Result};
 
 use crate::context::Context;
@@ -11,21 +12,34 @@ use crate::manifest::file_path;
 use crate::payment;
 use crate::task_log::TaskLog;
 
+/// The end of a provider's refusal to give files of a lease whose volumes are deleted.
+pub(crate) const NOT_KEPT: &str = "[lease_closed]";
 /// How long a provider may take to close a lease whose workload has ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Until the provider has closed a lease that runs once. Before that its ended containers give no files.
-pub(crate) async fn wait_for_close(context: &Context, lease: &Lease) -> Result<()> {
+/// Until the provider has closed a lease that runs once, and has stopped it. Before that its ended containers give no
+/// files, which would look as if there were none.
+pub(crate) async fn wait_for_volumes(context: &Context, lease: &Lease) -> Result<()> {
     let start = Instant::now();
-    while payment::seconds_left(&context.client, lease.id()).await != Ok(0) {
+    while payment::seconds_left(&context.client, lease.id()).await != Ok(0) || !is_stopped(lease).await {
         if start.elapsed() > CLOSE_TIMEOUT {
-            let why = format!("the command has ended, and the provider does not close lease {}", lease.id());
+            let why = format!("the provider does not close lease {}, or does not answer", lease.id());
             return Err(Error::new(ErrorKind::Provider, why));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(())
+}
+
+/// Whether the volumes can be read, or are gone for good.
+async fn is_stopped(lease: &Lease) -> bool {
+    if matches!(lease.status().await, Ok(Status::Lease(details)) if details.volumes_kept_until.is_some()) {
+        return true;
+    }
+    let Ok(copy) = tempfile::tempdir() else { return false };
+    let read = lease.download_within(&file_path(0, "/job/start"), copy.path(), 0).await;
+    read.is_err_and(|error| error.message.ends_with(NOT_KEPT))
 }
 
 /// Completes the log, and gives the task's exit code if it has one. The failure of one node has stopped the others.

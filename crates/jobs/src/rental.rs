@@ -66,7 +66,9 @@ pub(crate) async fn close(client: &Client, job: &Job, index: usize) -> Result<()
         }
         tokio::time::sleep(CLOSE_INTERVAL).await;
     };
-    if let Some(lease) = order.filter(|_| job.spec().runs_once && job.rental(index).is_ready) {
+    // After an error they may have what was not fetched.
+    let has_error = job.state().results.values().any(|result| result.error.is_some());
+    if let Some(lease) = order.filter(|_| job.spec().runs_once && job.rental(index).is_ready && !has_error) {
         client.lease(lease).delete_volumes().await;
     }
     job.update_rental(index, |rental| {

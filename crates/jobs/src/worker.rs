@@ -25,8 +25,6 @@ const TIMEOUT_CODE: u8 = 124;
 const STEP_TIMEOUT: Duration = Duration::from_secs(90);
 /// A node looks for a task's end in these intervals: the more often, the shorter it has run.
 const PAUSE_SECONDS: (f64, f64) = (0.02, 0.1);
-/// The end of a provider's refusal to give files of a lease whose volumes are deleted.
-const NOT_KEPT: &str = "[lease_closed]";
 /// Leads to the command of an interactive job.
 const INTERACTIVE: &str = r#"mkdir -p /job/work ${IONO_OUT:+"$IONO_OUT"} && cd /job/work && exec "$@""#;
 
@@ -102,15 +100,16 @@ impl Worker {
                 },
             );
         };
+        if spec.runs_once
+            && matches!(followed, Ok(Some(_)) | Err(Interruption::LeaseEnded))
+            && let Err(error) = ended::wait_for_volumes(context, &self.lease).await
+        {
+            return Ok(Outcome::Unfetched(error));
+        }
         let (ranks, has_ended) = match followed {
             Ok(None) => return Ok(Outcome::Detached),
             Ok(Some(exit)) => {
                 (result.exit_code, result.error) = (Some(exit.code), exit.error);
-                if spec.runs_once
-                    && let Err(error) = ended::wait_for_close(context, &self.lease).await
-                {
-                    return Ok(Outcome::Unfetched(error));
-                }
                 (exit.ranks_with_outputs, spec.runs_once)
             }
             Err(Interruption::Failed(error)) if error.kind == ErrorKind::Workload => return Err(error),
@@ -135,7 +134,7 @@ impl Worker {
             && let Err(error) =
                 outputs::fetch(context, &self.lease, &ranks, (attempt, log.hash), &mut result).await
         {
-            let is_missing = error.kind == ErrorKind::NotFound || error.message.ends_with(NOT_KEPT);
+            let is_missing = error.kind == ErrorKind::NotFound || error.message.ends_with(ended::NOT_KEPT);
             let is_too_large = error.kind == ErrorKind::Usage;
             if is_missing || (is_too_large && spec.array.is_some()) {
                 result.error.get_or_insert(format!("no outputs: {error}"));
