@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use iono_client::lease::Status;
-use iono_client::{Error, ErrorKind, Lease, Result};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
 
 use crate::context::Context;
 use crate::event::Stream;
@@ -13,7 +13,7 @@ use crate::payment;
 use crate::task_log::TaskLog;
 
 /// The end of a provider's refusal to give files of a lease whose volumes are deleted.
-pub(crate) const NOT_KEPT: &str = "[lease_closed]";
+const NOT_KEPT: &str = "[lease_closed]";
 /// How long a provider may take to close a lease whose workload has ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -42,31 +42,37 @@ async fn is_stopped(lease: &Lease) -> bool {
     read.is_err_and(|error| error.message.ends_with(NOT_KEPT))
 }
 
+/// Whether a download has failed because the provider has no such files.
+pub(crate) fn is_missing(error: &Error) -> bool {
+    error.kind == ErrorKind::NotFound || error.message.ends_with(NOT_KEPT)
+}
+
 /// Completes the log, and gives the task's exit code if it has one. The failure of one node has stopped the others.
 pub(crate) async fn exit_code(
     context: &Context,
     lease: &Lease,
     attempt: Attempt,
     log: &mut TaskLog<'_>,
-) -> Option<u8> {
+) -> Result<Option<u8>> {
     let mut codes = Vec::new();
     for rank in 0..context.spec().replicas() {
-        codes.push(node_exit_code(context, lease, (attempt, rank), log).await);
+        let copy = tempfile::tempdir().or_fail(ErrorKind::Setup, "cannot make a temporary folder")?;
+        let from = file_path(rank, format!("/job/run-{}/.", attempt.run));
+        if let Err(error) = lease.download_within(&from, copy.path(), context.max_output_bytes).await
+            && !is_missing(&error)
+        {
+            return Err(error);
+        }
+        for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
+            drop(log.complete(rank, stream, &copy.path().join(name)));
+        }
+        let mut names = copy.path().read_dir().into_iter().flatten().flatten().map(|entry| entry.file_name());
+        codes.push(names.find_map(|name| name.to_str()?.strip_prefix("exit-")?.parse::<u8>().ok()));
     }
-    codes.iter().flatten().copied().find(|code| *code != 0).or(codes.iter().all(Option::is_some).then_some(0))
-}
-
-async fn node_exit_code(
-    context: &Context,
-    lease: &Lease,
-    (attempt, rank): (Attempt, u32),
-    log: &mut TaskLog<'_>,
-) -> Option<u8> {
-    let (from, copy) = (file_path(rank, format!("/job/run-{}/.", attempt.run)), tempfile::tempdir().ok()?);
-    lease.download_within(&from, copy.path(), context.max_output_bytes).await.ok()?;
-    for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
-        log.complete(rank, stream, &copy.path().join(name)).ok()?;
-    }
-    let mut names = copy.path().read_dir().ok()?.flatten().map(|entry| entry.file_name());
-    names.find_map(|name| name.to_str()?.strip_prefix("exit-")?.parse().ok())
+    Ok(codes
+        .iter()
+        .flatten()
+        .copied()
+        .find(|code| *code != 0)
+        .or(codes.iter().all(Option::is_some).then_some(0)))
 }

@@ -75,6 +75,10 @@ pub(crate) async fn fetch(
         for rank in ranks.iter().rev() {
             let from = file_path(*rank, format!("{}/.", output.remote));
             let downloaded = lease.download_within(&from, &folder, context.max_output_bytes).await;
+            if ranks.len() > 1 && downloaded.as_ref().is_err_and(|error| error.kind == ErrorKind::NotFound) {
+                context.emit(JobEvent::NoOutputs { folder: format!("{} of node {rank}", output.remote) });
+                continue;
+            }
             if downloaded.is_err() && spec.array.is_some() {
                 drop(remove(&folder));
             }

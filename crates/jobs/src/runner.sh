@@ -2,7 +2,7 @@
 # task outlives the connection that started it. The exit code is in a file's name, which needs no room on a full disk.
 has_ended() { set -- "$1"/exit-*; [ -e "$1" ]; }
 
-mkdir -p /job/work && { [ -p /job/start ] || mkfifo /job/start; } || exec sleep 86400
+mkdir -p /job/work && { [ -p /job/start ] || mkfifo /job/start; } || { [ -z "$IONO_ONCE" ] || exit 1; exec sleep 86400; }
 for iono_run in /job/run-*; do
   [ ! -d "$iono_run" ] || has_ended "$iono_run" || true >"$iono_run/exit-137"
 done

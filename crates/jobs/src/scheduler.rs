@@ -60,15 +60,24 @@ impl Scheduler {
     pub(crate) async fn run(&mut self) -> Result<()> {
         self.take_over_rentals();
         while self.kept.is_empty() && !self.tasks.is_over {
+            self.queue_join();
             self.dispatch().await?;
+            // Checks that no other provider can make were dropped.
+            if self.queue_join() {
+                continue;
+            }
             self.context.emit(self.tasks.progress(self.busy.len()));
             if self.tasks.queue.is_empty() && self.busy.is_empty() {
                 break;
             }
-            let step = self.steps.join_next().await.ok_or_else(|| self.supply.failure())?;
+            let step = self.steps.join_next().await.ok_or_else(|| self.supply.failure(&self.context))?;
             self.handle(step.or_fail(ErrorKind::Failed, "a step of the job has failed")?)?;
         }
         Ok(())
+    }
+
+    fn queue_join(&mut self) -> bool {
+        self.busy.is_empty() && self.tasks.queue_join(&self.context)
     }
 
     /// Ends the tasks that run; outputs that are on their way arrive.
@@ -143,7 +152,7 @@ impl Scheduler {
             return self.context.client.join_network(&leases).await.map(|_| true);
         }
         self.order_leases().await?;
-        if self.renting.is_empty() { Err(self.supply.failure()) } else { Ok(false) }
+        if self.renting.is_empty() { Err(self.supply.failure(&self.context)) } else { Ok(false) }
     }
 
     /// Gives the groups of tasks for which no other provider can be had.

@@ -106,7 +106,9 @@ impl Summary {
             () if state.open_rentals().next().is_some() => JobState::Detached,
             () if result_task.is_some() || (done.len() == tasks && differing.is_empty()) => JobState::Done,
             () if state.results.len() == tasks => JobState::Failed,
-            () if !failed.is_empty() && (job.spec.is_spread || is_join_left) => JobState::Failed,
+            () if !(failed.is_empty() && differing.is_empty()) && (job.spec.is_spread || is_join_left) => {
+                JobState::Failed
+            }
             () => JobState::Stopped,
         };
         let leases = state.rentals.values().filter(|rental| rental.order.is_some() || !rental.is_closed);

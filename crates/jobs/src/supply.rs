@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use iono_client::{Error, ErrorKind, OrderOptions, Result};
+use iono_client::{Error, ErrorKind, OrderOptions, Result, U256};
 
 use crate::context::Context;
 use crate::event::JobEvent;
@@ -48,11 +48,16 @@ impl Supply {
     ) -> Result<Option<Request>> {
         let may_order = self.fatal.is_none() && !self.exhausted.contains(avoided);
         let Some(placement) = self.placement.as_mut().filter(|_| may_order) else { return Ok(None) };
-        if placement.price.next(payment::left(context, &context.job.state()), wanted).is_none() {
-            let (least, left) =
-                (placement.price.of(MIN_SECONDS), payment::left(context, &context.job.state()));
+        // Some nodes of a spread job are of no use without the others.
+        let (count, what) =
+            if context.spec().is_spread { (wanted, "the nodes need") } else { (1, "a lease needs") };
+        let (least, left) = (
+            placement.price.of(MIN_SECONDS) * U256::from(count),
+            payment::left(context, &context.job.state()),
+        );
+        if left < least {
             let why = format!(
-                "a lease needs {} of the budget, and {} are left",
+                "{what} {} of the budget, and {} are left",
                 context.token.show(least),
                 context.token.show(left)
             );
@@ -124,8 +129,13 @@ impl Supply {
     }
 
     /// Why tasks are left without a lease.
-    pub(crate) fn failure(&mut self) -> Error {
-        let error = self.fatal.take().or(self.refusal.take());
+    pub(crate) fn failure(&mut self, context: &Context) -> Error {
+        let (mut error, has_paid) =
+            (self.fatal.take().or(self.refusal.take()), !context.job.state().cost().is_zero());
+        // That holds for one order, not for the job.
+        error
+            .iter_mut()
+            .for_each(|error| _ = error.hint.take_if(|hint| has_paid && hint.contains("nothing is paid")));
         error.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider is left that may run the job"))
     }
 }

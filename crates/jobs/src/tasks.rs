@@ -19,6 +19,8 @@ pub(crate) struct Tasks {
     failures: HashMap<(u32, bool), Vec<u32>>,
     /// Whether a task has the output that ends the job, or a node of a spread job has failed.
     pub(crate) is_over: bool,
+    /// Whether the job has a join that is not done, and has not been queued.
+    is_join_due: bool,
     done: usize,
     failed: usize,
     total: usize,
@@ -36,11 +38,11 @@ impl Tasks {
             tasks.is_over |= success.is_some_and(|result| result.has_result);
             let needs_check =
                 context.job.description().verified_tasks.contains(&task) && !state.checks.contains_key(&task);
-            let is_early = task == JOIN_TASK && tasks.done + 1 < tasks.total;
+            tasks.is_join_due = task == JOIN_TASK && success.is_none() && !running.contains(&task);
             if context.options.mode != RunMode::Fetch
                 && (success.is_none() || needs_check)
                 && !running.contains(&task)
-                && !is_early
+                && task != JOIN_TASK
             {
                 let first = success.map(|result| result.provider);
                 tasks.queue.push(Item { task, is_check: success.is_some() }, Vec::from_iter(first));
@@ -53,6 +55,23 @@ impl Tasks {
             ranks.for_each(|task| tasks.queue.push(Item { task, is_check: false }, Vec::new()));
         }
         tasks
+    }
+
+    /// Queues the join if all other tasks have succeeded, and no check waits or differs. Call it while none runs.
+    pub(crate) fn queue_join(&mut self, context: &Context) -> bool {
+        let agrees = || {
+            let state = context.job.state();
+            state
+                .checks
+                .iter()
+                .all(|(task, check)| state.results.get(task).is_some_and(|first| first.agrees_with(check)))
+        };
+        let is_next = self.is_join_due && self.queue.is_empty() && self.done + 1 == self.total;
+        if !is_next || context.options.mode == RunMode::Fetch || !agrees() {
+            return false;
+        }
+        self.queue.push(Item { task: JOIN_TASK, is_check: false }, Vec::new());
+        std::mem::take(&mut self.is_join_due)
     }
 
     /// The next attempt of a lease, which is in the journal then.
@@ -86,9 +105,6 @@ impl Tasks {
             }
         } else if result.is_success() {
             (self.done, self.is_over) = (self.done + 1, self.is_over || result.has_result);
-            if may_start && context.spec().has_join() && self.done + 1 == self.total {
-                self.queue.push(Item { task: JOIN_TASK, is_check: false }, Vec::new());
-            }
             if may_start && context.job.description().verified_tasks.contains(&task) {
                 self.queue.push(Item { task, is_check: true }, vec![result.provider]);
             }

@@ -91,14 +91,13 @@ impl Worker {
         let Some(followed) = context.stop.run_until_cancelled(follow).await else {
             let ranks: Vec<u32> = (0..spec.replicas()).filter(|_| spec.array.is_none()).collect();
             // It may have checkpoints.
-            return Ok(
-                match outputs::fetch(context, &self.lease, &ranks, (attempt, log.hash), &mut result).await {
-                    Err(error) if matches!(error.kind, ErrorKind::Setup | ErrorKind::Failed) => {
-                        Outcome::Unfetched(error)
-                    }
-                    _ => Outcome::Stopped,
-                },
-            );
+            let fetched =
+                outputs::fetch(context, &self.lease, &ranks, (attempt, log.hash), &mut result).await;
+            // A container that runs once may just have ended, and then shows no files for a moment.
+            let is_kept = |error: &Error| {
+                !ended::is_missing(error) || (spec.runs_once && error.kind == ErrorKind::NotFound)
+            };
+            return Ok(fetched.err().filter(is_kept).map_or(Outcome::Stopped, Outcome::Unfetched));
         };
         if spec.runs_once
             && matches!(followed, Ok(Some(_)) | Err(Interruption::LeaseEnded))
@@ -119,7 +118,10 @@ impl Worker {
                 return Ok(Outcome::Ended(TaskResult { error, ..result }));
             }
             Err(Interruption::LeaseEnded) => {
-                result.exit_code = ended::exit_code(context, &self.lease, attempt, &mut log).await;
+                result.exit_code = match ended::exit_code(context, &self.lease, attempt, &mut log).await {
+                    Err(error) if spec.runs_once => return Ok(Outcome::Unfetched(error)),
+                    code => code.unwrap_or(None),
+                };
                 result.error =
                     result.exit_code.is_none().then(|| format!("lease {} ended before it", self.lease.id()));
                 ((0..spec.replicas()).collect(), true)
@@ -134,9 +136,8 @@ impl Worker {
             && let Err(error) =
                 outputs::fetch(context, &self.lease, &ranks, (attempt, log.hash), &mut result).await
         {
-            let is_missing = error.kind == ErrorKind::NotFound || error.message.ends_with(ended::NOT_KEPT);
             let is_too_large = error.kind == ErrorKind::Usage;
-            if is_missing || (is_too_large && spec.array.is_some()) {
+            if ended::is_missing(&error) || (is_too_large && spec.array.is_some()) {
                 result.error.get_or_insert(format!("no outputs: {error}"));
             } else if error.kind == ErrorKind::Provider && spec.array.is_some() {
                 return Ok(self.lost(context, result, error));

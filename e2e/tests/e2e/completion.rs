@@ -27,9 +27,10 @@ async fn detach(market: &Market, folder: &std::path::Path, options: &str, script
 async fn a_detached_job_ends_its_billing_and_leaves_its_outputs_for_a_day() {
     let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
     let (tenant, dir) = (&market.tenant, dir.path());
-    let (job, lease) = detach(&market, dir, "--out out", "echo result | tee out/file; exit 4").await;
+    let script = "if [ $IONO_RANK = 1 ]; then rmdir out; else echo result | tee out/file; exit 4; fi";
+    let (job, lease) = detach(&market, dir, "--nodes 2 --out out", script).await;
     until_completed(&market, lease).await;
-    assert_eq!(tenant.output(&["logs", &lease.to_string()]).await.unwrap().stdout, b"result\n");
+    assert!(tenant.output(&["logs", &lease.to_string()]).await.unwrap().stdout.ends_with(b"result\n"));
     local(dir, "touch out").await.unwrap();
     assert!(tenant.expect_failure(&["jobs", "fetch", &job]).await.unwrap().1.contains("cannot write into"));
     let kept_until =
@@ -39,7 +40,7 @@ async fn a_detached_job_ends_its_billing_and_leaves_its_outputs_for_a_day() {
     let (code, stdout, stderr) = ended(tenant.command(&["jobs", "fetch", &job])).await.unwrap();
     assert_eq!(
         (code, stdout.as_str(), read(dir, "out/file").as_str()),
-        (4, "result\n", "result\n"),
+        (4, "[0] result\n", "result\n"),
         "{stderr}"
     );
     assert_eq!(kept_until().await, None);

@@ -120,6 +120,18 @@ async fn a_lease_is_extended_within_the_budget_and_leaves_its_checkpoint() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_job_keeps_its_lease_if_its_outputs_cannot_be_fetched() {
+    let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
+    let script = "truncate -s 200M out/large; touch /dev/shm/written; sleep 1000";
+    let client = run(&market.tenant, dir.path(), "--out out", script).spawn().unwrap();
+    in_lease(&market.tenant, "until [ -e /dev/shm/written ]; do sleep 0.2; done").await;
+    local(dir.path(), &format!("kill {}", client.id().unwrap())).await.unwrap();
+    let stderr = String::from_utf8(client.wait_with_output().await.unwrap().stderr).unwrap();
+    assert!(stderr.contains("the outputs are not fetched"), "{stderr}");
+    assert_eq!(jobs::leases_left(&market.tenant).await.unwrap(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_job_takes_input_and_connections_and_is_cancelled_from_elsewhere() {
     let (market, dir, port) =
         (Market::open().await.unwrap(), tempfile::tempdir().unwrap(), free_port().unwrap());

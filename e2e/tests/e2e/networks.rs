@@ -54,6 +54,9 @@ async fn leases_reach_each_other_over_restarts_until_they_leave() {
 async fn the_nodes_of_a_spread_job_start_and_end_together() {
     let (mut market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
     let _second = market.network.running_provider(ProviderPlan::new("second")).await.unwrap();
+    let (code, _, stderr) =
+        ended(run(&market.tenant, dir.path(), "--nodes 3 --spread --budget 0.12", "true")).await.unwrap();
+    assert!(code == 125 && stderr.contains("the nodes need") && !stderr.contains("runs at"), "{stderr}");
     let script = r#"if [ $IONO_RANK = 0 ]; then sleep 1000 | nc -l -p 29500 > out/received &
         until [ "$(tail -n 1 out/received)" = 200000 ]; do sleep 0.2; done; nc -l -p 29501; sleep 1000
         else until seq 200000 | nc $IONO_LEADER 29500; do sleep 0.5; done &

@@ -11,7 +11,7 @@ use crate::node::HostNode;
 
 /// Seconds for which the volumes of a short lease are kept at least.
 const MIN_RETENTION: u64 = 3_600;
-/// MiB of volumes that are kept for all of the offered time after a completion.
+/// MiB of volumes that are kept for all of the offered time, if their workload runs once.
 const MAX_SMALL_OUTPUTS: u64 = 16 << 10;
 /// Larger ones are kept at most so many times as long as their lease ran.
 const OUTPUT_RETENTION_FACTOR: u64 = 24;
@@ -25,7 +25,7 @@ pub fn retention(offered: Duration, ran: u64) -> u64 {
     offered.as_secs().min(ran.max(MIN_RETENTION))
 }
 
-/// The same after a completion. The volumes have the results, and the tenant cannot know when they are there.
+/// The same for a workload that runs once. The volumes have the results, and the tenant cannot know when they are there.
 #[must_use]
 pub fn output_retention(offered: Duration, ran: u64, mib: u64) -> u64 {
     retention(offered, if mib <= MAX_SMALL_OUTPUTS { u64::MAX } else { ran * OUTPUT_RETENTION_FACTOR })

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use iono_identity::unix_now;
 use iono_manifest::LeaseManifest;
-use iono_primitives::{CloseReason, LeaseId, LeaseState};
+use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::EventKind;
 use iono_telemetry::fail_point;
 
@@ -83,10 +83,8 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     let stopped_at = if facts.words.stopped_at == 0 { facts.words.end } else { facts.words.stopped_at };
     let ran = stopped_at.min(facts.words.end).saturating_sub(facts.start());
     let (offered, mib) = (node.config().leases.keep_volumes.0, persistent_mib(facts));
-    let seconds = match facts.words.close_reason() {
-        Some(CloseReason::Completed) => output_retention(offered, ran, mib),
-        _ => retention(offered, ran),
-    };
+    let runs_once = manifest.as_ref().is_some_and(|sent| sent.manifest().runs_once());
+    let seconds = if runs_once { output_retention(offered, ran, mib) } else { retention(offered, ran) };
     let kept = if manifest.is_some() && seconds > 0 && mib > 0 {
         node.ended_leases.save(&*node.runtime, id).await;
         node.runtime.remove_except_volumes(id).await?;
