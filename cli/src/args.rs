@@ -16,6 +16,7 @@ pub(crate) mod provider;
 pub(crate) mod rewards;
 pub(crate) mod setup;
 pub(crate) mod slark;
+pub(crate) mod usage;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -183,6 +184,8 @@ pub(crate) enum Command {
     Transfer(money::Transfer),
     Send(money::Send),
     CashOut(money::CashOut),
+    #[command(subcommand)]
+    Usage(usage::Usage),
     // Looking around
     Market(market::Market),
     Quote(market::Quote),

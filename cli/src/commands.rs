@@ -59,6 +59,7 @@ mod subnet;
 mod template;
 mod tier;
 mod update;
+mod usage;
 mod wallet;
 
 pub(crate) use self::deploy::wait_for_signal;
@@ -80,6 +81,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Transfer(args) => escrow::transfer(context, &args).await,
         Command::Send(args) => send::run(context, &args).await,
         Command::CashOut(args) => cash_out::account(context, &args).await,
+        Command::Usage(args) => usage::run(context, args).await,
         Command::Run(args) => run::run(context, *args).await,
         Command::Jobs(args) => jobs::run(context, args).await,
         Command::Template(args) => template::run(args),

@@ -19,7 +19,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[36] memory names = [
+        string[38] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -55,7 +55,9 @@ abstract contract AddressBook is Deployer, Parameters {
             "Timelock",
             "NetworkGovernor",
             "Guardian",
-            "Faucet"
+            "Faucet",
+            "TrafficPool",
+            "UsageBook"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

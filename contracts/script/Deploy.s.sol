@@ -36,19 +36,21 @@ import {AddressBook} from "./AddressBook.sol";
 import {DeployEras} from "./DeployEras.sol";
 import {DeployLaunch} from "./DeployLaunch.sol";
 import {DeploySlark} from "./DeploySlark.sol";
+import {DeployUsage} from "./DeployUsage.sol";
 
 /// @title  Deploy: deploys the whole market, and skips contracts that exist already
 /// @notice forge script contracts/script/Deploy.s.sol --rpc-url URL --private-key KEY --broadcast
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
-contract Deploy is DeploySlark, DeployLaunch, DeployEras, AddressBook {
+contract Deploy is DeploySlark, DeployLaunch, DeployEras, DeployUsage, AddressBook {
     function run() external {
         vm.startBroadcast();
         _setUpDeployer();
         bool wasBegun = _addr("AccessManager").code.length != 0;
         if (_addr("Escrow").code.length == 0) checkDelays();
         _deployAll();
+        _deployUsage();
         _setUpDevnet();
         if (_canSeize()) {
             _deploySlark(_addr("AccessManager"));

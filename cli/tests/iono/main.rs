@@ -33,4 +33,5 @@ mod slark;
 mod speeds;
 mod test_provider;
 mod tokens;
+mod usage;
 mod wallets;

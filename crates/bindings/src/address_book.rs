@@ -108,6 +108,12 @@ pub struct AddressBook {
     /// Gives a testnet's tokens away; other markets have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faucet: Option<Address>,
+    /// Funds and channels of billing by use; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub usage_book: Option<Address>,
+    /// Prizes for traffic; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traffic_pool: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -244,6 +250,8 @@ impl AddressBook {
             ("timelock", self.timelock),
             ("guardian", self.guardian),
             ("faucet", self.faucet),
+            ("usageBook", self.usage_book),
+            ("trafficPool", self.traffic_pool),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

@@ -7,6 +7,7 @@ mod provider;
 mod quorum;
 mod slark;
 mod subnet;
+mod usage;
 
 use std::fmt;
 
@@ -20,7 +21,7 @@ use crate::interfaces::{
     IFaucet, IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards,
     IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, IOperatorRegistry, IOrderBook,
     IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules,
-    ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager, ISubnetGovernor,
+    ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager, ISubnetGovernor, ITrafficPool, IUsageBook,
 };
 use crate::tokens::{IERC20, IERC721, IMintable};
 
@@ -139,6 +140,8 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IMeasurements::IMeasurementsErrors => slark::measurements,
         IFizzRegistry::IFizzRegistryErrors => subnet::registry,
         ISubnetGovernor::ISubnetGovernorErrors => subnet::governor,
+        IUsageBook::IUsageBookErrors => usage::book,
+        ITrafficPool::ITrafficPoolErrors => |_| None,
         IEraManager::IEraManagerErrors => eras::manager,
         IRewardRules::IRewardRulesErrors => eras::rules,
         IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,

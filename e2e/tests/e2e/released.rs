@@ -55,8 +55,8 @@ async fn a_market_of_every_release_continues_with_these_programs() {
     }
 }
 
-/// New contracts work only with contracts that know them from their deployment. Deploying again therefore adds
-/// none to a released market, and the address book, by which programs detect features, does not name them.
+/// Some new contracts work only with contracts that know them from their deployment. Deploying again therefore does
+/// not add them to a released market, and the address book, by which programs detect features, does not name them.
 #[tokio::test(flavor = "multi_thread")]
 async fn deploying_again_does_not_change_a_released_market() {
     for release in released::all().unwrap() {
@@ -65,5 +65,6 @@ async fn deploying_again_does_not_change_a_released_market() {
         let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
         assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));
         assert_eq!((again.arbiter, again.market_lens), (market.book.arbiter, market.book.market_lens));
+        assert_eq!(again.usage_book.is_some(), !release.ends_with("22b08b9"), "its Escrow has no `charge`");
     }
 }

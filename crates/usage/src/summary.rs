@@ -1,0 +1,107 @@
+//! Funds and channels in whole tokens, for people and for `--json`.
+
+use std::fmt;
+
+use alloy::primitives::aliases::U160;
+use alloy::primitives::{Address, B256, U256};
+use iono_client::{Amount, Result};
+use serde::Serialize;
+
+use crate::book::UsageBook;
+use crate::voucher::channel_id;
+
+/// Who gets a channel's payments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Payee {
+    /// A provider, by its id.
+    Provider(u32),
+    /// Any other account.
+    Account(Address),
+}
+
+impl From<U160> for Payee {
+    fn from(number: U160) -> Self {
+        u32::try_from(number).map_or_else(|_| Self::Account(number.into()), Self::Provider)
+    }
+}
+
+impl fmt::Display for Payee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Provider(id) => write!(f, "provider {id}"),
+            Self::Account(address) => address.fmt(f),
+        }
+    }
+}
+
+/// A fund with its open channels.
+#[derive(Debug, Clone, Serialize)]
+pub struct FundSummary {
+    /// Its id.
+    pub fund: B256,
+    /// Symbol of its token.
+    pub token: String,
+    /// What can be reserved or withdrawn.
+    pub free: Amount,
+    /// What open channels may still pay.
+    pub reserved: Amount,
+    /// What all its channels have paid, without vouchers that are not redeemed yet.
+    pub paid: Amount,
+    /// Who may reserve money besides the owner.
+    pub manager: Option<Address>,
+    /// Who may replace the manager.
+    pub standby: Option<Address>,
+    /// What the manager may reserve in a day.
+    pub daily_limit: Amount,
+    /// Those that are not closed.
+    pub channels: Vec<ChannelSummary>,
+}
+
+/// An open channel.
+#[derive(Debug, Clone, Serialize)]
+pub struct ChannelSummary {
+    /// Its id.
+    pub channel: B256,
+    /// Who is paid.
+    pub payee: Payee,
+    /// Who signs vouchers besides the fund's owner.
+    pub signer: Address,
+    /// The most that it pays in total.
+    pub limit: Amount,
+    /// What was redeemed.
+    pub paid: Amount,
+    /// The part of that for traffic.
+    pub traffic: Amount,
+    /// Unix seconds at which its notice ends.
+    pub closes_at: Option<u64>,
+}
+
+impl UsageBook {
+    /// Reads a fund and its channels.
+    pub async fn summary(&self, id: B256) -> Result<FundSummary> {
+        let (fund, channels) = (self.fund(id).await?, self.channels(id).await?);
+        let token = self.token_of(&fund).await?;
+        let named = |address: Address| Some(address).filter(|address| !address.is_zero());
+        let open = channels.iter().filter(|channel| !channel.closed).map(|channel| ChannelSummary {
+            channel: channel_id(&channel.key),
+            payee: channel.key.payee.into(),
+            signer: channel.signer,
+            limit: token.amount(channel.limit),
+            paid: token.amount(channel.paid),
+            traffic: token.amount(channel.traffic),
+            closes_at: Some(channel.closesAt.saturating_to()).filter(|time| *time != 0),
+        });
+        Ok(FundSummary {
+            fund: id,
+            token: token.symbol.clone(),
+            free: token.amount(fund.free),
+            reserved: token.amount(fund.reserved),
+            paid: token.amount(channels.iter().map(|channel| channel.paid).sum()),
+            manager: named(fund.settings.manager),
+            standby: named(fund.settings.standby),
+            daily_limit: token.amount(U256::from(fund.settings.dailyLimit)),
+            channels: open.collect(),
+        })
+    }
+}
