@@ -32,4 +32,5 @@ mod released;
 mod reorgs;
 mod rest;
 mod spot_checks;
+mod storage;
 mod tenant_guide;
