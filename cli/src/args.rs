@@ -16,8 +16,6 @@ pub(crate) mod provider;
 pub(crate) mod rewards;
 pub(crate) mod setup;
 pub(crate) mod slark;
-#[cfg(feature = "storage")]
-pub(crate) mod storage;
 pub(crate) mod usage;
 
 use std::path::PathBuf;
@@ -199,8 +197,6 @@ pub(crate) enum Command {
     Jobs(job::Jobs),
     #[command(alias = "templates")]
     Template(job::Templates),
-    #[cfg(feature = "storage")]
-    Storage(storage::Storage),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

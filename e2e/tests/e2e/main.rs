@@ -32,5 +32,4 @@ mod released;
 mod reorgs;
 mod rest;
 mod spot_checks;
-mod storage;
 mod tenant_guide;

@@ -123,7 +123,6 @@ fn merge(old: &Config, fresh: Config) -> Config {
         bidding: fresh.bidding,
         leases: fresh.leases,
         money: fresh.money,
-        services: fresh.services,
         certificates: fresh.certificates,
         pause: fresh.pause,
         ..old.clone()

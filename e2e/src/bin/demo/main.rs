@@ -8,7 +8,6 @@ mod portal;
 mod rent;
 mod slark;
 mod stage;
-mod storage;
 mod story;
 mod update;
 
