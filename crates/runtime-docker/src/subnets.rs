@@ -55,6 +55,10 @@ impl Ipv4Network {
         1 << (32 - u32::from(self.prefix))
     }
 
+    pub(crate) fn contains(self, address: Ipv4Addr) -> bool {
+        self.overlaps(Self::new(address, 32))
+    }
+
     fn overlaps(self, other: Self) -> bool {
         let (a, b) = (u64::from(self.first), u64::from(other.first));
         a < b + other.size() && b < a + self.size()

@@ -45,14 +45,15 @@ impl Leases {
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
         let lease = workload.lease;
-        let existing = self.engine.containers(Some(lease), false).await?;
+        let mut existing = self.engine.containers(Some(lease), false).await?;
         let images = self.find_images(workload, &existing).await?;
         for _ in 0..MAX_ATTEMPTS {
-            let rollouts = self.plan(workload, &existing, &images)?;
             // Twice the replicas: during an update both versions exist.
             let max_containers: u32 =
                 workload.services.iter().map(|service| service.replicas.saturating_mul(2)).sum();
             let plan = self.networks.plan(lease, max_containers).await?;
+            existing = self.discard_outside(plan.subnet, existing).await?;
+            let rollouts = self.plan(workload, &existing, &images)?;
             if let Some(created) = self.prepare(lease, plan, &rollouts, &existing).await? {
                 let existing = [existing, created].concat();
                 return self.roll_out_all(workload, plan, &images, &existing, endpoints).await;

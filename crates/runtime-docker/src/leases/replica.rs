@@ -14,6 +14,7 @@ use crate::check::is_gvisor;
 use crate::engine::labels::Container;
 use crate::engine::{http_status, ignore_missing, to_runtime_error};
 use crate::images::Image;
+use crate::subnets::Ipv4Network;
 
 /// Seconds until a process without `stop_grace` is killed: a database has data to save, a drained web server has not.
 const STOP_TIMEOUT_WITH_DATA: i32 = 30;
@@ -118,6 +119,27 @@ impl Leases {
         }
         self.wait_ready(container).await?;
         Ok(true)
+    }
+
+    /// Removes the containers that cannot start, since their network was removed and now has other addresses. Returns
+    /// the rest.
+    pub(super) async fn discard_outside(
+        &self,
+        subnet: Ipv4Network,
+        containers: Vec<Container>,
+    ) -> Result<Vec<Container>, RuntimeError> {
+        let mut kept = Vec::new();
+        for container in containers {
+            if subnet.contains(container.address)
+                || container.is_running()
+                || (container.state == State::EXITED && self.stays_stopped(&container).await?)
+            {
+                kept.push(container);
+            } else {
+                self.discard(&container).await?;
+            }
+        }
+        Ok(kept)
     }
 
     /// Whether a container that ended must not be started again.

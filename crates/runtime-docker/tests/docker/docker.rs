@@ -222,11 +222,20 @@ async fn a_network_that_someone_removed_is_made_again() {
         output("docker", &["rm", "-f", &containers(lease)[0]]);
         let filter = format!("label=network.ionosphere.lease={lease}");
         let network = output("docker", &["network", "ls", "-q", "--filter", &filter]);
+        let subnet = output(
+            "docker",
+            &["network", "inspect", "-f", "{{(index .IPAM.Config 0).Subnet}}", network.trim()],
+        );
         output("docker", &["network", "rm", network.trim()]);
+        // Its addresses are taken: by this network, or by one of another test that came first.
+        let other = format!("iono-test-other-{lease}");
+        let run = |args: &[&str]| std::process::Command::new("docker").args(args).output().unwrap();
+        run(&["network", "create", "--subnet", subnet.trim(), &other]);
         let mut result = runtime.apply(&desired, &NoEndpointUpdater).await;
         if result.is_err() {
             result = runtime.apply(&desired, &NoEndpointUpdater).await;
         }
+        run(&["network", "rm", &other]);
         result.unwrap();
         assert!(runtime.observe().await.unwrap().iter().any(|seen| seen.lease == lease && seen.is_ready()));
     })
