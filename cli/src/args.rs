@@ -16,6 +16,8 @@ pub(crate) mod provider;
 pub(crate) mod rewards;
 pub(crate) mod setup;
 pub(crate) mod slark;
+#[cfg(feature = "storage")]
+pub(crate) mod storage;
 pub(crate) mod usage;
 
 use std::path::PathBuf;
@@ -197,6 +199,8 @@ pub(crate) enum Command {
     Jobs(job::Jobs),
     #[command(alias = "templates")]
     Template(job::Templates),
+    #[cfg(feature = "storage")]
+    Storage(storage::Storage),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

@@ -55,6 +55,8 @@ mod ssh;
 mod stake;
 mod stats;
 mod status;
+#[cfg(feature = "storage")]
+mod storage;
 mod subnet;
 mod template;
 mod tier;
@@ -84,6 +86,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Usage(args) => usage::run(context, args).await,
         Command::Run(args) => run::run(context, *args).await,
         Command::Jobs(args) => jobs::run(context, args).await,
+        #[cfg(feature = "storage")]
+        Command::Storage(args) => storage::run(context, args).await,
         Command::Template(args) => template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,

@@ -21,6 +21,8 @@ pub mod provider;
 pub mod quorum;
 pub mod released;
 pub mod slark;
+pub mod storage;
+pub mod storage_recovery;
 pub mod stub_image;
 pub mod timeline;
 mod usage;

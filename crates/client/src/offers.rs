@@ -282,6 +282,7 @@ mod tests {
             Capacity { gpus: vec![gpu("h100-sxm-80gi", 1), gpu("rtx4090-24gi", 2)], ..capacity.clone() };
         ProviderInfo {
             hosting: Hosting::default(),
+            services: Default::default(),
             provider: ProviderId(1),
             software: "test".into(),
             api: 1,

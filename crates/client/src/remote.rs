@@ -1,6 +1,7 @@
 //! The connection to a lease's provider: endpoint and pins come from the registry, the client certificate is
 //! authorised by the wallet. There is no trust on first use.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy::primitives::U256;
@@ -19,6 +20,7 @@ use crate::providers::Provider;
 
 /// Number of providers that are queried at the same time.
 pub(crate) const CONCURRENT_REQUESTS: usize = 64;
+const SERVICES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The right to a lease that an operation needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +79,19 @@ impl RemoteLease {
         );
         Err(Error::new(ErrorKind::Provider, why)
             .hint("ask the provider to upgrade, or deploy at another one"))
+    }
+}
+
+impl Client {
+    /// Asks a provider for its services besides leases: `KEY@HOST:PORT` by name.
+    pub async fn services_of(&self, provider: &Provider) -> Result<BTreeMap<String, String>> {
+        let ask = async |api: iono_lease_api::Client| {
+            if self.is_public_only() { api.public_only() } else { api }.provider().await
+        };
+        let info = query_provider(provider, SERVICES_TIMEOUT, ask).await;
+        info.map(|info| info.services).map_err(|why| {
+            Error::new(ErrorKind::Provider, format!("provider {} does not answer: {why}", provider.id))
+        })
     }
 }
 

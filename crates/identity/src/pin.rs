@@ -25,6 +25,12 @@ impl Pin {
         Self(B256::from_slice(&Sha256::digest(spki)))
     }
 
+    /// The pin of an Ed25519 public key (RFC 8410).
+    #[must_use]
+    pub fn of_ed25519(key: B256) -> Self {
+        Self::of_spki(&[&alloy::hex!("302a300506032b6570032100"), &key[..]].concat())
+    }
+
     /// The pin of a certificate's public key; `None` when the certificate cannot be parsed.
     #[must_use]
     pub fn of_certificate(der: &[u8]) -> Option<Self> {

@@ -38,7 +38,8 @@ impl ServerIdentity {
     /// [`IdentityError`] when the file cannot be read or written, or does not contain a key with its certificate.
     pub fn load_or_create(path: &Path) -> Result<Self, IdentityError> {
         if !path.exists() {
-            let written = private_file::write(path, Self::generate_pem()?.as_bytes(), Existing::Keep);
+            let pem = Self::pem_of(&KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)?;
+            let written = private_file::write(path, pem.as_bytes(), Existing::Keep);
             if let Err(error) = written
                 && !path.exists()
             {
@@ -47,6 +48,16 @@ impl ServerIdentity {
         }
         private_file::warn_if_shared(path);
         Self::from_pem(&private_file::read(path)?, &path.display().to_string())
+    }
+
+    /// The identity of an Ed25519 key that is kept elsewhere.
+    ///
+    /// # Errors
+    /// [`IdentityError`] when no certificate can be made.
+    pub fn from_ed25519(seed: &[u8; 32]) -> Result<Self, IdentityError> {
+        // PKCS #8, as in RFC 8410.
+        let der = Zeroizing::new([&alloy::hex!("302e020100300506032b657004220420"), &seed[..]].concat());
+        Self::from_pem(&Self::pem_of(&KeyPair::try_from(&der[..])?)?, "an Ed25519 key")
     }
 
     /// The SHA-256 of the public key, for the registry and `curl --pinnedpubkey`.
@@ -63,11 +74,10 @@ impl ServerIdentity {
         self.key.clone_key()
     }
 
-    fn generate_pem() -> Result<Zeroizing<String>, IdentityError> {
-        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+    fn pem_of(key: &KeyPair) -> Result<Zeroizing<String>, IdentityError> {
         let mut params = CertificateParams::new(vec!["lease-api.ionosphere.internal".to_owned()])?;
         params.distinguished_name.push(DnType::CommonName, "Ionosphere provider");
-        let certificate = params.self_signed(&key)?;
+        let certificate = params.self_signed(key)?;
         Ok(Zeroizing::new(format!("{}{}", certificate.pem(), *Zeroizing::new(key.serialize_pem()))))
     }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use alloy::primitives::Address;
+use alloy::signers::local::PrivateKeySigner;
 use anyhow::Result;
 use iono_bindings::AddressBook;
 use iono_chain::{ChainConfig, Follower, Rpc, Sender};
@@ -25,6 +26,8 @@ pub struct Daemon {
     pub rpc: Rpc,
     /// Sends with the hot key.
     pub sender: Sender,
+    /// The hot key.
+    pub key: PrivateKeySigner,
     /// What `/readyz` shows.
     pub health: Health,
     /// Fails until the daemon has followed the chain to its head.
@@ -51,11 +54,12 @@ impl Daemon {
         let key = settings.keys().open().await?;
         let store = settings.open_store().await?;
         let rpc = Rpc::connect(&chain, book.chain_id, health.check("rpc"))?;
-        let sender = Sender::start(&rpc, store.clone(), key, &chain.sender, &health, &shutdown).await?;
+        let sender =
+            Sender::start(&rpc, store.clone(), key.clone(), &chain.sender, &health, &shutdown).await?;
         // After the lock of the key, whose error names the other process.
         store.claim().await?;
         iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
-        Ok(Self { book, store, rpc, sender, health, follower_check, shutdown, chain })
+        Ok(Self { book, store, rpc, sender, key, health, follower_check, shutdown, chain })
     }
 
     /// Gives the logs of `contracts` to the handler until the shutdown. The store is bound to the first contract,

@@ -27,6 +27,23 @@ pub struct KeysConfig {
 }
 
 impl KeysConfig {
+    /// Opens the hot key. One that is missing is created first, with a random passphrase unless its file exists.
+    ///
+    /// # Errors
+    /// When no passphrase file is named, or a file cannot be written or opened.
+    pub async fn open_or_create(&self) -> Result<PrivateKeySigner> {
+        if self.hot_key.exists() {
+            return self.open().await;
+        }
+        let file = self.passphrase_file.as_ref().context("set keys.passphrase_file")?;
+        if !file.exists() {
+            let passphrase = alloy::hex::encode(alloy::primitives::B256::random());
+            iono_files::replace(file, 0o600, passphrase.as_bytes())
+                .with_context(|| format!("cannot write {}", file.display()))?;
+        }
+        Ok(keystore::create(&self.hot_key, &PassphraseSource::File(file.clone()).read()?).await?)
+    }
+
     /// Opens the hot key.
     ///
     /// # Errors

@@ -44,6 +44,12 @@ impl UsageBook {
         Ok(Self { client: client.clone(), contract: IUsageBook::new(at, chain.rpc.clone()) })
     }
 
+    /// The contract's address.
+    #[must_use]
+    pub fn address(&self) -> Address {
+        *self.contract.address()
+    }
+
     /// Signs and checks its vouchers.
     #[must_use]
     pub fn vouchers(&self) -> VoucherDomain {
@@ -153,7 +159,14 @@ impl UsageBook {
         self.client.send(self.step("redeem", "redeem vouchers", &IUsageBook::redeemCall { vouchers })).await
     }
 
-    pub(crate) async fn token_of(&self, fund: &Fund) -> Result<Token> {
+    /// Names the manager and the standby of the account's fund.
+    pub async fn configure(&self, fund: B256, settings: FundSettings) -> Result<StepReceipt> {
+        let call = IUsageBook::configureCall { fund, settings };
+        self.client.send(self.step("configure_fund", "set the fund's manager", &call)).await
+    }
+
+    /// The token that a fund holds.
+    pub async fn token_of(&self, fund: &Fund) -> Result<Token> {
         Ok(self.client.tokens().await?.by_id(fund.token.saturating_to())?.clone())
     }
 

@@ -123,6 +123,7 @@ fn merge(old: &Config, fresh: Config) -> Config {
         bidding: fresh.bidding,
         leases: fresh.leases,
         money: fresh.money,
+        services: fresh.services,
         certificates: fresh.certificates,
         pause: fresh.pause,
         ..old.clone()

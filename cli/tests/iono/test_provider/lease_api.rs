@@ -42,6 +42,7 @@ impl LeaseService for ProviderState {
         };
         Ok(ProviderInfo {
             hosting: Default::default(),
+            services: Default::default(),
             provider: ProviderId(1),
             software: self.anvil_url.clone(),
             api: 1,

@@ -35,6 +35,9 @@ pub struct ProviderInfo {
     /// How it runs leases. Earlier releases do not say, and have none of it.
     #[serde(default)]
     pub hosting: Hosting,
+    /// Its services besides leases, such as `storage`, each as `KEY@HOST:PORT`. A service states its prices itself.
+    #[serde(default)]
+    pub services: BTreeMap<String, String>,
 }
 
 /// How a provider runs leases, by its own statement.

@@ -182,6 +182,7 @@ impl LeaseService for MemoryProvider {
     async fn provider_info(&self) -> Result<ProviderInfo, ApiError> {
         Ok(ProviderInfo {
             hosting: Default::default(),
+            services: Default::default(),
             provider: ProviderId(3),
             software: "test 1".into(),
             api: 1,

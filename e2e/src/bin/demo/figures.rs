@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use iono_e2e::eras::EraFigures;
+use iono_e2e::storage_recovery::StorageFigures;
 use iono_e2e::timeline::Row;
 use serde::Serialize;
 
@@ -33,6 +34,8 @@ pub(crate) struct Figures {
     pub(crate) slark: Option<SlarkFigures>,
     #[serde(flatten)]
     pub(crate) eras: Option<EraFigures>,
+    #[serde(flatten)]
+    pub(crate) storage: Option<StorageFigures>,
     /// Sum over all payment tokens of the difference between the escrow's balance and its accounts.
     pub(crate) wei_unaccounted: u128,
     pub(crate) timeline: Vec<Row>,
@@ -258,6 +261,15 @@ impl SlarkFigures {
     }
 }
 
+fn storage_checks(figures: &StorageFigures) -> Vec<Check> {
+    let unaccounted = u64::try_from(figures.storage_wei_unaccounted).unwrap_or(u64::MAX);
+    vec![
+        Check::exactly("storage_bytes_lost", figures.storage_bytes_lost, 0.0),
+        Check::exactly("storage_min_replicas", figures.storage_min_replicas, 3.0),
+        Check::exactly("storage_wei_unaccounted", unaccounted, 0.0),
+    ]
+}
+
 fn era_checks(eras: &EraFigures) -> Vec<Check> {
     let claimed = eras.delegator_claimed.parse().unwrap_or(0.0);
     vec![
@@ -282,6 +294,7 @@ impl Figures {
         checks.extend(self.portal.iter().flat_map(PortalFigures::checks));
         checks.extend(self.slark.iter().flat_map(SlarkFigures::checks));
         checks.extend(self.eras.iter().flat_map(era_checks));
+        checks.extend(self.storage.iter().flat_map(storage_checks));
         checks
     }
 

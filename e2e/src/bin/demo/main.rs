@@ -8,6 +8,7 @@ mod portal;
 mod rent;
 mod slark;
 mod stage;
+mod storage;
 mod story;
 mod update;
 

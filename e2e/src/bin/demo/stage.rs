@@ -23,12 +23,14 @@ pub(crate) enum Stage {
     Slark,
     /// An array of tasks on three providers, one of which is killed. It runs only when it is named.
     Jobs,
+    /// A vault loses holders, its index and its cache. It runs only when it is named.
+    Storage,
     /// Three eras close: rewards, a penalty, a promotion, a claim.
     Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 9] = [
+    const ALL: [(&str, Self); 10] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
@@ -38,10 +40,11 @@ impl Stage {
         ("portal", Self::Portal),
         ("slark", Self::Slark),
         ("eras", Self::Eras),
+        ("storage", Self::Storage),
     ];
 
     /// Stages that run only when they are named.
-    const OPTIONAL: [&str; 3] = ["jobs", "portal", "slark"];
+    const OPTIONAL: [&str; 4] = ["jobs", "portal", "slark", "storage"];
 
     /// The stages of a list such as `rent,quorum`, in the demo's order; for an empty one all that are not optional.
     pub(crate) fn chosen(list: &str) -> Result<Vec<Self>> {
@@ -66,7 +69,7 @@ mod tests {
     fn stages_are_chosen_by_name() {
         assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
-        assert_eq!(Stage::chosen("all").unwrap().len(), 9);
+        assert_eq!(Stage::chosen("all").unwrap().len(), 10);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));
     }

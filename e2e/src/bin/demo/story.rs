@@ -116,6 +116,7 @@ impl Story {
                 Stage::Quorum => self.figures.quorum = Some(self.quorum().await?),
                 Stage::Portal => self.figures.portal = Some(self.portal().await?),
                 Stage::Slark => self.figures.slark = Some(self.slark().await?),
+                Stage::Storage => self.figures.storage = Some(self.storage().await?),
                 Stage::Eras => self.figures.eras = Some(self.eras().await?),
             }
         }

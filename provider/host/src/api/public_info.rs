@@ -45,6 +45,12 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
             sandbox: config.runtime.sandbox().cloned(),
             keeps_volumes_seconds: config.leases.keep_volumes.0.as_secs(),
         },
+        services: config
+            .services
+            .storage
+            .iter()
+            .map(|holder| ("storage".to_owned(), holder.clone()))
+            .collect(),
     }
 }
 

@@ -83,6 +83,9 @@ pub struct Config {
     /// Settlements and cash-outs.
     #[serde(default)]
     pub money: Money,
+    /// What it offers besides leases.
+    #[serde(default)]
+    pub services: Services,
     /// The database.
     #[serde(default)]
     pub store: Store,
@@ -100,6 +103,14 @@ pub struct Keys {
     /// File with the keystore's passphrase; a systemd credential named `hot-key-passphrase` when left out.
     #[serde(default)]
     pub passphrase_file: Option<PathBuf>,
+}
+
+/// Daemons of a provider that tenants find through it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Services {
+    /// Its `storage-node`, as `KEY@HOST:PORT`; `storage-node check` compares it.
+    pub storage: Option<String>,
 }
 
 /// Listening addresses.

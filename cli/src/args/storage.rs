@@ -1,0 +1,95 @@
+//! Arguments for storage.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use iono_storage::{Endpoint, ObjectName, Price};
+
+/// Keep files at providers, encrypted and replicated
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  iono storage put photos backup/photos\n  iono storage ls backup")]
+pub(crate) struct Storage {
+    /// Which of your vaults
+    #[arg(long, global = true, default_value = "default", value_name = "NAME")]
+    pub(crate) vault: String,
+    #[command(subcommand)]
+    pub(crate) command: StorageCommand,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StorageCommand {
+    /// Create a vault, or change its indexer and limits
+    #[command(after_help = "\
+Examples:
+  iono storage init --deposit 20 --indexer 3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c@indexer.example:7420
+  iono storage init --max-price 6")]
+    Init {
+        /// The indexer, as `indexer init` prints it
+        #[arg(long, value_name = "KEY@HOST:PORT")]
+        indexer: Option<Endpoint>,
+        /// Whole tokens for a new vault's fund
+        #[arg(long, value_name = "AMOUNT")]
+        deposit: Option<String>,
+        /// Symbol, number or address; the default token if left out
+        #[arg(long)]
+        token: Option<String>,
+        /// Whole tokens that the indexer may reserve in a day [default: a tenth of the deposit]
+        #[arg(long, value_name = "AMOUNT")]
+        daily_limit: Option<String>,
+        /// Copies of each slice, 3 to 7 [default: 3]
+        #[arg(long, value_name = "N")]
+        replicas: Option<u8>,
+        /// Most dollars for one copy of a terabyte and 30 days [default: 10]
+        #[arg(long, value_name = "DOLLARS", value_parser = price)]
+        max_price: Option<Price>,
+    },
+    /// Store a file, the files of a folder, or stdin
+    #[command(
+        after_help = "Examples:\n  iono storage put notes.txt backup\n  iono storage put photos backup/photos\n  iono storage put - backup/dump.sql"
+    )]
+    Put {
+        /// A file or a folder, or - for stdin
+        from: PathBuf,
+        /// BUCKET/KEY; a file keeps its name in a bucket, or after a slash
+        to: ObjectName,
+    },
+    /// Fetch an object, or all below a prefix
+    #[command(
+        after_help = "Examples:\n  iono storage get backup/notes.txt\n  iono storage get backup/photos photos\n  iono storage get backup/dump.sql -"
+    )]
+    Get {
+        /// BUCKET/KEY
+        from: ObjectName,
+        /// A file or a folder, or - for stdout
+        #[arg(default_value = ".")]
+        to: PathBuf,
+    },
+    /// List objects
+    #[command(after_help = "Examples:\n  iono storage ls\n  iono storage ls backup/photos/ --json")]
+    Ls {
+        /// A bucket, or the beginning of BUCKET/KEY
+        prefix: Option<String>,
+    },
+    /// Remove objects
+    #[command(
+        after_help = "Examples:\n  iono storage rm backup/notes.txt\n  iono storage rm --recursive backup/photos"
+    )]
+    Rm {
+        /// BUCKET/KEY
+        name: ObjectName,
+        /// All objects below it
+        #[arg(long, short)]
+        recursive: bool,
+    },
+    /// Health, costs, and how long the money lasts
+    #[command(after_help = "Examples:\n  iono storage status")]
+    Status,
+    /// Read the vault anew from its holders; needs only the wallet's key
+    #[command(after_help = "Examples:\n  iono storage recover")]
+    Recover,
+}
+
+fn price(text: &str) -> Result<Price, String> {
+    Price::from_dollars(text.parse().map_err(|_| "write dollars, such as 4.5")?)
+        .map_err(|error| error.to_string())
+}

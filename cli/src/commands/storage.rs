@@ -1,0 +1,121 @@
+//! `iono storage`.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use iono_client::size::format_bytes;
+use iono_client::time::format_timestamp;
+use iono_client::{Error, ErrorKind, Level, Result};
+use iono_storage::{Access, Entry, InitOptions, Status, Transferred, Vault, Writer};
+
+use crate::args::storage::{Storage, StorageCommand as Command};
+use crate::context::Context;
+use crate::output::{Report, format_pairs, table};
+
+const BAR_WIDTH: u64 = 30;
+
+pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Storage) -> Result<Report> {
+    if context.global.dry_run
+        && !matches!(command, Command::Init { .. } | Command::Ls { .. } | Command::Status)
+    {
+        return Err(Error::new(ErrorKind::Usage, "this command needs no transaction, so it has no dry run"));
+    }
+    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
+    let (access, output) =
+        (Access { client, wallet, name, folder: context.home.root().join("storage") }, &context.output);
+    let note = |text: &str| output.note(text);
+    let vault = Arc::new(match command {
+        Command::Init { ref indexer, ref deposit, ref token, ref daily_limit, replicas, max_price } => {
+            let (indexer, deposit, token, daily_limit) =
+                (indexer.clone(), deposit.clone(), token.clone(), daily_limit.clone());
+            Vault::init(
+                &access,
+                &InitOptions { indexer, deposit, token, daily_limit, replicas, max_price },
+                &note,
+            )
+            .await?
+        }
+        Command::Recover => Vault::recover(&access, &note).await?,
+        _ => Vault::open(&access).await?,
+    });
+    vault.warning().inspect(|warning| output.warn(warning));
+    let progress = |done: u64, total: u64| {
+        let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
+        output.show(
+            Level::Waiting,
+            &format!(
+                "[{filled:-<0$}] {1} of {2}",
+                BAR_WIDTH as usize,
+                format_bytes(done),
+                format_bytes(total)
+            ),
+        );
+    };
+    let (verb, done) = match command {
+        Command::Init { .. } | Command::Recover | Command::Status => {
+            return Ok(status(&vault.status().await?));
+        }
+        Command::Ls { prefix } => {
+            let prefix = prefix.map(|text| if text.contains('/') { text } else { text + "/" });
+            return Ok(listing(&vault.list_all(&prefix.unwrap_or_default()).await?));
+        }
+        Command::Put { from, to } if from == Path::new("-") => {
+            let mut writer = Writer::new(vault).await?;
+            let bytes = writer.put(to, tokio::io::stdin(), &|_| {}).await?;
+            writer.flush().await?;
+            ("stored", Transferred { objects: 1, bytes, skipped: Vec::new() })
+        }
+        Command::Put { from, to } => ("stored", vault.put_path(&from, &to, &progress).await?),
+        Command::Get { from, to } if to == Path::new("-") => {
+            vault.get_into(&from, tokio::io::stdout(), &|_| {}).await?;
+            return Ok(Report::streamed(0));
+        }
+        Command::Get { from, to } => ("fetched", vault.get_path(&from, &to, &progress).await?),
+        Command::Rm { name, recursive } => ("removed", vault.remove(&name, recursive).await?),
+    };
+    done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
+    let plural = if done.objects == 1 { "" } else { "s" };
+    Ok(Report::new(&done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes))))
+}
+
+fn listing(entries: &[Entry]) -> Report {
+    let rows = entries.iter().map(|entry| {
+        let name = entry.name.to_string().replace(char::is_control, "\u{fffd}");
+        vec![format_timestamp(entry.modified.saturating_mul(1_000)), format_bytes(entry.size), name]
+    });
+    Report::new(
+        &entries,
+        if entries.is_empty() { String::new() } else { table(&["MODIFIED", "SIZE", "NAME"], rows) },
+    )
+}
+
+fn status(status: &Status) -> Report {
+    let lasts = status
+        .days_left
+        .filter(|days| *days < 36_500)
+        .map_or(String::new(), |days| format!(", for {days} days"));
+    let mut pairs = vec![
+        ("fund", alloy::hex::encode(&status.fund[..4])),
+        ("indexer", status.indexer.address().to_owned()),
+        ("objects", format!("{}, {}", status.objects, format_bytes(status.bytes))),
+        (
+            "replicas",
+            status.min_replicas.map_or("-".to_owned(), |fewest| format!("{fewest} of {}", status.replicas)),
+        ),
+        ("rent", format!("{} a month", status.monthly_rent)),
+        ("money", format!("{}{lasts}", status.money_left)),
+    ];
+    pairs.extend(status.problem.clone().map(|problem| ("problem", problem)));
+    let rows = status.holders.iter().map(|holder| {
+        vec![
+            holder.provider.to_string(),
+            format!("{:?}", holder.health).to_lowercase(),
+            format_bytes(holder.bytes),
+            holder.price.map_or("-".to_owned(), |price| format!("${price}")),
+            holder.monthly_rent.plain(),
+            holder.earned.plain(),
+        ]
+    });
+    let holders = table(&["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED"], rows);
+    Report::new(status, format!("{}\n\n{holders}", format_pairs(&pairs)))
+}

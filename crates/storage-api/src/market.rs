@@ -1,0 +1,145 @@
+//! What storage reads from the chain: funds, channels, and the holders that providers name.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use alloy::primitives::aliases::U160;
+use alloy::primitives::{Address, B256, U256};
+use iono_chain::ChainConfig;
+use iono_client::providers::Provider;
+use iono_client::token::Token;
+use iono_client::{AddressBook, Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_usage::{Channel, Fund, Payee, UsageBook};
+use iono_vault::Endpoint;
+use tokio::sync::OnceCell;
+
+use crate::peer::Dialer;
+
+/// The key of a holder in the `services` of a provider.
+const STORAGE_SERVICE: &str = "storage";
+
+/// The market's contracts. A daemon connects at the first use, so that it serves while the RPC is down.
+#[derive(Clone)]
+pub struct Market {
+    /// The chain's id and the address of `UsageBook`, for which descriptors are signed.
+    pub book: (u64, Address),
+    settings: Option<(Vec<url::Url>, AddressBook, bool)>,
+    client: Arc<OnceCell<Client>>,
+}
+
+/// A fund at one moment.
+pub struct FundView {
+    /// Its money and settings.
+    pub fund: Fund,
+    /// Its token, at today's price.
+    pub token: Token,
+    /// All that were ever opened.
+    pub channels: Vec<Channel>,
+    /// The chain's time in unix seconds, by which rent and retention go.
+    pub now: u64,
+}
+
+impl Market {
+    /// For a daemon, which reaches the same addresses as its dialer.
+    pub fn for_daemon(chain: &ChainConfig, dialer: &Dialer) -> anyhow::Result<Self> {
+        let book = chain.address_book()?;
+        let usage = book.usage_book.ok_or_else(|| {
+            anyhow::anyhow!(
+                "the address book names no UsageBook: the market's deployer adds it with `iono admin deploy`"
+            )
+        })?;
+        let settings = Some((chain.rpc.clone(), book.clone(), dialer.allows_private));
+        Ok(Self { book: (book.chain_id, usage), settings, client: Arc::default() })
+    }
+
+    /// For a client that is connected.
+    pub fn of(client: &Client) -> Result<Self> {
+        let book = (client.chain().book.chain_id, UsageBook::of(client)?.address());
+        Ok(Self { book, settings: None, client: Arc::new(OnceCell::from(client.clone())) })
+    }
+
+    /// The connection.
+    pub async fn client(&self) -> Result<&Client> {
+        let connect = async || {
+            let (rpc, book, allows_private) =
+                self.settings.clone().expect("without settings it is connected");
+            Client::builder(rpc, book).public_only(!allows_private).connect().await
+        };
+        self.client.get_or_try_init(connect).await
+    }
+
+    /// The contract of funds and channels.
+    pub async fn usage(&self) -> Result<UsageBook> {
+        UsageBook::of(self.client().await?)
+    }
+
+    /// Reads a vault's fund.
+    pub async fn fund(&self, vault: B256) -> Result<FundView> {
+        let (client, usage) = (self.client().await?, self.usage().await?);
+        let (fund, channels, head) =
+            tokio::try_join!(usage.fund(vault), usage.channels(vault), client.chain().head())?;
+        Ok(FundView { token: usage.token_of(&fund).await?, fund, channels, now: head.1 })
+    }
+
+    /// Asks a provider, whose key is in the registry, where its holder is; `None` if it has none.
+    pub async fn holder_of(&self, provider: &Provider) -> Result<Option<Endpoint>> {
+        let services = self.client().await?.services_of(provider).await?;
+        let named = services.get(STORAGE_SERVICE).map(|endpoint| endpoint.parse());
+        named
+            .transpose()
+            .or_fail(ErrorKind::Provider, format_args!("provider {} names no usable holder", provider.id))
+    }
+
+    /// As [`Market::holder_of`], for a provider that has to have one.
+    pub async fn find_holder(&self, provider: u32) -> Result<Endpoint> {
+        let found = self.holder_of(&Provider::load(self.client().await?.chain(), provider).await?).await?;
+        found.ok_or_else(|| Error::new(ErrorKind::Provider, format!("provider {provider} offers no storage")))
+    }
+}
+
+impl FundView {
+    /// The channels to a provider, oldest first.
+    pub fn channels_of(&self, provider: u32) -> impl DoubleEndedIterator<Item = &Channel> {
+        self.channels.iter().filter(move |channel| channel.key.payee == U160::from(provider))
+    }
+
+    /// The vault's holders: providers with a channel that has no end. If the fund was closed, all that ever had one.
+    #[must_use]
+    pub fn holders(&self) -> BTreeSet<u32> {
+        let providers = |channel: &Channel| {
+            if let Payee::Provider(id) = channel.key.payee.into() { Some(id) } else { None }
+        };
+        let present: BTreeSet<_> =
+            self.channels.iter().filter(|channel| is_lasting(channel)).filter_map(providers).collect();
+        if present.is_empty() { self.channels.iter().filter_map(providers).collect() } else { present }
+    }
+
+    /// The token's smallest units in an amount of 1e-18 whole tokens, rounded down.
+    #[must_use]
+    pub fn units(&self, precise: U256) -> U256 {
+        precise / self.scale()
+    }
+
+    /// The reverse of [`FundView::units`].
+    #[must_use]
+    pub fn precise(&self, units: U256) -> U256 {
+        units.saturating_mul(self.scale())
+    }
+
+    /// The token's smallest units that are worth these cents; at least one.
+    #[must_use]
+    pub fn cents(&self, cents: u64) -> U256 {
+        let precise = U256::from(cents) * U256::from(10_u128.pow(24)) / U256::from(self.token.price.max(1));
+        self.units(precise).max(U256::ONE)
+    }
+
+    fn scale(&self) -> U256 {
+        U256::from(10_u64.pow(18_u32.saturating_sub(self.token.decimals.into())))
+    }
+}
+
+/// Whether a channel is open and has no notice.
+#[must_use]
+pub fn is_lasting(channel: &Channel) -> bool {
+    !channel.closed && channel.closesAt.is_zero()
+}

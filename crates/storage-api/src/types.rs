@@ -1,0 +1,117 @@
+//! Bodies of requests and answers.
+
+use alloy::primitives::{Address, U256};
+use iono_usage::{ChannelKey, SignedVoucher};
+use iono_vault::{Commit, Custody, Head, Price, Signed, SignedDescriptor};
+use serde::{Deserialize, Serialize};
+
+/// Of a body that is no piece. A page of commits ends with the one that reaches [`PAGE_BYTES`].
+pub const MAX_BODY_BYTES: usize = Commit::MAX_BYTES + 2 * PAGE_BYTES;
+/// See [`MAX_BODY_BYTES`].
+pub const PAGE_BYTES: usize = 1 << 20;
+/// Commits or roots in a page, at most.
+pub const PAGE_ITEMS: usize = 2_000;
+
+/// What a holder offers to a new vault.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Offer {
+    /// Whom its rent is paid to.
+    pub provider: u32,
+    /// It stays the same for a vault.
+    pub price: Price,
+    /// Bytes that it can take.
+    pub free: u64,
+}
+
+/// Makes a vault known to a holder, or tells it of a new descriptor.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Attach {
+    /// From the fund's owner.
+    pub descriptor: SignedDescriptor,
+    /// An open channel of the fund to the holder's provider.
+    pub channel: ChannelKey,
+}
+
+/// What a holder has of a vault.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct HolderState {
+    /// The newest that it knows.
+    pub descriptor: SignedDescriptor,
+    /// Of its journal.
+    pub head: Head,
+    /// What this vault pays.
+    pub price: Price,
+    /// Bytes that it can take.
+    pub free: u64,
+    /// Number of its pieces that commits have added and not freed.
+    pub pieces: u64,
+    /// The voucher that it got last, and the chain's time then.
+    pub voucher: Option<(SignedVoucher, u64)>,
+}
+
+/// Who an indexer is.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct IndexerInfo {
+    /// The account that has to manage the funds of its vaults.
+    pub manager: Address,
+    /// Whether it takes the vaults of the owner that was asked about.
+    pub accepts_owner: bool,
+}
+
+/// What an indexer knows of a vault.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct VaultState {
+    /// Of its journal.
+    pub head: Head,
+    /// All that are not released.
+    pub holders: Vec<HolderInfo>,
+    /// Whether it has finished a round since the vault was last registered.
+    pub is_settled: bool,
+    /// What the indexer could not do in its last round.
+    pub problem: Option<String>,
+}
+
+/// A vault's holder.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct HolderInfo {
+    /// Its provider.
+    pub provider: u32,
+    /// Whether it is used.
+    pub health: HolderHealth,
+    /// What the vault pays it; `None` until it has taken the vault.
+    pub price: Option<Price>,
+    /// What it is paid for: slices, those that were freed lately, and the journal.
+    pub bytes: u64,
+    /// Bytes that it can take.
+    pub free: u64,
+    /// The total of its highest voucher, in the smallest unit of the fund's token.
+    pub signed: U256,
+}
+
+/// What an indexer thinks of a holder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HolderHealth {
+    /// It gets new slices.
+    Healthy,
+    /// It did not answer lately. Its replicas still count.
+    Unreachable,
+    /// It has not answered for long. Its slices are copied, and it gets no rent until it is back.
+    Silent,
+    /// It failed audits or ended its channel. Its slices are copied, and then it is released.
+    Failed,
+}
+
+/// An indexer's answer to a commit: the statements of holders, by provider.
+pub type Acknowledgements = Vec<(u32, Signed<Custody>)>;
+
+/// A vault's slices that are not freed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SliceCount {
+    /// Their number.
+    pub slices: u64,
+    /// Of one replica.
+    pub bytes: u64,
+    /// The fewest replicas that one of them has at holders that are neither silent nor failed.
+    pub min_replicas: Option<u32>,
+}

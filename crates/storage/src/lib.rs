@@ -1,0 +1,24 @@
+//! The client of storage. It encrypts objects, packs them into slices, and keeps the names in a journal that only the
+//! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
+
+mod commit;
+mod files;
+mod holders;
+mod index;
+mod reader;
+mod setup;
+mod slices;
+mod status;
+mod sync;
+mod vault;
+mod writer;
+
+pub use iono_storage_api::HolderHealth;
+pub use iono_vault::{Endpoint, ObjectName, Price};
+
+pub use self::files::{Progress, Transferred};
+pub use self::index::Entry;
+pub use self::setup::InitOptions;
+pub use self::status::{HolderStatus, Status};
+pub use self::vault::{Access, Vault};
+pub use self::writer::Writer;

@@ -1,0 +1,189 @@
+//! Objects: each part is encrypted in numbered blocks with a key of its own, and lies in extents of slices.
+
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
+
+use alloy::primitives::B256;
+use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use serde::{Deserialize, Serialize};
+
+use crate::message::FormatError;
+
+/// Plain bytes in a block.
+pub const BLOCK_BYTES: usize = 64 << 10;
+/// Of an object that is written at once, as in S3.
+pub const MAX_OBJECT_BYTES: u64 = 5 << 30;
+const TAG_BYTES: usize = 16;
+const SEALED_BLOCK_BYTES: usize = BLOCK_BYTES + TAG_BYTES;
+const MAX_KEY_BYTES: usize = 1_024;
+
+/// A bucket and a key, written `BUCKET/KEY`. An empty key is only a prefix.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct ObjectName {
+    bucket: String,
+    key: String,
+}
+
+impl ObjectName {
+    /// Follows S3's rules.
+    pub fn new(bucket: &str, key: &str) -> Result<Self, FormatError> {
+        let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+        let has_plain_ends = bucket.starts_with(is_plain) && bucket.ends_with(is_plain);
+        if !(3..=63).contains(&bucket.len())
+            || !has_plain_ends
+            || !bucket.chars().all(|c| is_plain(c) || ".-".contains(c))
+        {
+            Err(FormatError::Invalid(
+                "a bucket's name has 3 to 63 small letters, digits, or dots and hyphens between them",
+            ))
+        } else if key.len() > MAX_KEY_BYTES {
+            Err(FormatError::Invalid("a key has at most 1,024 bytes"))
+        } else {
+            Ok(Self { bucket: bucket.to_owned(), key: key.to_owned() })
+        }
+    }
+
+    /// A name for the vault's own records. Its bucket is empty, so no user can write or list it.
+    #[must_use]
+    pub fn internal(key: &str) -> Self {
+        Self { bucket: String::new(), key: key.to_owned() }
+    }
+
+    /// The part before the first slash.
+    #[must_use]
+    pub fn bucket(&self) -> &str {
+        &self.bucket
+    }
+
+    /// Any text.
+    #[must_use]
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+}
+
+impl FromStr for ObjectName {
+    type Err = FormatError;
+
+    fn from_str(text: &str) -> Result<Self, FormatError> {
+        let (bucket, key) = text.split_once('/').unwrap_or((text, ""));
+        Self::new(bucket, key)
+    }
+}
+
+impl fmt::Display for ObjectName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.bucket, self.key)
+    }
+}
+
+impl TryFrom<String> for ObjectName {
+    type Error = FormatError;
+
+    fn try_from(text: String) -> Result<Self, FormatError> {
+        text.strip_prefix('/').map_or_else(|| text.parse(), |key| Ok(Self::internal(key)))
+    }
+}
+
+impl From<ObjectName> for String {
+    fn from(name: ObjectName) -> Self {
+        name.to_string()
+    }
+}
+
+/// All that is needed to read an object.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Object {
+    /// Unix seconds of its upload.
+    pub modified: u64,
+    /// The BLAKE3 root of its ciphertext.
+    pub hash: B256,
+    /// In their order.
+    pub parts: Vec<Part>,
+}
+
+impl Object {
+    /// Its plain bytes.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        self.parts.iter().map(|part| part.size).sum()
+    }
+
+    /// The root of each extent's slice.
+    pub fn roots(&self) -> impl Iterator<Item = B256> {
+        self.parts.iter().flat_map(|part| &part.extents).map(|extent| extent.root)
+    }
+}
+
+/// What was uploaded at once.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Part {
+    /// Random, and used for nothing else.
+    pub key: [u8; 32],
+    /// Its plain bytes.
+    pub size: u64,
+    /// Where its sealed blocks are, in their order.
+    pub extents: Vec<Extent>,
+}
+
+/// A range of a slice.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Extent {
+    /// Names the slice.
+    pub root: B256,
+    /// In bytes.
+    pub range: Range<u32>,
+}
+
+impl Part {
+    /// Where these blocks are.
+    #[must_use]
+    pub fn extents_of(&self, blocks: &Range<u64>) -> Vec<Extent> {
+        let [start, end] = [blocks.start, blocks.end].map(|block| block * SEALED_BLOCK_BYTES as u64);
+        let (mut found, mut at) = (Vec::new(), 0);
+        for Extent { root, range } in &self.extents {
+            let length = range.len() as u64;
+            let [from, to] =
+                [start, end].map(|offset| range.start + offset.saturating_sub(at).min(length) as u32);
+            found.extend((from < to).then_some(Extent { root: *root, range: from..to }));
+            at += length;
+        }
+        found
+    }
+}
+
+/// Encrypts and decrypts the blocks of one part with AES-256-GCM. A block's number is its nonce.
+pub struct PartCipher(LessSafeKey);
+
+impl PartCipher {
+    /// For the key of a part.
+    #[must_use]
+    pub fn new(key: &[u8; 32]) -> Self {
+        Self(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).expect("the key has 32 bytes")))
+    }
+
+    /// Encrypts a block in place, and appends its tag. Only the last one may be shorter than [`BLOCK_BYTES`].
+    pub fn seal(&self, number: u64, block: &mut Vec<u8>) {
+        self.0
+            .seal_in_place_append_tag(nonce(number), Aad::empty(), block)
+            .expect("a block is far below the cipher's limit");
+    }
+
+    /// Decrypts blocks that follow each other, beginning with number `first`.
+    pub fn open(&self, first: u64, sealed: &mut [u8]) -> Result<Vec<u8>, FormatError> {
+        let mut plain = Vec::with_capacity(sealed.len());
+        for (number, block) in (first..).zip(sealed.chunks_mut(SEALED_BLOCK_BYTES)) {
+            let opened = self.0.open_in_place(nonce(number), Aad::empty(), block);
+            plain.extend_from_slice(opened.map_err(|_| FormatError::Invalid("a block cannot be decrypted"))?);
+        }
+        Ok(plain)
+    }
+}
+
+fn nonce(number: u64) -> Nonce {
+    let mut bytes = [0; 12];
+    bytes[4..].copy_from_slice(&number.to_be_bytes());
+    Nonce::from(&bytes)
+}

@@ -1,0 +1,118 @@
+//! Pieces are named by their BLAKE3 hash. Its tree lets a reader verify any range (the Bao encoding).
+
+use std::io::{self, Read};
+use std::ops::Range;
+
+use alloy::primitives::B256;
+use bao_tree::io::outboard::PreOrderMemOutboard;
+use bao_tree::io::sync::{DecodeResponseIter, ReadAt, encode_ranges_validated, outboard};
+use bao_tree::io::{BaoContentItem, EncodeError};
+use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
+use serde::{Deserialize, Serialize};
+
+use crate::message::FormatError;
+
+/// Of a piece.
+pub const MAX_PIECE_BYTES: u32 = 16 << 20;
+/// The least that is verified at once. It is a part of the format.
+pub const PROOF_BLOCK_BYTES: u32 = 16 << 10;
+const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
+
+/// What a holder keeps in one file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Piece {
+    /// The BLAKE3 hash of its bytes.
+    pub root: B256,
+    /// Their number.
+    pub size: u32,
+}
+
+impl Piece {
+    /// Names at most [`MAX_PIECE_BYTES`].
+    #[must_use]
+    pub fn of(data: &[u8]) -> Self {
+        Self { root: B256::new(*blake3::hash(data).as_bytes()), size: data.len() as u32 }
+    }
+
+    /// Whether the size is within the format's limits.
+    #[must_use]
+    pub fn is_valid(&self) -> bool {
+        (1..=MAX_PIECE_BYTES).contains(&self.size)
+    }
+
+    /// Bytes of the inner hashes of its tree.
+    #[must_use]
+    pub fn outboard_bytes(&self) -> usize {
+        self.tree().outboard_size() as usize
+    }
+
+    /// Reads the piece's bytes and returns the inner hashes; `None` if they are those of another piece.
+    pub fn outboard(&self, data: impl Read) -> io::Result<Option<Vec<u8>>> {
+        let mut hashes = self.with_hashes(vec![0; self.outboard_bytes()]);
+        let root = outboard(data, self.tree(), &mut hashes)?;
+        Ok((root == hashes.root).then_some(hashes.data))
+    }
+
+    /// A range with the hashes that verify it; `None` if the data or the inner hashes are damaged.
+    pub fn prove(
+        &self,
+        data: impl ReadAt,
+        hashes: Vec<u8>,
+        range: &Range<u32>,
+    ) -> io::Result<Option<Vec<u8>>> {
+        if hashes.len() != self.outboard_bytes() {
+            return Ok(None);
+        }
+        let mut proof = Vec::with_capacity(Self::max_proof_bytes(range));
+        match encode_ranges_validated(data, self.with_hashes(hashes), &self.chunks(range), &mut proof) {
+            Ok(()) => Ok(Some(proof)),
+            Err(EncodeError::Io(error)) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// The bytes of a range, from its proof.
+    pub fn verify(&self, proof: &[u8], range: &Range<u32>) -> Result<Vec<u8>, FormatError> {
+        let damaged = FormatError::Invalid("the data does not have the piece's hash");
+        if !self.contains(range) {
+            return Err(FormatError::Invalid("the range is outside the piece"));
+        }
+        let (chunks, mut data) = (self.chunks(range), Vec::with_capacity(range.len()));
+        for item in DecodeResponseIter::new(self.root.0.into(), self.tree(), proof, &chunks) {
+            if let BaoContentItem::Leaf(leaf) = item.map_err(|_| damaged.clone())? {
+                let within =
+                    |at: u32| (u64::from(at).saturating_sub(leaf.offset) as usize).min(leaf.data.len());
+                data.extend_from_slice(&leaf.data[within(range.start)..within(range.end)]);
+            }
+        }
+        if data.len() == range.len() { Ok(data) } else { Err(damaged) }
+    }
+
+    /// Whether a range is not empty, and within the piece.
+    #[must_use]
+    pub fn contains(&self, range: &Range<u32>) -> bool {
+        range.start < range.end && range.end <= self.size
+    }
+
+    /// More than the proof of any range of this length.
+    #[must_use]
+    pub fn max_proof_bytes(range: &Range<u32>) -> usize {
+        range.len() + range.len() / 128 + 3 * PROOF_BLOCK_BYTES as usize
+    }
+
+    fn tree(&self) -> BaoTree {
+        BaoTree::new(self.size.into(), BLOCK_SIZE)
+    }
+
+    fn with_hashes(&self, data: Vec<u8>) -> PreOrderMemOutboard {
+        PreOrderMemOutboard { root: self.root.0.into(), tree: self.tree(), data }
+    }
+
+    /// Whole blocks, for which no hashes have to be computed.
+    fn chunks(&self, range: &Range<u32>) -> ChunkRanges {
+        let block = u64::from(PROOF_BLOCK_BYTES);
+        let (start, end) =
+            (u64::from(range.start) / block * block, u64::from(range.end).next_multiple_of(block));
+        ChunkRanges::from(ChunkNum::chunks(start)..ChunkNum::chunks(end))
+    }
+}

@@ -1,0 +1,50 @@
+//! What stored bytes cost.
+
+use std::fmt;
+
+use alloy::primitives::U256;
+use serde::{Deserialize, Serialize};
+
+use crate::message::FormatError;
+
+/// In seconds.
+pub const DAY: u64 = 86_400;
+/// Seconds for which holders keep a piece that is freed, or that no commit names. A freed one is billed meanwhile.
+pub const RETENTION: u64 = 7 * DAY;
+const MONTH: u64 = 30 * DAY;
+const TERABYTE: u64 = 1_000_000_000_000;
+const DOLLAR: f64 = 1e8;
+
+/// Of one copy of a terabyte for 30 days, in 1e-8 dollars.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Price(pub u64);
+
+impl Price {
+    /// From dollars, as settings have it.
+    pub fn from_dollars(dollars: f64) -> Result<Self, FormatError> {
+        let is_valid = (0.0..=1e10).contains(&dollars);
+        is_valid
+            .then(|| Self((dollars * DOLLAR).round() as u64))
+            .ok_or(FormatError::Invalid("a price is 0 to 10^10 dollars"))
+    }
+
+    /// In dollars.
+    #[must_use]
+    pub fn dollars(self) -> f64 {
+        self.0 as f64 / DOLLAR
+    }
+
+    /// The rent in 1e-18 whole tokens, for a token that is worth `token_price` × 1e-8 dollars.
+    #[must_use]
+    pub fn rent(self, bytes: u64, seconds: u64, token_price: u128) -> U256 {
+        let [price, bytes, seconds, scale] =
+            [self.0, bytes, seconds, 10_u64.pow(18) / TERABYTE].map(U256::from);
+        price * bytes * seconds * scale / (U256::from(MONTH) * U256::from(token_price.max(1)))
+    }
+}
+
+impl fmt::Display for Price {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "${} a TB and month", self.dollars())
+    }
+}

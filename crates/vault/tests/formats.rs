@@ -1,0 +1,150 @@
+//! Properties of the formats, with fixed seeds.
+
+#![allow(clippy::unwrap_used, missing_docs)]
+
+use alloy::primitives::{Address, B256, U256};
+use alloy::signers::local::PrivateKeySigner;
+use iono_vault::*;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use rand::rngs::StdRng;
+use rand::{RngCore as _, SeedableRng as _};
+
+const BOOK: (u64, Address) = (1, Address::repeat_byte(2));
+
+fn wallet() -> PrivateKeySigner {
+    PrivateKeySigner::from_bytes(&B256::repeat_byte(1)).unwrap()
+}
+
+fn keys() -> VaultKeys {
+    VaultKeys::derive(&wallet(), BOOK, B256::repeat_byte(3), B256::repeat_byte(4))
+}
+
+fn data(size: usize) -> Vec<u8> {
+    let mut data = vec![0; size];
+    StdRng::seed_from_u64(size as u64).fill_bytes(&mut data);
+    data
+}
+
+fn commit() -> Signed<Commit> {
+    let slice = Slice { piece: Piece::of(b"slice"), holders: vec![1, 2, 3] };
+    Commit::sign(
+        &keys(),
+        Head::default(),
+        (vec![slice], vec![]),
+        &[Change::Delete("photos/secret".parse().unwrap())],
+    )
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_range_is_proven_and_any_changed_byte_is_noticed(size in 1_u32..100_000, a: u32, b: u32, flip: usize) {
+        let data = data(size as usize);
+        let (piece, start) = (Piece::of(&data), a % size);
+        let (range, hashes) = (start..start + 1 + b % (size - start), piece.outboard(&data[..]).unwrap().unwrap());
+        let mut proof = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
+        prop_assert!(proof.len() <= Piece::max_proof_bytes(&range));
+        prop_assert_eq!(piece.verify(&proof, &range).unwrap(), &data[range.start as usize..range.end as usize]);
+        prop_assert!(piece.verify(&proof[..flip % proof.len()], &range).is_err());
+        let at = flip % proof.len();
+        proof[at] ^= 1;
+        prop_assert!(piece.verify(&proof, &range).is_err());
+
+        let mut damaged = data.clone();
+        damaged[start as usize] ^= 1;
+        prop_assert_eq!(piece.outboard(&damaged[..]).unwrap(), None);
+        prop_assert_eq!(piece.prove(&damaged[..], hashes, &range).unwrap(), None);
+    }
+
+    #[test]
+    fn blocks_are_found_however_a_part_is_cut(size in 1_usize..300_000, cut in 1_usize..90_000, first: u64) {
+        let (plain, cipher, mut sealed) = (data(size), PartCipher::new(&[7; 32]), Vec::new());
+        for (number, block) in (0..).zip(plain.chunks(BLOCK_BYTES)) {
+            let mut block = block.to_vec();
+            cipher.seal(number, &mut block);
+            sealed.extend(block);
+        }
+        let starts = (0..sealed.len()).step_by(cut.max(size / 50));
+        let ranges = starts.map(|start| start as u32..(start + cut.max(size / 50)).min(sealed.len()) as u32);
+        let part = Part { key: [7; 32], size: size as u64, extents: ranges.map(|range| Extent { root: B256::ZERO, range }).collect() };
+        let first = first % size.div_ceil(BLOCK_BYTES) as u64;
+        let extents = part.extents_of(&(first..first + 2)).into_iter();
+        let read: Vec<u8> = extents.flat_map(|extent| &sealed[extent.range.start as usize..extent.range.end as usize]).copied().collect();
+        let from = first as usize * BLOCK_BYTES;
+        prop_assert_eq!(cipher.open(first, &mut read.clone()).unwrap(), &plain[from..(from + 2 * BLOCK_BYTES).min(size)]);
+        prop_assert!(cipher.open(first + 1, &mut read.clone()).is_err());
+    }
+
+    #[test]
+    fn a_changed_commit_is_refused(at: usize, by in 1_u8..) {
+        let mut bytes = encode(&commit());
+        let at = at % bytes.len();
+        bytes[at] ^= by;
+        prop_assert!(decode::<Signed<Commit>>(&bytes).and_then(|commit| commit.check(&keys().signing.public())).is_err());
+    }
+}
+
+#[test]
+fn only_the_vault_reads_the_names_in_a_commit() {
+    let signed = commit();
+    assert!(!encode(&signed).windows(6).any(|bytes| bytes == b"secret" || bytes == b"photos"));
+    let (commit, head) = signed.check(&keys().signing.public()).unwrap();
+    assert_eq!(head, Head { number: 1, hash: signed.hash() });
+    assert!(commit.changes(&keys()).unwrap() == [Change::Delete("photos/secret".parse().unwrap())]);
+    let elsewhere = VaultKeys::derive(&wallet(), (2, BOOK.1), B256::repeat_byte(3), B256::repeat_byte(4));
+    assert!(commit.changes(&elsewhere).is_err());
+    assert_eq!(signed.check(&elsewhere.signing.public()), Err(FormatError::Signature));
+}
+
+#[test]
+fn a_descriptor_is_valid_for_one_owner_fund_and_chain() {
+    let (vault, indexer) = (B256::repeat_byte(3), format!("{}@[::1]:7", "Ab".repeat(32)).parse().unwrap());
+    let descriptor = Descriptor {
+        vault,
+        revision: 1,
+        key: keys().signing.public(),
+        indexer,
+        replicas: 3,
+        max_price: Price(1),
+    };
+    assert_eq!([1, 3, 4, 5].map(|holders| descriptor.read_quorum(holders)), [1, 1, 2, 3]);
+    let mut signed: SignedDescriptor = decode(&encode(&descriptor.sign(&wallet(), BOOK).unwrap())).unwrap();
+    assert_eq!(signed.verify(vault, wallet().address(), BOOK), Ok(()));
+    assert!(signed.verify(B256::ZERO, wallet().address(), BOOK).is_err());
+    assert!(signed.verify(vault, wallet().address(), (2, BOOK.1)).is_err());
+    signed.descriptor.max_price = Price(2);
+    assert!(signed.verify(vault, wallet().address(), BOOK).is_err());
+}
+
+#[test]
+fn names_and_endpoints_have_limits() {
+    for good in ["abc", "a-1.b/../ü 🙂/", &format!("abc/{}", "x".repeat(1_024))] {
+        assert!(good.parse::<ObjectName>().is_ok(), "{good}");
+    }
+    for bad in ["ab/x", "Photos/x", "-ab/x", "/abc", &format!("abc/{}", "ü".repeat(513))] {
+        assert!(bad.parse::<ObjectName>().is_err(), "{bad}");
+    }
+    for address in ["host", "host:0x1", "host/path:1", "user@host:1", ":1", "\u{1b}[2J:1"] {
+        assert!(format!("{}@{address}", "a".repeat(64)).parse::<Endpoint>().is_err(), "{address}");
+    }
+    assert_eq!(decode::<Head>(&[2]), Err(FormatError::Version(2)));
+}
+
+#[test]
+fn a_terabyte_costs_its_price_in_30_days() {
+    let price = Price::from_dollars(4.0).unwrap();
+    assert_eq!(price.rent(10_u64.pow(12), 30 * DAY, 50_000_000), U256::from(8 * 10_u64.pow(18)));
+    assert!(Price(u64::MAX).rent(u64::MAX, u64::MAX, 1) > U256::from(u128::MAX));
+    assert!(Price::from_dollars(f64::NAN).is_err());
+}
+
+#[test]
+fn choices_follow_the_weights() {
+    let mut random = StdRng::seed_from_u64(1);
+    let candidates = [("never", 0.0), ("small", 1.0), ("large", 3.0)];
+    let large = (0..4_000).filter(|_| choose(candidates, 1, &mut random) == ["large"]).count();
+    assert!((2_900..3_100).contains(&large), "{large}");
+    assert_eq!(choose(candidates, 3, &mut random).len(), 2);
+}

@@ -1,0 +1,76 @@
+//! The indexer's requests.
+
+use std::sync::Arc;
+
+use alloy::primitives::{Address, B256};
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use iono_storage_api::server::{Caller, Record};
+use iono_storage_api::{Acknowledgements, IndexerInfo, MAX_BODY_BYTES, Refusal, SliceCount, VaultState};
+use iono_vault::SignedDescriptor;
+use serde::Deserialize;
+
+use crate::node::Node;
+use crate::vault::count_slices;
+
+type Shared = State<Arc<Node>>;
+type Answer<T> = Result<Record<T>, Refusal>;
+
+#[derive(Deserialize)]
+struct Asker {
+    owner: Address,
+}
+
+pub(crate) fn routes(node: Arc<Node>) -> Router {
+    Router::new()
+        .route("/v1/indexer", get(info))
+        .route("/v1/vaults/{vault}", get(state).post(register))
+        .route("/v1/vaults/{vault}/slices", get(slices))
+        .route("/v1/vaults/{vault}/commits", post(append))
+        .with_state(node)
+}
+
+async fn info(State(node): Shared, Query(asker): Query<Asker>) -> Record<IndexerInfo> {
+    Record(IndexerInfo {
+        manager: node.parts.sender.address(),
+        accepts_owner: node.parts.settings.owners.contains(&asker.owner),
+    })
+}
+
+async fn register(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(signed): Record<SignedDescriptor>,
+) -> Answer<()> {
+    node.register(caller, id, signed).await.map(Record)
+}
+
+async fn state(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<VaultState> {
+    node.vault_for(caller, id)?.state().await.map(Record)
+}
+
+async fn slices(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<SliceCount> {
+    let counted = node.vault_for(caller, id)?.counted();
+    count_slices(&node.parts.database, id, &counted).await.map(Record)
+}
+
+async fn append(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    body: Body,
+) -> Answer<Acknowledgements> {
+    let vault = node.vault_for(caller, id)?;
+    vault.append(Record::read(body, MAX_BODY_BYTES).await?).await.map(Record)
+}

@@ -1,0 +1,35 @@
+//! The configuration; deploy/indexer.toml explains each setting.
+
+use std::net::SocketAddr;
+use std::num::NonZeroU64;
+
+use alloy::primitives::Address;
+use serde::Deserialize;
+
+iono_operator_node::daemon_settings! {
+    name: "indexer",
+    variables: "IONO_INDEXER",
+    pub(crate) struct Config {
+        pub(crate) indexer: Settings,
+    }
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Settings {
+    pub(crate) listen: SocketAddr,
+    pub(crate) endpoint: String,
+    pub(crate) owners: Vec<Address>,
+    #[serde(default = "seconds::<60>")]
+    pub(crate) heartbeat_seconds: NonZeroU64,
+    #[serde(default = "seconds::<3_600>")]
+    pub(crate) audit_seconds: NonZeroU64,
+    #[serde(default = "seconds::<3_600>")]
+    pub(crate) silence_seconds: NonZeroU64,
+    #[serde(default)]
+    pub(crate) private_addresses: bool,
+}
+
+fn seconds<const N: u64>() -> NonZeroU64 {
+    NonZeroU64::new(N).expect("not zero")
+}

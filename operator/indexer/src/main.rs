@@ -1,0 +1,69 @@
+//! `indexer`: orders the commits of vaults, chooses their holders, audits, repairs and pays them. It cannot read names
+//! or content, and its database can be rebuilt from the holders. See docs/storage-nodes.md.
+
+mod api;
+mod audit;
+mod commands;
+mod config;
+mod journal;
+mod member;
+mod money;
+mod node;
+mod recruit;
+mod repair;
+mod round;
+mod vault;
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Parser, Subcommand};
+use iono_operator_node::program::{self, Options};
+
+use crate::config::Config;
+
+/// Fail-points of this daemon, besides those of the chain crate.
+const FAIL_POINTS: &[&str] =
+    &["indexer.after_commit", "indexer.after_push", "indexer.after_open", "indexer.after_copy"];
+
+/// Places, audits, repairs and pays for vaults while their owners are offline.
+#[derive(Debug, Parser)]
+#[command(name = "indexer", version)]
+struct Cli {
+    #[command(flatten)]
+    options: Options<Config>,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Creates its key, and prints what owners pass to `iono storage init`.
+    Init,
+    /// Says what is missing before it can run; exits 1 when something is.
+    Check,
+    /// Manages vaults until it is asked to end.
+    Run {
+        /// Names of the places at which IONO_FAILPOINT can kill this daemon.
+        #[arg(long, hide = true)]
+        list_failpoints: bool,
+    },
+    /// Shows each vault with its commits, slices and holders.
+    Status,
+}
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    program::run(dispatch(Cli::parse())).await
+}
+
+async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
+    match command {
+        Command::Init => options.print(&commands::init(&options.settings()?).await?)?,
+        Command::Check => return options.check(commands::check).await,
+        Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
+        Command::Run { .. } => commands::run(options.settings()?).await?,
+        Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}

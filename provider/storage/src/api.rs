@@ -1,0 +1,126 @@
+//! The holder's requests.
+
+use std::sync::Arc;
+
+use alloy::primitives::B256;
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::http::HeaderMap;
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use iono_storage_api::server::{Caller, Record};
+use iono_storage_api::{
+    Attach, Code, GRANT_HEADER, HolderState, MAX_BODY_BYTES, Offer, Refusal, database, read_grant,
+};
+use iono_usage::SignedVoucher;
+use iono_vault::{Commit, Custody, Signed};
+use serde::Deserialize;
+
+use crate::node::Node;
+
+type Shared = State<Arc<Node>>;
+type Answer<T> = Result<Record<T>, Refusal>;
+
+#[derive(Deserialize)]
+struct After<T> {
+    after: T,
+}
+
+pub(crate) fn routes(node: Arc<Node>) -> Router {
+    Router::new()
+        .route("/v1/offer", get(offer))
+        .route("/v1/vaults/{vault}", get(state).post(attach))
+        .route("/v1/vaults/{vault}/commits", get(commits).post(append))
+        .route("/v1/vaults/{vault}/pieces", get(roots).put(upload))
+        .route("/v1/vaults/{vault}/pieces/{root}", get(read))
+        .route("/v1/vaults/{vault}/vouchers", post(pay))
+        .with_state(node)
+}
+
+async fn offer(State(node): Shared) -> Answer<Offer> {
+    node.offer().map(Record)
+}
+
+async fn attach(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(attach): Record<Attach>,
+) -> Answer<HolderState> {
+    node.attach(caller, id, attach).await.map(Record)
+}
+
+async fn state(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<HolderState> {
+    node.state(node.vault_for(caller, id).await?).await.map(Record)
+}
+
+async fn commits(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Query(page): Query<After<u64>>,
+) -> Answer<Vec<Signed<Commit>>> {
+    node.vault_for(caller, id).await?;
+    database::commits(&node.database, id, page.after, u64::MAX).await.map(Record)
+}
+
+async fn append(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    body: Body,
+) -> Answer<Signed<Custody>> {
+    let vault = node.vault_for(caller, id).await?;
+    node.append(&vault, Record::read(body, MAX_BODY_BYTES).await?).await.map(Record)
+}
+
+async fn roots(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Query(page): Query<After<B256>>,
+) -> Answer<Vec<B256>> {
+    node.vault_for(caller, id).await?;
+    node.roots(id, page.after).await.map(Record)
+}
+
+/// The grant authorises it, since the caller may be the holder before this one.
+async fn upload(
+    State(node): Shared,
+    Path(id): Path<B256>,
+    headers: HeaderMap,
+    body: Body,
+) -> Answer<Vec<Signed<Custody>>> {
+    let grant = read_grant(
+        headers
+            .get(GRANT_HEADER)
+            .ok_or_else(|| Code::Forbidden.because("an upload needs a grant"))?
+            .as_bytes(),
+    )?;
+    // In a task of its own, so that a closed connection leaves no file without a row.
+    tokio::spawn(async move { node.upload(id, grant, body).await }).await?.map(Record)
+}
+
+async fn read(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path((id, root)): Path<(B256, B256)>,
+    Query(range): Query<std::ops::Range<u32>>,
+) -> Result<Vec<u8>, Refusal> {
+    node.vault_for(caller, id).await?;
+    node.read(id, root, range).await
+}
+
+async fn pay(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(voucher): Record<SignedVoucher>,
+) -> Answer<()> {
+    node.vault_for(caller, id).await?;
+    node.take_voucher(id, voucher).await.map(Record)
+}

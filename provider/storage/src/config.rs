@@ -1,0 +1,44 @@
+//! The configuration; deploy/storage-node.toml explains each setting.
+
+use std::net::SocketAddr;
+use std::num::NonZeroU64;
+
+use serde::Deserialize;
+
+iono_operator_node::daemon_settings! {
+    name: "storage-node",
+    variables: "IONO_STORAGE_NODE",
+    pub(crate) struct Config {
+        pub(crate) storage: Storage,
+    }
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Storage {
+    pub(crate) provider: u32,
+    pub(crate) listen: SocketAddr,
+    pub(crate) endpoint: String,
+    /// Dollars for a terabyte and 30 days.
+    pub(crate) price: f64,
+    #[serde(default = "default_reserve")]
+    pub(crate) reserve_mib: u64,
+    #[serde(default = "default_min_redeem")]
+    pub(crate) min_redeem_cents: u64,
+    #[serde(default = "default_round")]
+    pub(crate) round_seconds: NonZeroU64,
+    #[serde(default)]
+    pub(crate) private_addresses: bool,
+}
+
+fn default_reserve() -> u64 {
+    1_024
+}
+
+fn default_min_redeem() -> u64 {
+    100
+}
+
+fn default_round() -> NonZeroU64 {
+    NonZeroU64::new(3_600).expect("not zero")
+}

@@ -1,0 +1,66 @@
+//! `storage-node`: a holder. It keeps pieces and journals of vaults, which it cannot read, and redeems their rent for
+//! its provider. See docs/storage-nodes.md.
+
+mod api;
+mod commands;
+mod config;
+mod expiry;
+mod files;
+mod journal;
+mod node;
+mod rent;
+mod upload;
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Parser, Subcommand};
+use iono_operator_node::program::{self, Options};
+
+use crate::config::Config;
+
+/// Fail-points of this daemon, besides those of the chain crate.
+const FAIL_POINTS: &[&str] =
+    &["storage.after_file", "storage.after_piece", "storage.before_commit", "storage.after_commit"];
+
+/// Stores pieces of vaults for rent.
+#[derive(Debug, Parser)]
+#[command(name = "storage-node", version)]
+struct Cli {
+    #[command(flatten)]
+    options: Options<Config>,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Creates its key, and prints the line for the provider's configuration.
+    Init,
+    /// Says what is missing before it can run; exits 1 when something is.
+    Check,
+    /// Serves vaults until it is asked to end.
+    Run {
+        /// Names of the places at which IONO_FAILPOINT can kill this daemon.
+        #[arg(long, hide = true)]
+        list_failpoints: bool,
+    },
+    /// Shows each vault with its bytes and rent.
+    Status,
+}
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    program::run(dispatch(Cli::parse())).await
+}
+
+async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
+    match command {
+        Command::Init => options.print(&commands::init(&options.settings()?).await?)?,
+        Command::Check => return options.check(commands::check).await,
+        Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
+        Command::Run { .. } => commands::run(options.settings()?).await?,
+        Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
