@@ -10,11 +10,14 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use iono_usage::SignedVoucher;
-use iono_vault::{Commit, Custody, Endpoint, Grant, Piece, Signed, SigningKey, decode, encode};
+use iono_vault::{
+    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SigningKey, decode, encode,
+};
 use parking_lot::Mutex;
 use reqwest::{Body, Method};
 use tokio::time::Instant;
 
+use crate::meter::{Meter, Reading};
 use crate::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
 use crate::refusal::{Code, Refusal};
 use crate::types::{Attach, HolderState, Offer};
@@ -37,12 +40,16 @@ pub struct Holder {
     pub endpoint: Endpoint,
     vault: B256,
     peer: Peer,
+    key: Arc<SigningKey>,
+    pub(crate) meter: Arc<Meter>,
 }
 
 impl Holder {
     /// Connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, Refusal> {
-        Ok(Self { peer: dialer.peer(&endpoint)?, endpoint, vault })
+        let (peer, key) = (dialer.peer(&endpoint)?, Arc::clone(&dialer.key));
+        let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
+        Ok(Self { endpoint, vault, peer, key, meter })
     }
 
     /// Its terms for a new vault.
@@ -65,6 +72,11 @@ impl Holder {
         self.peer.get(&self.path(&format!("/commits?after={after}"))).await
     }
 
+    /// One commit; it is not checked.
+    pub async fn commit(&self, number: u64) -> Result<Signed<Commit>, Refusal> {
+        self.peer.get(&self.path(&format!("/commits/{number}"))).await
+    }
+
     /// Gives it commits that follow each other, and returns its checked statement about the last.
     pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, Refusal> {
         let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PATIENCE).await?;
@@ -77,29 +89,48 @@ impl Holder {
         Ok(signed)
     }
 
-    /// A page of the roots of its pieces that are added and not freed, in their order.
+    /// A page of the roots of its pieces that are in use and not known to be damaged, in their order.
     pub async fn roots(&self, after: B256) -> Result<Vec<B256>, Refusal> {
         self.peer.get(&self.path(&format!("/pieces?after={after}"))).await
     }
 
-    /// A verified range of a piece.
+    /// A verified range of a piece. A receipt for it follows.
     pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
-        let path = self.path(&format!("/pieces/{}?start={}&end={}", piece.root, range.start, range.end));
-        let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
-        Ok(tokio::task::spawn_blocking(move || piece.verify(&proof, &range)).await??.into())
+        let mut reading = Reading(&self.meter, range.len() as u64);
+        self.fetch(piece, range, "").await.inspect_err(|_| reading.1 = 0)
+    }
+
+    /// Verifies the block with this byte. It is free for the indexer.
+    pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), Refusal> {
+        self.fetch(piece, at..at + 1, "&audit=true").await.map(drop)
+    }
+
+    /// Signs now for all that has been read.
+    pub async fn send_receipt(&self) -> Result<(), Refusal> {
+        self.meter.send().await
+    }
+
+    /// A page of the last receipts of later sessions, in their order; they are not checked.
+    pub async fn receipts(&self, after: Session) -> Result<Vec<Signed<Receipt>>, Refusal> {
+        self.peer.get(&self.path(&format!("/receipts?after={}", after.0))).await
+    }
+
+    /// Tells it that at most a page of pieces is no longer needed there.
+    pub async fn release(&self, roots: &[B256]) -> Result<(), Refusal> {
+        self.peer.post(&self.path("/releases"), &roots, PATIENCE).await
     }
 
     /// Sends a piece to this holder, which passes it on to the `next`. Returns for each of them, this one first,
     /// whether it has signed that it has the piece.
-    pub async fn store(
-        &self,
-        next: &[Holder],
-        key: &SigningKey,
-        piece: Piece,
-        data: Bytes,
-    ) -> Result<Vec<bool>, Refusal> {
+    pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, Refusal> {
         let holders: Vec<_> = [self].into_iter().chain(next).map(|holder| holder.endpoint.clone()).collect();
-        let grant = Signed::new(&Grant { vault: self.vault, piece, holders: holders.clone() }, key);
+        let grant = Grant {
+            vault: self.vault,
+            piece,
+            holders: holders.clone(),
+            signed_at: iono_identity::unix_now(),
+        };
+        let grant = Signed::new(&grant, &self.key);
         let starts = (0..data.len()).step_by(UPLOAD_CHUNK_BYTES);
         let chunks = stream::iter(starts)
             .map(move |start| data.slice(start..data.len().min(start + UPLOAD_CHUNK_BYTES)));
@@ -143,6 +174,13 @@ impl Holder {
     /// Pays rent.
     pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), Refusal> {
         self.peer.post(&self.path("/vouchers"), voucher, PATIENCE).await
+    }
+
+    async fn fetch(&self, piece: Piece, range: Range<u32>, more: &str) -> Result<Bytes, Refusal> {
+        let path =
+            self.path(&format!("/pieces/{}?start={}&end={}{more}", piece.root, range.start, range.end));
+        let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
+        Ok(tokio::task::spawn_blocking(move || piece.verify(&proof, &range)).await??.into())
     }
 
     fn path(&self, rest: &str) -> String {

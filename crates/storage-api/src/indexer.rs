@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
 use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::peer::{Dialer, Peer, printable};
 use crate::refusal::Refusal;
@@ -15,6 +17,8 @@ const COMMIT_PATIENCE: Duration = Duration::from_secs(60);
 /// An indexer; cheap to clone.
 #[derive(Clone)]
 pub struct Indexer {
+    /// Where it is.
+    pub endpoint: Endpoint,
     vault: B256,
     peer: Peer,
 }
@@ -22,7 +26,7 @@ pub struct Indexer {
 impl Indexer {
     /// Connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: &Endpoint, vault: B256) -> Result<Self, Refusal> {
-        Ok(Self { peer: dialer.peer(endpoint)?, vault })
+        Ok(Self { peer: dialer.peer(endpoint)?, endpoint: endpoint.clone(), vault })
     }
 
     /// Who it is, and whether it works for this owner.
@@ -32,22 +36,32 @@ impl Indexer {
 
     /// Has it manage the vault; it then finds or chooses the holders. It can be repeated.
     pub async fn register(&self, descriptor: &SignedDescriptor) -> Result<(), Refusal> {
-        self.peer.post(&format!("vaults/{}", self.vault), descriptor, COMMIT_PATIENCE).await
+        self.post("", descriptor).await
     }
 
     /// Holders and health.
     pub async fn state(&self) -> Result<VaultState, Refusal> {
-        let state: VaultState = self.peer.get(&format!("vaults/{}", self.vault)).await?;
+        let state: VaultState = self.get("").await?;
         Ok(VaultState { problem: state.problem.as_deref().map(printable), ..state })
     }
 
     /// Counts all slices, which takes longer.
     pub async fn slices(&self) -> Result<SliceCount, Refusal> {
-        self.peer.get(&format!("vaults/{}/slices", self.vault)).await
+        self.get("/slices").await
     }
 
     /// Appends a commit if it continues the journal, and has holders sync it. It can be repeated.
     pub async fn append(&self, commit: &Signed<Commit>) -> Result<Acknowledgements, Refusal> {
-        self.peer.post(&format!("vaults/{}/commits", self.vault), commit, COMMIT_PATIENCE).await
+        self.post("/commits", commit).await
+    }
+
+    /// Reads a record; `path` follows that of the vault.
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
+        self.peer.get(&format!("vaults/{}{path}", self.vault)).await
+    }
+
+    /// Sends a record; `path` follows that of the vault.
+    pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Refusal> {
+        self.peer.post(&format!("vaults/{}{path}", self.vault), body, COMMIT_PATIENCE).await
     }
 }

@@ -9,7 +9,7 @@ use iono_chain::ChainConfig;
 use iono_client::providers::Provider;
 use iono_client::token::Token;
 use iono_client::{AddressBook, Client, Error, ErrorContext as _, ErrorKind, Result};
-use iono_usage::{Channel, Fund, Payee, UsageBook};
+use iono_usage::{Channel, ChannelKey, Fund, Payee, UsageBook};
 use iono_vault::Endpoint;
 use tokio::sync::OnceCell;
 
@@ -106,12 +106,21 @@ impl FundView {
     /// The vault's holders: providers with a channel that has no end. If the fund was closed, all that ever had one.
     #[must_use]
     pub fn holders(&self) -> BTreeSet<u32> {
-        let providers = |channel: &Channel| {
-            if let Payee::Provider(id) = channel.key.payee.into() { Some(id) } else { None }
-        };
         let present: BTreeSet<_> =
-            self.channels.iter().filter(|channel| is_lasting(channel)).filter_map(providers).collect();
-        if present.is_empty() { self.channels.iter().filter_map(providers).collect() } else { present }
+            self.channels.iter().filter(|channel| is_lasting(channel)).filter_map(provider_of).collect();
+        if present.is_empty() { self.all_holders() } else { present }
+    }
+
+    /// All providers that ever had a channel.
+    #[must_use]
+    pub fn all_holders(&self) -> BTreeSet<u32> {
+        self.channels.iter().filter_map(provider_of).collect()
+    }
+
+    /// The channel with this key.
+    #[must_use]
+    pub fn channel(&self, key: &ChannelKey) -> Option<&Channel> {
+        self.channels.iter().find(|channel| channel.key == *key)
     }
 
     /// The token's smallest units in an amount of 1e-18 whole tokens, rounded down.
@@ -142,4 +151,8 @@ impl FundView {
 #[must_use]
 pub fn is_lasting(channel: &Channel) -> bool {
     !channel.closed && channel.closesAt.is_zero()
+}
+
+fn provider_of(channel: &Channel) -> Option<u32> {
+    if let Payee::Provider(id) = channel.key.payee.into() { Some(id) } else { None }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use iono_identity::{Pin, ServerIdentity, peer_client_config};
-use iono_vault::{Endpoint, SigningKey, decode, encode};
+use iono_vault::{Endpoint, PublicKey, SigningKey, decode, encode};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Method, RequestBuilder, redirect};
 use serde::Serialize;
@@ -27,6 +27,7 @@ const MAX_MESSAGE_CHARS: usize = 400;
 #[derive(Clone)]
 pub struct Dialer {
     pub(crate) identity: ServerIdentity,
+    pub(crate) key: Arc<SigningKey>,
     pub(crate) allows_private: bool,
 }
 
@@ -35,7 +36,13 @@ impl Dialer {
     pub fn new(key: &SigningKey, allows_private: bool) -> Result<Self, Refusal> {
         let identity =
             ServerIdentity::from_ed25519(key.seed()).map_err(|error| Code::Invalid.because(error))?;
-        Ok(Self { identity, allows_private })
+        Ok(Self { identity, key: Arc::new(key.clone()), allows_private })
+    }
+
+    /// What others know it by.
+    #[must_use]
+    pub fn key(&self) -> PublicKey {
+        self.key.public()
     }
 
     pub(crate) fn peer(&self, endpoint: &Endpoint) -> Result<Peer, Refusal> {

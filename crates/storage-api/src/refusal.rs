@@ -21,6 +21,10 @@ pub enum Code {
     UnknownVault,
     /// The holder does not have the piece.
     UnknownPiece,
+    /// A part of the holder's piece is damaged.
+    Damaged,
+    /// The holder sends more only after a receipt.
+    ReceiptNeeded,
     /// Commits before this one are missing.
     Behind,
     /// The journal has another commit with this number.
@@ -57,9 +61,9 @@ impl IntoResponse for Refusal {
         let status = match self.code {
             Code::Invalid => StatusCode::BAD_REQUEST,
             Code::Forbidden => StatusCode::FORBIDDEN,
-            Code::UnknownVault | Code::UnknownPiece => StatusCode::NOT_FOUND,
+            Code::UnknownVault | Code::UnknownPiece | Code::Damaged => StatusCode::NOT_FOUND,
             Code::Behind | Code::Conflict => StatusCode::CONFLICT,
-            Code::Unpaid => StatusCode::PAYMENT_REQUIRED,
+            Code::Unpaid | Code::ReceiptNeeded => StatusCode::PAYMENT_REQUIRED,
             Code::Full => StatusCode::INSUFFICIENT_STORAGE,
             Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         };
@@ -112,7 +116,9 @@ impl From<iono_client::Error> for Refusal {
 impl From<Refusal> for iono_client::Error {
     fn from(refusal: Refusal) -> Self {
         match refusal.code {
-            Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint("add money with `iono usage top-up`"),
+            Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint(
+                "add money with `iono usage top-up`; without an indexer, `iono storage pay` pays the holders",
+            ),
             _ => Self::new(ErrorKind::Provider, refusal),
         }
     }

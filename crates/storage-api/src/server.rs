@@ -37,9 +37,15 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Caller(Pin);
 
 impl Caller {
+    /// Whether the client has this key.
+    #[must_use]
+    pub fn is(&self, key: &PublicKey) -> bool {
+        Pin::of_ed25519(key.0) == self.0
+    }
+
     /// Refuses a client that has none of these keys.
     pub fn require(&self, keys: &[PublicKey]) -> Result<(), Refusal> {
-        let is_allowed = keys.iter().any(|key| Pin::of_ed25519(key.0) == self.0);
+        let is_allowed = keys.iter().any(|key| self.is(key));
         if is_allowed { Ok(()) } else { Err(Code::Forbidden.because("this key may not use the vault")) }
     }
 }

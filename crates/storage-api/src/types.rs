@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, U256};
 use iono_usage::{ChannelKey, SignedVoucher};
-use iono_vault::{Commit, Custody, Head, Price, Signed, SignedDescriptor};
+use iono_vault::{Commit, Custody, Head, Prices, Signed, SignedDescriptor};
 use serde::{Deserialize, Serialize};
 
 /// Of a body that is no piece. A page of commits ends with the one that reaches [`PAGE_BYTES`].
@@ -17,8 +17,8 @@ pub const PAGE_ITEMS: usize = 2_000;
 pub struct Offer {
     /// Whom its rent is paid to.
     pub provider: u32,
-    /// It stays the same for a vault.
-    pub price: Price,
+    /// They stay the same for a vault.
+    pub prices: Prices,
     /// Bytes that it can take.
     pub free: u64,
 }
@@ -40,13 +40,45 @@ pub struct HolderState {
     /// Of its journal.
     pub head: Head,
     /// What this vault pays.
-    pub price: Price,
+    pub prices: Prices,
     /// Bytes that it can take.
     pub free: u64,
-    /// Number of its pieces that commits have added and not freed.
+    /// Number of its pieces that are in use and not known to be damaged.
     pub pieces: u64,
-    /// The voucher that it got last, and the chain's time then.
-    pub voucher: Option<(SignedVoucher, u64)>,
+    /// What it bills: pieces, also unused ones that it still keeps, and the journal.
+    pub bytes: u64,
+    /// All bytes for which it says it has receipts.
+    pub sent: u64,
+    /// The voucher that it got last.
+    pub voucher: Option<SignedVoucher>,
+    /// The chain's time at which a voucher last settled its account, or at which it took the vault.
+    pub paid_at: u64,
+    /// What it misses, in 1e-18 whole tokens.
+    pub debt: U256,
+    /// The debt is above its credit, so it neither stores nor sends pieces.
+    pub is_unpaid: bool,
+}
+
+/// What an indexer charges.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Fee {
+    /// Once for a vault.
+    pub setup_cents: u32,
+    /// For a vault and 30 days.
+    pub monthly_cents: u32,
+    /// Of what the holders earn.
+    pub percent: u8,
+}
+
+impl std::fmt::Display for Fee {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { setup_cents, monthly_cents, percent } = self;
+        write!(
+            f,
+            "{setup_cents} cents once, {monthly_cents} cents a month, and {percent}% of what holders earn"
+        )
+    }
 }
 
 /// Who an indexer is.
@@ -56,6 +88,8 @@ pub struct IndexerInfo {
     pub manager: Address,
     /// Whether it takes the vaults of the owner that was asked about.
     pub accepts_owner: bool,
+    /// What it charges.
+    pub fee: Fee,
 }
 
 /// What an indexer knows of a vault.
@@ -65,6 +99,10 @@ pub struct VaultState {
     pub head: Head,
     /// All that are not released.
     pub holders: Vec<HolderInfo>,
+    /// What the indexer charges.
+    pub fee: Fee,
+    /// The total of its own highest voucher.
+    pub signed_fee: U256,
     /// Whether it has finished a round since the vault was last registered.
     pub is_settled: bool,
     /// What the indexer could not do in its last round.
@@ -79,13 +117,15 @@ pub struct HolderInfo {
     /// Whether it is used.
     pub health: HolderHealth,
     /// What the vault pays it; `None` until it has taken the vault.
-    pub price: Option<Price>,
+    pub prices: Option<Prices>,
     /// What it is paid for: slices, those that were freed lately, and the journal.
     pub bytes: u64,
     /// Bytes that it can take.
     pub free: u64,
     /// The total of its highest voucher, in the smallest unit of the fund's token.
     pub signed: U256,
+    /// What it has earned by traffic, in 1e-18 whole tokens.
+    pub traffic: U256,
 }
 
 /// What an indexer thinks of a holder.
@@ -98,8 +138,18 @@ pub enum HolderHealth {
     Unreachable,
     /// It has not answered for long. Its slices are copied, and it gets no rent until it is back.
     Silent,
-    /// It failed audits or ended its channel. Its slices are copied, and then it is released.
+    /// It failed audits, overstated traffic or ended its channel. Its slices are copied, and then it is released.
     Failed,
+    /// It is too expensive, full, or one too many. Its slices are copied, and then it is released.
+    Leaving,
+}
+
+impl HolderHealth {
+    /// Whether its pieces count, and it may get new ones.
+    #[must_use]
+    pub fn counts(self) -> bool {
+        matches!(self, Self::Healthy | Self::Unreachable)
+    }
 }
 
 /// An indexer's answer to a commit: the statements of holders, by provider.
@@ -112,6 +162,8 @@ pub struct SliceCount {
     pub slices: u64,
     /// Of one replica.
     pub bytes: u64,
-    /// The fewest replicas that one of them has at holders that are neither silent nor failed.
+    /// The fewest replicas that a replicated one has at holders that count.
     pub min_replicas: Option<u32>,
+    /// The fewest different shards that a coded one has there.
+    pub min_shards: Option<u32>,
 }

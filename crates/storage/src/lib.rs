@@ -3,9 +3,13 @@
 
 mod commit;
 mod files;
+mod history;
 mod holders;
 mod index;
+mod pay;
 mod reader;
+mod recover;
+mod refresh;
 mod setup;
 mod slices;
 mod status;
@@ -18,6 +22,7 @@ pub use iono_vault::{Endpoint, ObjectName, Price};
 
 pub use self::files::{Progress, Transferred};
 pub use self::index::Entry;
+pub use self::pay::Debt;
 pub use self::setup::InitOptions;
 pub use self::status::{HolderStatus, Status};
 pub use self::vault::{Access, Vault};

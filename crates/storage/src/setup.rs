@@ -1,18 +1,20 @@
-//! Creates a vault, changes its settings, and recovers it. Each step can be repeated.
+//! Creates a vault, and changes its settings. Each step can be repeated.
 
 use std::time::Duration;
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::{Address, B256, U256};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Dialer, HolderHealth, Indexer, Market, Refusal};
+use iono_storage_api::{Code, Dialer, Fee, HolderHealth, Indexer, Market, Refusal};
 use iono_usage::{FundSettings, UsageBook, fund_id};
-use iono_vault::{Descriptor, Endpoint, Price, SignedDescriptor};
+use iono_vault::{Descriptor, Endpoint, Manager, Price, Prices, SignedDescriptor};
 use tokio::time::Instant;
 
-use crate::vault::{Access, Vault};
+use crate::vault::{Access, Found, Vault};
 
 /// Ten dollars.
 const DEFAULT_MAX_PRICE: Price = Price(1_000_000_000);
+/// Of small slices in a coded vault, which then also survive the loss of four holders.
+const CODED_REPLICAS: u8 = 5;
 const HOLDERS_TIMEOUT: Duration = Duration::from_secs(600);
 /// A problem that lasts longer is reported. A lagging RPC causes some that pass.
 const PROBLEM_PATIENCE: Duration = Duration::from_secs(10);
@@ -30,8 +32,14 @@ pub struct InitOptions {
     pub daily_limit: Option<String>,
     /// Of a new vault; three by default.
     pub replicas: Option<u8>,
-    /// Ten dollars by default.
+    /// Whether a new vault has large slices as ten shards.
+    pub is_coded: bool,
+    /// Takes over from an indexer that is silent or pays no rent; `Some(None)` dismisses it.
+    pub standby: Option<Option<Endpoint>>,
+    /// For keeping a copy; ten dollars by default.
     pub max_price: Option<Price>,
+    /// For sending; ten dollars by default.
+    pub max_traffic_price: Option<Price>,
 }
 
 impl Vault {
@@ -50,24 +58,19 @@ impl Vault {
             None => client.pick_token(&tokens, options.token.as_deref())?,
         };
         let id = fund_id(owner, token.id, access.salt());
-        let old = found.as_ref().and_then(|found| found.signed.as_ref()).map(|signed| &signed.descriptor);
-        let descriptor = describe(access, id, options, old).await?;
-        let indexer = Indexer::new(&Dialer::new(&access.keys(id)?.signing, true)?, &descriptor.indexer, id)?;
-        let info =
-            indexer.info(owner).await.map_err(|refusal| indexer_failure(&descriptor.indexer, refusal))?;
-        if !info.accepts_owner {
-            return Err(Error::new(ErrorKind::Provider, format!("the indexer does not work for {owner}"))
-                .hint("nothing was sent; its operator adds you to `indexer.owners`"));
-        }
+        let (descriptor, dialer) = (
+            describe(access, id, options, found.as_ref(), note).await?,
+            Dialer::new(&access.keys(id)?.signing, true)?,
+        );
 
         let (usage, limit) = (
             UsageBook::of(client)?,
             options.daily_limit.as_deref().map(|text| token.parse(text)).transpose()?,
         );
         let settings = |default: U256| FundSettings {
-            manager: info.manager,
+            manager: descriptor.indexer.account,
+            standby: descriptor.standby.as_ref().map(|standby| standby.account).unwrap_or_default(),
             dailyLimit: limit.unwrap_or(default).saturating_to(),
-            ..Default::default()
         };
         if let Some(found) = &found {
             if options.deposit.is_some() {
@@ -94,24 +97,8 @@ impl Vault {
         let signed = descriptor
             .sign(&access.wallet, Market::of(client)?.book)
             .or_fail(ErrorKind::Setup, "cannot sign")?;
-        register(&indexer, &signed, note).await?;
+        enlist(&dialer, &signed, signed.descriptor.indexer.account, note).await?;
         Self::open(access).await
-    }
-
-    /// Deletes the cache, reads the whole journal again, and has the indexer do the same if it has lost the vault.
-    pub async fn recover(access: &Access, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
-        let cache = access.cache(access.existing_fund().await?)?;
-        if cache.exists() {
-            std::fs::remove_dir_all(&cache)
-                .or_fail(ErrorKind::Setup, format_args!("cannot delete {}", cache.display()))?;
-        }
-        let vault = Self::open(access).await?;
-        if let Err(failure) = register(&vault.indexer, &vault.signed, note).await {
-            note(&format!(
-                "{failure}; the vault can be read, and `iono storage init --indexer KEY@HOST:PORT` names another"
-            ));
-        }
-        Ok(vault)
     }
 }
 
@@ -119,42 +106,111 @@ async fn describe(
     access: &Access,
     id: B256,
     options: &InitOptions,
-    old: Option<&Descriptor>,
+    found: Option<&Found>,
+    note: &(dyn Fn(&str) + Sync),
 ) -> Result<Descriptor> {
     let usage = |message: &str| Error::new(ErrorKind::Usage, message);
-    let replicas = options.replicas.or(old.map(|old| old.replicas)).unwrap_or(*Descriptor::REPLICAS.start());
-    if !Descriptor::REPLICAS.contains(&replicas) || old.is_some_and(|old| old.replicas != replicas) {
-        return Err(usage("a vault has 3 to 7 replicas, and keeps its number"));
+    let old = found.and_then(|found| found.signed.as_ref()).map(|signed| &signed.descriptor);
+    if let Some(Found { synced, .. }) = found.filter(|_| old.is_none()) {
+        let lacking =
+            synced.refusals.iter().filter(|(_, refusal)| refusal.code == Code::UnknownVault).count();
+        if 2 * lacking < synced.refusals.len() {
+            let message = format!("no holder gives the vault's settings{}", synced.reasons());
+            return Err(Error::new(ErrorKind::Provider, message).hint("nothing was sent; try again later"));
+        }
     }
-    let indexer = options.indexer.as_ref().or(old.map(|old| &old.indexer)).cloned();
+    let is_coded = options.is_coded || old.is_some_and(|old| old.is_coded);
+    let replicas = options.replicas.or(old.map(|old| old.replicas)).unwrap_or(if is_coded {
+        CODED_REPLICAS
+    } else {
+        *Descriptor::REPLICAS.start()
+    });
+    if !Descriptor::REPLICAS.contains(&replicas)
+        || old.is_some_and(|old| (old.replicas, old.is_coded) != (replicas, is_coded))
+    {
+        return Err(usage("a vault has 3 to 7 replicas or a code, and keeps that"));
+    }
+    let manager = found.map(|found| found.fund.fund.settings.manager).unwrap_or_default();
+    let indexer = options.indexer.as_ref().or(old.map(|old| old.active(manager)));
+    let indexer = indexer.ok_or_else(|| usage("the vault needs an indexer: name --indexer KEY@HOST:PORT"))?;
+    let standby = match &options.standby {
+        Some(Some(standby)) if standby.key == indexer.key => {
+            return Err(usage("the standby has to be another indexer"));
+        }
+        Some(standby) => standby.as_ref(),
+        None => old
+            .and_then(|old| old.standby.as_ref())
+            .map(|old| &old.endpoint)
+            .filter(|old| old.key != indexer.key),
+    };
+    let keys = access.keys(id)?;
+    let ask = async |endpoint: &Endpoint| {
+        let owner = access.wallet.address();
+        let info = Indexer::new(&Dialer::new(&keys.signing, true)?, endpoint, id)?.info(owner).await;
+        let info = info.map_err(|refusal| indexer_failure(endpoint, refusal))?;
+        if !info.accepts_owner {
+            return Err(Error::new(
+                ErrorKind::Provider,
+                format!("the indexer at {} does not work for {owner}", endpoint.address()),
+            )
+            .hint("nothing was sent; its operator adds you to `indexer.owners`"));
+        } else if info.fee != Fee::default() {
+            note(&format!("the indexer at {} charges {}", endpoint.address(), info.fee));
+        }
+        Ok(Manager { endpoint: endpoint.clone(), account: info.manager })
+    };
+    let ceiling =
+        old.map_or(Prices { storage: DEFAULT_MAX_PRICE, traffic: DEFAULT_MAX_PRICE }, |old| old.ceiling);
     Ok(Descriptor {
         vault: id,
         // By the time, so that it also replaces one at holders that do not answer now.
         revision: access.client.chain().head().await?.1.max(old.map_or(0, |old| old.revision + 1)),
-        key: access.keys(id)?.signing.public(),
-        indexer: indexer.ok_or_else(|| usage("the vault needs an indexer: name --indexer KEY@HOST:PORT"))?,
+        key: keys.signing.public(),
+        indexer: ask(indexer).await?,
+        standby: match standby {
+            Some(standby) => Some(ask(standby).await?),
+            None => None,
+        },
         replicas,
-        max_price: options.max_price.or(old.map(|old| old.max_price)).unwrap_or(DEFAULT_MAX_PRICE),
+        is_coded,
+        ceiling: Prices {
+            storage: options.max_price.unwrap_or(ceiling.storage),
+            traffic: options.max_traffic_price.unwrap_or(ceiling.traffic),
+        },
     })
 }
 
-/// Returns when the indexer has finished a round with this descriptor, and enough holders are healthy.
-async fn register(indexer: &Indexer, signed: &SignedDescriptor, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
+/// Gives the descriptor to the indexer that is the fund's `manager`, and to its standby. Returns when the indexer has
+/// finished a round with it, and enough holders are healthy.
+pub(crate) async fn enlist(
+    dialer: &Dialer,
+    signed: &SignedDescriptor,
+    manager: Address,
+    note: &(dyn Fn(&str) + Sync),
+) -> Result<()> {
     let (descriptor, start) = (&signed.descriptor, Instant::now());
-    let failure = |refusal| indexer_failure(&descriptor.indexer, refusal);
-    // Its RPC may not have the fund yet.
-    while let Err(refusal) = indexer.register(signed).await {
-        if refusal.code != Code::Invalid || start.elapsed() > PROBLEM_PATIENCE {
-            return Err(failure(refusal));
+    let register = async |endpoint: &Endpoint| {
+        let indexer = Indexer::new(dialer, endpoint, descriptor.vault)?;
+        // Its RPC may not have the fund yet.
+        while let Err(refusal) = indexer.register(signed).await {
+            if refusal.code != Code::Invalid || start.elapsed() > PROBLEM_PATIENCE {
+                return Err(indexer_failure(endpoint, refusal));
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
         }
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        Ok(indexer)
+    };
+    let indexer = register(descriptor.active(manager)).await?;
+    if let Some(standby) = descriptor.standby.as_ref().filter(|standby| standby.account != manager) {
+        register(&standby.endpoint).await?;
     }
+    let failure = |refusal| indexer_failure(&indexer.endpoint, refusal);
     note("the indexer finds holders, and opens a channel to each");
     let mut problem_since = None;
     loop {
         let state = indexer.state().await.map_err(failure)?;
         let healthy = state.holders.iter().filter(|holder| holder.health == HolderHealth::Healthy).count();
-        if state.is_settled && healthy >= descriptor.replicas.into() {
+        if state.is_settled && healthy >= descriptor.needed_holders() {
             return Ok(());
         }
         let is_lasting = state.problem.is_some()

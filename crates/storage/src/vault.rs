@@ -8,9 +8,13 @@ use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner,
 use iono_storage_api::{Dialer, FundView, Indexer, Market};
 use iono_usage::UsageBook;
 use iono_vault::{Descriptor, ObjectName, SignedDescriptor, VaultKeys};
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
+use crate::history::History;
 use crate::holders::Holders;
 use crate::index::{Entry, Index};
+use crate::refresh::Terms;
 use crate::sync::{Synced, sync};
 
 /// Which vault, and whose.
@@ -30,11 +34,12 @@ pub struct Access {
 pub struct Vault {
     pub(crate) id: B256,
     pub(crate) keys: Arc<VaultKeys>,
-    pub(crate) signed: SignedDescriptor,
-    pub(crate) fund: FundView,
+    pub(crate) terms: Mutex<Arc<Terms>>,
+    /// Held while the terms are read again.
+    pub(crate) reloaded_at: tokio::sync::Mutex<Instant>,
+    pub(crate) writable: Mutex<Option<Vec<u32>>>,
     pub(crate) index: Index,
     pub(crate) holders: Holders,
-    pub(crate) indexer: Indexer,
     warning: Option<String>,
 }
 
@@ -88,12 +93,10 @@ impl Access {
             format_args!("cannot open the cache in {}", cache.display()),
             "`iono storage recover` builds it anew",
         )?;
-        let holders = Holders::new(id, Dialer::new(&keys.signing, true)?, market.clone(), fund.holders());
+        let holders = Holders::new(id, Dialer::new(&keys.signing, true)?, market, History::beside(&cache));
+        holders.follow(&fund);
         let synced = sync(&index, &holders).await?;
-        let descriptors = synced.answers.iter().map(|answer| &answer.state.descriptor);
-        let valid =
-            descriptors.filter(|signed| signed.verify(id, self.wallet.address(), market.book).is_ok());
-        let signed = valid.max_by_key(|signed| signed.descriptor.revision).cloned();
+        let signed = synced.newest_descriptor(&holders, &fund);
         Ok(Found { keys, index, holders, fund, synced, signed })
     }
 }
@@ -110,15 +113,26 @@ impl Vault {
             )
             .hint("if `iono storage init` has not finished, run it again"));
         };
-        let (answered, all) = (synced.answers.len(), holders.count());
+        let (answered, all) = (synced.answers.len(), holders.providers(false).len());
         let warning = (answered < signed.descriptor.read_quorum(all)).then(|| {
             format!(
                 "only {answered} of {all} holders answer, so the latest changes may be missing{}",
                 synced.reasons()
             )
         });
-        let indexer = Indexer::new(&holders.dialer, &signed.descriptor.indexer, id)?;
-        Ok(Self { id, keys, signed, fund, index, holders, indexer, warning })
+        let (terms, reloaded_at) = (Terms::new(signed, fund, &holders)?.into(), Instant::now().into());
+        Ok(Self { id, keys, terms, reloaded_at, writable: Mutex::default(), index, holders, warning })
+    }
+
+    /// Signs the last receipts. Call it before the program ends, or holders wait for them.
+    pub async fn close(&self) {
+        self.holders.send_receipts().await;
+    }
+
+    /// The indexer that works for it.
+    #[must_use]
+    pub fn indexer(&self) -> Indexer {
+        self.terms().indexer.clone()
     }
 
     /// Why what it shows may be out of date.
@@ -132,7 +146,11 @@ impl Vault {
         Ok(self.index.list(prefix, after, limit).await?)
     }
 
-    pub(crate) fn descriptor(&self) -> &Descriptor {
-        &self.signed.descriptor
+    pub(crate) fn terms(&self) -> Arc<Terms> {
+        Arc::clone(&self.terms.lock())
+    }
+
+    pub(crate) fn descriptor(&self) -> Descriptor {
+        self.terms().signed.descriptor.clone()
     }
 }

@@ -154,6 +154,13 @@ impl UsageBook {
         self.client.send(self.step("open_channel", "open a channel", &call)).await
     }
 
+    /// Reserves more in a channel.
+    pub async fn raise(&self, key: ChannelKey, limit: U96) -> Result<StepReceipt> {
+        self.client
+            .send(self.step("raise_channel", "raise a channel", &IUsageBook::raiseCall { key, limit }))
+            .await
+    }
+
     /// Pays what the vouchers add to their payees' ledgers.
     pub async fn redeem(&self, vouchers: Vec<SignedVoucher>) -> Result<StepReceipt> {
         self.client.send(self.step("redeem", "redeem vouchers", &IUsageBook::redeemCall { vouchers })).await

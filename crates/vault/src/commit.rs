@@ -7,6 +7,7 @@ use crate::change::Change;
 use crate::keys::{Endpoint, PublicKey, VaultKeys};
 use crate::message::{FormatError, Message, Signed, decode, encode};
 use crate::piece::Piece;
+use crate::slice::Slice;
 
 /// The last commit of a journal; the default is that of an empty one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -15,15 +16,6 @@ pub struct Head {
     pub number: u64,
     /// Of the commit.
     pub hash: B256,
-}
-
-/// Ciphertext of one or more objects. Each replica is the same piece.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Slice {
-    /// Its name and size.
-    pub piece: Piece,
-    /// The providers that took it first.
-    pub holders: Vec<u32>,
 }
 
 /// One step of a journal, signed by the vault.
@@ -67,10 +59,9 @@ impl Signed<Commit> {
     /// The commit, and the head after it, if the vault signed it and it keeps the limits.
     pub fn check(&self, vault: &PublicKey) -> Result<(Commit, Head), FormatError> {
         let commit = self.verify(vault)?;
-        let is_valid = |slice: &Slice| slice.piece.is_valid() && slice.holders.len() <= Grant::MAX_HOLDERS;
         if self.size() > Commit::MAX_BYTES
             || commit.previous.number >= 1 << 62
-            || !commit.added.iter().all(is_valid)
+            || !commit.added.iter().all(Slice::is_valid)
         {
             return Err(FormatError::Invalid("a commit or one of its slices is too large"));
         }
@@ -88,10 +79,12 @@ pub struct Grant {
     pub piece: Piece,
     /// The pipeline.
     pub holders: Vec<Endpoint>,
+    /// Unix seconds. Holders refuse an old grant, so that none of them can send the piece again later.
+    pub signed_at: u64,
 }
 
 impl Grant {
-    /// Of a pipeline, and of a slice.
+    /// Of a pipeline.
     pub const MAX_HOLDERS: usize = 7;
 }
 

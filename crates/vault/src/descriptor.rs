@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::keys::{Endpoint, PublicKey};
 use crate::message::FormatError;
-use crate::rent::Price;
+use crate::rent::Prices;
+use crate::slice::SHARDS;
 
 alloy::sol! {
     struct Vault {
@@ -16,9 +17,23 @@ alloy::sol! {
         uint64 revision;
         bytes32 key;
         string indexer;
+        address manager;
+        string standby;
+        address standbyManager;
         uint8 replicas;
-        uint64 maxPrice;
+        bool coded;
+        uint64 maxStoragePrice;
+        uint64 maxTrafficPrice;
     }
+}
+
+/// An indexer, and the account with which it manages funds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manager {
+    /// Where it is.
+    pub endpoint: Endpoint,
+    /// Its account.
+    pub account: Address,
 }
 
 /// A vault's settings.
@@ -31,11 +46,15 @@ pub struct Descriptor {
     /// Signs its commits.
     pub key: PublicKey,
     /// May read and copy its pieces.
-    pub indexer: Endpoint,
-    /// Holders of each slice and of each commit.
+    pub indexer: Manager,
+    /// Replaces the indexer when `UsageBook` lets it.
+    pub standby: Option<Manager>,
+    /// Holders of each slice that is not coded.
     pub replicas: u8,
-    /// No holder with a higher price is chosen.
-    pub max_price: Price,
+    /// Whether large slices are ten shards.
+    pub is_coded: bool,
+    /// No holder with a higher price is kept.
+    pub ceiling: Prices,
 }
 
 impl Descriptor {
@@ -52,24 +71,68 @@ impl Descriptor {
         Ok(SignedDescriptor { descriptor: self, signature: signature.as_bytes().into() })
     }
 
-    /// Holders to keep: the replicas, and two more, so that writing goes on while two fail. With at most
-    /// 2 × replicas − 1 of them, no two commits with the same number can both be acknowledged.
+    /// The indexer that works for the vault while the fund has this manager.
+    #[must_use]
+    pub fn active(&self, manager: Address) -> &Endpoint {
+        &self.standby.as_ref().filter(|standby| standby.account == manager).unwrap_or(&self.indexer).endpoint
+    }
+
+    /// The keys of the vault, the indexer and the standby.
+    #[must_use]
+    pub fn keys(&self) -> Vec<PublicKey> {
+        let managers = [&self.indexer].into_iter().chain(&self.standby);
+        [self.key].into_iter().chain(managers.map(|manager| manager.endpoint.key)).collect()
+    }
+
+    /// Whether it may replace another: a vault keeps its key and its redundancy.
+    #[must_use]
+    pub fn continues(&self, old: &Self) -> bool {
+        (self.key, self.replicas, self.is_coded) == (old.key, old.replicas, old.is_coded)
+    }
+
+    /// Holders that a write needs.
+    #[must_use]
+    pub fn needed_holders(&self) -> usize {
+        if self.is_coded { SHARDS } else { self.replicas.into() }
+    }
+
+    /// Holders to keep: two spare ones, or one beside ten shards, so that writing goes on while they fail.
     #[must_use]
     pub fn wanted_holders(&self) -> usize {
-        usize::from(self.replicas) + 2
+        self.needed_holders() + if self.is_coded { 1 } else { 2 }
+    }
+
+    /// Holders that have to sync a commit. It is a majority, so no two commits with one number are acknowledged.
+    #[must_use]
+    pub fn write_quorum(&self) -> usize {
+        usize::from(self.replicas).max(self.wanted_holders() / 2 + 1)
     }
 
     /// Of this many holders, how many have to answer so that one of them has the last acknowledged commit.
     #[must_use]
     pub fn read_quorum(&self, holders: usize) -> usize {
-        (holders + 1).saturating_sub(self.replicas.into()).max(1).min(holders)
+        (holders + 1).saturating_sub(self.write_quorum()).max(1)
     }
 
     fn hash(&self, (chain_id, book): (u64, Address)) -> B256 {
         let domain = eip712_domain! { name: "Ionosphere Vault", version: "1", chain_id: chain_id, verifying_contract: book, };
-        let Self { vault, revision, key, indexer, replicas, max_price } = self.clone();
-        Vault { fund: vault, revision, key: key.0, indexer: indexer.into(), replicas, maxPrice: max_price.0 }
-            .eip712_signing_hash(&domain)
+        let Self { vault, revision, key, indexer, standby, replicas, is_coded, ceiling } = self.clone();
+        let (standby, standby_manager) =
+            standby.map(|standby| (standby.endpoint.into(), standby.account)).unwrap_or_default();
+        Vault {
+            fund: vault,
+            revision,
+            key: key.0,
+            indexer: indexer.endpoint.into(),
+            manager: indexer.account,
+            standby,
+            standbyManager: standby_manager,
+            replicas,
+            coded: is_coded,
+            maxStoragePrice: ceiling.storage.0,
+            maxTrafficPrice: ceiling.traffic.0,
+        }
+        .eip712_signing_hash(&domain)
     }
 }
 

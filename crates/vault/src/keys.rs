@@ -31,6 +31,12 @@ pub struct SigningKey {
     pair: Ed25519KeyPair,
 }
 
+impl Clone for SigningKey {
+    fn clone(&self) -> Self {
+        Self::from_seed(self.seed.clone())
+    }
+}
+
 impl SigningKey {
     /// The key of a daemon, which follows from its gas key. So there is no second file to lose.
     #[must_use]

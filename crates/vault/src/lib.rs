@@ -9,14 +9,20 @@ mod message;
 mod object;
 mod piece;
 mod placement;
+mod receipt;
 mod rent;
+mod slice;
 
 pub use self::change::Change;
-pub use self::commit::{Commit, Custody, Grant, Head, Slice};
-pub use self::descriptor::{Descriptor, SignedDescriptor};
+pub use self::commit::{Commit, Custody, Grant, Head};
+pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
 pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
 pub use self::message::{FormatError, Message, Signed, decode, encode};
 pub use self::object::{BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher};
 pub use self::piece::{MAX_PIECE_BYTES, PROOF_BLOCK_BYTES, Piece};
 pub use self::placement::choose;
-pub use self::rent::{DAY, Price, RETENTION};
+pub use self::receipt::{MAX_CLOCK_SKEW, Receipt, SESSION_SECONDS, Session, UNRECEIPTED_BYTES};
+pub use self::rent::{DAY, GRACE, MIN_BILLED_BYTES, MONTH, Price, Prices, RETENTION};
+pub use self::slice::{
+    DATA_SHARDS, MIN_CODED_BYTES, SHARDS, Slice, columns_of, encode_shards, restore_shard,
+};

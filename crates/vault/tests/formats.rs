@@ -27,7 +27,8 @@ fn data(size: usize) -> Vec<u8> {
 }
 
 fn commit() -> Signed<Commit> {
-    let slice = Slice { piece: Piece::of(b"slice"), holders: vec![1, 2, 3] };
+    let slice =
+        Slice { piece: Piece::of(b"slice"), shards: vec![], holders: vec![1, 2, 3], is_temporary: false };
     Commit::sign(
         &keys(),
         Head::default(),
@@ -78,6 +79,25 @@ proptest! {
     }
 
     #[test]
+    fn any_six_shards_give_any_range_of_the_others(size in 1_u32..20_000, a: u32, b: u32, order in Just((0..SHARDS).collect::<Vec<_>>()).prop_shuffle()) {
+        let (data, start) = (data(size as usize), a % size);
+        let (shards, range) = (encode_shards(&data), start..start + 1 + b % (size - start));
+        let slice = Slice { piece: Piece::of(&data), shards: shards.iter().map(|shard| Piece::of(shard)).collect(), holders: vec![0; SHARDS], is_temporary: false };
+        let part = |number: usize, range: &std::ops::Range<u32>| &shards[number][range.start as usize..range.end as usize];
+        let mut read = Vec::new();
+        for (number, range) in slice.shard_ranges(range.clone()) {
+            read.extend(part(number, &range));
+            let columns = columns_of(&range);
+            let others: Vec<_> = order[..DATA_SHARDS].iter().map(|other| (*other, part(*other, &columns))).collect();
+            for lost in &order[DATA_SHARDS..] {
+                prop_assert_eq!(restore_shard(*lost, &others).unwrap(), part(*lost, &columns));
+            }
+            prop_assert!(restore_shard(order[9], &others[1..]).is_err());
+        }
+        prop_assert_eq!(read, &data[range.start as usize..range.end as usize]);
+    }
+
+    #[test]
     fn a_changed_commit_is_refused(at: usize, by in 1_u8..) {
         let mut bytes = encode(&commit());
         let at = at % bytes.len();
@@ -105,16 +125,21 @@ fn a_descriptor_is_valid_for_one_owner_fund_and_chain() {
         vault,
         revision: 1,
         key: keys().signing.public(),
-        indexer,
+        indexer: Manager { endpoint: indexer, account: Address::ZERO },
+        standby: None,
         replicas: 3,
-        max_price: Price(1),
+        is_coded: false,
+        ceiling: Prices { storage: Price(1), traffic: Price(1) },
     };
+    let coded = Descriptor { replicas: 5, is_coded: true, ..descriptor.clone() };
+    assert_eq!((coded.wanted_holders(), coded.write_quorum(), coded.read_quorum(11)), (11, 6, 6));
+    assert!(!coded.continues(&descriptor));
     assert_eq!([1, 3, 4, 5].map(|holders| descriptor.read_quorum(holders)), [1, 1, 2, 3]);
     let mut signed: SignedDescriptor = decode(&encode(&descriptor.sign(&wallet(), BOOK).unwrap())).unwrap();
     assert_eq!(signed.verify(vault, wallet().address(), BOOK), Ok(()));
     assert!(signed.verify(B256::ZERO, wallet().address(), BOOK).is_err());
     assert!(signed.verify(vault, wallet().address(), (2, BOOK.1)).is_err());
-    signed.descriptor.max_price = Price(2);
+    signed.descriptor.ceiling.traffic = Price(2);
     assert!(signed.verify(vault, wallet().address(), BOOK).is_err());
 }
 

@@ -12,8 +12,8 @@ use iono_storage_api::{Acknowledgements, IndexerInfo, MAX_BODY_BYTES, Refusal, S
 use iono_vault::SignedDescriptor;
 use serde::Deserialize;
 
+use crate::copies::count_slices;
 use crate::node::Node;
-use crate::vault::count_slices;
 
 type Shared = State<Arc<Node>>;
 type Answer<T> = Result<Record<T>, Refusal>;
@@ -35,7 +35,8 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
 async fn info(State(node): Shared, Query(asker): Query<Asker>) -> Record<IndexerInfo> {
     Record(IndexerInfo {
         manager: node.parts.sender.address(),
-        accepts_owner: node.parts.settings.owners.contains(&asker.owner),
+        accepts_owner: node.parts.settings.accepts(asker.owner),
+        fee: node.parts.settings.fee,
     })
 }
 
@@ -61,8 +62,8 @@ async fn slices(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<SliceCount> {
-    let counted = node.vault_for(caller, id)?.counted();
-    count_slices(&node.parts.database, id, &counted).await.map(Record)
+    node.vault_for(caller, id)?;
+    count_slices(&node.parts.database, id).await.map(Record)
 }
 
 async fn append(

@@ -1,104 +1,146 @@
-//! Compares a holder's list of pieces with the replicas in the database, and verifies random blocks.
+//! Compares a holder's list of pieces with the copies in the index, and verifies random blocks.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Holder, PAGE_ITEMS, Refusal, database};
-use iono_vault::{Head, PROOF_BLOCK_BYTES, Piece};
+use futures::{StreamExt as _, stream};
+use iono_storage_api::database::{hash, integer};
+use iono_storage_api::{Code, Holder, PAGE_ITEMS, Refusal};
+use iono_vault::{Head, Piece};
+use tokio::time::{Instant, timeout};
 
 use crate::vault::Vault;
 
-/// Pieces in an audit. Each one that fails adds as many, up to [`MAX_SAMPLES`].
-const SAMPLES: usize = 16;
-const MAX_SAMPLES: usize = 4_096;
+/// Pieces in a sample. Each one that fails adds a sample, up to [`MAX_SAMPLES`].
+const SAMPLE: i64 = 8;
+const MAX_SAMPLES: usize = 512;
+/// Every second sample has only pieces of this size, so that many small ones do not hide lost large ones.
+const LARGE_BYTES: i64 = 1 << 20;
+/// For an audit. Half of it may go to new copies; the others wait for the next one.
+const MAX_TIME: Duration = Duration::from_secs(600);
+const PROOFS_AT_ONCE: usize = 8;
 
 impl Vault {
-    /// Makes the replicas of a holder those that it lists. It has the journal up to `head`, and `newest` is the id of
-    /// the last slice then; later ones are left alone.
-    pub(crate) async fn reconcile(
-        &self,
-        provider: u32,
-        holder: &Holder,
-        (head, newest): (Head, i64),
-    ) -> Result<(), Refusal> {
-        let state = holder.state().await?;
+    /// Whether the holder, which has been given the journal up to `head`, proved all that it was asked for.
+    pub(crate) async fn audit(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
+        let checks = async {
+            let is_listed = self.reconcile(provider, holder, head).await?;
+            Ok::<_, Refusal>(
+                is_listed && self.sample(provider, holder).await? && self.sample_journal(holder).await?,
+            )
+        };
+        let has_passed = timeout(MAX_TIME, checks).await.unwrap_or(Ok(false))?;
+        if !has_passed {
+            tracing::warn!(vault = %self.id, provider, "an audit failed");
+            metrics::counter!("iono_indexer_failed_audits_total").increment(1);
+        }
+        Ok(has_passed)
+    }
+
+    /// Removes the copies that the holder does not list, and adds those that it lists and proves.
+    async fn reconcile(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
+        let (Ok(state), start) = (holder.state().await, Instant::now()) else { return Ok(false) };
         let counts = sqlx::query_as(
-            "SELECT COUNT(*), COUNT(provider) FROM slices LEFT JOIN replicas ON slice = id AND provider = ? WHERE vault = ? AND NOT is_freed",
+            "SELECT COUNT(*), (SELECT COUNT(*) FROM index_pieces WHERE vault = $1)
+             FROM index_copies WHERE vault = $1 AND provider = $2 AND kept_until = 0",
         );
-        let (slices, expected): (u64, u64) =
-            counts.bind(provider).bind(&self.id[..]).fetch_one(self.database()).await?;
-        if state.head.number < head.number || (state.head == head && state.pieces == expected) {
-            return Ok(());
+        let (expected, all): (i64, i64) =
+            counts.bind(&self.id[..]).bind(i64::from(provider)).fetch_one(self.database()).await?;
+        if state.head == head && integer(state.pieces) == expected {
+            return Ok(true);
         }
         let mut after = B256::ZERO;
-        for _ in 0..slices / PAGE_ITEMS as u64 + 2 {
-            let page = holder.roots(after).await?;
-            let is_last = page.len() < PAGE_ITEMS;
-            let last = page.last().filter(|_| !is_last).copied().unwrap_or(B256::repeat_byte(0xff));
-            let mut writing = database::write(self.database()).await?;
-            let remove = sqlx::query(
-                "DELETE FROM replicas WHERE provider = ? AND slice IN
-                 (SELECT id FROM slices WHERE vault = ? AND root > ? AND root <= ? AND +id <= ? AND NOT is_freed)",
+        for _ in 0..all as usize / PAGE_ITEMS + 2 {
+            let Ok(page) = holder.roots(after).await else { return Ok(false) };
+            let last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(B256::repeat_byte(0xff));
+            let mut listed: BTreeSet<B256> = page.into_iter().take(PAGE_ITEMS).collect();
+            let known = sqlx::query_as(
+                "SELECT root, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root > $3 AND root <= $4 AND kept_until = 0",
             );
-            remove
-                .bind(provider)
-                .bind(&self.id[..])
-                .bind(&after[..])
-                .bind(&last[..])
-                .bind(newest)
-                .execute(&mut *writing)
-                .await?;
-            for root in page.iter().take(PAGE_ITEMS) {
-                self.note_replica(&mut *writing, *root, provider).await?;
+            let known = known.bind(&self.id[..]).bind(i64::from(provider)).bind(&after[..]).bind(&last[..]);
+            let known: Vec<(Vec<u8>, i64)> = known.fetch_all(self.database()).await?;
+            for (root, number) in known {
+                // It lists a piece only when it has the commit.
+                if !listed.remove(&hash(&root)?) && number as u64 <= head.number.min(state.head.number) {
+                    self.remove_copy(provider, hash(&root)?).await?;
+                }
             }
-            writing.commit().await?;
-            if is_last {
+            let mut proofs = stream::iter(listed)
+                .map(|root| self.add_proven(provider, holder, root))
+                .buffer_unordered(PROOFS_AT_ONCE);
+            while let Some(is_proven) = proofs.next().await.filter(|_| start.elapsed() < MAX_TIME / 2) {
+                if !is_proven? {
+                    return Ok(false);
+                }
+            }
+            if last == B256::repeat_byte(0xff) || start.elapsed() >= MAX_TIME / 2 {
                 break;
             }
             after = last;
         }
-        Ok(())
+        Ok(true)
     }
 
-    /// Whether the holder proved all blocks. A replica that fails no longer counts.
-    pub(crate) async fn audit(&self, provider: u32, holder: &Holder) -> Result<bool, Refusal> {
-        let sample = sqlx::query_as(
-            "SELECT id, root, size FROM slices JOIN replicas ON slice = id AND provider = ? WHERE vault = ? AND NOT is_freed
-             ORDER BY random() LIMIT ?",
-        );
-        let sample = sample.bind(provider).bind(&self.id[..]).bind(MAX_SAMPLES as i64);
-        let (sample, mut failed): (Vec<(i64, Vec<u8>, u32)>, _) =
-            (sample.fetch_all(self.database()).await?, 0);
-        for (checked, (slice, root, size)) in sample.into_iter().enumerate() {
-            if checked >= SAMPLES * (failed + 1) {
-                break;
+    async fn add_proven(&self, provider: u32, holder: &Holder, root: B256) -> Result<bool, Refusal> {
+        let size = sqlx::query_scalar("SELECT size FROM index_pieces WHERE vault = $1 AND root = $2");
+        let Some(size): Option<i64> =
+            size.bind(&self.id[..]).bind(&root[..]).fetch_optional(self.database()).await?
+        else {
+            return Ok(true);
+        };
+        let is_proven = prove(holder, Piece { root, size: size as u32 }).await.is_ok();
+        if is_proven {
+            self.note_copy(provider, root).await?;
+        }
+        Ok(is_proven)
+    }
+
+    /// A copy that fails no longer counts.
+    async fn sample(&self, provider: u32, holder: &Holder) -> Result<bool, Refusal> {
+        let (mut taken, mut failed) = (0, 0);
+        while taken < (2 + failed).min(MAX_SAMPLES) {
+            // Roots are hashes, so those after a random one are a random sample.
+            let (mut sample, from) = (Vec::<(Vec<u8>, i64)>::new(), B256::random());
+            for [low, high] in [[from, B256::repeat_byte(0xff)], [B256::ZERO, from]] {
+                let rows = sqlx::query_as(
+                    "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND root < $4
+                     AND kept_until = 0 AND size >= $5 ORDER BY root LIMIT $6",
+                );
+                let rows = rows.bind(&self.id[..]).bind(i64::from(provider)).bind(&low[..]).bind(&high[..]);
+                let rows = rows
+                    .bind(if taken % 2 == 0 { LARGE_BYTES } else { 0 })
+                    .bind(SAMPLE - sample.len() as i64);
+                sample.extend(rows.fetch_all(self.database()).await?);
             }
-            let start = rand::random_range(0..size.div_ceil(PROOF_BLOCK_BYTES)) * PROOF_BLOCK_BYTES;
-            let Err(refusal) =
-                holder.read(Piece { root: database::hash(&root)?, size }, start..start + 1).await
-            else {
-                continue;
-            };
-            tracing::warn!(vault = %self.id, provider, %refusal, "an audit failed");
-            metrics::counter!("iono_indexer_failed_audits_total").increment(1);
-            if refusal.code == Code::Unavailable {
-                return Ok(false);
+            for (root, size) in sample {
+                let piece = Piece { root: hash(&root)?, size: size as u32 };
+                match prove(holder, piece).await {
+                    Ok(()) => {}
+                    Err(refusal) if refusal.code == Code::Unavailable => return Ok(false),
+                    Err(_) => {
+                        failed += 1;
+                        self.remove_copy(provider, piece.root).await?;
+                    }
+                }
             }
-            failed += 1;
-            let remove = sqlx::query("DELETE FROM replicas WHERE slice = ? AND provider = ?");
-            remove.bind(slice).bind(provider).execute(self.database()).await?;
+            taken += 1;
         }
         Ok(failed == 0)
     }
 
-    pub(crate) async fn note_replica(
-        &self,
-        database: impl sqlx::SqliteExecutor<'_>,
-        root: B256,
-        provider: u32,
-    ) -> Result<(), Refusal> {
-        let add = sqlx::query(
-            "INSERT OR IGNORE INTO replicas SELECT id, ? FROM slices WHERE vault = ? AND root = ?",
-        );
-        add.bind(provider).bind(&self.id[..]).bind(&root[..]).execute(database).await?;
-        Ok(())
+    async fn sample_journal(&self, holder: &Holder) -> Result<bool, Refusal> {
+        let Ok(state) = holder.state().await else { return Ok(false) };
+        let last = state.head.number.min(self.head().await?.number);
+        if last == 0 {
+            return Ok(true);
+        }
+        let number = rand::random_range(1..=last);
+        Ok(holder.commit(number).await.ok() == self.commits(number - 1, number).await?.pop())
     }
+}
+
+pub(crate) async fn prove(holder: &Holder, piece: Piece) -> Result<(), Refusal> {
+    let at = rand::random_range(0..piece.size);
+    holder.audit(piece, at).await
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
 use alloy::signers::local::PrivateKeySigner;
@@ -10,16 +11,18 @@ use anyhow::{Context as _, Result};
 use iono_operator_node::Daemon;
 use iono_operator_node::check::{Connected, Findings};
 use iono_operator_node::settings::Settings as _;
-use iono_storage_api::{Dialer, HolderHealth, Market, SliceCount, database, server};
+use iono_storage_api::{Dialer, HolderHealth, Market, SliceCount, server};
+use iono_store::{SharedStore, StoreError};
 use iono_vault::{Endpoint, SigningKey};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
 use crate::config::Config;
-use crate::node::{Node, descriptors, open_database};
+use crate::copies::count_slices;
+use crate::node::{Node, descriptors};
 use crate::repair::MAX_COPIES;
-use crate::vault::{Parts, count_slices, counted, load_members};
-use crate::{FAIL_POINTS, api};
+use crate::vault::{Parts, load_members};
+use crate::{FAIL_POINTS, api, commits, database};
 
 #[derive(Serialize)]
 pub(crate) struct Initialised {
@@ -60,7 +63,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let dialer = Dialer::new(&key, config.indexer.private_addresses)?;
     let parts = Parts {
         market: Market::for_daemon(config.chain(), &dialer)?,
-        database: open_database(config.data_dir()).await?,
+        database: database::open(&config).await?,
         sender: daemon.sender.clone(),
         gas_key: daemon.key.clone(),
         copies: Semaphore::new(MAX_COPIES),
@@ -73,21 +76,33 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     tracing::info!(manager = %daemon.key.address(), "indexer running");
     // It reads state before each audit, and follows no logs.
     daemon.follower_check.ok();
-    daemon.drain().await
+    tokio::select! {
+        busy = lost_claim(daemon.store.clone()) => Err(busy.into()),
+        drained = daemon.drain() => drained,
+    }
+}
+
+/// Returns when another indexer has claimed the database, as it can after a failover.
+async fn lost_claim(store: SharedStore) -> StoreError {
+    loop {
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        if let Err(StoreError::Busy(why)) = store.change(&[]).await
+            && why.contains("claimed")
+        {
+            return StoreError::Busy(why);
+        }
+    }
 }
 
 pub(crate) async fn status(config: &Config) -> Result<Status> {
-    let (database, mut vaults) = (open_database(config.data_dir()).await?, Vec::new());
+    let (database, mut vaults) = (database::open(config).await?, Vec::new());
     for vault in descriptors(&database).await?.into_iter().map(|signed| signed.descriptor.vault) {
         let members = load_members(&database, vault).await?;
         vaults.push(VaultStatus {
             vault,
-            commits: database::head(&database, vault).await?.number,
-            slices: count_slices(&database, vault, &counted(&members, &config.indexer)).await?,
-            holders: members
-                .iter()
-                .map(|(id, member)| (*id, member.health(config.indexer.silence_seconds.get())))
-                .collect(),
+            commits: commits::head(&database, vault).await?.number,
+            slices: count_slices(&database, vault).await?,
+            holders: members.iter().map(|(id, member)| (*id, member.health())).collect(),
         });
     }
     Ok(Status { vaults })

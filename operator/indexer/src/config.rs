@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::num::NonZeroU64;
 
 use alloy::primitives::Address;
+use iono_storage_api::Fee;
 use serde::Deserialize;
 
 iono_operator_node::daemon_settings! {
@@ -19,7 +20,13 @@ iono_operator_node::daemon_settings! {
 pub(crate) struct Settings {
     pub(crate) listen: SocketAddr,
     pub(crate) endpoint: String,
-    pub(crate) owners: Vec<Address>,
+    owners: Vec<Address>,
+    #[serde(default)]
+    accepts_anyone: bool,
+    #[serde(default)]
+    pub(crate) fee: Fee,
+    #[serde(default = "seconds::<600>")]
+    pub(crate) cycle_seconds: NonZeroU64,
     #[serde(default = "seconds::<60>")]
     pub(crate) heartbeat_seconds: NonZeroU64,
     #[serde(default = "seconds::<3_600>")]
@@ -28,6 +35,12 @@ pub(crate) struct Settings {
     pub(crate) silence_seconds: NonZeroU64,
     #[serde(default)]
     pub(crate) private_addresses: bool,
+}
+
+impl Settings {
+    pub(crate) fn accepts(&self, owner: Address) -> bool {
+        self.accepts_anyone || self.owners.contains(&owner)
+    }
 }
 
 fn seconds<const N: u64>() -> NonZeroU64 {

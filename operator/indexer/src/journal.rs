@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Acknowledgements, Code, Holder, Refusal, database};
+use iono_storage_api::{Acknowledgements, Code, Holder, Refusal};
 use iono_telemetry::fail_point;
 use iono_vault::{Commit, Custody, Head, Signed};
 
@@ -20,8 +21,11 @@ impl Vault {
         signed: Signed<Commit>,
     ) -> Result<Acknowledgements, Refusal> {
         let (commit, head) = signed.check(&self.descriptor().key)?;
+        if self.is_dismissed.load(SeqCst) {
+            return Err(Code::Forbidden.because("it does not manage the vault's fund"));
+        }
         let mut is_caught_up = self.is_caught_up.lock().await;
-        if !*is_caught_up || commit.previous.number > database::head(self.database(), self.id).await?.number {
+        if !*is_caught_up || commit.previous.number > self.head().await?.number {
             self.catch_up().await?;
             *is_caught_up = true;
         }
@@ -30,7 +34,7 @@ impl Vault {
         fail_point("indexer.after_commit");
         if stored.as_ref().is_err_and(|refusal| refusal.code == Code::Conflict) {
             // The client reads the other commit from the holders, so they must have it.
-            self.replicate(database::head(self.database(), self.id).await?, BTreeSet::new()).await?;
+            self.replicate(self.head().await?, BTreeSet::new()).await?;
         }
         stored?;
         let acknowledged =
@@ -48,7 +52,8 @@ impl Vault {
             Some((holder.state().await.ok()?.head, holder))
         };
         let mut heads: Vec<_> = join_all(members.keys().map(ask)).await.into_iter().flatten().collect();
-        let needed = descriptor.read_quorum(members.len()).max(1);
+        // Those that have been silent for long are not waited for, or three lost holders would stop the vault for good.
+        let needed = descriptor.read_quorum(members.values().filter(|member| !member.is_silent).count());
         if heads.len() < needed {
             let message = format!(
                 "{} of the vault's {} holders answer, and {needed} have to",
@@ -65,7 +70,7 @@ impl Vault {
             let mut pulled = self.pull(holder, *head).await;
             // Its own last commits were never acknowledged, and another indexer has continued the journal.
             if pulled.as_ref().is_err_and(|refusal| refusal.code == Code::Conflict)
-                && votes(head) >= descriptor.replicas.into()
+                && votes(head) >= descriptor.write_quorum()
             {
                 self.clear_journal().await?;
                 pulled = self.pull(holder, *head).await;
@@ -88,7 +93,7 @@ impl Vault {
     ) -> Result<Signed<Custody>, Refusal> {
         let mut after = after.min(last.number.saturating_sub(1));
         loop {
-            let page = database::commits(self.database(), self.id, after, last.number).await?;
+            let page = self.commits(after, last.number).await?;
             let acknowledged = holder.append(&page).await?;
             after += page.len() as u64;
             if after >= last.number {
@@ -107,10 +112,16 @@ impl Vault {
             // Tasks, which continue after the answer.
             tokio::spawn(async move { (provider, vault.send(provider, head).await) })
         };
-        let providers = self.counted();
+        // Also to those that are leaving: they may be all that the vault has.
+        let providers: Vec<u32> = self
+            .members()
+            .into_iter()
+            .filter(|(_, member)| !member.is_silent)
+            .map(|(provider, _)| provider)
+            .collect();
         named.retain(|provider| providers.contains(provider));
         let mut sending: FuturesUnordered<_> = providers.into_iter().map(send).collect();
-        let (needed, mut statements) = (usize::from(self.descriptor().replicas), Vec::new());
+        let (needed, mut statements) = (self.descriptor().write_quorum(), Vec::new());
         let mut refusal = Code::Unavailable.because("the vault has too few holders");
         while let Some(sent) = sending.next().await {
             let (provider, outcome) = sent?;
@@ -149,8 +160,7 @@ impl Vault {
 
     /// Also compares the last commit that both should have.
     async fn pull(&self, holder: &Holder, theirs: Head) -> Result<(), Refusal> {
-        let mut after =
-            database::head(self.database(), self.id).await?.number.min(theirs.number).saturating_sub(1);
+        let mut after = self.head().await?.number.min(theirs.number).saturating_sub(1);
         while after < theirs.number {
             let page = holder.commits(after).await?;
             let last = self.store(&page).await?;
@@ -160,39 +170,5 @@ impl Vault {
             after = last.number;
         }
         Ok(())
-    }
-
-    /// Returns the head of the last one.
-    async fn store(&self, commits: &[Signed<Commit>]) -> Result<Head, Refusal> {
-        let key = self.descriptor().key;
-        let checked = commits.iter().map(|commit| commit.check(&key)).collect::<Result<Vec<_>, _>>()?;
-        let mut writing = database::write(self.database()).await?;
-        for (signed, checked) in commits.iter().zip(&checked) {
-            if !database::append(&mut writing, self.id, signed, checked).await? {
-                continue;
-            }
-            for slice in &checked.0.added {
-                let add = sqlx::query(
-                    "INSERT OR IGNORE INTO replicas SELECT slices.id, value FROM slices, json_each(?) WHERE vault = ? AND slices.root = ?",
-                );
-                add.bind(format!("{:?}", slice.holders))
-                    .bind(&self.id[..])
-                    .bind(&slice.piece.root[..])
-                    .execute(&mut *writing)
-                    .await?;
-            }
-        }
-        writing.commit().await?;
-        Ok(checked.last().map(|(_, head)| *head).unwrap_or_default())
-    }
-
-    async fn clear_journal(&self) -> Result<(), Refusal> {
-        tracing::warn!(vault = %self.id, "the holders have another journal; reading it anew");
-        let clear = sqlx::query(
-            "DELETE FROM commits WHERE vault = ?1; DELETE FROM slices WHERE vault = ?1; UPDATE vaults SET journal_bytes = 0 WHERE vault = ?1",
-        );
-        let mut writing = database::write(self.database()).await?;
-        clear.bind(&self.id[..]).execute(&mut *writing).await?;
-        Ok(writing.commit().await?)
     }
 }

@@ -1,23 +1,32 @@
 //! `indexer`: orders the commits of vaults, chooses their holders, audits, repairs and pays them. It cannot read names
 //! or content, and its database can be rebuilt from the holders. See docs/storage-nodes.md.
 
+mod account;
 mod api;
 mod audit;
 mod commands;
+mod commits;
 mod config;
+mod copies;
+mod database;
+mod fee;
+mod heartbeat;
 mod journal;
 mod member;
-mod money;
 mod node;
 mod recruit;
+mod rent;
 mod repair;
 mod round;
+mod standby;
+mod surplus;
+mod traffic;
 mod vault;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use iono_operator_node::program::{self, Options};
 
 use crate::config::Config;
@@ -50,6 +59,11 @@ enum Command {
     },
     /// Shows each vault with its commits, slices and holders.
     Status,
+    /// Prints the completions for a shell.
+    Completions {
+        /// Which shell.
+        shell: clap_complete::Shell,
+    },
 }
 
 #[tokio::main]
@@ -63,6 +77,9 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
         Command::Check => return options.check(commands::check).await,
         Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
         Command::Run { .. } => commands::run(options.settings()?).await?,
+        Command::Completions { shell } => {
+            clap_complete::generate(shell, &mut Cli::command(), "indexer", &mut std::io::stdout());
+        }
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
     }
     Ok(ExitCode::SUCCESS)

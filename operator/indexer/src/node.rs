@@ -1,18 +1,18 @@
 //! All vaults of the indexer, each with a task for its rounds.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, Refusal, database};
+use iono_storage_api::{Code, Refusal};
 use iono_telemetry::Shutdown;
 use iono_vault::{SignedDescriptor, decode, encode};
 use parking_lot::Mutex;
-use sqlx::SqlitePool;
+use sqlx::AnyPool;
 
+use crate::account::Account;
 use crate::vault::{Parts, Vault};
 
 /// Between two registrations, since strangers can make it read the chain with them.
@@ -25,13 +25,9 @@ pub(crate) struct Node {
     registering: tokio::sync::Mutex<()>,
 }
 
-pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, Refusal> {
-    std::fs::create_dir_all(data_dir)?;
-    database::open(&data_dir.join("index.db"), include_str!("schema.sql")).await
-}
-
-pub(crate) async fn descriptors(database: &SqlitePool) -> Result<Vec<SignedDescriptor>, Refusal> {
-    let rows: Vec<Vec<u8>> = sqlx::query_scalar("SELECT descriptor FROM vaults").fetch_all(database).await?;
+pub(crate) async fn descriptors(database: &AnyPool) -> Result<Vec<SignedDescriptor>, Refusal> {
+    let rows: Vec<Vec<u8>> =
+        sqlx::query_scalar("SELECT descriptor FROM index_vaults").fetch_all(database).await?;
     Ok(rows.iter().map(|row| decode(row)).collect::<Result<_, _>>()?)
 }
 
@@ -49,14 +45,17 @@ impl Node {
         Ok(node)
     }
 
-    /// For the vault's own key.
-    pub(crate) fn vault_for(&self, caller: Caller, id: B256) -> Result<Arc<Vault>, Refusal> {
-        let vault = self
-            .vaults
+    pub(crate) fn vault(&self, id: B256) -> Result<Arc<Vault>, Refusal> {
+        self.vaults
             .lock()
             .get(&id)
             .cloned()
-            .ok_or_else(|| Code::UnknownVault.because("the indexer has no such vault"))?;
+            .ok_or_else(|| Code::UnknownVault.because("the indexer has no such vault"))
+    }
+
+    /// For the vault's own key.
+    pub(crate) fn vault_for(&self, caller: Caller, id: B256) -> Result<Arc<Vault>, Refusal> {
+        let vault = self.vault(id)?;
         caller.require(&[vault.descriptor().key])?;
         Ok(vault)
     }
@@ -72,22 +71,30 @@ impl Node {
         tokio::time::sleep(REGISTRATION_PAUSE).await;
         let fund = parts.market.usage().await?.fund(id).await?;
         signed.verify(id, fund.owner, parts.market.book)?;
-        if !parts.settings.owners.contains(&fund.owner) || signed.descriptor.indexer.key != parts.key.public()
-        {
+        if !parts.settings.accepts(fund.owner) || !signed.descriptor.keys().contains(&parts.key.public()) {
             return Err(Code::Forbidden.because(format_args!("the indexer does not work for {}", fund.owner)));
         }
-        let known = self.vaults.lock().get(&id).cloned();
+        let known = self.vault(id).ok();
+        if known.is_none() && (fund.free + fund.reserved).is_zero() {
+            return Err(Code::Invalid.because("the fund has no money"));
+        }
         if let Some(old) = known.as_ref().map(|vault| vault.descriptor())
-            && (old.key != signed.descriptor.key || old.revision > signed.descriptor.revision)
+            && (!signed.descriptor.continues(&old) || old.revision > signed.descriptor.revision)
         {
-            return Err(Code::Conflict.because("the indexer has a newer descriptor, or one with another key"));
+            return Err(Code::Conflict
+                .because("the indexer has a newer descriptor, or one with another key or redundancy"));
         }
         let save = sqlx::query(
-            "INSERT INTO vaults (vault, descriptor) VALUES (?, ?) ON CONFLICT DO UPDATE SET descriptor = excluded.descriptor",
+            "INSERT INTO index_vaults (vault, descriptor, fee) VALUES ($1, $2, $3) ON CONFLICT (vault) DO UPDATE SET descriptor = $2",
         );
-        save.bind(&id[..]).bind(encode(&signed)).execute(&parts.database).await?;
+        save.bind(&id[..])
+            .bind(encode(&signed))
+            .bind(encode(&Account::default()))
+            .execute(&parts.database)
+            .await?;
         let Some(vault) = known else { return self.manage(signed).await };
-        (*vault.signed.lock(), *vault.problem.lock()) = (signed, None);
+        (*vault.signed.lock(), *vault.problem.lock(), *vault.registered_at.lock()) =
+            (signed, None, Instant::now());
         // Another indexer may have managed it meanwhile.
         *vault.is_caught_up.lock().await = false;
         vault.registrations.fetch_add(1, std::sync::atomic::Ordering::SeqCst);

@@ -1,7 +1,9 @@
 //! Which providers hold a vault: those that its channels name, new ones, and those that are released.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
+use alloy::primitives::aliases::U160;
 use alloy::primitives::{Address, U256};
 use futures::future::join_all;
 use iono_bindings::IUsageBook;
@@ -11,8 +13,9 @@ use iono_storage_api::{Code, FundView, Holder, HolderHealth, Refusal, is_lasting
 use iono_vault::{DAY, Endpoint, MAX_PIECE_BYTES, choose};
 use rand::seq::SliceRandom as _;
 
-use crate::member::MAX_STRIKES;
-use crate::vault::{Vault, count_slices};
+use crate::heartbeat::Visit;
+use crate::member::Member;
+use crate::vault::Vault;
 
 /// Providers that are asked at once.
 const BATCH: usize = 32;
@@ -38,29 +41,25 @@ impl Vault {
             }
         }
         for (provider, member) in self.members() {
-            let own = view.channels_of(provider).find(|channel| Some(channel.key.salt) == member.channel);
-            match own {
-                Some(channel) if channel.closed && channel.closesAt.is_zero() => {
-                    self.update(provider, |member| member.strikes = MAX_STRIKES).await?;
-                }
-                // The owner has given notice, and has named this indexer again since.
-                Some(channel) if !is_lasting(channel) && self.health(&member) != HolderHealth::Failed => {
-                    self.update(provider, |member| {
-                        member.earned = member.earned.saturating_sub(view.precise(member.signed));
-                        (member.channel, member.signed) = (None, U256::ZERO);
-                    })
-                    .await?;
-                }
-                _ => {}
-            }
+            let own = view
+                .channel(&self.channel_key(U160::from(provider), &member.account))
+                .filter(|_| member.account.salt.is_some());
+            let has_closed = own.is_some_and(|channel| channel.closed && channel.closesAt.is_zero());
+            self.update(provider, |member| member.has_closed_channel = has_closed).await?;
         }
         Ok(())
     }
 
-    /// Adds members until enough count, at random by their free space, and with different owners.
+    /// Adds members until enough count, at random by their free space, with different owners and networks. If too few
+    /// have room it adds one more, and a full one leaves.
     pub(crate) async fn recruit(&self, view: &FundView) -> Result<(), Refusal> {
         let descriptor = self.descriptor();
-        let mut missing = descriptor.wanted_holders().saturating_sub(self.counted().len());
+        let counted = self.mark_surplus().await?;
+        let with_room = counted.iter().filter(|member| !member.is_full()).count();
+        let is_settled = counted.len() == descriptor.wanted_holders()
+            && !self.members().values().any(|member| member.is_surplus);
+        let mut missing = descriptor.wanted_holders().saturating_sub(counted.len())
+            + usize::from(is_settled && with_room <= descriptor.needed_holders());
         if missing == 0 {
             return Ok(());
         }
@@ -82,49 +81,61 @@ impl Vault {
                 break;
             }
         }
-        let mut owners = BTreeSet::new();
-        for provider in members.keys() {
-            owners.extend(self.owner_of(*provider).await.ok());
+        let (mut owners, mut networks) = (BTreeSet::new(), BTreeSet::new());
+        for (provider, member) in members {
+            owners.extend(self.owner_of(provider).await.ok());
+            if let Some(endpoint) = &member.endpoint {
+                networks.extend(network_of(endpoint).await);
+            }
         }
         let chosen = choose(offers, usize::MAX, &mut rand::rng());
         for (provider, endpoint) in chosen {
-            if missing > 0 && owners.insert(self.owner_of(provider).await?) {
+            if missing == 0 {
+                break;
+            }
+            let (owner, network) = (self.owner_of(provider).await?, network_of(&endpoint).await);
+            if !owners.contains(&owner) && network.is_none_or(|network| networks.insert(network)) {
                 self.update(provider, |member| member.endpoint = Some(endpoint)).await?;
                 tracing::info!(vault = %self.id, provider, "chose a holder");
+                owners.insert(owner);
                 missing -= 1;
             }
         }
-        let (found, needed) = (self.counted().len(), descriptor.replicas);
-        if found < needed.into() {
+        let (found, needed) = (self.counted().len(), descriptor.needed_holders());
+        if found < needed {
             let message = format!(
-                "{found} of {needed} providers with different owners offer storage for at most {}",
-                descriptor.max_price
+                "{found} of {needed} providers with different owners and networks offer storage for at most {}",
+                descriptor.ceiling
             );
             return Err(Code::Unavailable.because(message));
         }
         Ok(())
     }
 
-    /// Gives notice to holders that have failed, or have been silent for days and are replaced. It waits until every
-    /// slice has its replicas without them, and enough holders have the journal.
-    pub(crate) async fn release(&self, view: &FundView, with_journal: usize) -> Result<(), Refusal> {
-        let (descriptor, healthy) = (self.descriptor(), self.healthy());
-        let mut leaving = self.members();
-        leaving.retain(|_, member| {
-            let is_replaced =
-                member.is_silent_for(SILENCE_BEFORE_RELEASE) && healthy.len() >= descriptor.wanted_holders();
-            is_replaced || self.health(member) == HolderHealth::Failed
+    /// Gives notice to holders that have failed or are leaving, or have been silent for days and are replaced. It waits
+    /// until healthy holders have every copy and the journal.
+    pub(crate) async fn release(&self, view: &FundView, visits: &[Visit]) -> Result<(), Refusal> {
+        let (descriptor, healthy, mut leaving) = (self.descriptor(), self.healthy(), self.members());
+        leaving.retain(|_, member| match member.health() {
+            HolderHealth::Silent => {
+                member.is_unreachable_for(SILENCE_BEFORE_RELEASE)
+                    && healthy.len() >= descriptor.wanted_holders()
+            }
+            health => !health.counts(),
         });
-        if leaving.is_empty() || with_journal < descriptor.replicas.into() {
+        let with_journal =
+            visits.iter().filter(|visit| visit.has_journal && healthy.contains(&visit.provider)).count();
+        if leaving.is_empty() || with_journal < descriptor.needed_holders() {
             return Ok(());
         }
-        let fewest = count_slices(self.database(), self.id, &healthy).await?.min_replicas;
-        if fewest.is_some_and(|fewest| fewest < descriptor.replicas.into()) {
+        let lacking =
+            sqlx::query("SELECT 1 FROM index_health WHERE vault = $1 AND healthy_copies < wanted LIMIT 1");
+        if lacking.bind(&self.id[..]).fetch_optional(self.database()).await?.is_some() {
             return Ok(());
         }
         for provider in leaving.into_keys() {
             for channel in view.channels_of(provider).filter(|channel| is_lasting(channel)) {
-                self.submit(&channel.key, IUsageBook::giveNoticeCall { key: channel.key.clone() }).await?;
+                self.submit(IUsageBook::giveNoticeCall { key: channel.key.clone() }).await?;
             }
             self.remove(provider).await?;
             tracing::info!(vault = %self.id, provider, "released a holder");
@@ -132,12 +143,29 @@ impl Vault {
         Ok(())
     }
 
+    /// Keeps the wanted number of those that could count: those with room, and with the most bytes. Returns them.
+    async fn mark_surplus(&self) -> Result<Vec<Member>, Refusal> {
+        let mut kept: Vec<_> = self.members().into_iter().collect();
+        kept.retain(|(_, member)| Member { is_surplus: false, ..member.clone() }.health().counts());
+        kept.sort_by_key(|(_, member)| {
+            (member.is_surplus, member.is_full(), std::cmp::Reverse(member.bytes))
+        });
+        let surplus = kept.split_off(kept.len().min(self.descriptor().wanted_holders()));
+        for provider in self.members().into_keys() {
+            self.update(provider, |member| {
+                member.is_surplus = surplus.iter().any(|(other, _)| *other == provider)
+            })
+            .await?;
+        }
+        Ok(kept.into_iter().map(|(_, member)| member).collect())
+    }
+
     async fn offer_of(&self, provider: &Provider) -> Option<((u32, Endpoint), f64)> {
         let endpoint = self.parts.market.holder_of(provider).await.ok()??;
         let offer = Holder::new(&self.parts.dialer, endpoint.clone(), self.id).ok()?.offer().await.ok()?;
         let is_usable = offer.provider == provider.id
-            && offer.price <= self.descriptor().max_price
-            && offer.free >= MAX_PIECE_BYTES.into();
+            && offer.prices.is_within(self.descriptor().ceiling)
+            && offer.free >= 8 * u64::from(MAX_PIECE_BYTES);
         is_usable.then(|| ((provider.id, endpoint), (offer.free.min(MAX_COUNTED_FREE) as f64).sqrt()))
     }
 
@@ -145,4 +173,13 @@ impl Vault {
         let registry = self.parts.market.client().await?.chain().registry();
         Ok(registry.ownerOf(U256::from(provider)).call().await.or_call("cannot read a provider's owner")?)
     }
+}
+
+/// The /24 or /48 of a public address.
+async fn network_of(endpoint: &Endpoint) -> Option<u128> {
+    let address = tokio::net::lookup_host(endpoint.address()).await.ok()?.next()?.ip();
+    iono_net::is_public(address).then(|| match address {
+        IpAddr::V4(address) => u128::from(address.to_bits() >> 8),
+        IpAddr::V6(address) => address.to_bits() >> 80 << 80,
+    })
 }

@@ -1,199 +1,170 @@
-//! A vault's work: heartbeats in each round; the chain, audits and rent in some.
+//! A vault's work: heartbeats in each round; the chain, audits, traffic and rent in some.
 
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
+use alloy::primitives::U256;
 use futures::future::join_all;
-use iono_storage_api::{Attach, Code, FundView, HolderHealth, HolderState, Refusal, database};
+use iono_storage_api::{FundView, Refusal};
 use iono_vault::Head;
 
-use crate::member::MAX_STRIKES;
+use crate::heartbeat::Visit;
+use crate::rent::States;
 use crate::vault::Vault;
 
-/// What a round has found of a holder that answers.
-#[derive(Clone, Copy)]
-struct Visit {
-    provider: u32,
-    is_audited: bool,
-    has_journal: bool,
+/// What one round leaves to the next.
+#[derive(Default)]
+struct Schedule {
+    audited_at: Option<Instant>,
+    cycle_began_at: Option<Instant>,
+    /// The holders that counted at the last whole repair.
+    repaired_with: Option<Vec<u32>>,
+}
+
+fn is_due(last: Option<Instant>, seconds: NonZeroU64) -> bool {
+    last.is_none_or(|at| at.elapsed().as_secs() >= seconds.get())
 }
 
 impl Vault {
     pub(crate) async fn run(self: Arc<Self>) {
-        let settings = &self.parts.settings;
-        let (mut audited_at, mut needs_repair) = (None::<Instant>, true);
+        let (settings, mut schedule) = (&self.parts.settings, Schedule::default());
         loop {
-            let is_due = audited_at.is_none_or(|at| at.elapsed().as_secs() >= settings.audit_seconds.get());
-            let outcome = async {
-                let view = if is_due { Some(self.parts.market.fund(self.id).await?) } else { None };
-                let outcome = self.round(view, &mut needs_repair).await;
-                // A new vault tries again in each round, until enough holders have taken it.
-                let taken = self.members().values().filter(|member| member.price.is_some()).count();
-                if is_due && taken >= self.descriptor().replicas.into() {
-                    audited_at = Some(Instant::now());
-                }
-                outcome
-            };
-            let problem = outcome.await.err().map(|refusal| refusal.message);
+            let audits = is_due(schedule.audited_at, settings.audit_seconds);
+            let problem = self.round(audits, &mut schedule).await.err().map(|refusal| refusal.message);
             if problem.is_some() && problem != *self.problem.lock() {
                 tracing::warn!(vault = %self.id, problem, "a round was not complete");
             }
-            if is_due || problem.is_some() {
+            if audits || problem.is_some() {
                 *self.problem.lock() = problem;
             }
             let pause = Duration::from_secs(settings.heartbeat_seconds.get());
             if tokio::time::timeout(pause, self.wake.notified()).await.is_ok() {
-                audited_at = None;
+                schedule.audited_at = None;
             }
         }
     }
 
     /// Does all that it can, and returns the first failure.
-    async fn round(&self, mut view: Option<FundView>, needs_repair: &mut bool) -> Result<(), Refusal> {
-        let (mut outcome, registration) = (Ok(()), self.registrations.load(SeqCst));
-        if let Some(view) = &mut view {
-            if view.fund.settings.manager != self.parts.sender.address() {
-                return Err(Code::Forbidden
-                    .because("the fund has another manager, or none: `iono storage init` names one"));
-            }
-            self.adopt(view).await?;
-            outcome = self.recruit(view).await;
-            outcome = outcome.and(self.open_channels(view).await);
+    async fn round(&self, audits: bool, schedule: &mut Schedule) -> Result<(), Refusal> {
+        let (mut outcome, mut view, registration) = (Ok(()), None, self.registrations.load(SeqCst));
+        if audits {
+            // Repairs go on while the RPC is down.
+            view = self.parts.market.fund(self.id).await.map_err(|error| outcome = Err(error.into())).ok();
         }
-        let (members, counted) = (self.members(), self.counted());
-        let states = join_all(members.keys().map(|provider| self.heartbeat(*provider, view.as_ref()))).await;
-        let states = states.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten();
-        let journal = match self.journal_end().await {
-            Ok(journal) => journal,
+        if let Some(view) = &mut view {
+            outcome = self.redeem_fee(view).await;
+            let is_manager = self.take_charge(view).await;
+            // Soon after a registration, the RPC may not show the manager yet.
+            if !matches!(is_manager, Ok(true))
+                && self.registered_at.lock().elapsed() > Duration::from_secs(600)
+            {
+                schedule.audited_at = Some(Instant::now());
+            }
+            if is_manager? {
+                outcome = outcome.and(self.choose_holders(view).await);
+            }
+        }
+        if self.is_dismissed.load(SeqCst) {
+            return outcome;
+        }
+        let states = self.heartbeats(view.is_some()).await?;
+        if let Some(view) = &view {
+            self.note_terms(&states, view).await?;
+        }
+        let head = match self.journal_end().await {
+            Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
         let visits =
-            join_all(states.map(|(provider, state)| self.visit(provider, state, journal, view.is_some())))
-                .await;
+            join_all(states.iter().map(|(provider, state)| self.visit(*provider, state, head))).await;
         let visits: Vec<Visit> = visits.into_iter().collect::<Result<_, _>>()?;
-
         if view.is_some() {
             self.settled.store(registration, SeqCst);
+            // A new vault tries again in each round, until enough holders have taken it.
+            if self.members().values().filter(|member| member.prices.is_some()).count()
+                >= self.descriptor().needed_holders()
+            {
+                schedule.audited_at = Some(Instant::now());
+            }
         }
         // Before the repair, which needs holders that are paid, and takes long.
-        if let Some(view) = &mut view {
-            let audited: Vec<_> =
-                visits.iter().filter(|visit| visit.is_audited).map(|visit| visit.provider).collect();
-            outcome = outcome.and(self.pay(view, &audited).await);
+        if view.is_some() || is_due(schedule.cycle_began_at, self.parts.settings.cycle_seconds) {
+            schedule.cycle_began_at = Some(Instant::now());
+            outcome = outcome.and(self.settle(view.as_mut(), &states, &visits).await);
         }
-        if *needs_repair
-            || view.is_some()
-            || counted != self.counted()
-            || self.counted().len() < members.len()
-        {
+        let counted = Some(self.counted());
+        if schedule.repaired_with != counted || visits.iter().any(|visit| visit.has_passed.is_some()) {
             let repaired = self.repair().await;
-            *needs_repair = repaired.is_err();
+            self.note_repair(repaired.is_ok());
+            schedule.repaired_with = counted.filter(|_| repaired.is_ok());
             outcome = outcome.and(repaired);
         }
-        match &view {
-            Some(view) => {
-                outcome.and(self.release(view, visits.iter().filter(|visit| visit.has_journal).count()).await)
-            }
-            None => outcome,
+        if let Some(view) = &view {
+            outcome = outcome.and(self.release(view, &visits).await).and(self.release_surplus().await);
         }
+        outcome
     }
 
-    /// The head, and the id of the newest slice.
-    async fn journal_end(&self) -> Result<(Head, i64), Refusal> {
+    async fn choose_holders(&self, view: &mut FundView) -> Result<(), Refusal> {
+        self.adopt(view).await?;
+        let mut outcome = self.open_fee_channel(view).await;
+        // A vault that has holders is kept, also when the fee cannot be reserved.
+        if outcome.is_ok() || !self.members().is_empty() {
+            outcome = outcome.and(self.recruit(view).await).and(self.open_channels(view).await);
+        }
+        outcome.and(self.end_old_channels(view).await)
+    }
+
+    /// Pays traffic; with the view of an audit, also rent.
+    async fn settle(
+        &self,
+        audited: Option<&mut FundView>,
+        states: &States,
+        visits: &[Visit],
+    ) -> Result<(), Refusal> {
+        let (members, audits, mut own_view) = (self.members(), audited.is_some(), None);
+        let senders: Vec<_> =
+            states.iter().filter(|(provider, state)| members[provider].has_new_traffic(state)).collect();
+        let view = match audited {
+            // If nobody answers, the fault is likely the indexer's.
+            _ if states.is_empty() => return Ok(()),
+            Some(view) => view,
+            None if senders.is_empty() => return Ok(()),
+            None => own_view.insert(self.parts.market.fund(self.id).await?),
+        };
+        let (mut outcome, mut earned) = (Ok(()), U256::ZERO);
+        if audits {
+            let passed: Vec<u32> = visits
+                .iter()
+                .filter(|visit| visit.has_passed == Some(true))
+                .map(|visit| visit.provider)
+                .collect();
+            earned = self.count_rent(view, states, &passed).await?;
+        }
+        for (provider, state) in senders {
+            outcome =
+                outcome.and(self.count_traffic(view, *provider, state).await.map(|amount| earned += amount));
+        }
+        for (provider, state) in states {
+            outcome = outcome.and(self.pay(view, *provider, state).await);
+        }
+        outcome.and(self.count_fee(view, earned).await).and(self.show_activity(view).await)
+    }
+
+    fn note_repair(&self, is_complete: bool) {
+        let change = f64::from(u8::from(!is_complete))
+            - f64::from(u8::from(self.is_degraded.swap(!is_complete, SeqCst)));
+        metrics::gauge!("iono_indexer_degraded_vaults").increment(change);
+    }
+
+    async fn journal_end(&self) -> Result<Head, Refusal> {
         let mut is_caught_up = self.is_caught_up.lock().await;
         if !*is_caught_up {
             self.catch_up().await?;
             *is_caught_up = true;
         }
-        let newest =
-            sqlx::query_scalar("SELECT COALESCE(MAX(id), 0) FROM slices").fetch_one(self.database()).await?;
-        Ok((database::head(self.database(), self.id).await?, newest))
-    }
-
-    /// `None` if the holder does not answer, or has failed.
-    async fn heartbeat(
-        &self,
-        provider: u32,
-        view: Option<&FundView>,
-    ) -> Result<Option<(u32, HolderState)>, Refusal> {
-        let mut asked = self.ask(provider).await;
-        if asked.is_err()
-            && view.is_some()
-            && let Ok(endpoint) = self.parts.market.find_holder(provider).await
-        {
-            self.update(provider, |member| member.endpoint = Some(endpoint)).await?;
-            asked = self.ask(provider).await;
-        }
-        let state = match asked {
-            Ok(state) => state,
-            Err(refusal) => {
-                let now = iono_identity::unix_now();
-                if self
-                    .update(provider, |member| _ = member.silent_since.get_or_insert(now))
-                    .await?
-                    .silent_since
-                    == Some(now)
-                {
-                    tracing::warn!(vault = %self.id, provider, %refusal, "a holder does not answer");
-                }
-                return Ok(None);
-            }
-        };
-        let max_price = self.descriptor().max_price;
-        let member = self
-            .update(provider, |member| {
-                // In whole 16 MiB, so that few heartbeats write.
-                (member.silent_since, member.free) = (None, state.free >> 24 << 24);
-                if member.price.unwrap_or(state.price) > max_price {
-                    member.strikes = MAX_STRIKES;
-                }
-            })
-            .await?;
-        if let Some(view) = view.filter(|_| member.price.is_none()) {
-            self.note_terms(provider, &state, view).await?;
-        }
-        Ok((self.health(&member) != HolderHealth::Failed).then_some((provider, state)))
-    }
-
-    async fn ask(&self, provider: u32) -> Result<HolderState, Refusal> {
-        let (holder, descriptor) = (self.holder(provider)?, self.signed.lock().clone());
-        match holder.state().await {
-            Ok(state) if state.descriptor.descriptor.revision >= descriptor.descriptor.revision => {
-                return Ok(state);
-            }
-            Err(refusal) if refusal.code == Code::Unavailable => return Err(refusal),
-            _ => {}
-        }
-        let salt = self.members().get(&provider).and_then(|member| member.channel).unwrap_or_default();
-        holder.attach(&Attach { descriptor, channel: self.channel_key(provider, salt) }).await
-    }
-
-    /// Gives a holder the journal, and audits it if that is due.
-    async fn visit(
-        &self,
-        provider: u32,
-        state: HolderState,
-        journal: (Head, i64),
-        audits: bool,
-    ) -> Result<Visit, Refusal> {
-        let (holder, head) = (self.holder(provider)?, journal.0);
-        let pushed = if state.head == head || head.number == 0 {
-            Ok(())
-        } else {
-            self.push(&holder, state.head.number, head).await.map(drop)
-        };
-        let is_audited = audits
-            && self.reconcile(provider, &holder, journal).await.is_ok()
-            && self.audit(provider, &holder).await?;
-        // A holder that is unpaid or full refuses commits, and still keeps its pieces.
-        let is_excused =
-            pushed.as_ref().err().is_none_or(|refusal| matches!(refusal.code, Code::Unpaid | Code::Full));
-        if audits {
-            let is_clean = is_audited && is_excused;
-            self.update(provider, |member| member.strikes = if is_clean { 0 } else { member.strikes + 1 })
-                .await?;
-        }
-        Ok(Visit { provider, is_audited, has_journal: pushed.is_ok() })
+        self.head().await
     }
 }

@@ -1,22 +1,21 @@
 //! A vault under management: its descriptor and its holders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::time::Instant;
 
 use alloy::primitives::B256;
-use alloy::primitives::aliases::{U96, U160};
 use iono_chain::Sender;
-use iono_storage_api::{
-    Code, Dialer, Holder, HolderHealth, HolderInfo, Market, Refusal, SliceCount, VaultState, database,
-};
-use iono_usage::ChannelKey;
+use iono_storage_api::{Code, Dialer, Holder, HolderHealth, HolderInfo, Market, Refusal, VaultState};
 use iono_vault::{Descriptor, SignedDescriptor, SigningKey, decode, encode};
 use parking_lot::Mutex;
-use sqlx::SqlitePool;
+use sqlx::{Any, AnyPool, Transaction};
 use tokio::sync::{Notify, Semaphore};
 
+use crate::account::Account;
 use crate::config::Settings;
+use crate::database;
 use crate::member::Member;
 
 /// What all vaults share.
@@ -27,7 +26,7 @@ pub(crate) struct Parts {
     pub(crate) dialer: Dialer,
     pub(crate) market: Market,
     pub(crate) sender: Sender,
-    pub(crate) database: SqlitePool,
+    pub(crate) database: AnyPool,
     /// Bounds the memory of repairs.
     pub(crate) copies: Semaphore,
 }
@@ -41,6 +40,17 @@ pub(crate) struct Vault {
     /// The registration after which the last whole round began; `registrations` counts them.
     pub(crate) settled: AtomicU64,
     pub(crate) registrations: AtomicU64,
+    pub(crate) registered_at: Mutex<Instant>,
+    /// The fund has another manager.
+    pub(crate) is_dismissed: AtomicBool,
+    /// Its last repair has left slices with too few copies.
+    pub(crate) is_degraded: AtomicBool,
+    /// The chain's time, for a standby.
+    pub(crate) requested_rent_at: AtomicU64,
+    /// The indexer's own.
+    pub(crate) fee: Mutex<Account>,
+    /// Holders that have failed since their last heartbeat.
+    pub(crate) failing: Mutex<BTreeSet<u32>>,
     pub(crate) problem: Mutex<Option<String>>,
     /// Begins a round with an audit.
     pub(crate) wake: Notify,
@@ -49,48 +59,26 @@ pub(crate) struct Vault {
     connections: Mutex<BTreeMap<u32, Holder>>,
 }
 
-pub(crate) async fn load_members(
-    database: &SqlitePool,
-    vault: B256,
-) -> Result<BTreeMap<u32, Member>, Refusal> {
-    let rows = sqlx::query_as("SELECT provider, record FROM holders WHERE vault = ?").bind(&vault[..]);
-    let rows: Vec<(u32, Vec<u8>)> = rows.fetch_all(database).await?;
-    rows.into_iter().map(|(provider, record)| Ok((provider, decode(&record)?))).collect()
-}
-
-/// Replicas count at the holders in `counted`.
-pub(crate) async fn count_slices(
-    database: &SqlitePool,
-    vault: B256,
-    counted: &[u32],
-) -> Result<SliceCount, Refusal> {
-    let count = sqlx::query_as(
-        "SELECT COUNT(*), COALESCE(SUM(size), 0),
-                MIN((SELECT COUNT(*) FROM replicas WHERE slice = slices.id AND provider IN (SELECT value FROM json_each(?))))
-         FROM slices WHERE vault = ? AND NOT is_freed",
-    );
-    let (slices, bytes, min_replicas) =
-        count.bind(format!("{counted:?}")).bind(&vault[..]).fetch_one(database).await?;
-    Ok(SliceCount { slices, bytes, min_replicas })
-}
-
-/// The holders whose replicas count.
-pub(crate) fn counted(members: &BTreeMap<u32, Member>, settings: &Settings) -> Vec<u32> {
-    let counts = |member: &Member| {
-        matches!(
-            member.health(settings.silence_seconds.get()),
-            HolderHealth::Healthy | HolderHealth::Unreachable
-        )
-    };
-    members.iter().filter(|(_, member)| counts(member)).map(|(provider, _)| *provider).collect()
+pub(crate) async fn load_members(database: &AnyPool, vault: B256) -> Result<BTreeMap<u32, Member>, Refusal> {
+    let rows = sqlx::query_as("SELECT provider, record FROM index_holders WHERE vault = $1").bind(&vault[..]);
+    let rows: Vec<(i64, Vec<u8>)> = rows.fetch_all(database).await?;
+    rows.into_iter().map(|(provider, record)| Ok((provider as u32, decode(&record)?))).collect()
 }
 
 impl Vault {
     pub(crate) async fn load(parts: Arc<Parts>, signed: SignedDescriptor) -> Result<Self, Refusal> {
         let id = signed.descriptor.vault;
+        let fee = sqlx::query_scalar("SELECT fee FROM index_vaults WHERE vault = $1").bind(&id[..]);
+        let fee: Vec<u8> = fee.fetch_one(&parts.database).await?;
         Ok(Self {
             id,
             members: load_members(&parts.database, id).await?.into(),
+            fee: Mutex::new(decode(&fee)?),
+            registered_at: Instant::now().into(),
+            is_dismissed: false.into(),
+            is_degraded: false.into(),
+            requested_rent_at: 0.into(),
+            failing: Mutex::default(),
             parts,
             signed: signed.into(),
             is_caught_up: false.into(),
@@ -102,7 +90,7 @@ impl Vault {
         })
     }
 
-    pub(crate) fn database(&self) -> &SqlitePool {
+    pub(crate) fn database(&self) -> &AnyPool {
         &self.parts.database
     }
 
@@ -114,20 +102,20 @@ impl Vault {
         self.members.lock().clone()
     }
 
-    pub(crate) fn health(&self, member: &Member) -> HolderHealth {
-        member.health(self.parts.settings.silence_seconds.get())
-    }
-
+    /// The holders whose copies count.
     pub(crate) fn counted(&self) -> Vec<u32> {
-        counted(&self.members.lock(), &self.parts.settings)
+        self.providers(HolderHealth::counts)
     }
 
     pub(crate) fn healthy(&self) -> Vec<u32> {
-        let is_healthy = |member: &Member| self.health(member) == HolderHealth::Healthy;
+        self.providers(|health| health == HolderHealth::Healthy)
+    }
+
+    fn providers(&self, is_wanted: fn(HolderHealth) -> bool) -> Vec<u32> {
         self.members
             .lock()
             .iter()
-            .filter(|(_, member)| is_healthy(member))
+            .filter(|(_, member)| is_wanted(member.health()))
             .map(|(provider, _)| *provider)
             .collect()
     }
@@ -141,23 +129,47 @@ impl Vault {
         let before = self.members.lock().get(&provider).cloned();
         let mut member = before.clone().unwrap_or_default();
         change(&mut member);
-        let record = encode(&member);
-        if before.map(|before| encode(&before)).as_ref() != Some(&record) {
-            let save = sqlx::query(
-                "INSERT INTO holders VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET record = excluded.record",
-            );
-            save.bind(&self.id[..]).bind(provider).bind(record).execute(self.database()).await?;
-            self.members.lock().insert(provider, member.clone());
+        if before.map(|before| encode(&before)) != Some(encode(&member)) {
+            self.save(database::write(self.database()).await?, [(provider, member.clone())].into()).await?;
         }
         Ok(member)
     }
 
+    /// Writes members, and ends the transaction.
+    pub(crate) async fn save(
+        &self,
+        mut writing: Transaction<'static, Any>,
+        changed: BTreeMap<u32, Member>,
+    ) -> Result<(), Refusal> {
+        for (provider, member) in &changed {
+            let standing =
+                i64::from(member.health().counts()) + i64::from(member.health() == HolderHealth::Healthy);
+            let save = sqlx::query(
+                "INSERT INTO index_holders VALUES ($1, $2, $3, $4) ON CONFLICT (vault, provider) DO UPDATE SET standing = $3, record = $4",
+            );
+            save.bind(&self.id[..])
+                .bind(i64::from(*provider))
+                .bind(standing)
+                .bind(encode(member))
+                .execute(&mut *writing)
+                .await?;
+        }
+        writing.commit().await?;
+        self.members.lock().extend(changed);
+        Ok(())
+    }
+
     pub(crate) async fn remove(&self, provider: u32) -> Result<(), Refusal> {
-        let remove = sqlx::query(
-            "DELETE FROM replicas WHERE provider = ?2 AND slice IN (SELECT id FROM slices WHERE vault = ?1);
-             DELETE FROM holders WHERE vault = ?1 AND provider = ?2",
-        );
-        remove.bind(&self.id[..]).bind(provider).execute(self.database()).await?;
+        for statement in [
+            "DELETE FROM index_copies WHERE vault = $1 AND provider = $2",
+            "DELETE FROM index_holders WHERE vault = $1 AND provider = $2",
+        ] {
+            sqlx::query(statement)
+                .bind(&self.id[..])
+                .bind(i64::from(provider))
+                .execute(self.database())
+                .await?;
+        }
         self.members.lock().remove(&provider);
         self.connections.lock().remove(&provider);
         Ok(())
@@ -174,21 +186,26 @@ impl Vault {
         Ok(connections[&provider].clone())
     }
 
-    pub(crate) fn channel_key(&self, provider: u32, salt: U96) -> ChannelKey {
-        ChannelKey { fund: self.id, payee: U160::from(provider), salt }
-    }
-
     pub(crate) async fn state(&self) -> Result<VaultState, Refusal> {
         let is_settled = self.settled.load(SeqCst) == self.registrations.load(SeqCst);
         let holders = self.members().into_iter().map(|(provider, member)| HolderInfo {
             provider,
-            health: self.health(&member),
-            price: member.price,
+            health: member.health(),
+            prices: member.prices,
             bytes: member.bytes,
             free: member.free,
-            signed: member.signed,
+            signed: member.account.signed,
+            traffic: member.account.traffic,
         });
-        let (holders, problem) = (holders.collect(), self.problem.lock().clone());
-        Ok(VaultState { head: database::head(self.database(), self.id).await?, holders, is_settled, problem })
+        let (holders, problem, signed_fee) =
+            (holders.collect(), self.problem.lock().clone(), self.fee.lock().signed);
+        Ok(VaultState {
+            head: self.head().await?,
+            holders,
+            fee: self.parts.settings.fee,
+            signed_fee,
+            is_settled,
+            problem,
+        })
     }
 }

@@ -10,13 +10,13 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Attach, Code, GRANT_HEADER, HolderState, MAX_BODY_BYTES, Offer, Refusal, database, read_grant,
+    Attach, Code, GRANT_HEADER, HolderState, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Refusal, read_grant,
 };
 use iono_usage::SignedVoucher;
-use iono_vault::{Commit, Custody, Signed};
+use iono_vault::{Commit, Custody, Receipt, Session, Signed};
 use serde::Deserialize;
 
-use crate::node::Node;
+use crate::node::{Node, Vault};
 
 type Shared = State<Arc<Node>>;
 type Answer<T> = Result<Record<T>, Refusal>;
@@ -26,6 +26,14 @@ struct After<T> {
     after: T,
 }
 
+#[derive(Deserialize)]
+struct Wanted {
+    start: u32,
+    end: u32,
+    #[serde(default)]
+    audit: bool,
+}
+
 pub(crate) fn routes(node: Arc<Node>) -> Router {
     Router::new()
         .route("/v1/offer", get(offer))
@@ -33,6 +41,9 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .route("/v1/vaults/{vault}/commits", get(commits).post(append))
         .route("/v1/vaults/{vault}/pieces", get(roots).put(upload))
         .route("/v1/vaults/{vault}/pieces/{root}", get(read))
+        .route("/v1/vaults/{vault}/commits/{number}", get(commit))
+        .route("/v1/vaults/{vault}/receipts", get(receipts).post(take_receipt))
+        .route("/v1/vaults/{vault}/releases", post(release))
         .route("/v1/vaults/{vault}/vouchers", post(pay))
         .with_state(node)
 }
@@ -55,7 +66,9 @@ async fn state(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<HolderState> {
-    node.state(node.vault_for(caller, id).await?).await.map(Record)
+    // Also for the standby, which watches whether rent is paid.
+    caller.require(&Vault::load(&node.database, id).await?.descriptor().keys())?;
+    node.state(id).await.map(Record)
 }
 
 async fn commits(
@@ -65,7 +78,17 @@ async fn commits(
     Query(page): Query<After<u64>>,
 ) -> Answer<Vec<Signed<Commit>>> {
     node.vault_for(caller, id).await?;
-    database::commits(&node.database, id, page.after, u64::MAX).await.map(Record)
+    node.commits(id, page.after, PAGE_ITEMS).await.map(Record)
+}
+
+async fn commit(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path((id, number)): Path<(B256, u64)>,
+) -> Answer<Signed<Commit>> {
+    node.vault_for(caller, id).await?;
+    let found = node.commits(id, number.saturating_sub(1), 1).await?.pop();
+    found.map(Record).ok_or_else(|| Code::Behind.because("the journal ends before that commit"))
 }
 
 async fn append(
@@ -109,10 +132,38 @@ async fn read(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path((id, root)): Path<(B256, B256)>,
-    Query(range): Query<std::ops::Range<u32>>,
+    Query(Wanted { start, end, audit }): Query<Wanted>,
 ) -> Result<Vec<u8>, Refusal> {
+    node.read((caller, &node.vault_for(caller, id).await?), root, start..end, audit).await
+}
+
+async fn receipts(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Query(page): Query<After<u64>>,
+) -> Answer<Vec<Signed<Receipt>>> {
     node.vault_for(caller, id).await?;
-    node.read(id, root, range).await
+    node.receipts(id, Session(page.after)).await.map(Record)
+}
+
+async fn take_receipt(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(receipt): Record<Signed<Receipt>>,
+) -> Answer<()> {
+    node.take_receipt(caller, &node.vault_for(caller, id).await?, receipt).await.map(Record)
+}
+
+async fn release(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    body: Body,
+) -> Answer<()> {
+    node.vault_for(caller, id).await?;
+    node.release(id, Record::read(body, 64 * PAGE_ITEMS).await?).await.map(Record)
 }
 
 async fn pay(

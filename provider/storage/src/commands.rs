@@ -1,5 +1,6 @@
 //! `init`, `check`, `run` and `status`.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,16 +14,16 @@ use iono_operator_node::settings::Settings as _;
 use iono_primitives::money::format_decimal;
 use iono_storage_api::{Dialer, Market, server};
 use iono_telemetry::Check;
-use iono_vault::{Endpoint, Price, SigningKey};
+use iono_vault::{Endpoint, Prices, SigningKey};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
 use crate::config::Config;
+use crate::download::MAX_READS;
 use crate::files::PieceFiles;
-use crate::journal::MAX_READS;
 use crate::node::{Node, Vault, open_database};
 use crate::upload::MAX_UPLOADS;
-use crate::{FAIL_POINTS, api, rent};
+use crate::{FAIL_POINTS, api};
 
 #[derive(Serialize)]
 pub(crate) struct Initialised {
@@ -41,7 +42,8 @@ pub(crate) struct Status {
 struct VaultStatus {
     vault: B256,
     bytes: u64,
-    rent: String,
+    sent_bytes: u64,
+    owed: String,
     paid: String,
     is_unpaid: bool,
 }
@@ -52,7 +54,7 @@ pub(crate) async fn init(config: &Config) -> Result<Initialised> {
 }
 
 pub(crate) async fn check(config: &Config, findings: &mut Findings) {
-    findings.record("price", Price::from_dollars(config.storage.price).map_err(Into::into), Price::to_string);
+    findings.record("prices", config.storage.prices(), Prices::to_string);
     let status = status(config).await;
     findings.record("disk", status, |status| format!("{} MiB free", status.free_bytes >> 20));
     let Some(Connected { key: Some(key), rpc, .. }) = findings.connect(config).await else { return };
@@ -72,7 +74,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let key = SigningKey::of_daemon(&daemon.key);
     let dialer = Dialer::new(&key, config.storage.private_addresses)?;
     let node = Arc::new(Node {
-        price: Price::from_dollars(config.storage.price).context("storage.price")?,
+        prices: config.storage.prices()?,
         market: Market::for_daemon(config.chain(), &dialer)?,
         files: open_files(&config)?,
         database: open_database(config.data_dir()).await?,
@@ -80,6 +82,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         uploads: Semaphore::new(MAX_UPLOADS),
         uploads_of_vault: Default::default(),
         reads: Semaphore::new(MAX_READS),
+        unreceipted: Default::default(),
         accounts: Default::default(),
         chain_turn: Default::default(),
         settings: config.storage,
@@ -89,7 +92,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     node.remove_interrupted().await?;
     server::serve(node.settings.listen, &node.dialer, api::routes(Arc::clone(&node)), &daemon.shutdown)
         .await?;
-    tracing::info!(provider = node.settings.provider, price = %node.price, "storage-node running");
+    tracing::info!(provider = node.settings.provider, prices = %node.prices, "storage-node running");
     // It reads state in each round, and follows no logs.
     daemon.follower_check.ok();
     let (rounds, token) = (rounds(node, daemon.health.check("rent")), daemon.shutdown.token());
@@ -103,9 +106,15 @@ async fn rounds(node: Arc<Node>, check: Check) {
             metrics::gauge!("iono_storage_free_bytes").set(node.offer()?.free as f64);
             let (vaults, mut outcome) = (Vault::all(&node.database).await?, anyhow::Ok(()));
             metrics::gauge!("iono_storage_vaults").set(vaults.len() as f64);
+            node.unreceipted.clear();
+            node.remove_old_receipts().await?;
+            let mut by_token = BTreeMap::new();
             for vault in vaults {
-                outcome = outcome
-                    .and(node.settle(vault).await.with_context(|| format!("cannot settle vault {vault}")));
+                let view = node.settle(vault).await.with_context(|| format!("cannot settle vault {vault}"));
+                outcome = outcome.and(view.map(|view| _ = by_token.insert(view.token.id, view)));
+            }
+            for view in by_token.values() {
+                outcome = outcome.and(node.collect_prizes(view).await.context("cannot collect prizes"));
             }
             outcome
         };
@@ -124,10 +133,16 @@ pub(crate) async fn status(config: &Config) -> Result<Status> {
     let free_bytes = open_files(config)?.available()?;
     let (database, mut vaults) = (open_database(config.data_dir()).await?, Vec::new());
     for id in Vault::all(&database).await? {
-        let (Vault { account, is_unpaid, .. }, bytes) =
-            (Vault::load(&database, id).await?, rent::billed_bytes(&database, id).await?);
-        let [rent, paid] = [account.rent, account.paid].map(|amount| format_decimal(amount, 18));
-        vaults.push(VaultStatus { vault: id, bytes, rent, paid, is_unpaid });
+        let Vault { account, bytes, sent, .. } = Vault::load(&database, id).await?;
+        let [owed, paid] = [account.owed, account.paid].map(|amount| format_decimal(amount, 18));
+        vaults.push(VaultStatus {
+            vault: id,
+            bytes,
+            sent_bytes: sent,
+            owed,
+            paid,
+            is_unpaid: account.is_unpaid(),
+        });
     }
     Ok(Status { free_bytes, vaults })
 }
@@ -151,11 +166,12 @@ impl fmt::Display for Initialised {
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} vaults, {} MiB free", self.vaults.len(), self.free_bytes >> 20)?;
-        self.vaults.iter().try_for_each(|VaultStatus { vault, bytes, rent, paid, is_unpaid }| {
+        self.vaults.iter().try_for_each(|VaultStatus { vault, bytes, sent_bytes, owed, paid, is_unpaid }| {
             write!(
                 f,
-                "\n{vault:#}  {} MiB  rent {rent}  paid {paid}{}",
+                "\n{vault:#}  {} MiB  sent {} MiB  earned {owed}  paid {paid}{}",
                 bytes >> 20,
+                sent_bytes >> 20,
                 if *is_unpaid { "  UNPAID" } else { "" }
             )
         })

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 use std::num::NonZeroU64;
 
+use anyhow::Context as _;
+use iono_vault::{Price, Prices};
 use serde::Deserialize;
 
 iono_operator_node::daemon_settings! {
@@ -20,7 +22,9 @@ pub(crate) struct Storage {
     pub(crate) listen: SocketAddr,
     pub(crate) endpoint: String,
     /// Dollars for a terabyte and 30 days.
-    pub(crate) price: f64,
+    price: f64,
+    /// Dollars for a terabyte.
+    traffic_price: f64,
     #[serde(default = "default_reserve")]
     pub(crate) reserve_mib: u64,
     #[serde(default = "default_min_redeem")]
@@ -29,6 +33,15 @@ pub(crate) struct Storage {
     pub(crate) round_seconds: NonZeroU64,
     #[serde(default)]
     pub(crate) private_addresses: bool,
+}
+
+impl Storage {
+    pub(crate) fn prices(&self) -> anyhow::Result<Prices> {
+        Ok(Prices {
+            storage: Price::from_dollars(self.price).context("storage.price")?,
+            traffic: Price::from_dollars(self.traffic_price).context("storage.traffic_price")?,
+        })
+    }
 }
 
 fn default_reserve() -> u64 {

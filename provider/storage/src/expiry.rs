@@ -1,8 +1,8 @@
-//! Everything that deletes. A piece that a commit names goes only after the vault has freed it, or with the vault.
+//! Everything that deletes. Without the vault's word, a lasting piece stays for 30 days at least.
 
 use alloy::primitives::B256;
 use iono_storage_api::{Code, Refusal, database};
-use iono_vault::RETENTION;
+use iono_vault::{GRACE, RETENTION};
 use sqlx::SqliteConnection;
 
 use crate::node::Node;
@@ -11,21 +11,23 @@ use crate::node::Node;
 const BATCH: i64 = 200;
 
 impl Node {
-    /// Removes pieces that have been freed, or in no commit, for the time of retention.
+    /// Removes pieces that have been freed, released, or in no commit for long enough.
     pub(crate) async fn expire(&self, vault: B256, now: u64) -> Result<(), Refusal> {
         let mark = sqlx::query(
-            "UPDATE pieces SET unused_since = ? WHERE vault = ? AND unused_since IS NULL AND (is_freed OR NOT is_committed)",
+            "UPDATE pieces SET unused_since = ? WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
         );
         mark.bind(database::integer(now)).bind(&vault[..]).execute(&self.database).await?;
         let mut after = Vec::new();
         loop {
             let mut writing = database::write(&self.database).await?;
             let old = sqlx::query_scalar(
-                "SELECT root FROM pieces WHERE vault = ? AND root > ? AND unused_since <= ? ORDER BY root LIMIT ?",
+                "SELECT root FROM pieces WHERE vault = ? AND root > ? AND unused_since <= IIF(is_released AND NOT is_freed, ?, ?)
+                 ORDER BY root LIMIT ?",
             );
             let old = old
                 .bind(&vault[..])
                 .bind(after)
+                .bind(database::integer(now.saturating_sub(GRACE)))
                 .bind(database::integer(now.saturating_sub(RETENTION)))
                 .bind(BATCH);
             let mut old: Vec<Vec<u8>> = old.fetch_all(&mut *writing).await?;
@@ -51,18 +53,30 @@ impl Node {
         Ok(writing.commit().await?)
     }
 
-    /// Marks it as freed, until a new upload replaces it or it expires.
-    pub(crate) async fn note_damage(&self, vault: B256, root: B256) -> Result<(), Refusal> {
-        let mark = sqlx::query("UPDATE pieces SET is_freed = 1 WHERE vault = ? AND root = ?");
-        mark.bind(&vault[..]).bind(&root[..]).execute(&self.database).await?;
-        Ok(())
+    /// Deletes those of temporary slices at once. The others stay readable and billed until they expire, since an
+    /// indexer could lie about the other copies.
+    pub(crate) async fn release(&self, vault: B256, roots: Vec<B256>) -> Result<(), Refusal> {
+        let mut writing = database::write(&self.database).await?;
+        for root in roots {
+            let temporary =
+                sqlx::query("SELECT 1 FROM named_pieces WHERE vault = ? AND root = ? AND is_temporary");
+            if temporary.bind(&vault[..]).bind(&root[..]).fetch_optional(&mut *writing).await?.is_some() {
+                self.remove(&mut writing, vault, &[root.to_vec()]).await?;
+            } else {
+                let mark = sqlx::query(
+                    "UPDATE pieces SET is_released = 1 WHERE vault = ? AND root = ? AND is_committed",
+                );
+                mark.bind(&vault[..]).bind(&root[..]).execute(&mut *writing).await?;
+            }
+        }
+        Ok(writing.commit().await?)
     }
 
     pub(crate) async fn remove_vault(&self, vault: B256) -> Result<(), Refusal> {
         let files = self.files.clone();
         tokio::task::spawn_blocking(move || files.remove_vault(vault)).await??;
         let all = sqlx::query(
-            "DELETE FROM pieces WHERE vault = ?1; DELETE FROM piece_counts WHERE vault = ?1; DELETE FROM slices WHERE vault = ?1;
+            "DELETE FROM pieces WHERE vault = ?1; DELETE FROM receipts WHERE vault = ?1; DELETE FROM named_pieces WHERE vault = ?1;
              DELETE FROM commits WHERE vault = ?1; DELETE FROM vaults WHERE vault = ?1",
         );
         let mut writing = database::write(&self.database).await?;

@@ -1,14 +1,17 @@
 //! A file for each piece, `pieces/VAULT/AB/ROOT`: its bytes, the inner hashes of its tree, and a version byte.
 //! All calls block.
 
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io::{self, Read, Write as _};
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_vault::Piece;
+use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 
 const VERSION: u8 = 1;
@@ -17,6 +20,8 @@ const VERSION: u8 = 1;
 pub(crate) struct PieceFiles {
     pieces: PathBuf,
     incoming: PathBuf,
+    /// Folders whose names are known to be on the disk, by vault and first byte.
+    synced: Arc<Mutex<HashSet<(B256, u8)>>>,
 }
 
 /// Writes to a file what is read.
@@ -32,7 +37,11 @@ impl<R: Read> Read for Tee<'_, R> {
 
 impl PieceFiles {
     pub(crate) fn open(data_dir: &Path) -> io::Result<Self> {
-        let files = Self { pieces: data_dir.join("pieces"), incoming: data_dir.join("incoming") };
+        let files = Self {
+            pieces: data_dir.join("pieces"),
+            incoming: data_dir.join("incoming"),
+            synced: Arc::default(),
+        };
         fs::create_dir_all(&files.pieces)?;
         fs::create_dir_all(&files.incoming)?;
         File::open(data_dir)?.sync_all()?;
@@ -69,7 +78,9 @@ impl PieceFiles {
         fs::hard_link(file.path(), &link)?;
         fs::rename(&link, &path)?;
         // Another upload may have created a folder, and not synced its name yet.
-        folder.ancestors().take(3).try_for_each(|folder| File::open(folder)?.sync_all())?;
+        let levels = if self.synced.lock().contains(&(vault, piece.root[0])) { 1 } else { 3 };
+        folder.ancestors().take(levels).try_for_each(|folder| File::open(folder)?.sync_all())?;
+        self.synced.lock().insert((vault, piece.root[0]));
         Ok(Some(file))
     }
 
@@ -98,6 +109,7 @@ impl PieceFiles {
     }
 
     pub(crate) fn remove_vault(&self, vault: B256) -> io::Result<()> {
+        self.synced.lock().retain(|(other, _)| *other != vault);
         unless_missing(fs::remove_dir_all(self.pieces.join(format!("{vault:x}"))))
     }
 

@@ -1,18 +1,24 @@
-//! Appends to a vault's journal, and reads its pieces.
-
-use std::ops::Range;
+//! A vault's journal. No commit is ever replaced.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, PAGE_ITEMS, Refusal, database};
+use futures::TryStreamExt as _;
+use iono_storage_api::database::{self, integer};
+use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, Refusal};
 use iono_telemetry::fail_point;
-use iono_vault::{Commit, Custody, Piece, Signed};
+use iono_vault::{Commit, Custody, Head, Signed, Slice, decode, encode};
+use sqlx::{SqliteConnection, SqliteExecutor};
 
 use crate::node::{Node, Vault};
 
-/// Reads at a time.
-pub(crate) const MAX_READS: usize = 8;
 /// The disk keeps this much for the database, which also has to record deletions.
 const MIN_FREE_BYTES: u64 = 16 << 20;
+
+pub(crate) async fn head(database: impl SqliteExecutor<'_>, vault: B256) -> Result<Head, Refusal> {
+    let last =
+        sqlx::query_as("SELECT number, hash FROM commits WHERE vault = ? ORDER BY number DESC LIMIT 1");
+    let last: Option<(u64, Vec<u8>)> = last.bind(&vault[..]).fetch_optional(database).await?;
+    last.map_or(Ok(Head::default()), |(number, bytes)| Ok(Head { number, hash: database::hash(&bytes)? }))
+}
 
 impl Node {
     /// Syncs the commits, and states which pieces of the last one it has.
@@ -32,12 +38,14 @@ impl Node {
         let (last, head) = checked.last().ok_or_else(|| Code::Invalid.because("there is no commit"))?;
         let (mut writing, mut pieces) = (database::write(&self.database).await?, Vec::new());
         for (signed, checked) in commits.iter().zip(&checked) {
-            database::append(&mut writing, vault.id, signed, checked).await?;
+            insert(&mut writing, vault.id, signed, checked).await?;
         }
-        for piece in last.added.iter().map(|slice| slice.piece) {
-            let row = sqlx::query("SELECT 1 FROM pieces WHERE vault = ? AND root = ? AND is_committed");
+        for piece in last.added.iter().flat_map(Slice::pieces) {
+            let row = sqlx::query(
+                "SELECT 1 FROM pieces WHERE vault = ? AND root = ? AND is_committed AND NOT is_damaged",
+            );
             let row = row.bind(&vault.id[..]).bind(&piece.root[..]).fetch_optional(&mut *writing).await?;
-            pieces.extend((row.is_some() && self.files.has(vault.id, piece.root)).then_some(piece));
+            pieces.extend((row.is_some() && self.files.has(vault.id, piece.root)).then_some(*piece));
         }
         fail_point("storage.before_commit");
         writing.commit().await?;
@@ -45,37 +53,63 @@ impl Node {
         Ok(Signed::new(&Custody { vault: vault.id, head: Some(*head), pieces }, &self.key))
     }
 
-    pub(crate) async fn roots(&self, vault: B256, after: B256) -> Result<Vec<B256>, Refusal> {
-        let page = sqlx::query_scalar(
-            "SELECT root FROM pieces WHERE vault = ? AND root > ? AND is_committed AND NOT is_freed ORDER BY root LIMIT ?",
+    /// A page of at most `count` commits with numbers above `after`.
+    pub(crate) async fn commits(
+        &self,
+        vault: B256,
+        after: u64,
+        count: usize,
+    ) -> Result<Vec<Signed<Commit>>, Refusal> {
+        let rows = sqlx::query_scalar(
+            "SELECT body FROM commits WHERE vault = ? AND number > ? ORDER BY number LIMIT ?",
         );
-        let page: Vec<Vec<u8>> =
-            page.bind(&vault[..]).bind(&after[..]).bind(PAGE_ITEMS as i64).fetch_all(&self.database).await?;
-        page.iter().map(|root| database::hash(root)).collect()
+        let rows = rows.bind(&vault[..]).bind(integer(after)).bind(count as i64);
+        let (mut rows, mut page, mut bytes) = (rows.fetch(&self.database), Vec::new(), 0);
+        while bytes < PAGE_BYTES {
+            let Some(body): Option<Vec<u8>> = rows.try_next().await? else { break };
+            bytes += body.len();
+            page.push(decode(&body)?);
+        }
+        Ok(page)
     }
+}
 
-    /// A range with its proof. A piece that is found damaged leaves the list, so that the indexer replaces it. Its
-    /// file stays for what is still readable.
-    pub(crate) async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Vec<u8>, Refusal> {
-        let size = sqlx::query_scalar("SELECT size FROM pieces WHERE vault = ? AND root = ?")
-            .bind(&vault[..])
-            .bind(&root[..]);
-        let size = size.fetch_optional(&self.database).await?;
-        let piece = Piece {
-            root,
-            size: size.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?,
-        };
-        if !piece.contains(&range) {
-            return Err(Code::Invalid.because("the range is outside the piece"));
-        }
-        let (_turn, files, bytes) = (self.reads.acquire().await, self.files.clone(), range.len() as u64);
-        if let Some(proof) = tokio::task::spawn_blocking(move || files.prove(vault, piece, &range)).await?? {
-            metrics::counter!("iono_storage_sent_bytes_total").increment(bytes);
-            return Ok(proof);
-        }
-        tracing::error!(%vault, %root, "a piece is damaged or missing: check the disk");
-        metrics::counter!("iono_storage_damaged_pieces_total").increment(1);
-        self.note_damage(vault, root).await?;
-        Err(Code::UnknownPiece.because("the holder's copy is damaged"))
+/// Does nothing if the journal has the commit already.
+async fn insert(
+    writing: &mut SqliteConnection,
+    vault: B256,
+    signed: &Signed<Commit>,
+    (commit, after): &(Commit, Head),
+) -> Result<(), Refusal> {
+    let (present, number) = (head(&mut *writing, vault).await?, integer(after.number));
+    if present.number < commit.previous.number {
+        return Err(Code::Behind.because(format_args!("the journal ends with commit {}", present.number)));
     }
+    if present != commit.previous {
+        let known = sqlx::query("SELECT 1 FROM commits WHERE vault = ? AND number = ? AND hash = ?");
+        let known =
+            known.bind(&vault[..]).bind(number).bind(&after.hash[..]).fetch_optional(&mut *writing).await?;
+        return known.map(drop).ok_or_else(|| Code::Conflict.because("the journal has another commit there"));
+    }
+    let body = encode(signed);
+    let count = sqlx::query("UPDATE vaults SET journal_bytes = journal_bytes + ? WHERE vault = ?");
+    count.bind(body.len() as i64).bind(&vault[..]).execute(&mut *writing).await?;
+    let insert = sqlx::query("INSERT INTO commits (vault, number, hash, body) VALUES (?, ?, ?, ?)");
+    insert.bind(&vault[..]).bind(number).bind(&after.hash[..]).bind(body).execute(&mut *writing).await?;
+    for slice in &commit.added {
+        for piece in slice.pieces() {
+            let add = sqlx::query(
+                "INSERT OR IGNORE INTO named_pieces (vault, root, slice, size, is_temporary) VALUES (?, ?, ?, ?, ?)",
+            );
+            let add = add.bind(&vault[..]).bind(&piece.root[..]).bind(&slice.piece.root[..]);
+            add.bind(piece.size).bind(slice.is_temporary).execute(&mut *writing).await?;
+        }
+    }
+    for root in &commit.freed {
+        let free = sqlx::query(
+            "UPDATE named_pieces INDEXED BY pieces_of_slices SET is_freed = 1 WHERE vault = ? AND slice = ?",
+        );
+        free.bind(&vault[..]).bind(&root[..]).execute(&mut *writing).await?;
+    }
+    Ok(())
 }

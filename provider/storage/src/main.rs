@@ -4,17 +4,19 @@
 mod api;
 mod commands;
 mod config;
+mod download;
 mod expiry;
 mod files;
 mod journal;
 mod node;
+mod prizes;
 mod rent;
 mod upload;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use iono_operator_node::program::{self, Options};
 
 use crate::config::Config;
@@ -47,6 +49,11 @@ enum Command {
     },
     /// Shows each vault with its bytes and rent.
     Status,
+    /// Prints the completions for a shell.
+    Completions {
+        /// Which shell.
+        shell: clap_complete::Shell,
+    },
 }
 
 #[tokio::main]
@@ -60,6 +67,9 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
         Command::Check => return options.check(commands::check).await,
         Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
         Command::Run { .. } => commands::run(options.settings()?).await?,
+        Command::Completions { shell } => {
+            clap_complete::generate(shell, &mut Cli::command(), "storage-node", &mut std::io::stdout());
+        }
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
     }
     Ok(ExitCode::SUCCESS)

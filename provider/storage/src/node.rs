@@ -1,19 +1,24 @@
 //! The holder's parts, and its vaults.
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::time::Duration;
 
-use alloy::primitives::B256;
 use alloy::primitives::aliases::U160;
+use alloy::primitives::{Address, B256};
 use iono_chain::Sender;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Attach, Code, Dialer, HolderState, Market, Offer, Refusal, database, is_lasting};
-use iono_vault::{Descriptor, MAX_PIECE_BYTES, Price, SignedDescriptor, SigningKey, decode, encode};
-use sqlx::SqlitePool;
+use iono_vault::{
+    Descriptor, MAX_PIECE_BYTES, Prices, PublicKey, SignedDescriptor, SigningKey, decode, encode,
+};
+use sqlx::{SqliteExecutor, SqlitePool};
 use tokio::sync::{Mutex, Semaphore};
 
 use crate::config::Storage;
+use crate::download::Unreceipted;
 use crate::files::PieceFiles;
+use crate::journal;
 use crate::rent::Account;
 
 /// Least time between two requests that make it read the chain, since strangers can send them.
@@ -21,7 +26,7 @@ const CHAIN_PAUSE: Duration = Duration::from_millis(100);
 
 pub(crate) struct Node {
     pub(crate) settings: Storage,
-    pub(crate) price: Price,
+    pub(crate) prices: Prices,
     pub(crate) key: SigningKey,
     pub(crate) dialer: Dialer,
     pub(crate) market: Market,
@@ -32,8 +37,9 @@ pub(crate) struct Node {
     pub(crate) uploads: Semaphore,
     pub(crate) uploads_of_vault: iono_net::Counts<B256>,
     pub(crate) reads: Semaphore,
-    /// Held while an account is read and written.
-    pub(crate) accounts: Mutex<()>,
+    pub(crate) unreceipted: Unreceipted,
+    /// The vaults whose rent this process has counted. Held while an account is read and written.
+    pub(crate) accounts: Mutex<HashSet<B256>>,
     pub(crate) chain_turn: Mutex<()>,
 }
 
@@ -41,8 +47,12 @@ pub(crate) struct Node {
 pub(crate) struct Vault {
     pub(crate) id: B256,
     pub(crate) signed: SignedDescriptor,
-    pub(crate) price: Price,
-    pub(crate) is_unpaid: bool,
+    pub(crate) prices: Prices,
+    manager: Address,
+    /// Billed.
+    pub(crate) bytes: u64,
+    live_pieces: u64,
+    pub(crate) sent: u64,
     pub(crate) account: Account,
 }
 
@@ -56,13 +66,27 @@ impl Vault {
         ids.iter().map(|id| database::hash(id)).collect()
     }
 
-    pub(crate) async fn load(database: &SqlitePool, id: B256) -> Result<Self, Refusal> {
-        let row = sqlx::query_as("SELECT descriptor, price, is_unpaid, account FROM vaults WHERE vault = ?");
-        let row: Option<(Vec<u8>, u64, bool, Vec<u8>)> = row.bind(&id[..]).fetch_optional(database).await?;
-        let (signed, price, is_unpaid, account) =
-            row.ok_or_else(|| Code::UnknownVault.because("the holder has no such vault"))?;
-        let account = if account.is_empty() { Account::default() } else { decode(&account)? };
-        Ok(Self { id, signed: decode(&signed)?, price: Price(price), is_unpaid, account })
+    pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, Refusal> {
+        let row = sqlx::query_as(
+            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent FROM vaults WHERE vault = ?",
+        );
+        let row = row.bind(&id[..]).fetch_optional(database).await?;
+        let (signed, prices, manager, account, bytes, live_pieces, sent): (
+            Vec<u8>,
+            Vec<u8>,
+            Vec<u8>,
+            Vec<u8>,
+            _,
+            _,
+            _,
+        ) = row.ok_or_else(|| Code::UnknownVault.because("the holder has no such vault"))?;
+        let (signed, prices, manager, account) =
+            (decode(&signed)?, decode(&prices)?, decode(&manager)?, decode(&account)?);
+        Ok(Self { id, signed, prices, manager, bytes, live_pieces, sent, account })
+    }
+
+    pub(crate) fn indexer_key(&self) -> PublicKey {
+        self.descriptor().active(self.manager).key
     }
 
     pub(crate) fn descriptor(&self) -> &Descriptor {
@@ -70,7 +94,7 @@ impl Vault {
     }
 
     pub(crate) fn require_paid(&self) -> Result<(), Refusal> {
-        if self.is_unpaid {
+        if self.account.is_unpaid() {
             Err(Code::Unpaid.because("the vault owes rent, or its channel is closed"))
         } else {
             Ok(())
@@ -82,13 +106,13 @@ impl Node {
     /// For the vault itself and its indexer.
     pub(crate) async fn vault_for(&self, caller: Caller, id: B256) -> Result<Vault, Refusal> {
         let vault = Vault::load(&self.database, id).await?;
-        caller.require(&[vault.descriptor().key, vault.descriptor().indexer.key])?;
+        caller.require(&[vault.descriptor().key, vault.indexer_key()])?;
         Ok(vault)
     }
 
     pub(crate) fn offer(&self) -> Result<Offer, Refusal> {
         let free = self.files.available()?.saturating_sub(self.settings.reserve_mib.saturating_mul(1 << 20));
-        Ok(Offer { provider: self.settings.provider, price: self.price, free })
+        Ok(Offer { provider: self.settings.provider, prices: self.prices, free })
     }
 
     pub(crate) async fn wait_for_chain_turn(&self) {
@@ -96,7 +120,7 @@ impl Node {
         tokio::time::sleep(CHAIN_PAUSE).await;
     }
 
-    /// A new vault needs a channel with money, and accepts today's price for good.
+    /// A new vault needs a channel with money, and accepts today's prices for good.
     pub(crate) async fn attach(
         &self,
         caller: Caller,
@@ -104,13 +128,14 @@ impl Node {
         attach: Attach,
     ) -> Result<HolderState, Refusal> {
         let descriptor = &attach.descriptor.descriptor;
-        caller.require(&[descriptor.key, descriptor.indexer.key])?;
+        caller.require(&descriptor.keys())?;
         self.wait_for_chain_turn().await;
         let usage = self.market.usage().await?;
-        attach.descriptor.verify(id, usage.fund(id).await?.owner, self.market.book)?;
+        let (fund, (_, now)) = (usage.fund(id).await?, self.market.client().await?.chain().head().await?);
+        attach.descriptor.verify(id, fund.owner, self.market.book)?;
         match Vault::load(&self.database, id).await {
-            Ok(known) if known.descriptor().key != descriptor.key => {
-                return Err(Code::Invalid.because("a vault keeps its key"));
+            Ok(known) if !descriptor.continues(known.descriptor()) => {
+                return Err(Code::Invalid.because("a vault keeps its key and its redundancy"));
             }
             Ok(_) => {}
             Err(refusal) if refusal.code == Code::UnknownVault => {
@@ -123,8 +148,8 @@ impl Node {
                     return Err(
                         Code::Unpaid.because("the holder sees no channel with money for its provider")
                     );
-                } else if descriptor.max_price < self.price {
-                    return Err(Code::Unpaid.because(format_args!("the holder asks for {}", self.price)));
+                } else if !self.prices.is_within(descriptor.ceiling) {
+                    return Err(Code::Unpaid.because(format_args!("the holder asks for {}", self.prices)));
                 } else if self.offer()?.free < MAX_PIECE_BYTES.into() {
                     return Err(Code::Full.because("the holder is full"));
                 }
@@ -132,28 +157,33 @@ impl Node {
             Err(refusal) => return Err(refusal),
         }
         let save = sqlx::query(
-            "INSERT INTO vaults (vault, descriptor, revision, price) VALUES (?, ?, ?, ?)
-             ON CONFLICT DO UPDATE SET descriptor = excluded.descriptor, revision = excluded.revision WHERE excluded.revision > revision",
+            "INSERT INTO vaults (vault, descriptor, revision, prices, manager, account) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+             ON CONFLICT DO UPDATE SET descriptor = IIF(?3 > revision, ?2, descriptor), revision = MAX(?3, revision), manager = ?5",
         );
         let save =
             save.bind(&id[..]).bind(encode(&attach.descriptor)).bind(database::integer(descriptor.revision));
-        save.bind(database::integer(self.price.0)).execute(&self.database).await?;
-        self.state(self.vault_for(caller, id).await?).await
+        let save = save.bind(encode(&self.prices)).bind(encode(&fund.settings.manager));
+        save.bind(encode(&Account::opened_at(now))).execute(&self.database).await?;
+        // A descriptor that has been replaced gives no rights.
+        self.vault_for(caller, id).await?;
+        self.state(id).await
     }
 
-    pub(crate) async fn state(&self, vault: Vault) -> Result<HolderState, Refusal> {
+    pub(crate) async fn state(&self, id: B256) -> Result<HolderState, Refusal> {
         let mut reading = self.database.begin().await?;
-        let head = database::head(&mut *reading, vault.id).await?;
-        let pieces = sqlx::query_scalar("SELECT live FROM piece_counts WHERE vault = ?").bind(&vault.id[..]);
-        let pieces = pieces.fetch_optional(&mut *reading).await?.unwrap_or(0);
-        let voucher = vault.account.vouchers.last().map(|voucher| (voucher.clone(), vault.account.paid_at));
+        let (vault, head) = (Vault::load(&mut *reading, id).await?, journal::head(&mut *reading, id).await?);
         Ok(HolderState {
             descriptor: vault.signed,
             head,
-            price: vault.price,
+            prices: vault.prices,
             free: self.offer()?.free,
-            pieces,
-            voucher,
+            pieces: vault.live_pieces,
+            bytes: vault.bytes,
+            sent: vault.sent,
+            voucher: vault.account.vouchers.last().cloned(),
+            paid_at: vault.account.paid_at,
+            debt: vault.account.owed.saturating_sub(vault.account.paid),
+            is_unpaid: vault.account.is_unpaid(),
         })
     }
 }

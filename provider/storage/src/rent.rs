@@ -3,12 +3,10 @@
 use alloy::primitives::{B256, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::IUsageBook;
-use iono_storage_api::database::MIN_BILLED_BYTES;
 use iono_storage_api::{Code, FundView, Refusal};
 use iono_usage::{SignedVoucher, channel_id};
-use iono_vault::{DAY, encode};
+use iono_vault::{DAY, GRACE, encode};
 use serde::{Deserialize, Serialize};
-use sqlx::SqlitePool;
 
 use crate::node::{Node, Vault};
 
@@ -16,31 +14,36 @@ use crate::node::{Node, Vault};
 const INSISTED_PERCENT: u64 = 98;
 /// Cents that a vault may owe, if that is more than a day's rent.
 const CREDIT_CENTS: u64 = 100;
-/// Seconds for which an unpaid vault is kept.
-const GRACE: u64 = 30 * DAY;
+/// A vault whose fund could pay is kept this many times as long. Its indexer may be lost while its owner is away.
+const FUNDED_GRACE_FACTOR: u64 = 6;
 
 /// A vault's money.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Account {
-    /// All rent, in 1e-18 whole tokens.
-    pub(crate) rent: U256,
+    /// For all rent and traffic, in 1e-18 whole tokens.
+    pub(crate) owed: U256,
     /// What is redeemed or can be, in the same unit.
     pub(crate) paid: U256,
-    counted_at: Option<u64>,
-    /// The highest of each open channel, the newest last.
+    counted_at: u64,
+    counted_sent: u64,
+    /// The highest of each channel, the newest last.
     pub(crate) vouchers: Vec<SignedVoucher>,
     pub(crate) paid_at: u64,
+    /// It owes more than its credit.
+    pub(crate) is_in_arrears: bool,
+    lacks_channel: bool,
     /// Counts towards [`GRACE`].
-    pub(crate) unpaid_seconds: u64,
+    unpaid_seconds: u64,
 }
 
-/// The pieces that commits have named, and the journal.
-pub(crate) async fn billed_bytes(database: &SqlitePool, vault: B256) -> Result<u64, Refusal> {
-    let bytes = sqlx::query_scalar(
-        "SELECT journal_bytes + (SELECT COALESCE(SUM(MAX(size, ?2)), 0) FROM pieces WHERE vault = ?1 AND is_committed)
-         FROM vaults WHERE vault = ?1",
-    );
-    Ok(bytes.bind(&vault[..]).bind(MIN_BILLED_BYTES).fetch_one(database).await?)
+impl Account {
+    pub(crate) fn opened_at(now: u64) -> Self {
+        Self { counted_at: now, paid_at: now, ..Self::default() }
+    }
+
+    pub(crate) fn is_unpaid(&self) -> bool {
+        self.is_in_arrears || self.lacks_channel
+    }
 }
 
 impl Node {
@@ -59,7 +62,7 @@ impl Node {
     }
 
     /// A vault's round: counts its rent, redeems, and deletes what has expired.
-    pub(crate) async fn settle(&self, id: B256) -> anyhow::Result<()> {
+    pub(crate) async fn settle(&self, id: B256) -> anyhow::Result<FundView> {
         let view = self.market.fund(id).await?;
         let account = self.count(id, &view, None).await?;
         self.expire(id, view.now).await?;
@@ -78,10 +81,10 @@ impl Node {
             }
         }
         if is_given_up {
-            tracing::warn!(vault = %id, "deleting a vault that has not paid for 30 days");
+            tracing::warn!(vault = %id, "deleting a vault that does not pay");
             self.remove_vault(id).await?;
         }
-        Ok(())
+        Ok(view)
     }
 
     /// Brings the account up to date.
@@ -91,20 +94,19 @@ impl Node {
         view: &FundView,
         voucher: Option<SignedVoucher>,
     ) -> Result<Account, Refusal> {
-        let _one = self.accounts.lock().await;
-        let (vault, bytes) =
-            (Vault::load(&self.database, id).await?, billed_bytes(&self.database, id).await?);
-        let mut account = vault.account;
-        if let Some(new) = voucher
-            .filter(|new| !account.vouchers.iter().any(|old| old.key == new.key && old.total > new.total))
-        {
+        let mut counted = self.accounts.lock().await;
+        let Vault { mut account, prices, bytes, sent, .. } = Vault::load(&self.database, id).await?;
+        let voucher = voucher
+            .filter(|new| !account.vouchers.iter().any(|old| old.key == new.key && old.total > new.total));
+        if let Some(new) = &voucher {
             account.vouchers.retain(|old| old.key != new.key);
-            account.vouchers.push(new);
-            account.paid_at = view.now;
+            account.vouchers.push(new.clone());
         }
-        let seconds = view.now.saturating_sub(account.counted_at.unwrap_or(view.now));
-        account.counted_at = account.counted_at.max(Some(view.now));
-        account.rent += vault.price.rent(bytes, seconds, view.token.price);
+        // The time for which it was stopped earns nothing.
+        let seconds = if counted.insert(id) { 0 } else { view.now.saturating_sub(account.counted_at) };
+        account.owed += prices.storage.rent(bytes, seconds, view.token.price)
+            + prices.traffic.of(sent - account.counted_sent, view.token.price);
+        (account.counted_at, account.counted_sent) = (account.counted_at.max(view.now), sent);
 
         let (mut paid, mut has_channel) = (U256::ZERO, false);
         for channel in view.channels_of(self.settings.provider) {
@@ -117,17 +119,27 @@ impl Node {
         }
         account.paid = view.precise(paid);
         let credit =
-            view.precise(view.cents(CREDIT_CENTS)).max(vault.price.rent(bytes, DAY, view.token.price));
-        let is_unpaid = !has_channel
-            || account.rent * U256::from(INSISTED_PERCENT) / U256::from(100) > account.paid + credit;
-        if !is_unpaid {
+            view.precise(view.cents(CREDIT_CENTS)).max(prices.storage.rent(bytes, DAY, view.token.price));
+        let (was_unpaid, debt) = (account.is_unpaid(), account.owed.saturating_sub(account.paid));
+        account.is_in_arrears =
+            account.owed * U256::from(INSISTED_PERCENT) / U256::from(100) > account.paid + credit;
+        account.lacks_channel = !has_channel;
+        if !account.is_unpaid() {
             account.unpaid_seconds = 0;
-        } else if vault.is_unpaid && view.token.enabled && (!has_channel || view.fund.free < view.cents(1)) {
+        } else if was_unpaid && view.token.enabled {
+            let could_pay = has_channel && view.precise(view.fund.free + view.fund.reserved) >= debt;
             // One wrong time from an RPC must not delete a vault.
-            account.unpaid_seconds += seconds.min(DAY);
+            account.unpaid_seconds += seconds.min(DAY) / if could_pay { FUNDED_GRACE_FACTOR } else { 1 };
         }
-        let save = sqlx::query("UPDATE vaults SET account = ?, is_unpaid = ? WHERE vault = ?");
-        save.bind(encode(&account)).bind(is_unpaid).bind(&id[..]).execute(&self.database).await?;
+        if voucher.is_some() && !account.is_in_arrears {
+            account.paid_at = view.now;
+        }
+        let save = sqlx::query("UPDATE vaults SET account = ?, manager = ? WHERE vault = ?");
+        save.bind(encode(&account))
+            .bind(encode(&view.fund.settings.manager))
+            .bind(&id[..])
+            .execute(&self.database)
+            .await?;
         Ok(account)
     }
 }

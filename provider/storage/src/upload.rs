@@ -13,6 +13,7 @@ use iono_vault::{Custody, Endpoint, Grant, Piece, Signed};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use crate::download::require_recent;
 use crate::node::{Node, Vault};
 
 pub(crate) const MAX_UPLOADS: usize = 128;
@@ -51,9 +52,9 @@ impl Node {
         body: Body,
     ) -> Result<Vec<Signed<Custody>>, Refusal> {
         let vault = Vault::load(&self.database, id).await?;
-        let grant = signed
-            .verify(&vault.descriptor().key)
-            .or_else(|_| signed.verify(&vault.descriptor().indexer.key))?;
+        let grant =
+            signed.verify(&vault.descriptor().key).or_else(|_| signed.verify(&vault.indexer_key()))?;
+        require_recent(grant.signed_at)?;
         let later = self.later_holders(id, &grant)?;
         vault.require_paid()?;
         self.require_room(id, grant.piece).await?;
@@ -134,8 +135,8 @@ impl Node {
     async fn note_piece(&self, id: B256, piece: Piece) -> Result<(), Refusal> {
         let insert = sqlx::query(
             "INSERT INTO pieces (vault, root, size, is_committed, is_freed)
-             SELECT ?1, ?2, ?3, COUNT(*), COALESCE(MAX(is_freed), 0) FROM slices WHERE vault = ?1 AND root = ?2 AND size = ?3
-             ON CONFLICT DO UPDATE SET is_freed = excluded.is_freed, unused_since = NULL WHERE NOT excluded.is_freed",
+             SELECT ?1, ?2, ?3, COUNT(*), COALESCE(MAX(is_freed), 0) FROM named_pieces WHERE vault = ?1 AND root = ?2 AND size = ?3
+             ON CONFLICT DO UPDATE SET is_released = 0, is_damaged = 0, unused_since = NULL WHERE NOT excluded.is_freed",
         );
         insert.bind(&id[..]).bind(&piece.root[..]).bind(piece.size).execute(&self.database).await?;
         Ok(())

@@ -1,0 +1,79 @@
+//! The owner pays holders without an indexer.
+
+use alloy::primitives::U256;
+use alloy::primitives::aliases::{U96, U160};
+use iono_client::{Amount, Error, ErrorKind, Result};
+use iono_storage_api::{FundView, is_lasting};
+use iono_usage::{ChannelKey, UsageBook};
+use serde::Serialize;
+
+use crate::holders::Answer;
+use crate::sync::sync;
+use crate::vault::{Access, Vault};
+
+/// What a holder says that the vault owes it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Debt {
+    /// Its provider.
+    pub provider: u32,
+    /// Nobody has checked it.
+    pub amount: Amount,
+    /// Whether it has now been paid.
+    pub is_paid: bool,
+}
+
+impl Vault {
+    /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.
+    pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
+        let view = self.holders.market.fund(self.id).await?;
+        let mut left = most.map(|text| view.token.parse(text)).transpose()?.unwrap_or_default();
+        let mut unpaid = sync(&self.index, &self.holders).await?.answers;
+        unpaid.retain(|answer| answer.state.is_unpaid);
+        unpaid.sort_by_key(|answer| answer.state.debt);
+        let mut debts = Vec::new();
+        for answer in &unpaid {
+            let amount = view.units(answer.state.debt).saturating_add(U256::ONE);
+            let is_paid = amount <= left;
+            if is_paid {
+                pay_holder(access, &view, answer, amount, self.id).await?;
+                left -= amount;
+            }
+            debts.push(Debt { provider: answer.provider, amount: view.token.amount(amount), is_paid });
+        }
+        Ok(debts)
+    }
+}
+
+async fn pay_holder(
+    access: &Access,
+    view: &FundView,
+    Answer { provider, holder, state }: &Answer,
+    amount: U256,
+    fund: alloy::primitives::B256,
+) -> Result<()> {
+    let usage = UsageBook::of(&access.client)?;
+    let (key, total, traffic) = if let Some(channel) =
+        view.channels_of(*provider).rfind(|channel| is_lasting(channel))
+    {
+        let last = state
+            .voucher
+            .as_ref()
+            .filter(|voucher| usage.vouchers().check(voucher, channel, view.fund.owner).is_ok());
+        let total = last.map_or(U256::ZERO, |last| U256::from(last.total)).max(channel.paid) + amount;
+        if total > channel.limit {
+            usage.raise(channel.key.clone(), total.saturating_to()).await?;
+        }
+        (channel.key.clone(), total, last.map_or(U96::ZERO, |last| last.traffic))
+    } else {
+        let salt = view.channels_of(*provider).map(|channel| channel.key.salt.saturating_add(U96::ONE)).max();
+        let key = ChannelKey { fund, payee: U160::from(*provider), salt: salt.unwrap_or_default() };
+        usage.open(key.clone(), view.fund.owner, amount.saturating_to()).await?;
+        (key, amount, U96::ZERO)
+    };
+    let taken =
+        holder.pay(&usage.vouchers().sign(&access.wallet, key, total.saturating_to(), traffic)?).await;
+    taken.map_err(|refusal| {
+        Error::new(ErrorKind::Provider, format!("provider {provider} takes no voucher: {refusal}"))
+            .hint("repeat the command")
+    })
+}

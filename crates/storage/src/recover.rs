@@ -1,0 +1,44 @@
+//! Reads a vault anew from its holders.
+
+use std::sync::Arc;
+
+use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_storage_api::Market;
+
+use crate::history::{History, Seen};
+use crate::index::Index;
+use crate::setup::enlist;
+use crate::vault::{Access, Vault};
+
+impl Vault {
+    /// Deletes the cache, reads the whole journal again, and has the indexer do the same if it has lost the vault. The
+    /// journal has to have the last commit that this machine has seen, unless `is_forced`.
+    pub async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
+        let id = access.existing_fund().await?;
+        let cache = access.cache(id)?;
+        iono_client::files::private_dir(&cache)?;
+        let history = History::beside(&cache);
+        let seen = if is_forced {
+            let fund = Market::of(&access.client)?.fund(id).await?;
+            Seen { former: &fund.all_holders() - &fund.holders(), ..Seen::default() }
+        } else {
+            let (keys, earlier) = (Arc::new(access.keys(id)?), history.read().head);
+            // A damaged cache is the usual reason to recover.
+            let cached = async { Index::open(&cache, keys).await?.head().await }.await.unwrap_or_default();
+            Seen { head: if cached.number > earlier.number { cached } else { earlier }, ..Seen::default() }
+        };
+        history.write(&seen)?;
+        std::fs::remove_dir_all(&cache)
+            .or_fail(ErrorKind::Setup, format_args!("cannot delete {}", cache.display()))?;
+        let vault = Self::open(access).await?;
+        let terms = vault.terms();
+        if let Err(failure) =
+            enlist(&vault.holders.dialer, &terms.signed, terms.fund.fund.settings.manager, note).await
+        {
+            note(&format!(
+                "{failure}; the vault can be read, and `iono storage init --indexer KEY@HOST:PORT` names another"
+            ));
+        }
+        Ok(vault)
+    }
+}

@@ -1,0 +1,112 @@
+//! Slices, and their Reed-Solomon code: six shards of data, and four from which any four lost ones follow.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use crate::commit::Grant;
+use crate::message::FormatError;
+use crate::piece::Piece;
+
+/// Shards that have a slice's bytes, in their order. Any this many restore the others.
+pub const DATA_SHARDS: usize = 6;
+/// Of a coded slice.
+pub const SHARDS: usize = 10;
+/// A smaller slice is always replicated.
+pub const MIN_CODED_BYTES: usize = 1 << 20;
+/// The code works on columns of this many bytes.
+const COLUMN_BYTES: u32 = 64;
+
+/// Ciphertext of one or more objects.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Slice {
+    /// Its name and size. Without shards, each replica is this piece.
+    pub piece: Piece,
+    /// Empty if it is replicated.
+    pub shards: Vec<Piece>,
+    /// The providers that took it first: one for each replica, or for each shard in their order.
+    pub holders: Vec<u32>,
+    /// The indexer may delete it.
+    pub is_temporary: bool,
+}
+
+impl Slice {
+    /// What holders keep of it.
+    #[must_use]
+    pub fn pieces(&self) -> &[Piece] {
+        if self.shards.is_empty() { std::slice::from_ref(&self.piece) } else { &self.shards }
+    }
+
+    /// The providers that took one of [`Slice::pieces`] first.
+    #[must_use]
+    pub fn holders_of(&self, number: usize) -> &[u32] {
+        if self.shards.is_empty() {
+            &self.holders
+        } else {
+            self.holders.get(number..=number).unwrap_or_default()
+        }
+    }
+
+    /// The data shards that have a range of a coded slice, each with its part.
+    pub fn shard_ranges(&self, range: Range<u32>) -> impl Iterator<Item = (usize, Range<u32>)> + use<> {
+        let size = shard_bytes(self.piece.size);
+        (0..DATA_SHARDS).filter_map(move |number| {
+            let [start, end] =
+                [range.start, range.end].map(|at| at.saturating_sub(number as u32 * size).min(size));
+            (start < end).then_some((number, start..end))
+        })
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        if !self.piece.is_valid() {
+            false
+        } else if self.shards.is_empty() {
+            self.holders.len() <= Grant::MAX_HOLDERS
+        } else {
+            let has_size = |shard: &Piece| shard.size == shard_bytes(self.piece.size);
+            self.shards.len() == SHARDS && self.holders.len() == SHARDS && self.shards.iter().all(has_size)
+        }
+    }
+}
+
+/// The ten shards of a slice that is not empty. The last data shards are filled with zeroes.
+#[must_use]
+pub fn encode_shards(data: &[u8]) -> Vec<Vec<u8>> {
+    let size = shard_bytes(data.len() as u32) as usize;
+    let mut shards: Vec<_> = data.chunks(size).map(<[u8]>::to_vec).collect();
+    shards.resize(DATA_SHARDS, Vec::new());
+    shards.iter_mut().for_each(|shard| shard.resize(size, 0));
+    let parity = reed_solomon_simd::encode(DATA_SHARDS, SHARDS - DATA_SHARDS, &shards);
+    shards.extend(parity.expect("the shards have one size, of whole columns"));
+    shards
+}
+
+/// The whole columns that have a range of a shard.
+#[must_use]
+pub fn columns_of(range: &Range<u32>) -> Range<u32> {
+    range.start / COLUMN_BYTES * COLUMN_BYTES..range.end.next_multiple_of(COLUMN_BYTES)
+}
+
+/// Computes columns of one shard from the same columns of six others, which have been verified: the code finds no
+/// damage.
+pub fn restore_shard(number: usize, others: &[(usize, impl AsRef<[u8]>)]) -> Result<Vec<u8>, FormatError> {
+    let unusable = |_| FormatError::Invalid("the shards do not fit each other");
+    let (data, parity): (Vec<_>, Vec<_>) = others
+        .iter()
+        .map(|(other, bytes)| (*other, bytes.as_ref()))
+        .partition(|(other, _)| *other < DATA_SHARDS);
+    let parity = parity.into_iter().map(|(other, bytes)| (other - DATA_SHARDS, bytes));
+    let mut all = reed_solomon_simd::decode(DATA_SHARDS, SHARDS - DATA_SHARDS, data.iter().copied(), parity)
+        .map_err(unusable)?;
+    if let Some(restored) = all.remove(&number) {
+        return Ok(restored);
+    }
+    all.extend(data.into_iter().map(|(other, bytes)| (other, bytes.to_vec())));
+    let parity =
+        reed_solomon_simd::encode(DATA_SHARDS, SHARDS - DATA_SHARDS, all.values()).map_err(unusable)?;
+    all.into_values().chain(parity).nth(number).ok_or(FormatError::Invalid("a slice has ten shards"))
+}
+
+fn shard_bytes(slice_bytes: u32) -> u32 {
+    slice_bytes.div_ceil(DATA_SHARDS as u32).next_multiple_of(COLUMN_BYTES)
+}

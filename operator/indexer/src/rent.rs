@@ -1,0 +1,141 @@
+//! Pays holders for the time in which they pass their audits.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::U256;
+use alloy::primitives::aliases::U160;
+use iono_storage_api::{Code, FundView, HolderState, Refusal};
+use iono_vault::{DAY, GRACE, Price, Prices, SESSION_SECONDS};
+
+use crate::account::no_money;
+use crate::vault::Vault;
+
+/// A channel with rent for less than the first time is raised to the second.
+const RESERVE: [u64; 2] = [7 * DAY, 21 * DAY];
+
+/// The holders that have answered in a round.
+pub(crate) type States = BTreeMap<u32, HolderState>;
+
+impl Vault {
+    /// Gives each member a channel.
+    pub(crate) async fn open_channels(&self, view: &mut FundView) -> Result<(), Refusal> {
+        let mut outcome = Ok(());
+        for (provider, _) in self.members().into_iter().filter(|(_, member)| !member.has_closed_channel) {
+            match self.open_channel(view, U160::from(provider), U256::ZERO).await {
+                Ok(channel) => {
+                    _ = self.update(provider, |member| member.account.follow(&channel, view)).await?
+                }
+                Err(refusal) => outcome = Err(refusal),
+            }
+        }
+        outcome
+    }
+
+    /// Learns the holders' prices, and what the owner or a lost database has signed for them.
+    pub(crate) async fn note_terms(&self, states: &States, view: &FundView) -> Result<(), Refusal> {
+        let (vouchers, descriptor) = (self.parts.market.usage().await?.vouchers(), self.descriptor());
+        // All were paid at about the same time, so none is believed that it has waited much longer than most.
+        let mut times: Vec<u64> = states.values().map(|state| state.paid_at).collect();
+        times.sort_unstable();
+        let longest = if states.len() < descriptor.write_quorum() { 7 * DAY } else { 6 * GRACE };
+        let usual = times.get(times.len() / 2).map_or(view.now, |usual| usual.saturating_sub(DAY));
+        let earliest = usual.clamp(view.now.saturating_sub(longest), view.now);
+        for (provider, state) in states {
+            self.update(*provider, |member| {
+                let (account, ceiling) = (&mut member.account, descriptor.ceiling);
+                let key = self.channel_key(U160::from(*provider), account);
+                let voucher = state.voucher.as_ref().zip(view.channel(&key));
+                let voucher = voucher
+                    .filter(|(voucher, channel)| vouchers.check(voucher, channel, view.fund.owner).is_ok());
+                account.signed =
+                    account.signed.max(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.total)));
+                if member.prices.is_none() {
+                    let paid_at = state.paid_at.clamp(earliest, view.now);
+                    (account.earned, account.counted_at) =
+                        (account.earned.max(view.precise(account.signed)), Some(paid_at));
+                    account.traffic = account.traffic.max(
+                        view.precise(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.traffic))),
+                    );
+                    member.traffic.paid_before =
+                        iono_identity::unix_now().saturating_sub(view.now - paid_at + SESSION_SECONDS);
+                }
+                // A holder cannot raise its prices. One that a lower ceiling sends away is paid as before until it has left.
+                let asked = *member.asked.get_or_insert(state.prices);
+                let paid = member.prices.unwrap_or(Prices { storage: Price(0), traffic: Price(0) });
+                let storage = asked.storage.min(ceiling.storage).max(paid.storage);
+                member.prices =
+                    Some(Prices { storage, traffic: asked.traffic.min(ceiling.traffic).max(paid.traffic) });
+                member.is_too_expensive = !asked.is_within(ceiling);
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the rent of those that have passed. The others lose that of one audit, and keep older arrears.
+    pub(crate) async fn count_rent(
+        &self,
+        view: &FundView,
+        states: &States,
+        passed: &[u32],
+    ) -> Result<U256, Refusal> {
+        let mut total = U256::ZERO;
+        for (provider, member) in self.members() {
+            let (Some(prices), Some(counted_at)) = (member.prices, member.account.counted_at) else {
+                continue;
+            };
+            let bytes = self
+                .billed_bytes(provider)
+                .await?
+                .min(states.get(&provider).map_or(u64::MAX, |state| state.bytes));
+            let seconds = view.now.saturating_sub(counted_at);
+            let (seconds, rent) = if passed.contains(&provider) {
+                (seconds, prices.storage.rent(bytes, seconds, view.token.price))
+            } else {
+                (seconds.min(2 * self.parts.settings.audit_seconds.get()), U256::ZERO)
+            };
+            self.update(provider, |member| {
+                member.account.earned += rent;
+                (member.account.counted_at, member.bytes) = (Some(counted_at + seconds), bytes);
+            })
+            .await?;
+            total += rent;
+        }
+        self.expire_copies(view.now).await?;
+        Ok(total)
+    }
+
+    /// Signs what a holder has earned, and keeps money reserved for it.
+    pub(crate) async fn pay(
+        &self,
+        view: &mut FundView,
+        provider: u32,
+        state: &HolderState,
+    ) -> Result<(), Refusal> {
+        let (Some(member), payee) = (self.members().remove(&provider), U160::from(provider)) else {
+            return Ok(());
+        };
+        let (Some(prices), mut account) =
+            (member.prices.filter(|_| !member.has_closed_channel), member.account)
+        else {
+            return Ok(());
+        };
+        if account.salt.is_none() {
+            return Ok(());
+        }
+        let reserves = RESERVE.map(|seconds| prices.storage.rent(member.bytes, seconds, view.token.price));
+        let is_covered = self.cover(view, payee, &mut account, reserves).await?;
+        self.update(provider, |member| member.account.signed = account.signed).await?;
+        let holder = self.holder(provider)?;
+        let taken = holder.pay(&self.voucher(view, payee, &account).await?).await;
+        if state.is_unpaid && account.is_paid(view) && holder.state().await.is_ok_and(|state| state.is_unpaid)
+        {
+            tracing::warn!(vault = %self.id, provider, "a holder asks for more than it has earned");
+            self.update(provider, |member| member.note_audit(false)).await?;
+        }
+        taken.map_err(|refusal| {
+            Code::Unavailable.because(format_args!("provider {provider} takes no voucher: {refusal}"))
+        })?;
+        if is_covered { Ok(()) } else { Err(no_money()) }
+    }
+}

@@ -1,0 +1,193 @@
+//! Sends pieces, and takes the receipts for them.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use alloy::primitives::B256;
+use iono_identity::unix_now;
+use iono_storage_api::database::{self, integer};
+use iono_storage_api::server::Caller;
+use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
+use iono_vault::{
+    GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Receipt, Session, Signed, UNRECEIPTED_BYTES, decode,
+    encode,
+};
+use parking_lot::Mutex;
+
+use crate::node::{Node, Vault};
+
+/// Reads at a time.
+pub(crate) const MAX_READS: usize = 8;
+/// Of a vault, that began in the last hour.
+const MAX_SESSIONS: u64 = 20_000;
+/// That an indexer reads for audits in one round, for free.
+const AUDIT_BYTES: u64 = 1 << 30;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Reader {
+    Vault,
+    Indexer,
+    Audit,
+}
+
+/// Bytes that were sent without a receipt. Each round forgets them.
+#[derive(Default)]
+pub(crate) struct Unreceipted(Mutex<HashMap<(B256, Reader), u64>>);
+
+impl Unreceipted {
+    pub(crate) fn clear(&self) {
+        self.0.lock().clear();
+    }
+
+    fn add(&self, key: (B256, Reader), bytes: u64) -> Result<(), Refusal> {
+        let mut all = self.0.lock();
+        let sent = all.entry(key).or_default();
+        if *sent + bytes > if key.1 == Reader::Audit { AUDIT_BYTES } else { UNRECEIPTED_BYTES } {
+            return Err(Code::ReceiptNeeded.because("the holder waits for a receipt"));
+        }
+        *sent += bytes;
+        Ok(())
+    }
+
+    fn subtract(&self, key: (B256, Reader), bytes: u64) {
+        self.0.lock().entry(key).and_modify(|sent| *sent = sent.saturating_sub(bytes));
+    }
+}
+
+fn reader(caller: Caller, vault: &Vault) -> Reader {
+    if caller.is(&vault.descriptor().key) { Reader::Vault } else { Reader::Indexer }
+}
+
+impl Node {
+    pub(crate) async fn roots(&self, vault: B256, after: B256) -> Result<Vec<B256>, Refusal> {
+        let page = sqlx::query_scalar(
+            "SELECT root FROM pieces WHERE vault = ? AND root > ? AND is_live ORDER BY root LIMIT ?",
+        );
+        let page: Vec<Vec<u8>> =
+            page.bind(&vault[..]).bind(&after[..]).bind(PAGE_ITEMS as i64).fetch_all(&self.database).await?;
+        page.iter().map(|root| database::hash(root)).collect()
+    }
+
+    /// A range with its proof. Audits go on while the vault is in arrears, since rent is paid only after them.
+    pub(crate) async fn read(
+        &self,
+        (caller, vault): (Caller, &Vault),
+        root: B256,
+        range: Range<u32>,
+        is_audit: bool,
+    ) -> Result<Vec<u8>, Refusal> {
+        let size = sqlx::query_scalar("SELECT size FROM pieces WHERE vault = ? AND root = ?");
+        let size = size.bind(&vault.id[..]).bind(&root[..]).fetch_optional(&self.database).await?;
+        let piece = Piece {
+            root,
+            size: size.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?,
+        };
+        if !piece.contains(&range) {
+            return Err(Code::Invalid.because("the range is outside the piece"));
+        }
+        let (reader, bytes) = match reader(caller, vault) {
+            Reader::Indexer if is_audit && range.len() == 1 => (Reader::Audit, PROOF_BLOCK_BYTES.into()),
+            _ if vault.account.is_in_arrears => {
+                return Err(Code::Unpaid.because("the vault owes the holder money"));
+            }
+            reader => (reader, range.len() as u64),
+        };
+        let (_turn, files, id) = (self.reads.acquire().await, self.files.clone(), vault.id);
+        self.unreceipted.add((id, reader), bytes)?;
+        let proof = tokio::task::spawn_blocking(move || files.prove(id, piece, &range)).await?;
+        if let Ok(Some(proof)) = proof {
+            metrics::counter!("iono_storage_sent_bytes_total").increment(bytes);
+            return Ok(proof);
+        }
+        self.unreceipted.subtract((id, reader), bytes);
+        proof?;
+        // It leaves the list, so that the indexer replaces it. Its file stays for what is still readable.
+        let mark =
+            sqlx::query("UPDATE pieces SET is_damaged = 1 WHERE vault = ? AND root = ? AND NOT is_damaged");
+        if mark.bind(&id[..]).bind(&root[..]).execute(&self.database).await?.rows_affected() > 0 {
+            tracing::error!(vault = %id, %root, "a piece is damaged or missing: check the disk");
+            metrics::counter!("iono_storage_damaged_pieces_total").increment(1);
+        }
+        Err(Code::Damaged.because("the holder's copy is damaged"))
+    }
+
+    /// Keeps the highest receipt of each session.
+    pub(crate) async fn take_receipt(
+        &self,
+        caller: Caller,
+        vault: &Vault,
+        signed: Signed<Receipt>,
+    ) -> Result<(), Refusal> {
+        let reader = reader(caller, vault);
+        let receipt = signed.verify(&if reader == Reader::Vault {
+            vault.descriptor().key
+        } else {
+            vault.indexer_key()
+        })?;
+        if (receipt.vault, receipt.holder) != (vault.id, self.key.public()) || receipt.bytes >= 1 << 44 {
+            return Err(Code::Invalid.because("the receipt is not for this holder and vault, or too large"));
+        }
+        require_recent(receipt.session.began_at())?;
+        let (mut writing, session) = (database::write(&self.database).await?, integer(receipt.session.0));
+        let known = sqlx::query_scalar("SELECT bytes FROM receipts WHERE vault = ? AND session = ?");
+        let known: Option<u64> =
+            known.bind(&vault.id[..]).bind(session).fetch_optional(&mut *writing).await?;
+        if known.is_none() {
+            let recent = sqlx::query_scalar("SELECT COUNT(*) FROM receipts WHERE vault = ? AND session > ?");
+            let recent =
+                recent.bind(&vault.id[..]).bind(integer(Session::first_at(unix_now() - MAX_CLOCK_SKEW).0));
+            if MAX_SESSIONS <= recent.fetch_one(&mut *writing).await? {
+                return Err(Code::Full.because("the vault has had too many readers in this hour"));
+            }
+        }
+        let more = receipt.bytes.saturating_sub(known.unwrap_or(0));
+        if more > 0 {
+            let save = sqlx::query(
+                "REPLACE INTO receipts VALUES (?1, ?2, ?3, ?4); UPDATE vaults SET sent = sent + ?5 WHERE vault = ?1",
+            );
+            let save =
+                save.bind(&vault.id[..]).bind(session).bind(integer(receipt.bytes)).bind(encode(&signed));
+            save.bind(integer(more)).execute(&mut *writing).await?;
+        }
+        writing.commit().await?;
+        self.unreceipted.subtract((vault.id, reader), more);
+        Ok(())
+    }
+
+    pub(crate) async fn receipts(
+        &self,
+        vault: B256,
+        after: Session,
+    ) -> Result<Vec<Signed<Receipt>>, Refusal> {
+        let page = sqlx::query_scalar(
+            "SELECT body FROM receipts WHERE vault = ? AND session > ? ORDER BY session LIMIT ?",
+        );
+        let page: Vec<Vec<u8>> = page
+            .bind(&vault[..])
+            .bind(integer(after.0))
+            .bind(PAGE_ITEMS as i64)
+            .fetch_all(&self.database)
+            .await?;
+        Ok(page.iter().map(|body| decode(body)).collect::<Result<_, _>>()?)
+    }
+
+    pub(crate) async fn remove_old_receipts(&self) -> Result<(), Refusal> {
+        let first = Session::first_at(unix_now().saturating_sub(GRACE));
+        sqlx::query("DELETE FROM receipts WHERE session < ?")
+            .bind(integer(first.0))
+            .execute(&self.database)
+            .await?;
+        Ok(())
+    }
+}
+
+/// For the time in a grant or a receipt.
+pub(crate) fn require_recent(time: u64) -> Result<(), Refusal> {
+    match time.abs_diff(unix_now()) {
+        ..=MAX_CLOCK_SKEW => Ok(()),
+        apart => {
+            Err(Code::Invalid
+                .because(format_args!("the clocks are {} minutes apart: set the time", apart / 60)))
+        }
+    }
+}
