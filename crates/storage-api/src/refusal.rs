@@ -45,6 +45,11 @@ pub struct Refusal {
     pub message: String,
 }
 
+impl Refusal {
+    /// The hint of every client's error that comes from [`Code::Full`].
+    pub const NO_ROOM: &str = "holders have no room; `iono storage status` shows them";
+}
+
 impl Code {
     /// A failure of this kind.
     pub fn because(self, message: impl Display) -> Refusal {
@@ -113,6 +118,7 @@ impl From<Refusal> for iono_client::Error {
     fn from(refusal: Refusal) -> Self {
         match refusal.code {
             Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint("add money with `iono usage top-up`"),
+            Code::Full => Self::new(ErrorKind::Provider, refusal).hint(Refusal::NO_ROOM),
             _ => Self::new(ErrorKind::Provider, refusal),
         }
     }

@@ -10,9 +10,10 @@ use iono_vault::ObjectName;
 use serde::Serialize;
 use tokio::io::{AsyncWrite, AsyncWriteExt as _, BufReader};
 
-use crate::index::Entry;
+use crate::listing::Entry;
+use crate::stage::require_size;
 use crate::vault::Vault;
-use crate::writer::{Writer, require_size};
+use crate::writer::Writer;
 
 const DOWNLOADS: usize = 8;
 const PAGE: u32 = 1_000;
@@ -65,6 +66,16 @@ impl Vault {
         let (mut done, mut files, received) = (Transferred::default(), Vec::new(), AtomicU64::new(0));
         let is_folder = to.is_dir() || to.as_os_str().as_encoded_bytes().ends_with(b"/");
         for Entry { name, size, .. } in entries {
+            // S3 clients mark folders with empty objects.
+            let marked = prefix.as_ref().map(|prefix| &name.key()[prefix.len()..]);
+            if let Some(key) = marked.filter(|_| size == 0 && name.key().ends_with('/'))
+                && let Some(path) = key.strip_suffix('/').map_or(Some(to.to_owned()), |key| below(to, key))
+            {
+                if let Err(error) = std::fs::create_dir_all(&path) {
+                    done.skipped.push(format!("cannot create {}: {error}", path.display()));
+                }
+                continue;
+            }
             let path = match &prefix {
                 Some(prefix) => below(to, &name.key()[prefix.len()..]),
                 None if is_folder => below(to, name.key().rsplit('/').next().unwrap_or_default()),
@@ -144,7 +155,8 @@ impl Vault {
     /// The object of this name; or those below it, with the common part of their keys.
     async fn select(&self, name: &ObjectName, is_recursive: bool) -> Result<(Vec<Entry>, Option<String>)> {
         let first = self.list(&name.to_string(), None, 1).await?;
-        if first.first().is_some_and(|entry| entry.name == *name) {
+        let is_folder = is_recursive && name.key().ends_with('/');
+        if !is_folder && first.first().is_some_and(|entry| entry.name == *name) {
             return Ok((first, None));
         }
         let prefix = folder_prefix(name);

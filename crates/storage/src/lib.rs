@@ -2,23 +2,32 @@
 //! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
 
 mod commit;
+mod database;
+mod draft;
 mod files;
 mod holders;
 mod index;
+mod listing;
+mod prepare;
 mod reader;
 mod setup;
 mod slices;
+mod stage;
 mod status;
 mod sync;
 mod vault;
+mod work;
+mod write;
 mod writer;
 
 pub use iono_storage_api::HolderHealth;
 pub use iono_vault::{Endpoint, ObjectName, Price};
 
 pub use self::files::{Progress, Transferred};
-pub use self::index::Entry;
+pub use self::listing::{Entry, Listing, Page};
 pub use self::setup::InitOptions;
+pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
 pub use self::vault::{Access, Vault};
+pub use self::write::{Condition, Write, WriteError};
 pub use self::writer::Writer;

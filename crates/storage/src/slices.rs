@@ -23,7 +23,7 @@ impl Vault {
     /// Reads what other clients have written. Call it before a read that has to see that.
     pub async fn refresh(&self) -> Result<()> {
         match self.indexer.state().await {
-            Ok(state) if self.index.has(state.head).await? => Ok(()),
+            Ok(state) if self.index.knows(state.head).await? => Ok(()),
             _ => self.sync().await,
         }
     }

@@ -10,8 +10,10 @@ use iono_usage::UsageBook;
 use iono_vault::{Descriptor, ObjectName, SignedDescriptor, VaultKeys};
 
 use crate::holders::Holders;
-use crate::index::{Entry, Index};
+use crate::index::Index;
+use crate::listing::Entry;
 use crate::sync::{Synced, sync};
+use crate::work::Work;
 
 /// Which vault, and whose.
 #[derive(Clone)]
@@ -35,6 +37,7 @@ pub struct Vault {
     pub(crate) index: Index,
     pub(crate) holders: Holders,
     pub(crate) indexer: Indexer,
+    pub(crate) work: Work,
     warning: Option<String>,
 }
 
@@ -118,7 +121,7 @@ impl Vault {
             )
         });
         let indexer = Indexer::new(&holders.dialer, &signed.descriptor.indexer, id)?;
-        Ok(Self { id, keys, signed, fund, index, holders, indexer, warning })
+        Ok(Self { id, keys, signed, fund, index, holders, indexer, work: Work::default(), warning })
     }
 
     /// Why what it shows may be out of date.

@@ -11,12 +11,14 @@ mod piece;
 mod placement;
 mod rent;
 
-pub use self::change::Change;
+pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head, Slice};
 pub use self::descriptor::{Descriptor, SignedDescriptor};
 pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
 pub use self::message::{FormatError, Message, Signed, decode, encode};
-pub use self::object::{BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher};
+pub use self::object::{
+    BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
+};
 pub use self::piece::{MAX_PIECE_BYTES, PROOF_BLOCK_BYTES, Piece};
 pub use self::placement::choose;
 pub use self::rent::{DAY, Price, RETENTION};

@@ -1,5 +1,6 @@
 //! Objects: each part is encrypted in numbered blocks with a key of its own, and lies in extents of slices.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
@@ -15,7 +16,8 @@ pub const BLOCK_BYTES: usize = 64 << 10;
 /// Of an object that is written at once, as in S3.
 pub const MAX_OBJECT_BYTES: u64 = 5 << 30;
 const TAG_BYTES: usize = 16;
-const SEALED_BLOCK_BYTES: usize = BLOCK_BYTES + TAG_BYTES;
+/// A full block with its tag.
+pub const SEALED_BLOCK_BYTES: usize = BLOCK_BYTES + TAG_BYTES;
 const MAX_KEY_BYTES: usize = 1_024;
 
 /// A bucket and a key, written `BUCKET/KEY`. An empty key is only a prefix.
@@ -27,6 +29,9 @@ pub struct ObjectName {
 }
 
 impl ObjectName {
+    /// What the names of the buckets' records begin with.
+    pub const BUCKETS: &str = "/buckets/";
+
     /// Follows S3's rules.
     pub fn new(bucket: &str, key: &str) -> Result<Self, FormatError> {
         let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
@@ -49,6 +54,12 @@ impl ObjectName {
     #[must_use]
     pub fn internal(key: &str) -> Self {
         Self { bucket: String::new(), key: key.to_owned() }
+    }
+
+    /// The name of the empty object that stands for its bucket; `None` for an internal name.
+    #[must_use]
+    pub fn bucket_record(&self) -> Option<Self> {
+        (!self.bucket.is_empty()).then(|| Self::internal(&[&Self::BUCKETS[1..], &self.bucket].concat()))
     }
 
     /// The part before the first slash.
@@ -98,22 +109,44 @@ impl From<ObjectName> for String {
 pub struct Object {
     /// Unix seconds of its upload.
     pub modified: u64,
-    /// The BLAKE3 root of its ciphertext.
+    /// The BLAKE3 root of its ciphertext; for several parts, the hash of their roots.
     pub hash: B256,
+    /// As S3 shows it, without quotes.
+    pub etag: String,
+    /// What it is served with, by names in small letters.
+    pub headers: BTreeMap<String, String>,
     /// In their order.
     pub parts: Vec<Part>,
 }
 
 impl Object {
+    /// Has no headers, and an ETag that follows from the hash and that no client takes for an MD5.
+    #[must_use]
+    pub fn new(modified: u64, hash: B256, parts: Vec<Part>) -> Self {
+        let etag = format!("{}-{}", alloy::hex::encode(&hash[..16]), parts.len());
+        Self { modified, hash, etag, headers: BTreeMap::new(), parts }
+    }
+
+    /// A record without content.
+    #[must_use]
+    pub fn empty(modified: u64) -> Self {
+        Self::new(modified, B256::ZERO, Vec::new())
+    }
+
     /// Its plain bytes.
     #[must_use]
     pub fn size(&self) -> u64 {
         self.parts.iter().map(|part| part.size).sum()
     }
 
+    /// Those of all parts.
+    pub fn extents(&self) -> impl Iterator<Item = &Extent> {
+        self.parts.iter().flat_map(|part| &part.extents)
+    }
+
     /// The root of each extent's slice.
     pub fn roots(&self) -> impl Iterator<Item = B256> {
-        self.parts.iter().flat_map(|part| &part.extents).map(|extent| extent.root)
+        self.extents().map(|extent| extent.root)
     }
 }
 
@@ -162,6 +195,12 @@ impl PartCipher {
     #[must_use]
     pub fn new(key: &[u8; 32]) -> Self {
         Self(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).expect("the key has 32 bytes")))
+    }
+
+    /// What so many plain bytes take with their tags.
+    #[must_use]
+    pub fn sealed_bytes(plain: u64) -> u64 {
+        plain + plain.div_ceil(BLOCK_BYTES as u64) * TAG_BYTES as u64
     }
 
     /// Encrypts a block in place, and appends its tag. Only the last one may be shorter than [`BLOCK_BYTES`].
