@@ -57,6 +57,8 @@ mod stats;
 mod status;
 #[cfg(feature = "storage")]
 mod storage;
+#[cfg(feature = "storage")]
+mod storage_serve;
 mod subnet;
 mod template;
 mod tier;

@@ -20,6 +20,7 @@ pub mod portal;
 pub mod provider;
 pub mod quorum;
 pub mod released;
+pub mod s3;
 pub mod slark;
 pub mod storage;
 pub mod storage_recovery;

@@ -1,5 +1,6 @@
 //! Arguments for storage.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -81,12 +82,28 @@ Examples:
         #[arg(long, short)]
         recursive: bool,
     },
+    /// Serve the vault as S3 on this machine, for rclone, aws, restic and others
+    #[command(after_help = "Examples:\n  iono storage serve\n  iono storage serve --settings")]
+    Serve(Serve),
     /// Health, costs, and how long the money lasts
     #[command(after_help = "Examples:\n  iono storage status")]
     Status,
     /// Read the vault anew from its holders; needs only the wallet's key
     #[command(after_help = "Examples:\n  iono storage recover")]
     Recover,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Serve {
+    /// The port on 127.0.0.1; 0 takes a free one
+    #[arg(long, default_value_t = 7430)]
+    pub(crate) port: u16,
+    /// Only print the endpoint and the credentials, as lines for a shell
+    #[arg(long)]
+    pub(crate) settings: bool,
+    /// Serve /metrics and /healthz here
+    #[arg(long, value_name = "IP:PORT")]
+    pub(crate) metrics: Option<SocketAddr>,
 }
 
 fn price(text: &str) -> Result<Price, String> {

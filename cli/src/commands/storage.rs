@@ -55,6 +55,7 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
         Command::Init { .. } | Command::Recover | Command::Status => {
             return Ok(status(&vault.status().await?));
         }
+        Command::Serve(args) => return super::storage_serve::run(output, vault, &args).await,
         Command::Ls { prefix } => {
             let prefix = prefix.map(|text| if text.contains('/') { text } else { text + "/" });
             return Ok(listing(&vault.list_all(&prefix.unwrap_or_default()).await?));
@@ -71,7 +72,15 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
             return Ok(Report::streamed(0));
         }
         Command::Get { from, to } => ("fetched", vault.get_path(&from, &to, &progress).await?),
-        Command::Rm { name, recursive } => ("removed", vault.remove(&name, recursive).await?),
+        Command::Rm { name, recursive } => {
+            let removed = vault.remove(&name, recursive).await?;
+            if let Err(failure) = vault.compact().await {
+                output.warn(&format!(
+                    "the objects are removed, but their slices were not compacted: {failure}"
+                ));
+            }
+            ("removed", removed)
+        }
     };
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };

@@ -2,9 +2,11 @@
 //! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
 
 mod commit;
+mod compact;
 mod database;
 mod draft;
 mod files;
+mod hashes;
 mod holders;
 mod index;
 mod listing;
@@ -24,6 +26,7 @@ pub use iono_storage_api::HolderHealth;
 pub use iono_vault::{Endpoint, ObjectName, Price};
 
 pub use self::files::{Progress, Transferred};
+pub use self::hashes::Hashes;
 pub use self::listing::{Entry, Listing, Page};
 pub use self::setup::InitOptions;
 pub use self::stage::{Staged, now};

@@ -68,6 +68,12 @@ impl Work {
 }
 
 impl Vault {
+    /// A secret for local access, which follows from the vault's keys and does not reveal them.
+    #[must_use]
+    pub fn secret(&self, purpose: &'static str) -> [u8; 32] {
+        blake3::derive_key(purpose, self.keys.signing.seed())
+    }
+
     /// Returns when enough holders have synced the write's commit and each of its slices. Writes that arrive while a
     /// commit is made share the next one, and succeed or fail each for itself.
     pub async fn write(self: &Arc<Self>, write: Write) -> Result<(), WriteError> {

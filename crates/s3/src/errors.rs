@@ -1,0 +1,53 @@
+//! The vault's failures as S3's errors.
+
+use axum::http::StatusCode;
+use iono_client::{Error, ErrorKind};
+use iono_storage::{Condition, WriteError};
+use iono_storage_api::Refusal;
+use iono_vault::ObjectName;
+use s3s::{S3Error, S3ErrorCode, s3_error};
+
+use crate::multipart::UPLOADS;
+
+pub(crate) fn failed(failure: Error) -> S3Error {
+    let (code, status) = match failure.kind {
+        ErrorKind::Funds => (S3ErrorCode::AccountProblem, StatusCode::FORBIDDEN),
+        _ if failure.hint.as_deref() == Some(Refusal::NO_ROOM) => {
+            (S3ErrorCode::Custom("InsufficientStorage".into()), StatusCode::INSUFFICIENT_STORAGE)
+        }
+        ErrorKind::Provider | ErrorKind::Rpc | ErrorKind::Timeout => {
+            (S3ErrorCode::ServiceUnavailable, StatusCode::SERVICE_UNAVAILABLE)
+        }
+        _ => (S3ErrorCode::InternalError, StatusCode::INTERNAL_SERVER_ERROR),
+    };
+    let hint = failure.hint.map_or(String::new(), |hint| format!("; {hint}"));
+    let mut error = S3Error::with_message(code, failure.message + &hint);
+    error.set_status_code(status);
+    error
+}
+
+pub(crate) fn not_written(failure: WriteError) -> S3Error {
+    match failure {
+        WriteError::Unmet(Condition::Exists(name)) => missing(&name),
+        WriteError::Unmet(Condition::Empty(_)) => s3_error!(BucketNotEmpty, "the bucket has objects"),
+        WriteError::Unmet(_) => precondition_failed(),
+        WriteError::Freed => s3_error!(OperationAborted, "{failure}; try again"),
+        WriteError::TooLarge(why) => s3_error!(EntityTooLarge, "{why}"),
+        WriteError::Input(error) => {
+            error.downcast::<S3Error>().unwrap_or_else(|error| s3_error!(IncompleteBody, "{error}"))
+        }
+        WriteError::Failed(failure) => failed(failure),
+    }
+}
+
+pub(crate) fn missing(name: &ObjectName) -> S3Error {
+    match name.to_string() {
+        name if name.starts_with(ObjectName::BUCKETS) => s3_error!(NoSuchBucket, "there is no such bucket"),
+        name if name.starts_with(UPLOADS) => s3_error!(NoSuchUpload, "there is no such upload"),
+        _ => s3_error!(NoSuchKey, "there is no such key"),
+    }
+}
+
+pub(crate) fn precondition_failed() -> S3Error {
+    s3_error!(PreconditionFailed, "a condition of the request does not hold")
+}

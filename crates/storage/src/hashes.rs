@@ -1,0 +1,92 @@
+//! Finds objects by their hashes. A Bloom filter spares the index 99 of 100 look-ups for hashes that it lacks.
+
+use alloy::primitives::B256;
+use fastbloom::BloomFilter;
+use futures::TryStreamExt as _;
+use iono_client::Result;
+use iono_storage_api::Refusal;
+use iono_vault::{Head, Object, ObjectName};
+use tokio::sync::Mutex;
+
+use crate::database;
+use crate::index::Index;
+use crate::vault::Vault;
+
+const FALSE_POSITIVES: f64 = 0.01;
+const MIN_CAPACITY: usize = 1 << 10;
+
+/// The hashes of one vault. The filter is filled at the first look-up.
+#[derive(Default)]
+pub struct Hashes(Mutex<Option<Filter>>);
+
+struct Filter {
+    bloom: BloomFilter,
+    /// Hashes that it can still take. It cannot delete any, so it is built anew then.
+    room: usize,
+    /// What it has seen of the index.
+    seen: (Head, i64),
+}
+
+impl Hashes {
+    /// An object in a bucket that has this hash.
+    pub async fn find(&self, vault: &Vault, hash: B256) -> Result<Option<Object>> {
+        if !self.may_have(&vault.index, hash).await? {
+            return Ok(None);
+        }
+        let Some(name) = name_of(&vault.index, hash).await? else { return Ok(None) };
+        Ok(vault.object(&name).await?.filter(|object| object.hash == hash))
+    }
+
+    async fn may_have(&self, index: &Index, hash: B256) -> Result<bool, Refusal> {
+        let (mut kept, head) = (self.0.lock().await, index.head().await?);
+        let filter = match &mut *kept {
+            Some(filter) if filter.room > 0 => filter,
+            kept => kept.insert(Filter::new((2 * index.totals().await?.0 as usize).max(MIN_CAPACITY))),
+        };
+        if filter.seen.0 != head {
+            let rows =
+                sqlx::query_as("SELECT id, hash FROM objects WHERE id > ? AND +name >= x'30' ORDER BY id");
+            let mut rows = rows.bind(filter.seen.1).fetch(&index.pool);
+            while let Some((id, hash)) = rows.try_next().await? {
+                let hash: Vec<u8> = hash;
+                filter.bloom.insert(&database::hash(&hash)?);
+                (filter.room, filter.seen.1) = (filter.room.saturating_sub(1), id);
+            }
+            filter.seen.0 = head;
+        }
+        Ok(filter.bloom.contains(&hash))
+    }
+}
+
+impl Filter {
+    fn new(capacity: usize) -> Self {
+        // Hashes of ciphertext are random, so the seed need not be.
+        let bloom = BloomFilter::with_false_pos(FALSE_POSITIVES).seed(&0).expected_items(capacity);
+        Self { bloom, room: capacity, seen: (Head::default(), 0) }
+    }
+}
+
+async fn name_of(index: &Index, hash: B256) -> Result<Option<ObjectName>, Refusal> {
+    let name = sqlx::query_scalar("SELECT name FROM objects WHERE hash = ? AND +name >= x'30' LIMIT 1");
+    let Some(name) = name.bind(&hash[..]).fetch_optional(&index.pool).await? else { return Ok(None) };
+    Ok(Some(database::text(name)?.parse()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn under_ten_bits_an_element_give_one_false_positive_in_a_hundred() {
+        let hash = |number: usize| B256::new(blake3::hash(&number.to_le_bytes()).into());
+        for elements in [1_024, 10_000, 100_000] {
+            let mut bloom = Filter::new(elements).bloom;
+            (0..elements).for_each(|number| _ = bloom.insert(&hash(number)));
+            let bits = bloom.num_bits() as f64 / elements as f64;
+            assert!((9.5..9.7).contains(&bits), "{bits} bits for {elements}");
+            assert!((0..elements).all(|number| bloom.contains(&hash(number))));
+            let wrong = (elements..elements + 50_000).filter(|number| bloom.contains(&hash(*number))).count();
+            assert!((400..600).contains(&wrong), "{wrong} of 50,000 for {elements}");
+        }
+    }
+}
