@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use iono_storage::{Endpoint, ObjectName, Price};
+use iono_storage::{Endpoint, Filter, ObjectName, Price};
 
 /// Keep files at providers, encrypted and replicated
 #[derive(Debug, Args)]
@@ -85,6 +85,18 @@ Examples:
     /// Serve the vault as S3 on this machine, for rclone, aws, restic and others
     #[command(after_help = "Examples:\n  iono storage serve\n  iono storage serve --settings")]
     Serve(Serve),
+    /// Find JSON objects by their content
+    #[command(after_help = "Examples:\n  iono storage query people --where '$.age > 30'")]
+    Query {
+        /// A bucket, or the beginning of BUCKET/KEY
+        prefix: ObjectName,
+        /// Comparisons of a path with a value, joined by and, or, not
+        #[arg(long = "where", value_name = "CONDITION")]
+        filter: Filter,
+        /// Most objects to show
+        #[arg(long, default_value_t = 1_000, value_name = "N")]
+        limit: usize,
+    },
     /// Health, costs, and how long the money lasts
     #[command(after_help = "Examples:\n  iono storage status")]
     Status,

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use iono_client::size::format_bytes;
 use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorKind, Level, Result};
-use iono_storage::{Access, Entry, InitOptions, Status, Transferred, Vault, Writer};
+use iono_storage::{Access, Entry, InitOptions, Matches, Status, Transferred, Vault, Writer};
 
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
-use crate::output::{Report, format_pairs, table};
+use crate::output::{Output, Report, format_pairs, table};
 
 const BAR_WIDTH: u64 = 30;
 
@@ -56,6 +56,9 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
             return Ok(status(&vault.status().await?));
         }
         Command::Serve(args) => return super::storage_serve::run(output, vault, &args).await,
+        Command::Query { prefix, filter, limit } => {
+            return Ok(matches(output, &vault.query(&prefix, &filter, limit).await?));
+        }
         Command::Ls { prefix } => {
             let prefix = prefix.map(|text| if text.contains('/') { text } else { text + "/" });
             return Ok(listing(&vault.list_all(&prefix.unwrap_or_default()).await?));
@@ -85,6 +88,19 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };
     Ok(Report::new(&done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes))))
+}
+
+fn matches(output: &Output, found: &Matches) -> Report {
+    if found.skipped > 0 {
+        output.warn(&format!("{} left out: {}", found.skipped, found.reasons.join("; ")));
+    }
+    if found.is_truncated {
+        output.warn("more objects match; a result has at most --limit objects and 16 MiB");
+    }
+    let lines = found.documents.iter().map(|document| {
+        format!("{}  {}\n", document.name.to_string().replace(char::is_control, "\u{fffd}"), document.value)
+    });
+    Report::new(found, lines.collect::<String>())
 }
 
 fn listing(entries: &[Entry]) -> Report {
