@@ -1,0 +1,7 @@
+//! Reads arbitrary bytes as each record and each text of links and sites. The property tests make the same checks.
+#![no_main]
+
+#[path = "../tests/sharing/any_input.rs"]
+mod any_input;
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| any_input::read(bytes));

@@ -1,0 +1,47 @@
+//! Names of links and sites.
+
+use std::fmt;
+use std::str::FromStr;
+
+use alloy::primitives::{B256, FixedBytes};
+use iono_vault::FormatError;
+use serde::{Deserialize, Serialize};
+
+/// A hash of the vault's id and more, so no other vault can have it. Written as 24 hexadecimal digits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Id(FixedBytes<12>);
+
+impl Id {
+    pub(crate) fn derive(context: &str, vault: B256, rest: &[u8]) -> Self {
+        Self(FixedBytes::from_slice(&blake3::derive_key(context, &[&vault[..], rest].concat())[..12]))
+    }
+}
+
+impl FromStr for Id {
+    type Err = FormatError;
+
+    fn from_str(text: &str) -> Result<Self, FormatError> {
+        text.parse().map(Self).map_err(|_| FormatError::Invalid("an id has 24 hexadecimal digits"))
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:x}", self.0)
+    }
+}
+
+impl TryFrom<String> for Id {
+    type Error = FormatError;
+
+    fn try_from(text: String) -> Result<Self, FormatError> {
+        text.parse()
+    }
+}
+
+impl From<Id> for String {
+    fn from(id: Id) -> Self {
+        id.to_string()
+    }
+}

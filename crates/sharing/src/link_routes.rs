@@ -1,0 +1,157 @@
+//! The origin of links: one page for all of them, and the REST API that it uses.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use alloy::primitives::{B128, hex};
+use axum::extract::{Path, State};
+use axum::http::header::{AUTHORIZATION, CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, StatusCode};
+use axum::response::{Html, IntoResponse as _, Response};
+use axum::routing::{get, post};
+use axum::{Json, Router, middleware};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::content::sealed_size;
+use crate::failure::Failure;
+use crate::id::Id;
+use crate::link::verifier_of;
+use crate::link_store::{self, StoredLink};
+use crate::overview::LinkState;
+use crate::response::{header, respond};
+use crate::service::{Sharing, now};
+use crate::traffic::Budget;
+
+/// A claim may read the copy so many times, and so many bytes more.
+const CLAIM_TRAFFIC: (u64, u64) = (3, 16 << 20);
+const HEADERS: [(&str, &str); 6] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; \
+         form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+    ),
+    ("cross-origin-opener-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("referrer-policy", "no-referrer"),
+    ("cache-control", "no-store"),
+    ("x-robots-tag", "noindex"),
+];
+
+type Shared = State<Arc<Sharing>>;
+type ClaimPath = Path<(String, String)>;
+
+/// What anybody with a link's id can see.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Preview {
+    /// Sealed, in hexadecimal digits.
+    pub(crate) header: String,
+    downloads_left: u32,
+    expires: i64,
+}
+
+#[derive(Serialize)]
+struct Claim {
+    expires: i64,
+}
+
+pub(crate) fn routes(sharing: Arc<Sharing>) -> Router {
+    let file =
+        |kind: &'static str, text: &'static str| get(move || async move { ([(CONTENT_TYPE, kind)], text) });
+    Router::new()
+        .route("/l/{id}", get(async || Html(include_str!("../page/index.html"))))
+        .route("/page.js", file("text/javascript; charset=utf-8", include_str!("../page/page.js")))
+        .route("/page.css", file("text/css; charset=utf-8", include_str!("../page/page.css")))
+        .route("/v1/links/{id}", get(preview))
+        .route("/v1/links/{id}/claims/{token}", post(claim).get(content).delete(finish))
+        .fallback(async || Failure::NOT_FOUND)
+        .layer(middleware::map_response(restrict))
+        .with_state(sharing)
+}
+
+async fn restrict(mut response: Response) -> Response {
+    for (name, value) in HEADERS {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+async fn preview(State(sharing): Shared, Path(id): Path<String>) -> Result<Json<Preview>, Failure> {
+    let StoredLink { link, claimed, expires, .. } = readable(&sharing, parse_id(&id)?).await?;
+    Ok(Json(Preview { header: hex::encode(&link.header), downloads_left: link.downloads - claimed, expires }))
+}
+
+/// The client chooses the token, so it can repeat a request whose answer was lost.
+async fn claim(
+    State(sharing): Shared,
+    Path(path): ClaimPath,
+    request: Parts,
+) -> Result<Json<Claim>, Failure> {
+    let (id, token) = parse_claim(&path)?;
+    let link = readable(&sharing, id).await?;
+    let proof = header(&request, AUTHORIZATION).and_then(|text| text.strip_prefix("Bearer ")?.parse().ok());
+    if proof.map(verifier_of) != Some(link.link.verifier) {
+        return Err(Failure::WRONG_KEY);
+    }
+    if link_store::claim_expiry(&sharing.database, id, &token).await?.is_none() {
+        if link.state != LinkState::Open {
+            return Err(Failure::ended(link.state));
+        }
+        link_store::claim(&sharing.database, &link, &token).await?;
+    }
+    Ok(Json(Claim { expires: open_claim(&sharing, id, &token).await? }))
+}
+
+async fn content(State(sharing): Shared, Path(path): ClaimPath, request: Parts) -> Result<Response, Failure> {
+    let (id, token) = parse_claim(&path)?;
+    let size = sealed_size(readable(&sharing, id).await?.link.content.size);
+    open_claim(&sharing, id, &token).await?;
+    let read = move |range| read_window(Arc::clone(&sharing), id, token.clone(), range);
+    let headers = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, "attachment")];
+    Ok((headers, respond(&request, size, &id.to_string(), read).await?).into_response())
+}
+
+async fn finish(State(sharing): Shared, Path(path): ClaimPath) -> Result<StatusCode, Failure> {
+    let (id, token) = parse_claim(&path)?;
+    if link_store::claim_expiry(&sharing.database, id, &token).await?.is_some_and(|expires| expires > 0) {
+        link_store::finish(&sharing.database, id, &token).await?;
+        sharing.wake.notify_one();
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Looks the link up again, so that its end also stops an answer that has begun.
+async fn read_window(
+    sharing: Arc<Sharing>,
+    id: Id,
+    token: String,
+    range: Range<u64>,
+) -> Result<Bytes, Failure> {
+    let StoredLink { vault, link, .. } = readable(&sharing, id).await?;
+    let budget = Budget {
+        expires: open_claim(&sharing, id, &token).await?,
+        subject: format!("{id}/{token}"),
+        limit: CLAIM_TRAFFIC.0 * sealed_size(link.content.size) + CLAIM_TRAFFIC.1,
+    };
+    Ok(sharing.read(vault, budget, &link.content, range).await?.into())
+}
+
+async fn readable(sharing: &Sharing, id: Id) -> Result<StoredLink, Failure> {
+    let link = link_store::find(&sharing.database, id).await?.ok_or(Failure::NO_LINK)?;
+    if link.state.needs_copy() { Ok(link) } else { Err(Failure::ended(link.state)) }
+}
+
+/// When it expires.
+async fn open_claim(sharing: &Sharing, id: Id, token: &str) -> Result<i64, Failure> {
+    let expires = link_store::claim_expiry(&sharing.database, id, token).await?;
+    expires.filter(|expires| *expires > now()).ok_or(Failure::NO_CLAIM)
+}
+
+fn parse_id(text: &str) -> Result<Id, Failure> {
+    text.parse().map_err(|_| Failure::NO_LINK)
+}
+
+fn parse_claim((id, token): &(String, String)) -> Result<(Id, String), Failure> {
+    Ok((parse_id(id)?, hex::encode(token.parse::<B128>().map_err(|_| Failure::BAD_TOKEN)?)))
+}

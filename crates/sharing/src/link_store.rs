@@ -1,0 +1,196 @@
+//! Links and their claims in the indexer's database. Each transaction begins with a write, so SQLite lets it wait.
+
+use alloy::primitives::B256;
+use iono_storage_api::{Code, Refusal};
+use iono_vault::{DAY, decode, encode};
+use sqlx::any::AnyRow;
+use sqlx::{AnyConnection, AnyPool, Row as _};
+
+use crate::failure::Failure;
+use crate::id::Id;
+use crate::link::Link;
+use crate::overview::{LinkState, LinkStatus};
+use crate::service::{integer, now, vault_id};
+
+/// For so long a claim can be resumed.
+const CLAIM_SECONDS: i64 = DAY as i64;
+/// For so long an ended link says why.
+const HISTORY_SECONDS: i64 = 30 * DAY as i64;
+const RETRY_SECONDS: i64 = 60;
+
+pub(crate) struct StoredLink {
+    pub(crate) id: Id,
+    pub(crate) vault: B256,
+    pub(crate) link: Link,
+    pub(crate) claimed: u32,
+    pub(crate) expires: i64,
+    pub(crate) state: LinkState,
+    pub(crate) has_copy: bool,
+}
+
+impl StoredLink {
+    fn read(row: &AnyRow) -> Result<Self, Refusal> {
+        let link: Link = decode(&row.try_get::<Vec<u8>, _>("record")?)?;
+        let (claimed, has_copy) =
+            (row.try_get::<i64, _>("claimed")? as u32, row.try_get::<i64, _>("has_copy")? != 0);
+        // The clock may be set back after a deletion.
+        let is_readable = has_copy && now() < row.try_get::<i64, _>("readable_until")?;
+        let state = match (&row.try_get::<String, _>("ending")?[..], is_readable, claimed < link.downloads) {
+            ("revoked", ..) => LinkState::Revoked,
+            ("removed", ..) => LinkState::Removed,
+            (_, true, true) => LinkState::Open,
+            (_, true, false) => LinkState::Claimed,
+            (_, false, true) => LinkState::Expired,
+            (_, false, false) => LinkState::Used,
+        };
+        Ok(Self {
+            id: row.try_get::<String, _>("id")?.parse()?,
+            vault: vault_id(&row.try_get::<Vec<u8>, _>("vault")?)?,
+            expires: row.try_get("expires")?,
+            link,
+            claimed,
+            state,
+            has_copy,
+        })
+    }
+
+    pub(crate) fn status(self) -> LinkStatus {
+        let Link { header, sealed_key, downloads, .. } = self.link;
+        let (claimed, expires) = (self.claimed, self.expires.unsigned_abs());
+        LinkStatus { id: self.id, header, sealed_key, state: self.state, downloads, claimed, expires }
+    }
+}
+
+pub(crate) async fn find(database: &AnyPool, id: Id) -> Result<Option<StoredLink>, Refusal> {
+    let row = sqlx::query("SELECT * FROM index_links WHERE id = $1").bind(id.to_string());
+    row.fetch_optional(database).await?.as_ref().map(StoredLink::read).transpose()
+}
+
+pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<LinkStatus>, Refusal> {
+    let rows =
+        sqlx::query("SELECT * FROM index_links WHERE vault = $1 ORDER BY created, id").bind(vault.to_vec());
+    rows.fetch_all(database).await?.iter().map(|row| StoredLink::read(row).map(StoredLink::status)).collect()
+}
+
+/// A link that is there already stays as it is.
+pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<(), Refusal> {
+    let mut writing = database.begin().await?;
+    sqlx::query(
+        "INSERT INTO index_links VALUES ($1, $2, $3, $4, 0, $5, $6, '', $6, 1, 0) ON CONFLICT DO NOTHING",
+    )
+    .bind(link.id(vault).to_string())
+    .bind(vault.to_vec())
+    .bind(encode(link))
+    .bind(i64::from(link.downloads))
+    .bind(now())
+    .bind(now() + integer(link.lifetime))
+    .execute(&mut *writing)
+    .await?;
+    let open = sqlx::query_scalar("SELECT COUNT(*) FROM index_links WHERE vault = $1 AND has_copy = 1");
+    let open: i64 = open.bind(vault.to_vec()).fetch_one(&mut *writing).await?;
+    if open > Link::MAX_OPEN as i64 {
+        return Err(Code::Full.because("a vault has at most 1,000 open links"));
+    }
+    let forget = sqlx::query(
+        "DELETE FROM index_links WHERE vault = $1 AND has_copy = 0 AND id NOT IN
+         (SELECT id FROM index_links WHERE vault = $1 AND has_copy = 0 ORDER BY created DESC LIMIT 1000)",
+    );
+    forget.bind(vault.to_vec()).execute(&mut *writing).await?;
+    Ok(writing.commit().await?)
+}
+
+/// When the claim with this token ends or has ended.
+pub(crate) async fn claim_expiry(database: &AnyPool, id: Id, token: &str) -> Result<Option<i64>, Refusal> {
+    let expires = sqlx::query_scalar("SELECT expires FROM index_claims WHERE link = $1 AND token = $2");
+    Ok(expires.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?)
+}
+
+/// Takes one download, unless the token has one already.
+pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) -> Result<(), Failure> {
+    let (mut writing, id) = (database.begin().await?, link.id.to_string());
+    let add = sqlx::query("INSERT INTO index_claims VALUES ($1, $2, $3) ON CONFLICT DO NOTHING");
+    let add = add.bind(id.clone()).bind(token.to_owned()).bind(link.expires.min(now() + CLAIM_SECONDS));
+    if add.execute(&mut *writing).await?.rows_affected() == 0 {
+        return Ok(());
+    }
+    let count = sqlx::query(
+        "UPDATE index_links SET claimed = claimed + 1 WHERE id = $1 AND claimed < downloads AND readable_until > $2",
+    );
+    if count.bind(id).bind(now()).execute(&mut *writing).await?.rows_affected() == 0 {
+        return Err(Failure::ended(LinkState::Used));
+    }
+    end_with_claims(&mut writing, link.id).await?;
+    writing.commit().await?;
+    metrics::counter!("iono_indexer_link_claims_total").increment(1);
+    Ok(())
+}
+
+pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<(), Refusal> {
+    let mut writing = database.begin().await?;
+    // In Postgres this orders two requests, so that the later one sees both claims finished.
+    let lock = sqlx::query("UPDATE index_links SET claimed = claimed WHERE id = $1");
+    lock.bind(id.to_string()).execute(&mut *writing).await?;
+    let finish = sqlx::query("UPDATE index_claims SET expires = 0 WHERE link = $1 AND token = $2");
+    finish.bind(id.to_string()).bind(token.to_owned()).execute(&mut *writing).await?;
+    end_with_claims(&mut writing, id).await?;
+    Ok(writing.commit().await?)
+}
+
+/// A link without downloads is readable as long as one of its claims.
+async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), Refusal> {
+    let end = sqlx::query(
+        "UPDATE index_links SET readable_until = (SELECT MAX(expires) FROM index_claims WHERE link = $1)
+         WHERE id = $1 AND claimed >= downloads
+           AND readable_until > (SELECT MAX(expires) FROM index_claims WHERE link = $1)",
+    );
+    end.bind(id.to_string()).execute(writing).await?;
+    Ok(())
+}
+
+/// `ending` is `revoked` or `removed`. A link that has ended keeps its reason.
+pub(crate) async fn end(database: &AnyPool, id: Id, ending: &str) -> Result<(), Refusal> {
+    let end = sqlx::query(
+        "UPDATE index_links SET ending = $1, readable_until = $2 WHERE id = $3 AND readable_until > $2",
+    );
+    end.bind(ending.to_owned()).bind(now()).bind(id.to_string()).execute(database).await?;
+    Ok(())
+}
+
+/// Ends every link, as is needed after a backup was restored. Returns their number.
+pub async fn remove_all_links(database: &AnyPool) -> Result<u64, Refusal> {
+    let end = sqlx::query(
+        "UPDATE index_links SET ending = 'removed', readable_until = $1 WHERE readable_until > $1",
+    );
+    Ok(end.bind(now()).execute(database).await?.rows_affected())
+}
+
+/// Some links whose copies are to be deleted.
+pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, Refusal> {
+    let rows = sqlx::query(
+        "SELECT * FROM index_links WHERE has_copy = 1 AND readable_until <= $1 AND retry_at <= $1
+         ORDER BY retry_at LIMIT 100",
+    );
+    rows.bind(now()).fetch_all(database).await?.iter().map(StoredLink::read).collect()
+}
+
+pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), Refusal> {
+    let wait = sqlx::query("UPDATE index_links SET retry_at = $1 WHERE id = $2");
+    wait.bind(now() + RETRY_SECONDS).bind(id.to_string()).execute(database).await?;
+    Ok(())
+}
+
+/// Notes that the copy is gone, and forgets links that ended long ago.
+pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Result<(), Refusal> {
+    let (mut writing, mut link) = (database.begin().await?, stored.link.clone());
+    link.content.extents.clear();
+    let note =
+        sqlx::query("UPDATE index_links SET has_copy = 0, record = $1, readable_until = $2 WHERE id = $3");
+    note.bind(encode(&link)).bind(now()).bind(stored.id.to_string()).execute(&mut *writing).await?;
+    sqlx::query("DELETE FROM index_claims WHERE link = $1")
+        .bind(stored.id.to_string())
+        .execute(&mut *writing)
+        .await?;
+    let forget = sqlx::query("DELETE FROM index_links WHERE has_copy = 0 AND readable_until < $1");
+    forget.bind(now() - HISTORY_SECONDS).execute(&mut *writing).await?;
+    Ok(writing.commit().await?)
+}
