@@ -49,6 +49,11 @@ pub struct Refusal {
     pub message: String,
 }
 
+impl Refusal {
+    /// The hint of every client's error that comes from [`Code::Full`].
+    pub const NO_ROOM: &str = "holders have no room; `iono storage status` shows them";
+}
+
 impl Code {
     /// A failure of this kind.
     pub fn because(self, message: impl Display) -> Refusal {
@@ -119,6 +124,7 @@ impl From<Refusal> for iono_client::Error {
             Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint(
                 "add money with `iono usage top-up`; without an indexer, `iono storage pay` pays the holders",
             ),
+            Code::Full => Self::new(ErrorKind::Provider, refusal).hint(Refusal::NO_ROOM),
             _ => Self::new(ErrorKind::Provider, refusal),
         }
     }

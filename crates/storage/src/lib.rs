@@ -2,28 +2,44 @@
 //! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
 
 mod commit;
+mod compact;
+mod database;
+mod draft;
 mod files;
 mod history;
 mod holders;
 mod index;
 mod pay;
+mod filter;
+mod hashes;
+mod listing;
+mod prepare;
+mod query;
 mod reader;
 mod recover;
 mod refresh;
 mod setup;
 mod slices;
+mod stage;
 mod status;
 mod sync;
 mod vault;
+mod work;
+mod write;
 mod writer;
 
 pub use iono_storage_api::HolderHealth;
 pub use iono_vault::{Endpoint, ObjectName, Price};
 
 pub use self::files::{Progress, Transferred};
-pub use self::index::Entry;
 pub use self::pay::Debt;
+pub use self::filter::Filter;
+pub use self::hashes::Hashes;
+pub use self::listing::{Entry, Listing, Page};
+pub use self::query::{Document, Matches};
 pub use self::setup::InitOptions;
+pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
 pub use self::vault::{Access, Vault};
+pub use self::write::{Condition, Write, WriteError};
 pub use self::writer::Writer;

@@ -38,7 +38,7 @@ impl Vault {
     pub async fn refresh(&self) -> Result<()> {
         self.reload_after(MAX_AGE).await;
         match self.indexer_state().await {
-            Ok(state) if self.index.has(state.head).await? => Ok(()),
+            Ok(state) if self.index.knows(state.head).await? => Ok(()),
             _ => self.sync().await,
         }
     }

@@ -13,9 +13,11 @@ use tokio::time::Instant;
 
 use crate::history::History;
 use crate::holders::Holders;
-use crate::index::{Entry, Index};
+use crate::index::Index;
+use crate::listing::Entry;
 use crate::refresh::Terms;
 use crate::sync::{Synced, sync};
+use crate::work::Work;
 
 /// Which vault, and whose.
 #[derive(Clone)]
@@ -40,6 +42,7 @@ pub struct Vault {
     pub(crate) writable: Mutex<Option<Vec<u32>>>,
     pub(crate) index: Index,
     pub(crate) holders: Holders,
+    pub(crate) work: Work,
     warning: Option<String>,
 }
 
@@ -121,7 +124,7 @@ impl Vault {
             )
         });
         let (terms, reloaded_at) = (Terms::new(signed, fund, &holders)?.into(), Instant::now().into());
-        Ok(Self { id, keys, terms, reloaded_at, writable: Mutex::default(), index, holders, warning })
+        Ok(Self { id, keys, terms, reloaded_at, writable: Mutex::default(), index, holders, work: Work::default(), warning })
     }
 
     /// Signs the last receipts. Call it before the program ends, or holders wait for them.

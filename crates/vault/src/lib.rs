@@ -13,12 +13,14 @@ mod receipt;
 mod rent;
 mod slice;
 
-pub use self::change::Change;
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
+pub use self::change::{Change, Move};
 pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
 pub use self::message::{FormatError, Message, Signed, decode, encode};
-pub use self::object::{BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher};
+pub use self::object::{
+    BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
+};
 pub use self::piece::{MAX_PIECE_BYTES, PROOF_BLOCK_BYTES, Piece};
 pub use self::placement::choose;
 pub use self::receipt::{MAX_CLOCK_SKEW, Receipt, SESSION_SECONDS, Session, UNRECEIPTED_BYTES};
