@@ -15,6 +15,8 @@ pub(crate) mod portal;
 pub(crate) mod provider;
 pub(crate) mod rewards;
 pub(crate) mod setup;
+#[cfg(feature = "storage")]
+pub(crate) mod sharing;
 pub(crate) mod slark;
 #[cfg(feature = "storage")]
 pub(crate) mod storage;

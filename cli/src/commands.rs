@@ -47,6 +47,8 @@ mod run;
 mod send;
 mod send_manifest;
 mod sent;
+#[cfg(feature = "storage")]
+mod sharing;
 mod shell;
 mod slark;
 mod slark_licenses;

@@ -81,6 +81,8 @@ Examples:
         #[arg(long, short)]
         recursive: bool,
     },
+    #[command(flatten)]
+    Sharing(super::sharing::SharingCommand),
     /// Health, costs, and how long the money lasts
     #[command(after_help = "Examples:\n  iono storage status")]
     Status,

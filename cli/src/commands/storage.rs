@@ -10,7 +10,7 @@ use iono_storage::{Access, Entry, InitOptions, Status, Transferred, Vault, Write
 
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
-use crate::output::{Report, format_pairs, table};
+use crate::output::{Output, Report, format_pairs, table};
 
 const BAR_WIDTH: u64 = 30;
 
@@ -20,9 +20,10 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     {
         return Err(Error::new(ErrorKind::Usage, "this command needs no transaction, so it has no dry run"));
     }
-    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
-    let (access, output) =
-        (Access { client, wallet, name, folder: context.home.root().join("storage") }, &context.output);
+    if let Command::Sharing(command) = command {
+        return super::sharing::run(context, name, command).await;
+    }
+    let (access, output) = (access(context, name).await?, &context.output);
     let note = |text: &str| output.note(text);
     let vault = Arc::new(match command {
         Command::Init { ref indexer, ref deposit, ref token, ref daily_limit, replicas, max_price } => {
@@ -39,22 +40,12 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
         _ => Vault::open(&access).await?,
     });
     vault.warning().inspect(|warning| output.warn(warning));
-    let progress = |done: u64, total: u64| {
-        let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
-        output.show(
-            Level::Waiting,
-            &format!(
-                "[{filled:-<0$}] {1} of {2}",
-                BAR_WIDTH as usize,
-                format_bytes(done),
-                format_bytes(total)
-            ),
-        );
-    };
+    let progress = |done, total| show_progress(output, done, total);
     let (verb, done) = match command {
         Command::Init { .. } | Command::Recover | Command::Status => {
             return Ok(status(&vault.status().await?));
         }
+        Command::Sharing(_) => unreachable!("it has returned above"),
         Command::Ls { prefix } => {
             let prefix = prefix.map(|text| if text.contains('/') { text } else { text + "/" });
             return Ok(listing(&vault.list_all(&prefix.unwrap_or_default()).await?));
@@ -76,6 +67,17 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };
     Ok(Report::new(&done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes))))
+}
+
+pub(super) async fn access(context: &Context, name: String) -> Result<Access> {
+    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
+    Ok(Access { client, wallet, name, folder: context.home.root().join("storage") })
+}
+
+pub(super) fn show_progress(output: &Output, done: u64, total: u64) {
+    let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
+    let (done, total) = (format_bytes(done), format_bytes(total));
+    output.show(Level::Waiting, &format!("[{filled:-<0$}] {done} of {total}", BAR_WIDTH as usize));
 }
 
 fn listing(entries: &[Entry]) -> Report {

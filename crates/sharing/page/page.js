@@ -17,7 +17,8 @@ const element = (name) => document.getElementById(name);
 const say = (text) => {
   element("status").textContent = text;
 };
-const toHex = (bytes) => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+const toHex = (bytes) =>
+  Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
 const fromHex = (text) => Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 
 /** A failure that trying again will not change. */
@@ -43,8 +44,10 @@ async function request(path, options) {
     try {
       const response = await fetch(path, { ...options, signal: AbortSignal.timeout(PATIENCE) });
       if (response.ok) return await response.arrayBuffer();
-      const { message } = await response.json();
-      const Kind = response.status < 500 && response.status !== 429 ? Final : Error;
+      const { message } = await response
+        .json()
+        .catch(() => ({ message: `the server answers ${response.status}` }));
+      const Kind = [403, 404, 410].includes(response.status) ? Final : Error;
       throw new Kind(`${message[0].toUpperCase()}${message.slice(1)}.`);
     } catch (error) {
       if (error instanceof Final || attempt === ATTEMPTS) throw error;
@@ -63,7 +66,9 @@ async function readHeader(sealed) {
   let key;
   let plain;
   try {
-    const raw = Uint8Array.from(atob(fragment.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
+    const raw = Uint8Array.from(atob(fragment.replaceAll("-", "+").replaceAll("_", "/")), (c) =>
+      c.charCodeAt(0),
+    );
     key = await crypto.subtle.importKey("raw", raw, "AES-GCM", false, ["decrypt"]);
     plain = new DataView(await decrypt(key, HEADER_BLOCK, fromHex(sealed)));
   } catch {
@@ -106,7 +111,11 @@ async function download(file, token, parts) {
   const whole = new Blob(parts, { type: "application/octet-stream" });
   // A browser without room fails only when the file is read. The claim must outlive that.
   await whole.slice(-1).arrayBuffer();
-  Object.assign(element("save"), { href: URL.createObjectURL(whole), download: file.name, hidden: false }).click();
+  Object.assign(element("save"), {
+    href: URL.createObjectURL(whole),
+    download: file.name,
+    hidden: false,
+  }).click();
   // If this fails, the claim ends within a day.
   await request(claim, { method: "DELETE" }).catch(() => {});
   remembered((storage) => storage.removeItem(id));
@@ -122,7 +131,8 @@ async function show() {
   element("facts").textContent =
     `${formatBytes(file.size)}, ${left}, until ${new Date(link.expires * 1000).toLocaleString()}`;
   if (!link.downloads_left && !begun) throw new Final("The link has no downloads left.");
-  if (file.size > MAX_BYTES) throw new Final("This page takes files up to 1 GiB. Use: iono storage link get URL");
+  if (file.size > MAX_BYTES)
+    throw new Final("This page takes files up to 1 GiB. Use: iono storage link get URL");
 
   const [button, progress, parts] = [element("download"), element("progress"), []];
   const token = begun ?? toHex(crypto.getRandomValues(new Uint8Array(16)));

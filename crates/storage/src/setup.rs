@@ -110,6 +110,8 @@ impl Vault {
             note(&format!(
                 "{failure}; the vault can be read, and `iono storage init --indexer KEY@HOST:PORT` names another"
             ));
+        } else if let Err(failure) = vault.recover_sharing(note).await {
+            note(&format!("links and sites are not recovered: {failure}; repeat the command"));
         }
         Ok(vault)
     }

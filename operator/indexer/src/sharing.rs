@@ -1,0 +1,147 @@
+//! Links and sites: the owners' requests, the start of the public server, and `indexer remove`.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use alloy::primitives::B256;
+use anyhow::{Context as _, Result};
+use async_trait::async_trait;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use bytes::Bytes;
+use iono_sharing::{Id, Link, LinkStatus, Overview, Removed, Settings, Sharing, Site, SiteName, Slices};
+use iono_storage_api::Refusal;
+use iono_storage_api::server::{Caller, Record};
+use iono_telemetry::Shutdown;
+use serde::Serialize;
+use sqlx::AnyPool;
+use tokio::net::TcpListener;
+use url::Url;
+
+use crate::node::Node;
+
+type Shared = State<(Arc<Node>, Arc<Sharing>)>;
+type Answer<T> = Result<Record<T>, Refusal>;
+
+/// What `indexer remove` takes down.
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+pub(crate) struct Reported {
+    /// Of a link, or of any page of a site. A link's key is not needed.
+    url: Option<Url>,
+    /// Every link. Use it after restoring a backup, before `run`, so that no link regains downloads.
+    #[arg(long)]
+    all_links: bool,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum Outcome {
+    One(Removed),
+    All { links: u64 },
+}
+
+#[async_trait]
+impl Slices for Node {
+    async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
+        self.vault(vault)?.read_slice(root, range).await
+    }
+
+    async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal> {
+        self.vault(vault)?.delete_temporary(roots).await
+    }
+}
+
+/// Starts the sweep and, with settings, the public server. Returns the routes for owners.
+pub(crate) async fn start(
+    node: &Arc<Node>,
+    settings: Option<&Settings>,
+    shutdown: &Shutdown,
+) -> Result<Router> {
+    let sharing =
+        Arc::new(Sharing::new(node.parts.database.clone(), settings.cloned(), Arc::<Node>::clone(node))?);
+    if let Some(Settings { listen, .. }) = settings {
+        let listener =
+            TcpListener::bind(listen).await.with_context(|| format!("cannot listen at {listen}"))?;
+        let serving = shutdown.token().run_until_cancelled_owned(Arc::clone(&sharing).serve(listener));
+        shutdown.spawn("sharing", async { serving.await.unwrap_or_default() });
+    }
+    let (token, sweeper) = (shutdown.token(), Arc::clone(&sharing));
+    shutdown
+        .spawn("sweep", async move { token.run_until_cancelled(sweeper.sweep()).await.unwrap_or_default() });
+    Ok(Router::new()
+        .route("/v1/vaults/{vault}/sharing", get(overview))
+        .route("/v1/vaults/{vault}/links", post(add_link))
+        .route("/v1/vaults/{vault}/links/revoke", post(revoke_link))
+        .route("/v1/vaults/{vault}/sites", post(publish_site))
+        .route("/v1/vaults/{vault}/sites/delete", post(delete_site))
+        .with_state((Arc::clone(node), sharing)))
+}
+
+pub(crate) async fn remove(database: &AnyPool, reported: Reported) -> Result<Outcome> {
+    Ok(match reported.url {
+        Some(url) => Outcome::One(iono_sharing::remove_reported(database, &url).await?),
+        None => Outcome::All { links: iono_sharing::remove_all_links(database).await? },
+    })
+}
+
+async fn overview(
+    State((node, sharing)): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(vault): Path<B256>,
+) -> Answer<Overview> {
+    node.vault_for(caller, vault)?;
+    sharing.overview(vault).await.map(Record)
+}
+
+async fn add_link(
+    State((node, sharing)): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(vault): Path<B256>,
+    body: Body,
+) -> Answer<LinkStatus> {
+    node.vault_for(caller, vault)?;
+    sharing.add_link(vault, &Record::read(body, Link::MAX_BYTES).await?).await.map(Record)
+}
+
+async fn revoke_link(
+    State((node, sharing)): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(vault): Path<B256>,
+    Record(id): Record<Id>,
+) -> Answer<()> {
+    node.vault_for(caller, vault)?;
+    sharing.revoke_link(vault, id).await.map(Record)
+}
+
+async fn publish_site(
+    State((node, sharing)): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(vault): Path<B256>,
+    body: Body,
+) -> Answer<()> {
+    node.vault_for(caller, vault)?;
+    sharing.publish_site(vault, &Record::read(body, Site::MAX_BYTES).await?).await.map(Record)
+}
+
+async fn delete_site(
+    State((node, sharing)): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(vault): Path<B256>,
+    Record(name): Record<SiteName>,
+) -> Answer<()> {
+    node.vault_for(caller, vault)?;
+    sharing.delete_site(vault, &name).await.map(Record)
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::One(Removed { kind, vault }) => write!(f, "removed a {kind} of the vault {vault}"),
+            Self::All { links } => write!(f, "removed {links} links"),
+        }
+    }
+}
