@@ -6,7 +6,7 @@ use std::sync::Arc;
 use iono_client::size::format_bytes;
 use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorKind, Level, Result};
-use iono_storage::{Access, Entry, InitOptions, Status, Transferred, Vault, Writer};
+use iono_storage::{Access, Entry, InitOptions, Matches, Status, Transferred, Vault, Writer};
 
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
@@ -46,6 +46,10 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
             return Ok(status(&vault.status().await?));
         }
         Command::Sharing(_) => unreachable!("it has returned above"),
+        Command::Serve(args) => return super::storage_serve::run(output, vault, &args).await,
+        Command::Query { prefix, filter, limit } => {
+            return Ok(matches(output, &vault.query(&prefix, &filter, limit).await?));
+        }
         Command::Ls { prefix } => {
             let prefix = prefix.map(|text| if text.contains('/') { text } else { text + "/" });
             return Ok(listing(&vault.list_all(&prefix.unwrap_or_default()).await?));
@@ -62,7 +66,15 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
             return Ok(Report::streamed(0));
         }
         Command::Get { from, to } => ("fetched", vault.get_path(&from, &to, &progress).await?),
-        Command::Rm { name, recursive } => ("removed", vault.remove(&name, recursive).await?),
+        Command::Rm { name, recursive } => {
+            let removed = vault.remove(&name, recursive).await?;
+            if let Err(failure) = vault.compact().await {
+                output.warn(&format!(
+                    "the objects are removed, but their slices were not compacted: {failure}"
+                ));
+            }
+            ("removed", removed)
+        }
     };
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };
@@ -78,6 +90,19 @@ pub(super) fn show_progress(output: &Output, done: u64, total: u64) {
     let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
     let (done, total) = (format_bytes(done), format_bytes(total));
     output.show(Level::Waiting, &format!("[{filled:-<0$}] {done} of {total}", BAR_WIDTH as usize));
+}
+
+fn matches(output: &Output, found: &Matches) -> Report {
+    if found.skipped > 0 {
+        output.warn(&format!("{} left out: {}", found.skipped, found.reasons.join("; ")));
+    }
+    if found.is_truncated {
+        output.warn("more objects match; a result has at most --limit objects and 16 MiB");
+    }
+    let lines = found.documents.iter().map(|document| {
+        format!("{}  {}\n", document.name.to_string().replace(char::is_control, "\u{fffd}"), document.value)
+    });
+    Report::new(found, lines.collect::<String>())
 }
 
 fn listing(entries: &[Entry]) -> Report {

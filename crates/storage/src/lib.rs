@@ -2,13 +2,17 @@
 //! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
 
 mod commit;
+mod compact;
 mod database;
 mod draft;
 mod files;
+mod filter;
+mod hashes;
 mod holders;
 mod index;
 mod listing;
 mod prepare;
+mod query;
 mod reader;
 mod setup;
 mod sharing;
@@ -25,7 +29,10 @@ pub use iono_storage_api::HolderHealth;
 pub use iono_vault::{Endpoint, ObjectName, Price};
 
 pub use self::files::{Progress, Transferred};
+pub use self::filter::Filter;
+pub use self::hashes::Hashes;
 pub use self::listing::{Entry, Listing, Page};
+pub use self::query::{Document, Matches};
 pub use self::setup::InitOptions;
 pub use self::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, SiteState, Source};
 pub use self::stage::{Staged, now};
