@@ -87,6 +87,17 @@ impl StorageDaemon {
         Ok(daemon)
     }
 
+    /// Changes a setting, such as `table.key`, for its next start. The value is TOML.
+    ///
+    /// # Errors
+    /// When it is not.
+    pub fn set(&self, key: &str, value: &str) -> Result<()> {
+        let mut settings: toml::Table =
+            toml::from_str(&std::fs::read_to_string(self.dir.join("config.toml"))?)?;
+        merge(&mut settings, toml::from_str(&format!("{key} = {value}"))?);
+        Ok(std::fs::write(self.dir.join("config.toml"), toml::to_string(&settings)?)?)
+    }
+
     /// Its `data_dir`.
     #[must_use]
     pub fn data(&self) -> PathBuf {
@@ -176,6 +187,18 @@ impl StorageNetwork {
             providers.push(provider);
         }
         Ok(Self { holders: all, providers, indexer, owner, network })
+    }
+
+    /// Starts a second indexer for the owner.
+    ///
+    /// # Errors
+    /// When it does not start.
+    pub async fn standby(&self) -> Result<StorageDaemon> {
+        let changes = [("heartbeat_seconds", "1"), ("audit_seconds", "3"), ("accepts_anyone", "true")]
+            .map(|(key, value)| (key, value.to_owned()));
+        let mut standby = StorageDaemon::init(&self.network, "indexer", "standby", &changes).await?;
+        standby.start(None).await?;
+        Ok(standby)
     }
 
     /// Runs a command of `iono storage`.

@@ -43,6 +43,18 @@ Examples:
         /// Most dollars for one copy of a terabyte and 30 days [default: 10]
         #[arg(long, value_name = "DOLLARS", value_parser = price)]
         max_price: Option<Price>,
+        /// Most dollars for a terabyte that a holder sends [default: 10]
+        #[arg(long, value_name = "DOLLARS", value_parser = price)]
+        max_traffic_price: Option<Price>,
+        /// Ten shards of which six restore a slice; needs ten holders
+        #[arg(long, value_parser = ["6+4"])]
+        code: Option<String>,
+        /// An indexer that takes over when the first is silent or pays no rent
+        #[arg(long, value_name = "KEY@HOST:PORT")]
+        standby: Option<Endpoint>,
+        /// Dismiss the standby
+        #[arg(long, conflicts_with = "standby")]
+        no_standby: bool,
     },
     /// Store a file, the files of a folder, or stdin
     #[command(
@@ -82,6 +94,8 @@ Examples:
         #[arg(long, short)]
         recursive: bool,
     },
+    #[command(flatten)]
+    Sharing(super::sharing::SharingCommand),
     /// Serve the vault as S3 on this machine, for rclone, aws, restic and others
     #[command(after_help = "Examples:\n  iono storage serve\n  iono storage serve --settings")]
     Serve(Serve),
@@ -102,7 +116,17 @@ Examples:
     Status,
     /// Read the vault anew from its holders; needs only the wallet's key
     #[command(after_help = "Examples:\n  iono storage recover")]
-    Recover,
+    Recover {
+        /// Take what the present holders have, even if this machine has seen more
+        #[arg(long)]
+        force: bool,
+    },
+    /// Show or pay what unpaid holders ask for, without an indexer
+    #[command(after_help = "Examples:\n  iono storage pay\n  iono storage pay 5")]
+    Pay {
+        /// Most whole tokens to pay from the fund; without it nothing is paid
+        amount: Option<String>,
+    },
 }
 
 #[derive(Debug, Args)]

@@ -20,41 +20,69 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     {
         return Err(Error::new(ErrorKind::Usage, "this command needs no transaction, so it has no dry run"));
     }
-    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
-    let (access, output) =
-        (Access { client, wallet, name, folder: context.home.root().join("storage") }, &context.output);
+    if let Command::Sharing(command) = command {
+        return super::sharing::run(context, name, command).await;
+    }
+    let (access, output) = (access(context, name).await?, &context.output);
     let note = |text: &str| output.note(text);
     let vault = Arc::new(match command {
-        Command::Init { ref indexer, ref deposit, ref token, ref daily_limit, replicas, max_price } => {
-            let (indexer, deposit, token, daily_limit) =
-                (indexer.clone(), deposit.clone(), token.clone(), daily_limit.clone());
-            Vault::init(
-                &access,
-                &InitOptions { indexer, deposit, token, daily_limit, replicas, max_price },
-                &note,
-            )
-            .await?
+        Command::Init {
+            ref indexer,
+            ref deposit,
+            ref token,
+            ref daily_limit,
+            replicas,
+            max_price,
+            max_traffic_price,
+            ref code,
+            ref standby,
+            no_standby,
+        } => {
+            let options = InitOptions {
+                indexer: indexer.clone(),
+                deposit: deposit.clone(),
+                token: token.clone(),
+                daily_limit: daily_limit.clone(),
+                replicas,
+                is_coded: code.is_some(),
+                standby: (no_standby || standby.is_some()).then(|| standby.clone()),
+                max_price,
+                max_traffic_price,
+            };
+            Vault::init(&access, &options, &note).await?
         }
-        Command::Recover => Vault::recover(&access, &note).await?,
+        Command::Recover { force } => Vault::recover(&access, force, &note).await?,
         _ => Vault::open(&access).await?,
     });
     vault.warning().inspect(|warning| output.warn(warning));
-    let progress = |done: u64, total: u64| {
-        let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
-        output.show(
-            Level::Waiting,
-            &format!(
-                "[{filled:-<0$}] {1} of {2}",
-                BAR_WIDTH as usize,
-                format_bytes(done),
-                format_bytes(total)
-            ),
-        );
-    };
+    let report = perform(output, &access, Arc::clone(&vault), command).await;
+    vault.close().await;
+    report
+}
+
+async fn perform(output: &Output, access: &Access, vault: Arc<Vault>, command: Command) -> Result<Report> {
+    let progress = |done, total| show_progress(output, done, total);
     let (verb, done) = match command {
-        Command::Init { .. } | Command::Recover | Command::Status => {
+        Command::Init { .. } | Command::Recover { .. } | Command::Status => {
             return Ok(status(&vault.status().await?));
         }
+        Command::Pay { amount } => {
+            let debts = vault.pay(access, amount.as_deref()).await?;
+            let rows = debts.iter().map(|debt| {
+                vec![
+                    debt.provider.to_string(),
+                    debt.amount.to_string(),
+                    if debt.is_paid { "yes" } else { "no" }.to_owned(),
+                ]
+            });
+            let text = if debts.is_empty() {
+                "no holder is unpaid".to_owned()
+            } else {
+                table(&["PROVIDER", "ASKS FOR", "PAID"], rows)
+            };
+            return Ok(Report::new(&debts, text));
+        }
+        Command::Sharing(_) => unreachable!("`run` handles it"),
         Command::Serve(args) => return super::storage_serve::run(output, vault, &args).await,
         Command::Query { prefix, filter, limit } => {
             return Ok(matches(output, &vault.query(&prefix, &filter, limit).await?));
@@ -88,6 +116,17 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };
     Ok(Report::new(&done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes))))
+}
+
+pub(super) async fn access(context: &Context, name: String) -> Result<Access> {
+    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
+    Ok(Access { client, wallet, name, folder: context.home.root().join("storage") })
+}
+
+pub(super) fn show_progress(output: &Output, done: u64, total: u64) {
+    let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
+    let (done, total) = (format_bytes(done), format_bytes(total));
+    output.show(Level::Waiting, &format!("[{filled:-<0$}] {done} of {total}", BAR_WIDTH as usize));
 }
 
 fn matches(output: &Output, found: &Matches) -> Report {
@@ -130,6 +169,9 @@ fn status(status: &Status) -> Report {
         ("rent", format!("{} a month", status.monthly_rent)),
         ("money", format!("{}{lasts}", status.money_left)),
     ];
+    pairs.extend(status.min_shards.map(|fewest| ("shards", format!("{fewest} of 10"))));
+    pairs.extend(status.standby.as_ref().map(|standby| ("standby", standby.address().to_owned())));
+    pairs.extend((status.fee != Default::default()).then(|| ("fee", status.fee.to_string())));
     pairs.extend(status.problem.clone().map(|problem| ("problem", problem)));
     let rows = status.holders.iter().map(|holder| {
         vec![
@@ -139,8 +181,9 @@ fn status(status: &Status) -> Report {
             holder.price.map_or("-".to_owned(), |price| format!("${price}")),
             holder.monthly_rent.plain(),
             holder.earned.plain(),
+            holder.earned_by_traffic.plain(),
         ]
     });
-    let holders = table(&["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED"], rows);
+    let holders = table(&["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED", "BY TRAFFIC"], rows);
     Report::new(status, format!("{}\n\n{holders}", format_pairs(&pairs)))
 }

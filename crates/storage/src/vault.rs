@@ -124,7 +124,17 @@ impl Vault {
             )
         });
         let (terms, reloaded_at) = (Terms::new(signed, fund, &holders)?.into(), Instant::now().into());
-        Ok(Self { id, keys, terms, reloaded_at, writable: Mutex::default(), index, holders, work: Work::default(), warning })
+        Ok(Self {
+            id,
+            keys,
+            terms,
+            reloaded_at,
+            writable: Mutex::default(),
+            index,
+            holders,
+            work: Work::default(),
+            warning,
+        })
     }
 
     /// Signs the last receipts. Call it before the program ends, or holders wait for them.

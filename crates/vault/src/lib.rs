@@ -13,9 +13,9 @@ mod receipt;
 mod rent;
 mod slice;
 
+pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
-pub use self::change::{Change, Move};
 pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
 pub use self::message::{FormatError, Message, Signed, decode, encode};
 pub use self::object::{

@@ -22,7 +22,7 @@ use crate::copies::count_slices;
 use crate::node::{Node, descriptors};
 use crate::repair::MAX_COPIES;
 use crate::vault::{Parts, load_members};
-use crate::{FAIL_POINTS, api, commits, database};
+use crate::{FAIL_POINTS, api, commits, database, sharing};
 
 #[derive(Serialize)]
 pub(crate) struct Initialised {
@@ -72,7 +72,9 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         key,
     };
     let node = Arc::new(Node::start(parts, daemon.shutdown.clone()).await?);
-    server::serve(config.indexer.listen, &dialer, api::routes(node), &daemon.shutdown).await?;
+    let routes =
+        sharing::start(&node, config.sharing.as_ref(), &daemon.shutdown).await?.merge(api::routes(node));
+    server::serve(config.indexer.listen, &dialer, routes, &daemon.shutdown).await?;
     tracing::info!(manager = %daemon.key.address(), "indexer running");
     // It reads state before each audit, and follows no logs.
     daemon.follower_check.ok();

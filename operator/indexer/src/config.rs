@@ -12,6 +12,7 @@ iono_operator_node::daemon_settings! {
     variables: "IONO_INDEXER",
     pub(crate) struct Config {
         pub(crate) indexer: Settings,
+        pub(crate) sharing: Option<iono_sharing::Settings>,
     }
 }
 

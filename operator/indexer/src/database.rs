@@ -10,7 +10,7 @@ use sqlx::{Any, AnyPool, Connection as _, Transaction};
 use crate::config::Config;
 
 const VERSION: i64 = 1;
-const SCHEMAS: &[&str] = &[include_str!("schema.sql")];
+const SCHEMAS: &[&str] = &[include_str!("schema.sql"), iono_sharing::SCHEMA];
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const SQLITE_SETTINGS: &str =
     "PRAGMA busy_timeout = 30000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL";

@@ -18,6 +18,7 @@ mod recruit;
 mod rent;
 mod repair;
 mod round;
+mod sharing;
 mod standby;
 mod surplus;
 mod traffic;
@@ -59,6 +60,8 @@ enum Command {
     },
     /// Shows each vault with its commits, slices and holders.
     Status,
+    /// Takes a reported link or site down, also while it runs.
+    Remove(sharing::Reported),
     /// Prints the completions for a shell.
     Completions {
         /// Which shell.
@@ -79,6 +82,9 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
         Command::Run { .. } => commands::run(options.settings()?).await?,
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "indexer", &mut std::io::stdout());
+        }
+        Command::Remove(reported) => {
+            options.print(&sharing::remove(&database::open(&options.settings()?).await?, reported).await?)?
         }
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
     }
