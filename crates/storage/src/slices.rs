@@ -164,7 +164,7 @@ impl Vault {
                 }
             }
         };
-        let stored = join_all(shards.iter().map(|shard| store(shard)).collect::<Vec<_>>()).await;
+        let stored = join_all(shards.iter().map(store).collect::<Vec<_>>()).await;
         let count = stored.iter().flatten().count();
         let stored: Result<_, Refusal> = stored.into_iter().collect();
         stored.map_err(|refusal| {

@@ -84,7 +84,7 @@ proptest! {
         let (shards, range) = (encode_shards(&data), start..start + 1 + b % (size - start));
         let slice = Slice { piece: Piece::of(&data), shards: shards.iter().map(|shard| Piece::of(shard)).collect(), holders: vec![0; SHARDS], is_temporary: false };
         let part = |number: usize, range: &std::ops::Range<u32>| &shards[number][range.start as usize..range.end as usize];
-        let mut read = Vec::new();
+        let mut read = Vec::<u8>::new();
         for (number, range) in slice.shard_ranges(range.clone()) {
             read.extend(part(number, &range));
             let columns = columns_of(&range);

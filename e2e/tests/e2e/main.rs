@@ -36,4 +36,5 @@ mod sharing;
 mod spot_checks;
 mod storage;
 mod storage_crashes;
+mod storage_faults;
 mod tenant_guide;

@@ -17,13 +17,13 @@ async fn network(holders: u32, silence: u64) -> StorageNetwork {
     StorageNetwork::start(Network::start().await.unwrap(), holders, silence).await.unwrap()
 }
 
-fn write(folder: &Path, name: &str, size: usize) -> String {
+pub(crate) fn write(folder: &Path, name: &str, size: usize) -> String {
     std::fs::create_dir_all(folder).unwrap();
     std::fs::write(folder.join(name), name.repeat(size / name.len())).unwrap();
     folder.join(name).to_str().unwrap().to_owned()
 }
 
-fn amount(value: &Value) -> f64 {
+pub(crate) fn amount(value: &Value) -> f64 {
     value.as_str().unwrap().parse().unwrap()
 }
 
