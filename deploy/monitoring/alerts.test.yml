@@ -42,6 +42,8 @@ tests:
       - {series: 'iono_matchmaker_failed_total{instance="good"}', values: 1x17 2 2 2}
       - {series: 'iono_slark_keeper_failures_total{instance="bad"}', values: 1+1x20}
       - {series: 'iono_slark_keeper_failures_total{instance="good"}', values: 1x17 2 2 2}
+      - {series: 'iono_storage_free_bytes{instance="bad"}', values: 999999999x20}
+      - {series: 'iono_storage_free_bytes{instance="good"}', values: 1000000000x20}
       - {series: 'iono_slark_era_differs{instance="bad"}', values: 1x20}
       - {series: 'iono_slark_era_differs{instance="good"}', values: 0x20}
     promql_expr_test:
@@ -56,12 +58,15 @@ tests:
           - {labels: '{alertname="IonospherePricingScriptFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereMatchmakerFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereKeeperFails", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonosphereHolderFull", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereEraDiffers", instance="bad"}', value: 1}
 
   - name: single events count for an hour, also the first one of a counter
     interval: 5m
     input_series:
       - {series: 'iono_sender_stray_transactions_total{instance="bad"}', values: &events _ 1x16 2x16}
+      - {series: 'iono_storage_damaged_pieces_total{instance="bad"}', values: *events}
+      - {series: 'iono_indexer_failed_audits_total{instance="bad"}', values: *events}
       - {series: 'iono_slark_slots_lost_total{instance="bad"}', values: *events}
       - {series: 'iono_host_challenges_total{instance="bad", result="no_room"}', values: *events}
       - {series: 'iono_host_challenges_total{instance="good", result="solved"}', values: *events}
@@ -71,6 +76,8 @@ tests:
         eval_time: 10m
         exp_samples: &alerts
           - {labels: '{alertname="IonosphereKeyUsedElsewhere", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonospherePiecesDamaged", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonosphereAuditsFail", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereSlotWithoutReport", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereChallengeFailed", instance="bad"}', value: 1}
       - {expr: *firing, eval_time: 80m, exp_samples: []}

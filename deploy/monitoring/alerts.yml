@@ -94,3 +94,26 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A quorum signed other records than this node derived. Compare versions and address books.
+
+  - name: ionosphere-storage
+    rules:
+      - alert: IonosphereHolderFull
+        expr: iono_storage_free_bytes < 1e9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The holder has less than a gigabyte for new pieces. Grow its file system.
+      - alert: IonospherePiecesDamaged
+        expr: |
+          increase(iono_storage_damaged_pieces_total[1h]) > 0
+            or (iono_storage_damaged_pieces_total unless iono_storage_damaged_pieces_total offset 1h)
+        labels: {severity: critical}
+        annotations:
+          summary: The holder has found damaged pieces. Check its disk, since failed audits cost rent.
+      - alert: IonosphereAuditsFail
+        expr: |
+          increase(iono_indexer_failed_audits_total[1h]) > 0
+            or (iono_indexer_failed_audits_total unless iono_indexer_failed_audits_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: A holder has failed an audit. `indexer status` shows whether its slices are repaired.

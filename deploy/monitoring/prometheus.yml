@@ -15,3 +15,7 @@ scrape_configs:
     static_configs: [{targets: ["127.0.0.1:9466"]}]
   - job_name: ionosphere-fizz
     static_configs: [{targets: ["127.0.0.1:9184"]}]
+  - job_name: ionosphere-storage-node
+    static_configs: [{targets: ["127.0.0.1:9468"]}]
+  - job_name: ionosphere-indexer
+    static_configs: [{targets: ["127.0.0.1:9469"]}]
