@@ -14,7 +14,7 @@ build: setup ## Build contracts and binaries
 demo: ## Rent containers on this machine; STAGES=rent chooses a stage, KEEP=1 leaves the network running
 	@tools/demo
 
-devnet: ## Start a chain, a matchmaker, a provider and a tenant, and print how to use them
+devnet: ## Start a chain, a matchmaker, a provider and a tenant, and print how to use them; SERVICES=storage adds storage
 	@tools/devnet
 
 check: ## Linters, and the tests of changed crates and their dependants; BASE=COMMIT says since when
@@ -35,8 +35,8 @@ bench: ## Write bench/results.json; PARTS=copy chooses a part
 package: ## Debian packages and a tarball of all programs, in target/packages
 	@tools/setup && tools/package
 
-image: ## The container images: provider with node agent, and fizz
-	@tools/setup && tools/image provider && tools/image fizz
+image: ## The container images: provider with node agent, fizz, storage-node and indexer
+	@tools/setup && for daemon in provider fizz storage-node indexer; do tools/image $$daemon || exit; done
 
 bindings: ## Write the Rust bindings anew after a change of the contracts' interfaces
 	@tools/setup test && tools/bindings

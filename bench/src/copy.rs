@@ -12,7 +12,7 @@ use iono_testkit::{Daemon, docker, eventually, free_port};
 use tokio::net::TcpStream;
 
 use crate::figure::Figure;
-use crate::stats::{median, run_alternating, seconds};
+use crate::stats::{median, peak_kib, run_alternating, seconds};
 
 const RUNS: usize = 3;
 /// Each connection to port 9000 gets a GiB.
@@ -113,12 +113,6 @@ async fn copy(app: &Workload, from: &str, to: &str) -> Result<(f64, f64)> {
         }
         kib = kib.max(peak_kib(process));
     }
-}
-
-fn peak_kib(process: u32) -> f64 {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    line.and_then(|line| line.split_whitespace().next()?.parse().ok()).unwrap_or(0.0)
 }
 
 /// Seconds in which a local port gives its GiB.

@@ -31,6 +31,7 @@ mod shares;
 mod slark;
 mod slark_market;
 mod stats;
+mod storage;
 mod tenant;
 mod tls;
 mod tunnel;
@@ -49,6 +50,9 @@ struct Args {
     /// File for the results, in place of `bench/results.json` and `docs/bench.md`.
     #[arg(long)]
     out: Option<PathBuf>,
+    /// Divides the sizes and numbers of objects of the part `storage`, to try it.
+    #[arg(long, default_value_t = 1, requires = "out", value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    shrink: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -101,6 +105,8 @@ enum Part {
     TunnelOutages,
     /// Memory and CPU time of idle light nodes, with the tunnel and with rathole.
     TunnelIdle,
+    /// A vault by rclone against SeaweedFS and Garage; memory for a large object; pages of listings.
+    Storage,
 }
 
 impl Part {
@@ -109,7 +115,7 @@ impl Part {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
-    async fn measure(self) -> Result<Vec<figure::Figure>> {
+    async fn measure(self, shrink: u64) -> Result<Vec<figure::Figure>> {
         match self {
             Self::Matching => matching::measure(),
             Self::Refusals => refusals::measure(),
@@ -135,6 +141,7 @@ impl Part {
             Self::Tunnel => tunnel::lines().await,
             Self::TunnelOutages => tunnel::outages().await,
             Self::TunnelIdle => tunnel::idle().await,
+            Self::Storage => storage::measure(shrink).await,
         }
     }
 }
@@ -153,7 +160,7 @@ async fn main() -> Result<ExitCode> {
     let mut report = figure::Report::default();
     for part in parts {
         eprintln!("measuring: {}", part.name());
-        let figures = part.measure().await.with_context(|| part.name())?;
+        let figures = part.measure(args.shrink).await.with_context(|| part.name())?;
         // Results are saved after each part, in case a later part is interrupted.
         results.record(&out, &part.name(), figures.clone())?;
         if args.out.is_none() {

@@ -57,6 +57,13 @@ pub(crate) fn process_cpu_time(process: u32) -> Result<Duration> {
     Ok(total)
 }
 
+/// Highest resident memory of a process so far; 0 if it has ended.
+pub(crate) fn peak_kib(process: u32) -> f64 {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+    line.and_then(|line| line.split_whitespace().next()?.parse().ok()).unwrap_or(0.0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

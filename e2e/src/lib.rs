@@ -4,6 +4,7 @@
 pub mod bill;
 pub mod cast;
 pub mod cli;
+mod daemon_settings;
 pub mod engine;
 pub mod eras;
 pub mod examples;
@@ -26,6 +27,7 @@ pub mod storage_recovery;
 pub mod stub_image;
 pub mod timeline;
 mod usage;
+mod usual_storage;
 pub mod workload;
 
 pub use cli::Iono;

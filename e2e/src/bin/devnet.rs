@@ -2,30 +2,76 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use iono_e2e::engine::Engine;
-use iono_e2e::{Network, ProviderPlan, hello};
+use iono_e2e::storage::StorageNetwork;
+use iono_e2e::timeline::print;
+use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, hello};
+use iono_testkit::binary;
 use tokio::signal::unix::{SignalKind, signal};
 
+const HELP: &str = "\
+Starts a chain with the contracts, a matchmaker, a provider and a tenant with test dollars, prints the commands to use
+them, and runs until Ctrl-C. `make devnet` builds what it needs.
+
+Usage: [SERVICES=storage] devnet
+
+  SERVICES=storage    starts five providers with a holder each, and an indexer";
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
+/// Seconds after which a holder is replaced; short enough to watch.
+const SILENCE: u64 = 60;
 
 #[tokio::main]
 async fn main() -> Result<()> {
+    if let Some(argument) = std::env::args_os().nth(1) {
+        anyhow::ensure!(argument == "--help" || argument == "-h", "it takes no arguments; see --help");
+        print(HELP);
+        return Ok(());
+    }
+    let has_storage = match std::env::var("SERVICES").unwrap_or_default().as_str() {
+        "" => false,
+        "storage" => true,
+        other => bail!("SERVICES is `{other}`; it can be storage, or empty"),
+    };
     let engine = Engine::from_environment()?;
     hello::build(engine).await?;
     let mut network = Network::with_default_terms().await?;
     network.engine = engine;
     let mut matchmaker = network.matchmaker("matchmaker").await?;
-    let mut provider = network.running_provider(ProviderPlan::new("provider")).await?;
-    let tenant = network.tenant("tenant").await?;
-    network.print_usage(&tenant, std::slice::from_ref(&provider))?;
+    if has_storage {
+        let mut storage = StorageNetwork::with_usual_prices(network, SILENCE).await?;
+        print_storage_usage(&storage)?;
+        serve(&storage.network, &storage.owner, &mut storage.providers).await?;
+        matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
+    } else {
+        let provider = network.running_provider(ProviderPlan::new("provider")).await?;
+        serve(&network, &network.tenant("tenant").await?, &mut [provider]).await?;
+        matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
+    }
+    Ok(())
+}
+
+/// Prints how to rent, waits for Ctrl-C or SIGTERM, and stops the providers.
+async fn serve(network: &Network, tenant: &Iono, providers: &mut [TestProvider]) -> Result<()> {
+    network.print_usage(tenant, &providers[..1])?;
     let mut terminated = signal(SignalKind::terminate())?;
     tokio::select! {
         interrupted = tokio::signal::ctrl_c() => interrupted?,
         _ = terminated.recv() => {}
     }
-    provider.daemon()?.terminate(STOP_TIMEOUT).await?;
-    matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
+    for provider in providers {
+        provider.daemon()?.terminate(STOP_TIMEOUT).await?;
+    }
+    Ok(())
+}
+
+fn print_storage_usage(storage: &StorageNetwork) -> Result<()> {
+    print("\nFive holders and an indexer are running. To make a vault:");
+    print(&format!("  export IONO_HOME={}", storage.owner.home().display()));
+    let init = format!("init --deposit 20 --indexer {}", storage.indexer.endpoint);
+    for command in [&init, "put README.md notes", "status", "serve"] {
+        print(&format!("  {} storage {command}", binary("iono")?.display()));
+    }
     Ok(())
 }

@@ -1,0 +1,24 @@
+//! Storage for gigabytes, as the devnet and the measurements need it.
+
+use anyhow::Result;
+
+use crate::Network;
+use crate::storage::StorageNetwork;
+
+impl StorageNetwork {
+    /// Five holders at three dollars a terabyte, and an audit a minute.
+    ///
+    /// # Errors
+    /// When a daemon does not start.
+    pub async fn with_usual_prices(network: Network, silence: u64) -> Result<Self> {
+        let mut storage = Self::start(network, 5, silence).await?;
+        for holder in &mut storage.holders {
+            holder.set("storage.price", "3.0")?;
+            holder.set("storage.round_seconds", "60")?;
+            holder.start(None).await?;
+        }
+        storage.indexer.set("indexer.audit_seconds", "60")?;
+        storage.indexer.start(None).await?;
+        Ok(storage)
+    }
+}
