@@ -202,7 +202,7 @@ pub(crate) enum Command {
     #[command(alias = "templates")]
     Template(job::Templates),
     #[cfg(feature = "storage")]
-    Storage(storage::Storage),
+    Storage(Box<storage::Storage>),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

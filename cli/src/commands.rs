@@ -91,7 +91,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Run(args) => run::run(context, *args).await,
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
-        Command::Storage(args) => storage::run(context, args).await,
+        Command::Storage(args) => storage::run(context, *args).await,
         Command::Template(args) => template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,

@@ -27,6 +27,7 @@ pub mod storage_recovery;
 pub mod stub_image;
 pub mod timeline;
 mod usage;
+mod usual_storage;
 pub mod workload;
 
 pub use cli::Iono;

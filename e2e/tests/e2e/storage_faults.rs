@@ -29,16 +29,32 @@ fn sum(status: &Value, field: &str) -> f64 {
 async fn a_coded_vault_survives_the_loss_of_four_holders() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 11, 5).await.unwrap();
     let (files, restored) = (storage.network.dir().join("files"), storage.network.dir().join("restored"));
-    let init = ["init", "--indexer", &storage.indexer.endpoint, "--deposit", "50", "--max-price", PRICE, "--code", "6+4"];
+    let init = [
+        "init",
+        "--indexer",
+        &storage.indexer.endpoint,
+        "--deposit",
+        "50",
+        "--max-price",
+        PRICE,
+        "--code",
+        "6+4",
+    ];
     storage.storage(&init).await.unwrap();
     storage.storage(&["put", &write(&files, "large", 3_000_000), "coded"]).await.unwrap();
-    let with_shard: Vec<usize> = (0..11).filter(|holder| storage.holders[*holder].pieces().unwrap().len() == 1).collect();
+    let with_shard: Vec<usize> =
+        (0..11).filter(|holder| storage.holders[*holder].pieces().unwrap().len() == 1).collect();
     assert_eq!(with_shard.len(), 10);
 
     // The spare holder gets the lost shard.
     storage.holders[with_shard[0]].kill().await;
     let killed = (with_shard[0] + 1).to_string();
-    storage.until_indexed("the repair", |vault| vault["holders"][&killed] == "silent" && vault["min_shards"] == 10).await.unwrap();
+    storage
+        .until_indexed("the repair", |vault| {
+            vault["holders"][&killed] == "silent" && vault["min_shards"] == 10
+        })
+        .await
+        .unwrap();
     storage.storage(&["put", &write(&files, "small", 100), "coded"]).await.unwrap();
     for holder in &with_shard[1..5] {
         storage.holders[*holder].kill().await;
@@ -61,12 +77,17 @@ async fn traffic_is_paid_by_receipts_and_a_standby_takes_over() {
         holder.set("storage.traffic_price", PRICE).unwrap();
         holder.start(None).await.unwrap();
     }
-    let init = ["init", "--indexer", &storage.indexer.endpoint, "--standby", &standby.endpoint, "--deposit", "50"];
-    storage.storage(&[&init[..], &["--max-price", PRICE, "--max-traffic-price", PRICE]].concat()).await.unwrap();
+    let init =
+        ["init", "--indexer", &storage.indexer.endpoint, "--standby", &standby.endpoint, "--deposit", "50"];
+    storage
+        .storage(&[&init[..], &["--max-price", PRICE, "--max-traffic-price", PRICE]].concat())
+        .await
+        .unwrap();
     storage.storage(&["put", &write(&files, "file", 1_000_000), "paid"]).await.unwrap();
     storage.storage(&["get", "paid", restored.to_str().unwrap()]).await.unwrap();
     // A megabyte at 40,000 dollars a terabyte, and a tenth for the other holders.
-    let status = status_when(&storage, "the traffic's pay", |status| sum(status, "earned_by_traffic") > 0.0439).await;
+    let status =
+        status_when(&storage, "the traffic's pay", |status| sum(status, "earned_by_traffic") > 0.0439).await;
     assert!(sum(&status, "earned_by_traffic") < 0.0441 && amount(&status["money_left"]) < 49.0, "{status}");
 
     // A ceiling that was set too low loses no holder.
@@ -83,14 +104,20 @@ async fn traffic_is_paid_by_receipts_and_a_standby_takes_over() {
     assert_eq!(bytes_lost(&files, &restored).unwrap(), 0);
 
     storage.network.anvil.advance(4 * DAY).await.unwrap();
-    let is_taken_over = |status: &Value| status["indexer"] == standby.endpoint && status["min_replicas"] == 3 && sum(status, "earned") > 0.0;
+    let is_taken_over = |status: &Value| {
+        status["indexer"] == standby.endpoint && status["min_replicas"] == 3 && sum(status, "earned") > 0.0
+    };
     status_when(&storage, "the takeover, and the repair", is_taken_over).await;
     storage.storage(&["put", &write(&files, "later", 100), "paid"]).await.unwrap();
 
     // A holder adds a terabyte to its count.
     let edit = "import sqlite3, sys\nwith sqlite3.connect(sys.argv[1], 30) as db: db.execute('UPDATE vaults SET sent = sent + 1e12')";
-    let edited = std::process::Command::new("python3").args(["-c", edit]).arg(storage.holders[0].data().join("vaults.db")).status();
+    let edited = std::process::Command::new("python3")
+        .args(["-c", edit])
+        .arg(storage.holders[0].data().join("vaults.db"))
+        .status();
     assert!(edited.unwrap().success());
-    let status = status_when(&storage, "the exclusion", |status| status["holders"][0]["health"] == "failed").await;
+    let status =
+        status_when(&storage, "the exclusion", |status| status["holders"][0]["health"] == "failed").await;
     assert!(sum(&status, "earned") < 1.0, "{status}");
 }
