@@ -63,6 +63,7 @@ fn command_lines(text: &str) -> impl Iterator<Item = &str> {
 fn sample_value(word: &str) -> String {
     match word {
         "ADDRESS" => format!("{:#x}", alloy::primitives::Address::ZERO),
+        "\"$id\"" => "0".repeat(24),
         "TIP" => alloy::primitives::B256::ZERO.to_string(),
         _ if word.starts_with('{') || word.bytes().all(|b| b.is_ascii_uppercase()) => "1".to_owned(),
         _ => word.trim_matches('\'').to_owned(),
@@ -71,8 +72,13 @@ fn sample_value(word: &str) -> String {
 
 /// Why a mentioned command is invalid; `None` if it is valid.
 fn parse_problem(mention: &str) -> Option<String> {
+    let mut is_quoted = false;
+    let words = mention.split(|c: char| {
+        is_quoted ^= c == '\'';
+        c.is_whitespace() && !is_quoted
+    });
     let words: Vec<&str> =
-        mention.split_whitespace().take_while(|word| !SHELL_OPERATORS.contains(word)).collect();
+        words.filter(|word| !word.is_empty()).take_while(|word| !SHELL_OPERATORS.contains(word)).collect();
     let mut command = &*COMMAND;
     let mut rest = &words[1..];
     while let Some(inner) = rest.first().and_then(|word| command.find_subcommand(word)) {

@@ -22,7 +22,7 @@ impl Vault {
     }
 
     async fn overview(&self) -> Result<Overview> {
-        self.indexer().get("sharing").await.map_err(|refusal| self.indexer_failure(refusal))
+        self.indexer().get("/sharing").await.map_err(|refusal| self.indexer_failure(refusal))
     }
 
     async fn remove_copies(&self, names: impl IntoIterator<Item = ObjectName>) -> Result<()> {

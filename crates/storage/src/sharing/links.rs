@@ -94,7 +94,7 @@ impl Vault {
         };
         // The indexer hears of it before the journal. So a copy that it does not know can always be removed.
         let status =
-            self.indexer().post("links", &link).await.map_err(|refusal| self.indexer_failure(refusal))?;
+            self.indexer().post("/links", &link).await.map_err(|refusal| self.indexer_failure(refusal))?;
         let id = link.id(self.id);
         if let Err(failure) = self.commit(&slices, &[Change::Put(copy_name(id), object)]).await {
             // Nobody has its URL, and it expires anyway.
@@ -142,7 +142,7 @@ impl Vault {
     }
 
     async fn end_link(&self, id: Id) -> Result<()> {
-        self.indexer().post("links/revoke", &id).await.map_err(|refusal| self.indexer_failure(refusal))
+        self.indexer().post("/links/revoke", &id).await.map_err(|refusal| self.indexer_failure(refusal))
     }
 
     fn describe_link(&self, status: LinkStatus, origins: Option<&Origins>) -> Result<LinkInfo> {

@@ -153,7 +153,7 @@ impl Vault {
         }
         let () = self
             .indexer()
-            .post("sites/delete", name)
+            .post("/sites/delete", name)
             .await
             .map_err(|refusal| self.indexer_failure(refusal))?;
         self.remove_versions(name, self.site_versions().await?.remove(name).unwrap_or_default()).await
@@ -179,7 +179,8 @@ impl Vault {
 
     /// `before` has lower versions.
     async fn serve_site(&self, site: &Site, before: BTreeSet<u64>) -> Result<()> {
-        let () = self.indexer().post("sites", site).await.map_err(|refusal| self.indexer_failure(refusal))?;
+        let () =
+            self.indexer().post("/sites", site).await.map_err(|refusal| self.indexer_failure(refusal))?;
         self.remove_versions(&site.name, before).await
     }
 
