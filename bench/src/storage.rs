@@ -2,6 +2,7 @@
 
 mod bucket;
 mod peers;
+mod programs;
 
 use std::path::Path;
 use std::process::Stdio;

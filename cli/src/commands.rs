@@ -60,6 +60,8 @@ mod status;
 #[cfg(feature = "storage")]
 mod storage;
 #[cfg(feature = "storage")]
+mod storage_common;
+#[cfg(feature = "storage")]
 mod storage_serve;
 mod subnet;
 mod template;

@@ -130,11 +130,19 @@ impl Network {
         self.dir.path()
     }
 
-    /// The next unused one of Anvil's funded keys.
+    /// The next unused one of Anvil's funded keys; after them a new one, which it funds.
     ///
     /// # Panics
-    /// When all of them are in use.
+    /// When Anvil does not answer then.
     pub fn fresh_key(&mut self) -> PrivateKeySigner {
+        const FUNDED_KEYS: usize = 20;
+        if self.next_key == FUNDED_KEYS {
+            let key = PrivateKeySigner::random();
+            let funding = self.anvil.fund(key.address(), 10_u128.pow(22));
+            tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(funding))
+                .expect("Anvil funds any key");
+            return key;
+        }
         let key = self.anvil.key(self.next_key);
         self.next_key += 1;
         key

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
-use super::peers::{output, program};
+use super::programs::{output, program};
 
 pub(super) const BUCKET: &str = "bench";
 pub(super) const REGION: &str = "us-east-1";

@@ -1,15 +1,16 @@
 //! SeaweedFS and Garage on loopback, each with three replicas and synced writes.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use alloy::hex;
-use anyhow::{Context as _, Result, ensure};
-use iono_testkit::{Daemon, cache_dir, eventually, free_port};
+use anyhow::{Context as _, Result};
+use iono_testkit::{Daemon, eventually, free_port};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use super::bucket::{Bucket, REGION};
+use super::programs::{output, program};
 
 const WAIT: Duration = Duration::from_secs(120);
 
@@ -88,21 +89,6 @@ pub(super) async fn garage(dir: &Path) -> Result<Peer> {
     garage(0, &["key", "allow", "--create-bucket", &access_key]).await?;
     let bucket = Bucket::create(&format!("http://127.0.0.1:{}", ports[0]), &access_key, &secret_key).await?;
     Ok(Peer { bucket, _daemons: daemons })
-}
-
-/// One of those that `tools/bench` installs.
-pub(super) fn program(name: &str) -> Result<PathBuf> {
-    let path = cache_dir()?.join("storage-peers/bin").join(name);
-    ensure!(path.is_file(), "{} is missing; `tools/bench storage` installs it", path.display());
-    Ok(path)
-}
-
-/// What a command prints, if it succeeds.
-pub(super) async fn output(command: &mut Command) -> Result<String> {
-    let output = command.kill_on_drop(true).output().await?;
-    let name = command.as_std().get_program().display();
-    ensure!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
-    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
 }
 
 /// An access key and a secret key, in the form that Garage demands.

@@ -11,7 +11,7 @@ use iono_sharing::{LinkUrl, SiteName};
 use iono_storage::{LinkInfo, LinkTerms, SiteInfo, Source, Vault};
 use serde_json::json;
 
-use super::storage::{access, show_progress};
+use super::storage_common::{access, show_progress};
 use crate::args::sharing::{LinkCommand, SharingCommand as Command, SiteCommand};
 use crate::context::Context;
 use crate::output::{Report, table};

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use iono_client::size::format_bytes;
 use iono_client::time::format_timestamp;
-use iono_client::{Error, ErrorKind, Level, Result};
+use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Access, Entry, InitOptions, Matches, Status, Transferred, Vault, Writer};
 
+use super::storage_common::{access, show_progress};
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
 use crate::output::{Output, Report, format_pairs, table};
-
-const BAR_WIDTH: u64 = 30;
 
 pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Storage) -> Result<Report> {
     if context.global.dry_run
@@ -116,17 +115,6 @@ async fn perform(output: &Output, access: &Access, vault: Arc<Vault>, command: C
     done.skipped.iter().for_each(|why| output.warn(&format!("left out: {why}")));
     let plural = if done.objects == 1 { "" } else { "s" };
     Ok(Report::new(&done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes))))
-}
-
-pub(super) async fn access(context: &Context, name: String) -> Result<Access> {
-    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
-    Ok(Access { client, wallet, name, folder: context.home.root().join("storage") })
-}
-
-pub(super) fn show_progress(output: &Output, done: u64, total: u64) {
-    let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);
-    let (done, total) = (format_bytes(done), format_bytes(total));
-    output.show(Level::Waiting, &format!("[{filled:-<0$}] {done} of {total}", BAR_WIDTH as usize));
 }
 
 fn matches(output: &Output, found: &Matches) -> Report {

@@ -12,7 +12,8 @@ use s3s::{S3Request, S3Response, s3_error};
 use crate::errors::{failed, not_written};
 use crate::headers::time;
 use crate::listings::owner;
-use crate::multipart::{PARTS, UPLOADS, internal};
+use crate::multipart::internal;
+use crate::names::{PARTS, UPLOADS};
 use crate::operations::{Answer, Operations, bucket_record, name, write_in};
 
 const MAX_BUCKETS: i32 = 10_000;

@@ -7,7 +7,7 @@ use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
 use s3s::{S3Error, S3ErrorCode, s3_error};
 
-use crate::multipart::UPLOADS;
+use crate::names::UPLOADS;
 
 pub(crate) fn failed(failure: Error) -> S3Error {
     let (code, status) = match failure.kind {

@@ -10,6 +10,7 @@ mod get;
 mod headers;
 mod listings;
 mod multipart;
+mod names;
 mod operations;
 mod put;
 mod server;

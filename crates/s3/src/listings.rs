@@ -13,7 +13,7 @@ use s3s::{S3Request, S3Response, S3Result, s3_error};
 
 use crate::errors::failed;
 use crate::headers::{etag, time};
-use crate::multipart::{ID_BYTES, UPLOADS};
+use crate::names::{ID_BYTES, UPLOADS};
 use crate::operations::{Answer, Operations, bucket_record};
 
 const MAX_PAGE: i32 = 1_000;

@@ -17,15 +17,11 @@ use tokio_util::io::StreamReader;
 use crate::errors::{failed, not_written};
 use crate::headers::{self, ReadConditions, etag, time};
 use crate::listings::{owner, page_size};
+use crate::names::{ID_BYTES, PARTS, UPLOADS};
 use crate::operations::{Answer, Operations, bucket_record, name, write_in};
 use crate::put::source_name;
 use crate::{body, checksums};
 
-/// Followed by `BUCKET/KEY`, a zero byte and the id.
-pub(crate) const UPLOADS: &str = "/uploads/";
-/// Followed by `BUCKET/ID/NUMBER`.
-pub(crate) const PARTS: &str = "/parts/";
-pub(crate) const ID_BYTES: usize = 32;
 /// Among the headers of an upload: the checksum that each part gets.
 pub(crate) const ALGORITHM: &str = "x-amz-checksum-algorithm";
 const MAX_PARTS: i32 = 10_000;

@@ -1,6 +1,7 @@
 //! Links and sites: their records, the indexer's public server, and the download of a link. `docs/sharing.md` is the
 //! manual. Owners create them with `iono-storage`.
 
+mod columns;
 mod content;
 mod download;
 mod failure;

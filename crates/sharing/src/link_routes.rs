@@ -14,6 +14,7 @@ use axum::{Json, Router, middleware};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::columns::now;
 use crate::content::sealed_size;
 use crate::failure::Failure;
 use crate::id::Id;
@@ -21,7 +22,7 @@ use crate::link::verifier_of;
 use crate::link_store::{self, StoredLink};
 use crate::overview::LinkState;
 use crate::response::{header, respond};
-use crate::service::{Sharing, now};
+use crate::service::Sharing;
 use crate::traffic::Budget;
 
 /// A claim may read the copy so many times, and so many bytes more.

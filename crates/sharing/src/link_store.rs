@@ -6,11 +6,11 @@ use iono_vault::{DAY, decode, encode};
 use sqlx::any::AnyRow;
 use sqlx::{AnyConnection, AnyPool, Row as _};
 
+use crate::columns::{integer, now, vault_id};
 use crate::failure::Failure;
 use crate::id::Id;
 use crate::link::Link;
 use crate::overview::{LinkState, LinkStatus};
-use crate::service::{integer, now, vault_id};
 
 /// For so long a claim can be resumed.
 const CLAIM_SECONDS: i64 = DAY as i64;

@@ -5,8 +5,8 @@ use iono_storage_api::{Code, Refusal};
 use iono_vault::{decode, encode};
 use sqlx::{AnyConnection, AnyPool, AssertSqlSafe};
 
+use crate::columns::{integer, vault_id};
 use crate::overview::SiteStatus;
-use crate::service::{integer, vault_id};
 use crate::site::{Site, SiteFile};
 
 const ROWS_PER_INSERT: usize = 200;

@@ -7,8 +7,8 @@ use iono_vault::DAY;
 use sqlx::AnyPool;
 use tokio::sync::Mutex;
 
+use crate::columns::{integer, now};
 use crate::failure::Failure;
-use crate::service::{integer, now};
 
 /// Bytes that something may read from holders.
 #[derive(Clone)]

@@ -60,6 +60,11 @@ impl Listing<'_> {
 }
 
 impl Vault {
+    /// Objects whose `BUCKET/KEY` begins with `prefix`, sorted by their bytes.
+    pub async fn list(&self, prefix: &str, after: Option<&ObjectName>, limit: u32) -> Result<Vec<Entry>> {
+        Ok(self.index.list(prefix, after, limit).await?)
+    }
+
     /// One page. It seeks past the names of each common prefix.
     pub async fn page(&self, listing: Listing<'_>) -> Result<Page> {
         let (mut page, mut last, mut count) = (Page::default(), listing.after.to_owned(), 0);

@@ -4,34 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, Result};
-use iono_storage_api::{FundView, Indexer, Refusal, VaultState};
-use iono_vault::SignedDescriptor;
+use iono_storage_api::{Refusal, VaultState};
 use tokio::time::Instant;
 
-use crate::holders::Holders;
 use crate::setup::indexer_failure;
+use crate::terms::Terms;
 use crate::vault::Vault;
 
 /// After this time the chain and the holders are asked again, so an indexer cannot hide a commit for longer.
 const MAX_AGE: Duration = Duration::from_secs(60);
 /// Failures do not have them asked more often.
 const MIN_AGE: Duration = Duration::from_secs(2);
-
-/// What the chain and the holders said last.
-pub(crate) struct Terms {
-    pub(crate) signed: SignedDescriptor,
-    pub(crate) fund: FundView,
-    pub(crate) indexer: Indexer,
-}
-
-impl Terms {
-    pub(crate) fn new(signed: SignedDescriptor, fund: FundView, holders: &Holders) -> Result<Arc<Self>> {
-        let descriptor = &signed.descriptor;
-        let indexer =
-            Indexer::new(&holders.dialer, descriptor.active(fund.fund.settings.manager), descriptor.vault)?;
-        Ok(Arc::new(Self { signed, fund, indexer }))
-    }
-}
 
 impl Vault {
     /// Reads what other clients have written. Call it before a read that has to see that.

@@ -7,8 +7,8 @@ use std::time::SystemTime;
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{
-    BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, MAX_PIECE_BYTES, Object, Part, PartCipher, SEALED_BLOCK_BYTES,
-    Slice,
+    BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, MAX_PIECE_BYTES, Object, ObjectName, Part, PartCipher,
+    SEALED_BLOCK_BYTES, Slice,
 };
 use md5::{Digest as _, Md5};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
@@ -16,7 +16,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::vault::Vault;
-use crate::write::WriteError;
+use crate::write::{Write, WriteError};
 
 /// Of one object at a time.
 const UPLOADS: usize = 3;
@@ -49,6 +49,21 @@ impl Staged {
             self.object.parts[0].extents.push(Extent { root: slice.piece.root, range: 0..slice.piece.size });
             self.slices.push(slice);
         }
+        Ok(())
+    }
+}
+
+impl Write {
+    /// Waits for the slices of an object, and adds it under a name.
+    pub async fn put(&mut self, name: ObjectName, mut staged: Staged) -> Result<(), WriteError> {
+        staged.wait_for_uploads(0).await?;
+        if let Some((tail, memory)) = staged.tail {
+            self.tails.push((self.changes.len(), tail));
+            self.memory.push(memory);
+        }
+        self.began_at = Some(self.began_at.map_or(staged.began_at, |other| other.min(staged.began_at)));
+        self.added.extend(staged.slices);
+        self.changes.push(Change::Put(name, staged.object));
         Ok(())
     }
 }
@@ -137,7 +152,7 @@ async fn read_block(data: &mut (impl AsyncRead + Unpin), block: &mut Vec<u8>) ->
     Ok(block.len() as u64)
 }
 
-pub(crate) fn require_size(name: &iono_vault::ObjectName, size: u64) -> Result<()> {
+pub(crate) fn require_size(name: &ObjectName, size: u64) -> Result<()> {
     if size <= MAX_OBJECT_BYTES {
         return Ok(());
     }

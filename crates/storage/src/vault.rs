@@ -7,16 +7,15 @@ use alloy::primitives::{B256, keccak256};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Indexer, Market};
 use iono_usage::UsageBook;
-use iono_vault::{Descriptor, ObjectName, SignedDescriptor, VaultKeys};
+use iono_vault::{Descriptor, SignedDescriptor, VaultKeys};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::history::History;
 use crate::holders::Holders;
 use crate::index::Index;
-use crate::listing::Entry;
-use crate::refresh::Terms;
 use crate::sync::{Synced, sync};
+use crate::terms::Terms;
 use crate::work::Work;
 
 /// Which vault, and whose.
@@ -152,11 +151,6 @@ impl Vault {
     #[must_use]
     pub fn warning(&self) -> Option<&str> {
         self.warning.as_deref()
-    }
-
-    /// Objects whose `BUCKET/KEY` begins with `prefix`, sorted by their bytes.
-    pub async fn list(&self, prefix: &str, after: Option<&ObjectName>, limit: u32) -> Result<Vec<Entry>> {
-        Ok(self.index.list(prefix, after, limit).await?)
     }
 
     pub(crate) fn terms(&self) -> Arc<Terms> {

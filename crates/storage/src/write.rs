@@ -8,8 +8,6 @@ use iono_storage_api::Refusal;
 use iono_vault::{Change, Commit, ObjectName, Slice, encode};
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::stage::Staged;
-
 /// Of the changes and added slices of a commit. The rest is for the slices that it frees.
 pub(crate) const MAX_WRITE_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
 
@@ -90,19 +88,6 @@ impl Write {
     /// Adds a change that needs no new slice.
     pub fn change(&mut self, change: Change) {
         self.changes.push(change);
-    }
-
-    /// Waits for the slices of an object, and adds it under a name.
-    pub async fn put(&mut self, name: ObjectName, mut staged: Staged) -> Result<(), WriteError> {
-        staged.wait_for_uploads(0).await?;
-        if let Some((tail, memory)) = staged.tail {
-            self.tails.push((self.changes.len(), tail));
-            self.memory.push(memory);
-        }
-        self.began_at = Some(self.began_at.map_or(staged.began_at, |other| other.min(staged.began_at)));
-        self.added.extend(staged.slices);
-        self.changes.push(Change::Put(name, staged.object));
-        Ok(())
     }
 
     /// At least what it adds to a commit.

@@ -4,10 +4,11 @@ use alloy::primitives::{B256, Bytes};
 use serde::{Deserialize, Serialize};
 
 use crate::change::Change;
+use crate::error::FormatError;
 use crate::keys::{Endpoint, PublicKey, VaultKeys};
-use crate::message::{FormatError, Message, Signed, decode, encode};
+use crate::message::{Message, Signed, decode, encode};
 use crate::piece::Piece;
-use crate::slice::Slice;
+use crate::slice::{MAX_REPLICAS, Slice};
 
 /// The last commit of a journal; the default is that of an empty one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -85,7 +86,7 @@ pub struct Grant {
 
 impl Grant {
     /// Of a pipeline.
-    pub const MAX_HOLDERS: usize = 7;
+    pub const MAX_HOLDERS: usize = MAX_REPLICAS;
 }
 
 impl Message for Grant {

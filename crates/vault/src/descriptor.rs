@@ -6,8 +6,8 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::{SolStruct as _, eip712_domain};
 use serde::{Deserialize, Serialize};
 
+use crate::error::FormatError;
 use crate::keys::{Endpoint, PublicKey};
-use crate::message::FormatError;
 use crate::rent::Prices;
 use crate::slice::SHARDS;
 

@@ -11,7 +11,7 @@ use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublic
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::message::FormatError;
+use crate::error::FormatError;
 
 /// Identifies a vault, a holder or an indexer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -4,6 +4,7 @@
 mod change;
 mod commit;
 mod descriptor;
+mod error;
 mod keys;
 mod message;
 mod object;
@@ -16,8 +17,9 @@ mod slice;
 pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
+pub use self::error::FormatError;
 pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
-pub use self::message::{FormatError, Message, Signed, decode, encode};
+pub use self::message::{Message, Signed, decode, encode};
 pub use self::object::{
     BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
 };

@@ -6,23 +6,10 @@ use alloy::primitives::{B256, B512, Bytes};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::error::FormatError;
 use crate::keys::{PublicKey, SigningKey};
 
 const VERSION: u8 = 1;
-
-/// Why data cannot be used.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum FormatError {
-    /// A later release wrote it.
-    #[error("the data has format version {0}, and this program reads version 1: upgrade it")]
-    Version(u8),
-    /// It is damaged, or breaks a rule of its format.
-    #[error("{0}")]
-    Invalid(&'static str),
-    /// Another key signed it, or it was changed.
-    #[error("the signature is wrong")]
-    Signature,
-}
 
 /// The bytes of a record.
 #[must_use]

@@ -9,7 +9,7 @@ use alloy::primitives::B256;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 
-use crate::message::FormatError;
+use crate::error::FormatError;
 
 /// Plain bytes in a block.
 pub const BLOCK_BYTES: usize = 64 << 10;

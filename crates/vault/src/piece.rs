@@ -10,7 +10,7 @@ use bao_tree::io::{BaoContentItem, EncodeError};
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
 use serde::{Deserialize, Serialize};
 
-use crate::message::FormatError;
+use crate::error::FormatError;
 
 /// Of a piece.
 pub const MAX_PIECE_BYTES: u32 = 16 << 20;

@@ -5,7 +5,7 @@ use std::fmt;
 use alloy::primitives::U256;
 use serde::{Deserialize, Serialize};
 
-use crate::message::FormatError;
+use crate::error::FormatError;
 
 /// In seconds.
 pub const DAY: u64 = 86_400;

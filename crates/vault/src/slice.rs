@@ -4,8 +4,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::commit::Grant;
-use crate::message::FormatError;
+use crate::error::FormatError;
 use crate::piece::Piece;
 
 /// Shards that have a slice's bytes, in their order. Any this many restore the others.
@@ -14,6 +13,8 @@ pub const DATA_SHARDS: usize = 6;
 pub const SHARDS: usize = 10;
 /// A smaller slice is always replicated.
 pub const MIN_CODED_BYTES: usize = 1 << 20;
+/// Of a slice that is not coded.
+pub(crate) const MAX_REPLICAS: usize = 7;
 /// The code works on columns of this many bytes.
 const COLUMN_BYTES: u32 = 64;
 
@@ -61,7 +62,7 @@ impl Slice {
         if !self.piece.is_valid() {
             false
         } else if self.shards.is_empty() {
-            self.holders.len() <= Grant::MAX_HOLDERS
+            self.holders.len() <= MAX_REPLICAS
         } else {
             let has_size = |shard: &Piece| shard.size == shard_bytes(self.piece.size);
             self.shards.len() == SHARDS && self.holders.len() == SHARDS && self.shards.iter().all(has_size)

@@ -4,6 +4,7 @@
 mod account;
 mod api;
 mod audit;
+mod channels;
 mod commands;
 mod commits;
 mod config;

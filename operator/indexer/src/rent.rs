@@ -7,7 +7,7 @@ use alloy::primitives::aliases::U160;
 use iono_storage_api::{Code, FundView, HolderState, Refusal};
 use iono_vault::{DAY, GRACE, Price, Prices, SESSION_SECONDS};
 
-use crate::account::no_money;
+use crate::channels::no_money;
 use crate::vault::Vault;
 
 /// A channel with rent for less than the first time is raised to the second.

@@ -1,6 +1,5 @@
 //! Sends pieces, and takes the receipts for them.
 
-use std::collections::HashMap;
 use std::ops::Range;
 
 use alloy::primitives::B256;
@@ -8,51 +7,15 @@ use iono_identity::unix_now;
 use iono_storage_api::database::{self, integer};
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
-use iono_vault::{
-    GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Receipt, Session, Signed, UNRECEIPTED_BYTES, decode,
-    encode,
-};
-use parking_lot::Mutex;
+use iono_vault::{GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Receipt, Session, Signed, decode, encode};
 
 use crate::node::{Node, Vault};
+use crate::unreceipted::Reader;
 
 /// Reads at a time.
 pub(crate) const MAX_READS: usize = 8;
 /// Of a vault, that began in the last hour.
 const MAX_SESSIONS: u64 = 20_000;
-/// That an indexer reads for audits in one round, for free.
-const AUDIT_BYTES: u64 = 1 << 30;
-
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Reader {
-    Vault,
-    Indexer,
-    Audit,
-}
-
-/// Bytes that were sent without a receipt. Each round forgets them.
-#[derive(Default)]
-pub(crate) struct Unreceipted(Mutex<HashMap<(B256, Reader), u64>>);
-
-impl Unreceipted {
-    pub(crate) fn clear(&self) {
-        self.0.lock().clear();
-    }
-
-    fn add(&self, key: (B256, Reader), bytes: u64) -> Result<(), Refusal> {
-        let mut all = self.0.lock();
-        let sent = all.entry(key).or_default();
-        if *sent + bytes > if key.1 == Reader::Audit { AUDIT_BYTES } else { UNRECEIPTED_BYTES } {
-            return Err(Code::ReceiptNeeded.because("the holder waits for a receipt"));
-        }
-        *sent += bytes;
-        Ok(())
-    }
-
-    fn subtract(&self, key: (B256, Reader), bytes: u64) {
-        self.0.lock().entry(key).and_modify(|sent| *sent = sent.saturating_sub(bytes));
-    }
-}
 
 fn reader(caller: Caller, vault: &Vault) -> Reader {
     if caller.is(&vault.descriptor().key) { Reader::Vault } else { Reader::Indexer }

@@ -6,19 +6,12 @@ use iono_storage_api::database::{self, integer};
 use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, Refusal};
 use iono_telemetry::fail_point;
 use iono_vault::{Commit, Custody, Head, Signed, Slice, decode, encode};
-use sqlx::{SqliteConnection, SqliteExecutor};
+use sqlx::SqliteConnection;
 
-use crate::node::{Node, Vault};
+use crate::node::{Node, Vault, head};
 
 /// The disk keeps this much for the database, which also has to record deletions.
 const MIN_FREE_BYTES: u64 = 16 << 20;
-
-pub(crate) async fn head(database: impl SqliteExecutor<'_>, vault: B256) -> Result<Head, Refusal> {
-    let last =
-        sqlx::query_as("SELECT number, hash FROM commits WHERE vault = ? ORDER BY number DESC LIMIT 1");
-    let last: Option<(u64, Vec<u8>)> = last.bind(&vault[..]).fetch_optional(database).await?;
-    last.map_or(Ok(Head::default()), |(number, bytes)| Ok(Head { number, hash: database::hash(&bytes)? }))
-}
 
 impl Node {
     /// Syncs the commits, and states which pieces of the last one it has.

@@ -1,6 +1,7 @@
 //! `storage-node`: a holder. It keeps pieces and journals of vaults, which it cannot read, and redeems their rent for
 //! its provider. See docs/storage-nodes.md.
 
+mod account;
 mod api;
 mod commands;
 mod config;
@@ -11,6 +12,7 @@ mod journal;
 mod node;
 mod prizes;
 mod rent;
+mod unreceipted;
 mod upload;
 
 use std::process::ExitCode;

@@ -10,16 +10,15 @@ use iono_chain::Sender;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Attach, Code, Dialer, HolderState, Market, Offer, Refusal, database, is_lasting};
 use iono_vault::{
-    Descriptor, MAX_PIECE_BYTES, Prices, PublicKey, SignedDescriptor, SigningKey, decode, encode,
+    Descriptor, Head, MAX_PIECE_BYTES, Prices, PublicKey, SignedDescriptor, SigningKey, decode, encode,
 };
 use sqlx::{SqliteExecutor, SqlitePool};
 use tokio::sync::{Mutex, Semaphore};
 
+use crate::account::Account;
 use crate::config::Storage;
-use crate::download::Unreceipted;
 use crate::files::PieceFiles;
-use crate::journal;
-use crate::rent::Account;
+use crate::unreceipted::Unreceipted;
 
 /// Least time between two requests that make it read the chain, since strangers can send them.
 const CHAIN_PAUSE: Duration = Duration::from_millis(100);
@@ -58,6 +57,14 @@ pub(crate) struct Vault {
 
 pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, Refusal> {
     database::open(&data_dir.join("vaults.db"), include_str!("schema.sql")).await
+}
+
+/// Of a vault's journal.
+pub(crate) async fn head(database: impl SqliteExecutor<'_>, vault: B256) -> Result<Head, Refusal> {
+    let last =
+        sqlx::query_as("SELECT number, hash FROM commits WHERE vault = ? ORDER BY number DESC LIMIT 1");
+    let last: Option<(u64, Vec<u8>)> = last.bind(&vault[..]).fetch_optional(database).await?;
+    last.map_or(Ok(Head::default()), |(number, bytes)| Ok(Head { number, hash: database::hash(&bytes)? }))
 }
 
 impl Vault {
@@ -171,7 +178,7 @@ impl Node {
 
     pub(crate) async fn state(&self, id: B256) -> Result<HolderState, Refusal> {
         let mut reading = self.database.begin().await?;
-        let (vault, head) = (Vault::load(&mut *reading, id).await?, journal::head(&mut *reading, id).await?);
+        let (vault, head) = (Vault::load(&mut *reading, id).await?, head(&mut *reading, id).await?);
         Ok(HolderState {
             descriptor: vault.signed,
             head,

@@ -6,8 +6,8 @@ use iono_bindings::IUsageBook;
 use iono_storage_api::{Code, FundView, Refusal};
 use iono_usage::{SignedVoucher, channel_id};
 use iono_vault::{DAY, GRACE, encode};
-use serde::{Deserialize, Serialize};
 
+use crate::account::Account;
 use crate::node::{Node, Vault};
 
 /// Percent of the rent that it insists on. The indexer counts the bytes at other moments.
@@ -16,35 +16,6 @@ const INSISTED_PERCENT: u64 = 98;
 const CREDIT_CENTS: u64 = 100;
 /// A vault whose fund could pay is kept this many times as long. Its indexer may be lost while its owner is away.
 const FUNDED_GRACE_FACTOR: u64 = 6;
-
-/// A vault's money.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Account {
-    /// For all rent and traffic, in 1e-18 whole tokens.
-    pub(crate) owed: U256,
-    /// What is redeemed or can be, in the same unit.
-    pub(crate) paid: U256,
-    counted_at: u64,
-    counted_sent: u64,
-    /// The highest of each channel, the newest last.
-    pub(crate) vouchers: Vec<SignedVoucher>,
-    pub(crate) paid_at: u64,
-    /// It owes more than its credit.
-    pub(crate) is_in_arrears: bool,
-    lacks_channel: bool,
-    /// Counts towards [`GRACE`].
-    unpaid_seconds: u64,
-}
-
-impl Account {
-    pub(crate) fn opened_at(now: u64) -> Self {
-        Self { counted_at: now, paid_at: now, ..Self::default() }
-    }
-
-    pub(crate) fn is_unpaid(&self) -> bool {
-        self.is_in_arrears || self.lacks_channel
-    }
-}
 
 impl Node {
     /// Keeps a voucher that the contract would pay.
