@@ -1,10 +1,10 @@
 //! The owner pays holders without an indexer.
 
 use alloy::primitives::U256;
-use alloy::primitives::aliases::{U96, U160};
+use alloy::primitives::aliases::U96;
 use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_storage_api::{FundView, is_lasting};
-use iono_usage::{ChannelKey, UsageBook};
+use iono_usage::UsageBook;
 use serde::Serialize;
 
 use crate::holders::Answer;
@@ -35,7 +35,7 @@ impl Vault {
             let amount = view.units(answer.state.debt).saturating_add(U256::ONE);
             let is_paid = amount <= left;
             if is_paid {
-                pay_holder(access, &view, answer, amount, self.id).await?;
+                pay_holder(access, &view, answer, amount).await?;
                 left -= amount;
             }
             debts.push(Debt { provider: answer.provider, amount: view.token.amount(amount), is_paid });
@@ -49,27 +49,22 @@ async fn pay_holder(
     view: &FundView,
     Answer { provider, holder, state }: &Answer,
     amount: U256,
-    fund: alloy::primitives::B256,
 ) -> Result<()> {
-    let usage = UsageBook::of(&access.client)?;
-    let (key, total, traffic) = if let Some(channel) =
-        view.channels_of(*provider).rfind(|channel| is_lasting(channel))
-    {
-        let last = state
-            .voucher
-            .as_ref()
-            .filter(|voucher| usage.vouchers().check(voucher, channel, view.fund.owner).is_ok());
-        let total = last.map_or(U256::ZERO, |last| U256::from(last.total)).max(channel.paid) + amount;
-        if total > channel.limit {
-            usage.raise(channel.key.clone(), total.saturating_to()).await?;
-        }
-        (channel.key.clone(), total, last.map_or(U96::ZERO, |last| last.traffic))
-    } else {
-        let salt = view.channels_of(*provider).map(|channel| channel.key.salt.saturating_add(U96::ONE)).max();
-        let key = ChannelKey { fund, payee: U160::from(*provider), salt: salt.unwrap_or_default() };
-        usage.open(key.clone(), view.fund.owner, amount.saturating_to()).await?;
-        (key, amount, U96::ZERO)
-    };
+    // It opens none: the channels name the holders, so a few new ones would hide the others.
+    let channel = view.channels_of(*provider).rfind(|channel| is_lasting(channel)).ok_or_else(|| {
+        Error::new(ErrorKind::Funds, format!("the channel to provider {provider} has ended"))
+            .hint("`iono storage init` has an indexer open new ones")
+    })?;
+    let (usage, key) = (UsageBook::of(&access.client)?, channel.key.clone());
+    let last = state
+        .voucher
+        .as_ref()
+        .filter(|voucher| usage.vouchers().check(voucher, channel, view.fund.owner).is_ok());
+    let total = last.map_or(U256::ZERO, |last| U256::from(last.total)).max(channel.paid) + amount;
+    let traffic = last.map_or(U96::ZERO, |last| last.traffic);
+    if total > channel.limit {
+        usage.raise(key.clone(), total.saturating_to()).await?;
+    }
     let taken =
         holder.pay(&usage.vouchers().sign(&access.wallet, key, total.saturating_to(), traffic)?).await;
     taken.map_err(|refusal| {

@@ -26,9 +26,8 @@ impl Vault {
     pub(crate) async fn audit(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
         let checks = async {
             let is_listed = self.reconcile(provider, holder, head).await?;
-            Ok::<_, Refusal>(
-                is_listed && self.sample(provider, holder).await? && self.sample_journal(holder).await?,
-            )
+            let is_proven = self.sample(provider, holder).await?;
+            Ok::<_, Refusal>(is_listed && is_proven && self.sample_journal(holder, head).await?)
         };
         let has_passed = timeout(MAX_TIME, checks).await.unwrap_or(Ok(false))?;
         if !has_passed {
@@ -38,7 +37,8 @@ impl Vault {
         Ok(has_passed)
     }
 
-    /// Removes the copies that the holder does not list, and adds those that it lists and proves.
+    /// Removes the copies that the holder does not list, and adds those that it lists and proves. A missing one fails the
+    /// audit, or the holder could earn by the traffic of repairs.
     async fn reconcile(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
         let (Ok(state), start) = (holder.state().await, Instant::now()) else { return Ok(false) };
         let counts = sqlx::query_as(
@@ -50,7 +50,7 @@ impl Vault {
         if state.head == head && integer(state.pieces) == expected {
             return Ok(true);
         }
-        let mut after = B256::ZERO;
+        let (mut after, mut has_all) = (B256::ZERO, true);
         for _ in 0..all as usize / PAGE_ITEMS + 2 {
             let Ok(page) = holder.roots(after).await else { return Ok(false) };
             let last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(B256::repeat_byte(0xff));
@@ -64,6 +64,7 @@ impl Vault {
                 // It lists a piece only when it has the commit.
                 if !listed.remove(&hash(&root)?) && number as u64 <= head.number.min(state.head.number) {
                     self.remove_copy(provider, hash(&root)?).await?;
+                    has_all = false;
                 }
             }
             let mut proofs = stream::iter(listed)
@@ -79,7 +80,7 @@ impl Vault {
             }
             after = last;
         }
-        Ok(true)
+        Ok(has_all)
     }
 
     async fn add_proven(&self, provider: u32, holder: &Holder, root: B256) -> Result<bool, Refusal> {
@@ -129,9 +130,8 @@ impl Vault {
         Ok(failed == 0)
     }
 
-    async fn sample_journal(&self, holder: &Holder) -> Result<bool, Refusal> {
-        let Ok(state) = holder.state().await else { return Ok(false) };
-        let last = state.head.number.min(self.head().await?.number);
+    async fn sample_journal(&self, holder: &Holder, head: Head) -> Result<bool, Refusal> {
+        let last = head.number;
         if last == 0 {
             return Ok(true);
         }

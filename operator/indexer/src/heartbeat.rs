@@ -24,6 +24,15 @@ impl Vault {
         let states: States = states.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
         *self.failing.lock() =
             self.members().into_keys().filter(|provider| !states.contains_key(provider)).collect();
+        // If nobody answers, the fault is likely the indexer's, and nobody is replaced for it.
+        for (provider, _) in
+            self.members().into_iter().filter(|(_, member)| states.is_empty() && member.prices.is_some())
+        {
+            self.update(provider, |member| {
+                (member.unreachable_since, member.is_silent) = (Some(unix_now()), false)
+            })
+            .await?;
+        }
         Ok(states)
     }
 
@@ -42,7 +51,8 @@ impl Vault {
         };
         let mut has_passed = None;
         if self.members().get(&provider).is_some_and(|member| member.owes_audit) {
-            let is_proven = *has_passed.insert(self.audit(provider, &holder, head).await?);
+            let had = if pushed.is_ok() || state.head.number > head.number { head } else { state.head };
+            let is_proven = *has_passed.insert(self.audit(provider, &holder, had).await?);
             // Whether it has a right to call the vault unpaid shows when it is paid.
             let is_excused = state.is_unpaid || pushed.is_ok();
             self.update(provider, |member| {

@@ -22,7 +22,7 @@ const BATCH: usize = 32;
 /// It stops asking with this many offers for each missing holder.
 const OFFERS_PER_PLACE: usize = 4;
 /// No holder gains by stating more free bytes than this.
-const MAX_COUNTED_FREE: u64 = 10 << 40;
+pub(crate) const MAX_COUNTED_FREE: u64 = 10 << 40;
 /// Seconds for which a silent holder may come back.
 const SILENCE_BEFORE_RELEASE: u64 = 3 * DAY;
 
@@ -60,7 +60,10 @@ impl Vault {
             && !self.members().values().any(|member| member.is_surplus);
         let mut missing = descriptor.wanted_holders().saturating_sub(counted.len())
             + usize::from(is_settled && with_room <= descriptor.needed_holders());
-        if missing == 0 {
+        // One without a channel cannot answer, and neither could its replacement.
+        let lacks_money =
+            self.members().values().any(|member| member.account.salt.is_none() && member.is_silent);
+        if missing == 0 || lacks_money {
             return Ok(());
         }
         let (chain, members) = (self.parts.market.client().await?.chain(), self.members());

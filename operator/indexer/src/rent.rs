@@ -90,7 +90,13 @@ impl Vault {
                 .min(states.get(&provider).map_or(u64::MAX, |state| state.bytes));
             let seconds = view.now.saturating_sub(counted_at);
             let (seconds, rent) = if passed.contains(&provider) {
-                (seconds, prices.storage.rent(bytes, seconds, view.token.price))
+                // Data may have been deleted while the indexer was away. The holder's claim counts up to the earlier size.
+                let rent = |bytes| prices.storage.rent(bytes, seconds, view.token.price);
+                let unsigned = member.account.earned.saturating_sub(view.precise(member.account.signed));
+                let claim =
+                    states.get(&provider).map_or(U256::ZERO, |state| state.debt.saturating_sub(unsigned));
+                let earlier = self.billed_bytes(provider).await?.max(member.bytes);
+                (seconds, rent(bytes).max(claim.min(rent(earlier))))
             } else {
                 (seconds.min(2 * self.parts.settings.audit_seconds.get()), U256::ZERO)
             };

@@ -5,14 +5,15 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt as _, stream};
 use iono_storage_api::{Code, Refusal, Sources as _, read_piece};
 use iono_telemetry::fail_point;
-use iono_vault::{Piece, Slice, choose};
+use iono_vault::{DATA_SHARDS, Piece, Slice, choose};
 
+use crate::recruit::MAX_COUNTED_FREE;
 use crate::vault::Vault;
 
 /// Copies at a time, of all vaults.
 pub(crate) const MAX_COPIES: usize = 4;
 /// After this time heartbeats and rent have their turn.
-const MAX_TIME: Duration = Duration::from_secs(600);
+pub(crate) const MAX_TIME: Duration = Duration::from_secs(600);
 
 impl Vault {
     /// Those with the fewest copies come first. Fails if any is left.
@@ -57,12 +58,22 @@ impl Vault {
         };
         let (copies, counted) = (self.copies_of(&slice).await?, self.counted());
         let wanted = if slice.shards.is_empty() { self.descriptor().replicas.into() } else { 1_usize };
+        // Reading the others would only cost traffic.
+        if !slice.shards.is_empty() && copies.len() < DATA_SHARDS {
+            return Err(Code::Unavailable
+                .because(format_args!("slice {} has fewer than six shards", slice.piece.root)));
+        }
         // No holder gets two pieces of one slice.
         let weighted = self.members().into_iter().filter_map(|(provider, member)| {
             let is_free = member.health().counts()
                 && !self.is_failing(provider)
                 && copies.iter().all(|(_, other)| *other != provider);
-            is_free.then(|| (provider, member.free.saturating_sub(slice.pieces()[0].size.into()) as f64))
+            is_free.then(|| {
+                (
+                    provider,
+                    member.free.min(MAX_COUNTED_FREE).saturating_sub(slice.pieces()[0].size.into()) as f64,
+                )
+            })
         });
         let mut targets = choose(weighted, usize::MAX, &mut rand::rng());
         for (number, piece) in slice.pieces().iter().enumerate() {

@@ -12,6 +12,7 @@ use iono_vault::Head;
 
 use crate::heartbeat::Visit;
 use crate::rent::States;
+use crate::repair;
 use crate::vault::Vault;
 
 /// What one round leaves to the next.
@@ -19,7 +20,7 @@ use crate::vault::Vault;
 struct Schedule {
     audited_at: Option<Instant>,
     cycle_began_at: Option<Instant>,
-    /// The holders that counted at the last whole repair.
+    /// The holders that counted at the last repair that did not run out of time.
     repaired_with: Option<Vec<u32>>,
 }
 
@@ -96,9 +97,10 @@ impl Vault {
         }
         let counted = Some(self.counted());
         if schedule.repaired_with != counted || visits.iter().any(|visit| visit.has_passed.is_some()) {
-            let repaired = self.repair().await;
+            let (start, repaired) = (Instant::now(), self.repair().await);
             self.note_repair(repaired.is_ok());
-            schedule.repaired_with = counted.filter(|_| repaired.is_ok());
+            // One that has failed waits for the next audit, since each attempt costs traffic.
+            schedule.repaired_with = counted.filter(|_| start.elapsed() < repair::MAX_TIME);
             outcome = outcome.and(repaired);
         }
         if let Some(view) = &view {

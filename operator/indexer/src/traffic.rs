@@ -104,10 +104,11 @@ impl Vault {
         Ok(total)
     }
 
+    /// A standby or a former manager could sign for any amount, so theirs do not count.
     /// The valid ones of sessions that began at `since` or later, and the time up to which it has read all.
     async fn receipts(&self, holder: &Holder, since: u64) -> Result<(BTreeMap<Session, u64>, u64), Refusal> {
         let (keys, first, mut sessions) =
-            (self.descriptor().keys(), Session::first_at(since), BTreeMap::new());
+            ([self.descriptor().key, self.parts.key.public()], Session::first_at(since), BTreeMap::new());
         let mut after = Session(first.0.saturating_sub(1));
         for _ in 0..MAX_PAGES {
             let (page, before) = (holder.receipts(after).await?, after);

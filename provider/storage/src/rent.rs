@@ -102,7 +102,10 @@ impl Node {
             // One wrong time from an RPC must not delete a vault.
             account.unpaid_seconds += seconds.min(DAY) / if could_pay { FUNDED_GRACE_FACTOR } else { 1 };
         }
-        if voucher.is_some() && !account.is_in_arrears {
+        let day = prices.storage.rent(bytes, DAY, view.token.price) + view.precise(U256::ONE);
+        if voucher.is_some()
+            && account.owed * U256::from(INSISTED_PERCENT) / U256::from(100) <= account.paid + day
+        {
             account.paid_at = view.now;
         }
         let save = sqlx::query("UPDATE vaults SET account = ?, manager = ? WHERE vault = ?");
