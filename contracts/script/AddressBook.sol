@@ -19,7 +19,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[38] memory names = [
+        string[39] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -57,7 +57,8 @@ abstract contract AddressBook is Deployer, Parameters {
             "Guardian",
             "Faucet",
             "TrafficPool",
-            "UsageBook"
+            "UsageBook",
+            "NominalPrice"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

@@ -2,6 +2,7 @@
 pragma solidity ^0.8.37;
 
 import {IEscrow} from "../src/interfaces/IEscrow.sol";
+import {NominalPrice} from "../src/usage/NominalPrice.sol";
 import {TrafficPool} from "../src/usage/TrafficPool.sol";
 import {UsageBook} from "../src/usage/UsageBook.sol";
 import {Deployer} from "./Deployer.sol";
@@ -16,5 +17,6 @@ abstract contract DeployUsage is Deployer {
         (address authority, address pool) = (_addr("AccessManager"), _addr("TrafficPool"));
         _deployOnce("TrafficPool", type(TrafficPool).name, abi.encode(authority, escrow, _addr("UsageBook")));
         _deployOnce("UsageBook", type(UsageBook).name, abi.encode(authority, escrow, _addr("ProviderRegistry"), pool));
+        _deployOnce("NominalPrice", type(NominalPrice).name, abi.encode(authority));
     }
 }

@@ -114,6 +114,9 @@ pub struct AddressBook {
     /// Prizes for traffic; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic_pool: Option<Address>,
+    /// The reference price of storage and traffic; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nominal_price: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -252,6 +255,7 @@ impl AddressBook {
             ("faucet", self.faucet),
             ("usageBook", self.usage_book),
             ("trafficPool", self.traffic_pool),
+            ("nominalPrice", self.nominal_price),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

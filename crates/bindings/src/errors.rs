@@ -19,7 +19,7 @@ use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
     IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IDrandRandomness, IEraManager, IEscrow,
     IFaucet, IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards,
-    IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, IOperatorRegistry, IOrderBook,
+    IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook,
     IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules,
     ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager, ISubnetGovernor, ITrafficPool, IUsageBook,
 };
@@ -142,6 +142,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         ISubnetGovernor::ISubnetGovernorErrors => subnet::governor,
         IUsageBook::IUsageBookErrors => usage::book,
         ITrafficPool::ITrafficPoolErrors => |_| None,
+        INominalPrice::INominalPriceErrors => |_| None,
         IEraManager::IEraManagerErrors => eras::manager,
         IRewardRules::IRewardRulesErrors => eras::rules,
         IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,

@@ -175,6 +175,14 @@ alloy::sol! {
         uint256 bids;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct PriceInputs {
+        uint96 supply;
+        uint96 newSupply;
+        uint96 demand;
+        uint96 newDemand;
+        uint64 competitorPrice;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct ProviderEra {
         uint32 provider;
         uint8 tier;
@@ -826,6 +834,17 @@ alloy::sol! {
         function mintLimit() external view returns (uint256 tokens, uint256 nextTokens, uint256 from);
         function mintable() external view returns (uint256);
         function setMintLimit(uint256 tokens) external;
+    }
+    #[sol(rpc)]
+    interface INominalPrice {
+        error NominalPrice_UnknownResource(uint256 resource);
+        error NominalPrice_ZeroInput();
+        event FormulaSet(bool isLiteral);
+        event PriceAdjusted(uint256 indexed resource, uint256 price, PriceInputs inputs);
+        function adjust(uint256 resource, PriceInputs memory inputs) external returns (uint256 price);
+        function isLiteral() external view returns (bool);
+        function priceOf(uint256 resource) external view returns (uint64 price);
+        function setFormula(bool isLiteral_) external;
     }
     #[sol(rpc)]
     interface IOperatorRegistry {
