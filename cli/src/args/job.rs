@@ -35,12 +35,15 @@ pub(crate) struct Run {
     /// Continue a job, as `iono jobs resume` does; of the other options only --budget counts
     #[arg(long, value_name = "JOB", conflicts_with_all = ["image", "command", "template"])]
     pub(crate) resume: Option<String>,
-    /// A file or folder for the working directory, without what .gitignore names; may be repeated
+    /// A file or folder for the working directory, without what .gitignore names, or iono://BUCKET/KEY; may be repeated
     #[arg(long = "in", value_name = "PATH")]
     pub(crate) inputs: Vec<PathBuf>,
-    /// The folder of the working directory that comes back
+    /// The folder of the working directory that comes back, or iono://BUCKET/KEY to store it there
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// Which of your vaults has the buckets
+    #[arg(long, default_value = "default", value_name = "NAME")]
+    pub(crate) vault: String,
     /// A variable; without a value it has the one from here, which keeps secrets out of the command line
     #[arg(long, short, value_name = "NAME[=VALUE]")]
     pub(crate) env: Vec<String>,

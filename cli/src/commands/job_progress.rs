@@ -58,7 +58,7 @@ impl JobProgress {
         terminal: Option<Terminal>,
         budget: Option<String>,
     ) -> RunOptions {
-        RunOptions { mode, observer: Box::new(self), terminal, budget }
+        RunOptions { mode, observer: Box::new(self), terminal, budget, buckets: None }
     }
 
     /// Ends the spinner for good.

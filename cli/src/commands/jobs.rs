@@ -53,6 +53,8 @@ pub(super) async fn follow(
     options: RunOptions,
     context: &Context,
 ) -> Result<Report> {
+    #[cfg(feature = "storage")]
+    let options = RunOptions { buckets: super::job_buckets::of(context, job).await?, ..options };
     let (mode, is_interrupted, output) = (options.mode, AtomicBool::new(false), &context.output);
     let interrupt = async {
         wait_for_signal().await;
@@ -121,7 +123,8 @@ fn describe(job: &Summary) -> String {
             (!tasks.is_empty()).then(|| (name, format!("{} tasks: {}", tasks.len(), numbers(tasks)))),
         );
     }
-    pairs.extend(job.output.as_ref().map(|folder| ("outputs", folder.display().to_string())));
+    let folder = job.output.as_ref().map(|folder| folder.display().to_string());
+    pairs.extend(job.bucket.clone().or(folder).map(|place| ("outputs", place)));
     let open: Vec<_> = job.leases.iter().filter(|lease| lease.is_open).collect();
     pairs.extend(open.iter().filter_map(|open| Some(("lease", open.lease?.to_string()))));
     pairs.push(("cost", format!("{}{} with fees", if open.is_empty() { "" } else { "at most " }, job.cost)));

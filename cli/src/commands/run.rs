@@ -96,13 +96,18 @@ fn with_options(mut spec: JobSpec, args: &Run) -> Result<JobSpec> {
     spec.env.extend(variables(&args.env)?);
     set_size(&mut spec.size, args);
     for path in &args.inputs {
-        spec.inputs.push(JobPath::new(path)?);
+        spec.inputs.push(JobPath::parse(path, &args.vault)?);
     }
     Ok(JobSpec {
         image: args.image.clone().unwrap_or(spec.image),
         nodes: args.size.nodes.unwrap_or(spec.nodes),
         is_spread: args.size.spread,
-        output: args.out.as_deref().map(JobPath::new).transpose()?.or(spec.output),
+        output: args
+            .out
+            .as_deref()
+            .map(|path| JobPath::parse(path, &args.vault))
+            .transpose()?
+            .or(spec.output),
         ports: args.publish.clone(),
         retries: args.retries.unwrap_or(spec.retries),
         timeout: args.timeout,

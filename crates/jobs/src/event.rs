@@ -42,6 +42,7 @@ pub enum JobEvent {
     Differs { task: u32, providers: [u32; 2] },
     NoOutputs { folder: String },
     LeftOut { name: String },
+    NotCopied { why: String },
 }
 
 impl JobEvent {
@@ -88,6 +89,7 @@ impl fmt::Display for JobEvent {
                 write!(f, "task {task} has other results at provider {second} than at provider {first}")
             }
             Self::NoOutputs { folder } => write!(f, "the command wrote nothing into {folder}"),
+            Self::NotCopied { why } => write!(f, "left out: {why}"),
             Self::LeftOut { name } => {
                 write!(
                     f,

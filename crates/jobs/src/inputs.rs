@@ -15,9 +15,10 @@ use crate::spec::JobSpec;
 /// Whether they can be read, and fit the disk.
 pub(crate) fn check(spec: &JobSpec, disk_bytes: u64) -> Result<()> {
     let mut bytes = 0;
-    for input in &spec.inputs {
-        let paths =
-            list(&input.local, spec.output.as_ref().map(|output| output.local.clone()), spec.uses_gitignore)?;
+    // One of a bucket is checked again when it has been fetched.
+    for input in spec.inputs.iter().filter(|input| input.bucket.is_none() || input.local.exists()) {
+        let output = spec.output.as_ref().map(|output| output.local.clone());
+        let paths = list(&input.local, output, spec.uses_gitignore && input.bucket.is_none())?;
         for path in paths.iter().filter(|path| path.symlink_metadata().is_ok_and(|file| file.is_file())) {
             let file = File::open(path).and_then(|file| file.metadata());
             bytes += file
@@ -41,7 +42,7 @@ pub(crate) async fn upload(lease: &Lease, spec: &JobSpec, rank: u32) -> Result<(
     node::output_of(lease, rank, ["mkdir", "-p"].into_iter().chain(folders)).await?;
     for input in &spec.inputs {
         let (root, output) = (input.local.clone(), spec.output.as_ref().map(|output| output.local.clone()));
-        let uses_gitignore = spec.uses_gitignore;
+        let uses_gitignore = spec.uses_gitignore && input.bucket.is_none();
         let listed = tokio::task::spawn_blocking(move || list(&root, output, uses_gitignore)).await;
         let paths = listed.or_fail(ErrorKind::Failed, "interrupted")??;
         lease

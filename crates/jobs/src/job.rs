@@ -1,7 +1,7 @@
 //! A job that this process has opened.
 
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
@@ -56,9 +56,22 @@ impl Job {
             )
             .hint(format!("`iono jobs cancel {}` closes them", self.id())));
         }
+        if let Some(folder) = self.unstored() {
+            let why =
+                format!("job {} has outputs in {} that are not in their bucket", self.id(), folder.display());
+            let hint = format!("`iono jobs fetch {}` stores them; or move them away", self.id());
+            return Err(Error::new(ErrorKind::Usage, why).hint(hint));
+        }
         let folder = &self.0.folder;
         std::fs::remove_dir_all(folder)
             .or_fail(ErrorKind::Setup, format_args!("cannot remove {}", folder.display()))
+    }
+
+    /// The folder with outputs for a bucket, unless they are stored.
+    pub(crate) fn unstored(&self) -> Option<&Path> {
+        let folder = &self.spec().output.as_ref().filter(|output| output.bucket.is_some())?.local;
+        let has_files = folder.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+        (has_files && !stored_mark(folder).exists()).then_some(folder)
     }
 
     pub(crate) fn description(&self) -> &Description {
@@ -106,4 +119,9 @@ impl Job {
             (rental.map(Entry::Rental), ())
         })
     }
+}
+
+/// Exists while all outputs in the folder are in their bucket too.
+pub(crate) fn stored_mark(folder: &Path) -> PathBuf {
+    folder.with_extension("stored")
 }

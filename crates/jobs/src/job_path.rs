@@ -1,5 +1,6 @@
 //! Where a job's inputs and outputs are, here and in the container.
 
+use std::fmt;
 use std::path::{Component, Path, PathBuf};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
@@ -7,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The command's working directory.
 pub(crate) const WORK_FOLDER: &str = "/job/work";
+const BUCKET_SCHEME: &str = "iono://";
 
 /// A path on this machine, and its place in the job's working directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,9 +17,41 @@ pub struct JobPath {
     pub local: PathBuf,
     /// Absolute, in the container.
     pub remote: String,
+    /// Where it comes from or goes to. `local` is then in the job's folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bucket: Option<BucketPath>,
+}
+
+/// An object of a vault, or all below a prefix.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BucketPath {
+    /// The vault's name.
+    pub vault: String,
+    /// `BUCKET` or `BUCKET/KEY`.
+    pub name: String,
+}
+
+impl fmt::Display for BucketPath {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{BUCKET_SCHEME}{}", self.name)
+    }
 }
 
 impl JobPath {
+    /// A path, or `iono://BUCKET/KEY` of this vault, whose place is the last part of its name.
+    pub fn parse(text: &Path, vault: &str) -> Result<Self> {
+        let Some(name) = text.to_str().and_then(|text| text.strip_prefix(BUCKET_SCHEME)) else {
+            return Self::new(text);
+        };
+        match name.strip_suffix('/').unwrap_or(name).rsplit('/').next().unwrap_or_default() {
+            "" | "." | ".." => Err(Error::new(ErrorKind::Usage, format!("{} has no name", text.display()))),
+            last => {
+                let bucket = Some(BucketPath { vault: vault.to_owned(), name: name.to_owned() });
+                Ok(Self { bucket, ..Self::at(PathBuf::new(), last) })
+            }
+        }
+    }
+
     /// A path below the current folder keeps its place there; any other only its name.
     pub fn new(path: &Path) -> Result<Self> {
         let refused = |why: &str| Error::new(ErrorKind::Usage, format!("{} {why}", path.display()));
@@ -36,7 +70,11 @@ impl JobPath {
 
     /// An absolute path, at a place that is relative to the working directory.
     pub fn at(local: PathBuf, relative: &str) -> Self {
-        Self { local, remote: format!("{WORK_FOLDER}/{relative}").trim_end_matches('/').to_owned() }
+        Self {
+            local,
+            remote: format!("{WORK_FOLDER}/{relative}").trim_end_matches('/').to_owned(),
+            bucket: None,
+        }
     }
 }
 
@@ -51,5 +89,16 @@ mod tests {
             assert_eq!(JobPath::new(Path::new(path)).unwrap().remote, format!("/job/work{remote}"));
         }
         assert!(JobPath::new(Path::new("/")).unwrap_err().message.contains("has no name"));
+    }
+
+    #[test]
+    fn objects_keep_the_last_part_of_their_name() {
+        let remote = |text: &str| JobPath::parse(Path::new(text), "default").ok().map(|path| path.remote);
+        for (text, place) in
+            [("iono://data", "data"), ("iono://data/a/b ü/", "b ü"), ("iono://data/../x.csv", "x.csv")]
+        {
+            assert_eq!(remote(text), Some(format!("/job/work/{place}")));
+        }
+        assert_eq!(["iono://", "iono://data/..", "iono://data//"].map(remote), [None, None, None]);
     }
 }

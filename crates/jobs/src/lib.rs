@@ -5,6 +5,7 @@
 //! step is in a journal first, so another process can continue after a kill.
 
 mod answer;
+mod buckets;
 mod context;
 mod description;
 mod ended;
@@ -36,9 +37,9 @@ mod worker;
 
 pub use self::event::{JobEvent, Observer, Stream};
 pub use self::job::Job;
-pub use self::job_path::JobPath;
+pub use self::job_path::{BucketPath, JobPath};
 pub use self::journal::TaskResult;
-pub use self::options::{RunMode, RunOptions, Terminal};
+pub use self::options::{Buckets, RunMode, RunOptions, Terminal};
 pub use self::outputs::output_files;
 pub use self::service::{Service, ServiceManifest, StartedService};
 pub use self::spec::{Array, JobSpec, Size, Terms};

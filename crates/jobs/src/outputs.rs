@@ -47,6 +47,12 @@ pub fn output_files(folder: &Path) -> impl Iterator<Item = PathBuf> {
     files.filter_map(move |entry| entry.path().strip_prefix(folder).ok().map(Path::to_owned))
 }
 
+/// The folders of an array's tasks whose download was interrupted.
+pub(crate) fn unfinished(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    let paths = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    paths.filter(|path| path.extension().is_some_and(|extension| extension == "part"))
+}
+
 fn walk(folder: &Path) -> ignore::Walk {
     WalkBuilder::new(folder).standard_filters(false).sort_by_file_name(Ord::cmp).build()
 }

@@ -10,8 +10,8 @@ use crate::context::Context;
 use crate::description::Description;
 use crate::job::Job;
 use crate::options::{RunMode, RunOptions};
-use crate::rental;
 use crate::scheduler::Scheduler;
+use crate::{buckets, rental};
 
 const CANCEL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -31,7 +31,14 @@ impl Job {
             return Err(Error::new(ErrorKind::Usage, "an interactive job cannot be continued").hint(hint));
         }
         let is_fetch = options.mode == RunMode::Fetch;
-        let mut scheduler = Scheduler::new(Arc::new(Context::new(client, self, options).await?));
+        let context = Arc::new(Context::new(client, self, options).await?);
+        let mut stop = std::pin::pin!(stop);
+        // The leases of an earlier run stay as they are if this fails.
+        tokio::select! {
+            prepared = buckets::prepare(&context) => prepared?,
+            () = &mut stop => return Ok(()),
+        }
+        let mut scheduler = Scheduler::new(Arc::clone(&context));
         let ran = tokio::select! {
             ran = scheduler.run() => ran,
             () = stop => if is_fetch { return Ok(()) } else { Ok(()) },
@@ -44,7 +51,8 @@ impl Job {
             failed => failed,
         };
         let kept = scheduler.end().await;
-        self.close_leases(client, &kept).await.and(ran)
+        let closed = self.close_leases(client, &kept).await;
+        buckets::finish(&context).await.and(closed).and(ran)
     }
 
     /// Closes its leases, which deletes what has not been fetched.

@@ -208,6 +208,17 @@ impl JobSpec {
         }
     }
 
+    /// Gives inputs and outputs in buckets their places in the job's folder.
+    pub(crate) fn place_buckets(&mut self, folder: &Path) {
+        let inputs =
+            self.inputs.iter_mut().enumerate().map(|(number, input)| (format!("in-{number}"), input));
+        for (name, path) in inputs.chain(self.output.iter_mut().map(|output| ("out".to_owned(), output))) {
+            if path.bucket.is_some() {
+                path.local = folder.join(name);
+            }
+        }
+    }
+
     pub(crate) fn has_join(&self) -> bool {
         self.array.as_ref().is_some_and(|array| array.has_join)
     }
@@ -266,11 +277,13 @@ impl JobSpec {
             return refuse(format!("{name}: variables that start with IONO_ are set by the job"));
         }
         for input in &self.inputs {
-            let shown = input.local.display();
-            input
-                .local
-                .metadata()
-                .or_fail(ErrorKind::Usage, format_args!("cannot read the input {shown}"))?;
+            let shown = input.bucket.as_ref().map_or(input.local.display().to_string(), ToString::to_string);
+            if input.bucket.is_none() {
+                input
+                    .local
+                    .metadata()
+                    .or_fail(ErrorKind::Usage, format_args!("cannot read the input {shown}"))?;
+            }
             if self.output.as_ref().is_some_and(|output| Path::new(&input.remote).starts_with(&output.remote))
             {
                 return refuse(format!(

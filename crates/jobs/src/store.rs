@@ -37,7 +37,11 @@ impl JobStore {
     }
 
     /// Checks and saves a job for the client's market and account. Nothing is rented yet.
-    pub async fn create(&self, client: &Client, spec: JobSpec) -> Result<Job> {
+    pub async fn create(&self, client: &Client, mut spec: JobSpec) -> Result<Job> {
+        let id = format!("{:08x}", rand::random::<u32>());
+        let folder =
+            std::path::absolute(self.root.join(&id)).or_fail(ErrorKind::Setup, "cannot find the jobs")?;
+        spec.place_buckets(&folder);
         spec.check()?;
         inputs::check(&spec, manifest::max_output_bytes(&spec)?)?;
         outputs::check(&spec)?;
@@ -49,7 +53,7 @@ impl JobStore {
         let verified_tasks = tasks.choose_multiple(&mut rand::rng(), count).copied().collect();
         let description = Description {
             version: VERSION,
-            id: format!("{:08x}", rand::random::<u32>()),
+            id,
             created: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs(),
             chain_id: book.chain_id,
             order_book: book.order_book,
@@ -60,7 +64,6 @@ impl JobStore {
             verified_tasks,
             spec,
         };
-        let folder = self.root.join(&description.id);
         let save = || {
             DirBuilder::new().recursive(true).mode(0o700).create(&self.root)?;
             DirBuilder::new().mode(0o700).create(&folder)?;

@@ -78,6 +78,8 @@ pub struct Summary {
     pub unverified: Vec<u32>,
     /// The folder of its outputs.
     pub output: Option<PathBuf>,
+    /// Where in a vault they go from there, as `iono://BUCKET/KEY`.
+    pub bucket: Option<String>,
     /// Its orders and leases.
     pub leases: Vec<LeaseCost>,
     /// The sum of their costs.
@@ -133,6 +135,7 @@ impl Summary {
             differing,
             unverified,
             output: job.spec.output.as_ref().map(|output| output.local.clone()),
+            bucket: job.spec.output.as_ref().and_then(|output| Some(output.bucket.as_ref()?.to_string())),
             leases: leases.collect(),
             cost: amount(state.cost()),
             token: job.symbol.clone(),

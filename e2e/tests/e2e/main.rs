@@ -37,4 +37,5 @@ mod spot_checks;
 mod storage;
 mod storage_crashes;
 mod storage_faults;
+mod storage_jobs;
 mod tenant_guide;
