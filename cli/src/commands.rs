@@ -25,6 +25,8 @@ mod fizz;
 mod gov;
 mod gov_commands;
 mod init;
+#[cfg(feature = "storage")]
+mod job_buckets;
 mod job_progress;
 mod jobs;
 mod lifecycle;

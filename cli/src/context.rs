@@ -148,6 +148,19 @@ impl Context {
         self.key.signer().await
     }
 
+    /// For a vault of the key that signs.
+    #[cfg(feature = "storage")]
+    pub(crate) async fn vault_access(&self, name: String) -> Result<iono_storage::Access> {
+        let (client, wallet) = (self.client().await?.clone(), self.signer().await?);
+        Ok(iono_storage::Access {
+            client,
+            wallet,
+            name,
+            folder: self.home.root().join("storage"),
+            slice_mib: 16,
+        })
+    }
+
     /// The address of the account; needs the passphrase only when the key file does not contain the address.
     pub(crate) async fn address(&self) -> Result<Address> {
         self.key.address().await

@@ -44,6 +44,8 @@ tests:
       - {series: 'iono_slark_keeper_failures_total{instance="good"}', values: 1x17 2 2 2}
       - {series: 'iono_storage_free_bytes{instance="bad"}', values: 999999999x20}
       - {series: 'iono_storage_free_bytes{instance="good"}', values: 1000000000x20}
+      - {series: 'iono_indexer_degraded_vaults{instance="bad"}', values: 1x20}
+      - {series: 'iono_indexer_degraded_vaults{instance="good"}', values: 0x17 1 1 1}
       - {series: 'iono_slark_era_differs{instance="bad"}', values: 1x20}
       - {series: 'iono_slark_era_differs{instance="good"}', values: 0x20}
     promql_expr_test:
@@ -59,6 +61,7 @@ tests:
           - {labels: '{alertname="IonosphereMatchmakerFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereKeeperFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereHolderFull", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonosphereVaultDegraded", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereEraDiffers", instance="bad"}', value: 1}
 
   - name: single events count for an hour, also the first one of a counter

@@ -110,6 +110,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The holder has found damaged pieces. Check its disk, since failed audits cost rent.
+      - alert: IonosphereVaultDegraded
+        expr: iono_indexer_degraded_vaults > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: A vault has too few copies, and cannot be repaired. The indexer's log says why.
       - alert: IonosphereAuditsFail
         expr: |
           increase(iono_indexer_failed_audits_total[1h]) > 0

@@ -87,15 +87,23 @@ impl PortalUser {
     }
 
     async fn browse<T: DeserializeOwned>(&self, script: &str, arguments: &[String]) -> Result<T> {
-        let port = free_port()?.to_string();
-        let mut portal = self.iono.stream(&["portal", "--port", &port, "--no-open"])?;
-        let link = portal.line_with("#key=", TIMEOUTS[0]).await?;
-        let mut browser = Command::new("node");
-        browser.arg(repo_root()?.join("portal/test").join(script));
-        browser.args([&link, &self.rpc, &self.account.to_string()]).args(arguments);
-        let rental = tokio::time::timeout(TIMEOUTS[1], browser.kill_on_drop(true).output()).await;
-        let output = rental.context("the browser took too long")??;
-        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        Ok(serde_json::from_slice(&output.stdout)?)
+        browse(&self.iono, script, &[&[self.rpc.clone(), self.account.to_string()], arguments].concat()).await
     }
+}
+
+/// Starts the portal, and runs a script of `portal/test` with its link and the arguments.
+///
+/// # Errors
+/// With what the page showed when a step failed.
+pub async fn browse<T: DeserializeOwned>(iono: &Iono, script: &str, arguments: &[String]) -> Result<T> {
+    let port = free_port()?.to_string();
+    let mut portal = iono.stream(&["portal", "--port", &port, "--no-open"])?;
+    let link = portal.line_with("#key=", TIMEOUTS[0]).await?;
+    let mut browser = Command::new("node");
+    browser.arg(repo_root()?.join("portal/test").join(script));
+    browser.arg(link).args(arguments);
+    let rental = tokio::time::timeout(TIMEOUTS[1], browser.kill_on_drop(true).output()).await;
+    let output = rental.context("the browser took too long")??;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(serde_json::from_slice(&output.stdout)?)
 }

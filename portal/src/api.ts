@@ -33,7 +33,7 @@ export async function startSession(): Promise<void> {
   localStorage.setItem(TOKEN, token);
 }
 
-/** Asks the server. With a body it is a POST request. */
+/** Asks the server. With a body it is a POST request, of JSON or of a file. */
 export async function call<T>(path: string, body?: unknown): Promise<T> {
   return (await send(path, body)).json() as Promise<T>;
 }
@@ -41,9 +41,11 @@ export async function call<T>(path: string, body?: unknown): Promise<T> {
 export async function send(path: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
   const headers: Record<string, string> = { "x-session": localStorage.getItem(TOKEN) ?? "" };
   if (account.value) headers["x-account"] = account.value;
-  if (body !== undefined) headers["content-type"] = "application/json";
+  const isFile = body instanceof Blob;
+  if (body !== undefined) headers["content-type"] = isFile ? "application/octet-stream" : "application/json";
   const request: RequestInit = { headers };
-  if (body !== undefined) Object.assign(request, { method: "POST", body: JSON.stringify(body) });
+  if (body !== undefined)
+    Object.assign(request, { method: "POST", body: isFile ? body : JSON.stringify(body) });
   if (signal) request.signal = signal;
   let response: Response;
   try {

@@ -16,6 +16,7 @@ import { RunPage } from "./pages/run";
 import { Runs } from "./pages/runs";
 import { Slark } from "./pages/slark";
 import { StakePage } from "./pages/stake";
+import { StoragePage } from "./pages/storage";
 import { VotesPage } from "./pages/votes";
 import type { Failure, Info } from "./types";
 import { JobCard, Problem } from "./ui";
@@ -27,6 +28,7 @@ const GROUPS = {
     ["#/deploy", "Deploy"],
     ["#/leases", "Leases"],
     ["#/jobs", "Jobs"],
+    ["#/storage", "Storage"],
     ["#/money", "Money"],
   ],
   Earn: [
@@ -62,6 +64,8 @@ function Page({ info }: { info: Info }) {
       return <Deploy info={info} />;
     case "#/jobs":
       return <Runs />;
+    case "#/storage":
+      return <StoragePage />;
     case "#/leases":
       return <Leases info={info} />;
     case "#/money":

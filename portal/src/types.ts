@@ -36,6 +36,8 @@ export type Example = { name: string, text: string };
 
 export type Failure = { code: ErrorKind, message: string, hint?: string };
 
+export type Folder = { folders: Array<string>, files: Array<StoredFile>, next: string | null };
+
 export type FreeCapacity = { cpu_millicores: number, memory_mib: number, storage_mib: number, addresses: number };
 
 export type FreeGpus = { model: string, region: string, free: number };
@@ -48,6 +50,8 @@ export type GpuSpeed = { cards: number, products_per_second: number, steps_per_s
 
 export type GpuStats = { busy_percent: number | null, memory_bytes: number, memory_limit_bytes: number };
 
+export type HolderStatus = { provider: number, health: string, bytes: number, price: number | null, traffic_price: number | null, monthly_rent: Amount, earned: Amount, earned_by_traffic: Amount };
+
 export type HourlyRate = string;
 
 export type Info = { chain_id: number, rpc: string, tokens: Array<string>, token: string | null, is_devnet: boolean, version: string, terminal_account: string | null, examples: Array<Example> };
@@ -58,7 +62,7 @@ export type JobLease = { lease: number | null, provider: number | null, cost: Am
 
 export type JobState = "running" | "detached" | "stopped" | "failed" | "done";
 
-export type JobSummary = { job: string, state: JobState, created: number, image: string, command: Array<string>, is_array: boolean, tasks: number, done: number, failed: Array<TaskResult>, result_task: number | null, verified: number, differing: Array<number>, unverified: Array<number>, output: string | null, leases: Array<JobLease>, cost: Amount, token: string };
+export type JobSummary = { job: string, state: JobState, created: number, image: string, command: Array<string>, is_array: boolean, tasks: number, done: number, failed: Array<TaskResult>, result_task: number | null, verified: number, differing: Array<number>, unverified: Array<number>, output: string | null, bucket: string | null, leases: Array<JobLease>, cost: Amount, token: string };
 
 export type JobView = { id: number, action: string, account: string, version: number, running: boolean, waiting: string | null, messages: Array<Message>, prompt: Prompt | null, result: Record<string, unknown> | null, error: Failure | null };
 
@@ -89,6 +93,8 @@ export type LightNodeDelegation = { needed: Spon, held: Spon };
 export type LightNodeStatus = { share_bp: number, delegation: LightNodeDelegation, to_withdraw?: { [key in string]: string }, offer: AnnouncedOffer | null, fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
 
 export type LimitHit = { limit: string, message: string };
+
+export type LinkInfo = { id: string, url: string | null, name: string, size: number, state: string, downloads: number, claimed: number, expires: number };
 
 export type ListPrices = { core: number, memory_gib: number, storage_gib: number | null, gpus: { [key in string]: number } };
 
@@ -166,6 +172,12 @@ export type ServiceSummary = { name: string, ready: number, desired: number, res
 
 export type Severity = "error" | "unavailable" | "warning";
 
+export type Shared = { links: Array<LinkInfo>, sites: Array<SiteInfo> };
+
+export type SiteInfo = { name: string, url: string | null, state: SiteState, daily_traffic: number | null, traffic_today: number };
+
+export type SiteState = "served" | "missing" | "removed";
+
 export type Spon = string;
 
 export type Stake = { provider: number, tokens: Spon, shares: string };
@@ -173,6 +185,8 @@ export type Stake = { provider: number, tokens: Spon, shares: string };
 export type Stakes = { account: string, stakes: Array<Stake>, unbonding: Array<UnbondingRequest> };
 
 export type Status = OrderDetails | LeaseDetails;
+
+export type StoredFile = { name: string, size: number, modified: number, hash: string, etag: string };
 
 export type SubnetProposal = { proposal: number, provider: number, change: string, state: string, yes: string, no: string, quorum: string, total: string };
 
@@ -193,3 +207,5 @@ export type TierStanding = { provider: number, tier: number, latest: LatestEra |
 export type TokenBalance = { token: string, id: number, asset: string, balance: Amount, units: string };
 
 export type UnbondingRequest = { request: number, provider: number, target: number, tokens: Spon, until: number };
+
+export type VaultStatus = { fund: string, indexer: string, standby: string | null, commits: number, objects: number, bytes: number, replicas: number, min_replicas: number | null, is_coded: boolean, min_shards: number | null, holders: Array<HolderStatus>, token: string, monthly_rent: Amount, monthly_fee: Amount, money_left: Amount, days_left: number | null, problem: string | null };

@@ -26,6 +26,7 @@ const summary = {
   differing: [],
   unverified: [],
   output: "/home/ann/film/frames",
+  bucket: null,
   leases: [{ lease: 7, provider: 1, cost: "0.012400", is_open: false }],
   cost: "0.012400",
   token: "DUSD",

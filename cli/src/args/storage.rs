@@ -13,6 +13,9 @@ pub(crate) struct Storage {
     /// Which of your vaults
     #[arg(long, global = true, default_value = "default", value_name = "NAME")]
     pub(crate) vault: String,
+    /// The size of new slices, 2 to 16; smaller ones need less memory
+    #[arg(long, global = true, default_value_t = 16, value_name = "MIB", value_parser = clap::value_parser!(u8).range(2..=16))]
+    pub(crate) slice_mib: u8,
     #[command(subcommand)]
     pub(crate) command: StorageCommand,
 }
@@ -40,10 +43,10 @@ Examples:
         /// Copies of each slice, 3 to 7 [default: 3]
         #[arg(long, value_name = "N")]
         replicas: Option<u8>,
-        /// Most dollars for one copy of a terabyte and 30 days [default: 10]
+        /// Most dollars for one copy of a terabyte and 30 days [default: the nominal price]
         #[arg(long, value_name = "DOLLARS", value_parser = price)]
         max_price: Option<Price>,
-        /// Most dollars for a terabyte that a holder sends [default: 10]
+        /// Most dollars for a terabyte that a holder sends [default: the nominal price]
         #[arg(long, value_name = "DOLLARS", value_parser = price)]
         max_traffic_price: Option<Price>,
         /// Ten shards of which six restore a slice; needs ten holders

@@ -11,7 +11,7 @@ use iono_sharing::{LinkUrl, SiteName};
 use iono_storage::{LinkInfo, LinkTerms, SiteInfo, Source, Vault};
 use serde_json::json;
 
-use super::storage_common::{access, show_progress};
+use super::storage_common::show_progress;
 use crate::args::sharing::{LinkCommand, SharingCommand as Command, SiteCommand};
 use crate::context::Context;
 use crate::output::{Report, table};
@@ -22,7 +22,7 @@ pub(crate) async fn run(context: &Context, vault: String, command: Command) -> R
     let output = &context.output;
     let progress = |done, total| show_progress(output, done, total);
     let open = async || {
-        let vault = Vault::open(&access(context, vault).await?).await?;
+        let vault = Vault::open(&context.vault_access(vault).await?).await?;
         vault.warning().inspect(|warning| output.warn(warning));
         Ok::<_, Error>(Arc::new(vault))
     };

@@ -8,12 +8,15 @@ use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Access, Entry, InitOptions, Matches, Status, Transferred, Vault, Writer};
 
-use super::storage_common::{access, show_progress};
+use super::storage_common::show_progress;
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
 use crate::output::{Output, Report, format_pairs, table};
 
-pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Storage) -> Result<Report> {
+pub(crate) async fn run(
+    context: &Context,
+    Storage { vault: name, slice_mib, command }: Storage,
+) -> Result<Report> {
     if context.global.dry_run
         && !matches!(command, Command::Init { .. } | Command::Ls { .. } | Command::Status)
     {
@@ -22,7 +25,7 @@ pub(crate) async fn run(context: &Context, Storage { vault: name, command }: Sto
     if let Command::Sharing(command) = command {
         return super::sharing::run(context, name, command).await;
     }
-    let (access, output) = (access(context, name).await?, &context.output);
+    let (access, output) = (Access { slice_mib, ..context.vault_access(name).await? }, &context.output);
     let note = |text: &str| output.note(text);
     let vault = Arc::new(match command {
         Command::Init {

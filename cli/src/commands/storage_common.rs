@@ -1,18 +1,11 @@
 //! What the commands of storage share.
 
+use iono_client::Level;
 use iono_client::size::format_bytes;
-use iono_client::{Level, Result};
-use iono_storage::Access;
 
-use crate::context::Context;
 use crate::output::Output;
 
 const BAR_WIDTH: u64 = 30;
-
-pub(super) async fn access(context: &Context, name: String) -> Result<Access> {
-    let (client, wallet) = (context.client().await?.clone(), context.signer().await?);
-    Ok(Access { client, wallet, name, folder: context.home.root().join("storage") })
-}
 
 pub(super) fn show_progress(output: &Output, done: u64, total: u64) {
     let filled = "#".repeat((done * BAR_WIDTH / total.max(done).max(1)) as usize);

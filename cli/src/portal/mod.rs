@@ -14,8 +14,10 @@ mod routes;
 mod runs;
 mod server;
 mod shell;
+#[cfg(feature = "storage")]
+mod storage;
 mod templates;
-#[cfg(test)]
+#[cfg(all(test, feature = "storage"))]
 mod typescript;
 
 use std::net::{Ipv4Addr, SocketAddr};

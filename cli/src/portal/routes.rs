@@ -42,7 +42,10 @@ const EXAMPLES: [(&str, &str); 5] = [
 
 pub(super) fn api(global: Global) -> Router {
     let portal = Arc::new(Portal { global, jobs: Jobs::default() });
-    Router::new()
+    let router = Router::new();
+    #[cfg(feature = "storage")]
+    let router = router.merge(super::storage::routes());
+    router
         .route("/api/info", get(info))
         .route("/api/market", get(market))
         .route("/api/account", get(account))

@@ -1,6 +1,8 @@
 //! The vault's failures as S3's errors.
 
+use axum::Json;
 use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use iono_client::{Error, ErrorKind};
 use iono_storage::{Condition, WriteError};
 use iono_storage_api::Refusal;
@@ -24,6 +26,30 @@ pub(crate) fn failed(failure: Error) -> S3Error {
     let mut error = S3Error::with_message(code, failure.message + &hint);
     error.set_status_code(status);
     error
+}
+
+/// Of a request that is not S3's.
+pub(crate) struct Failure(pub(crate) StatusCode, pub(crate) String);
+
+impl From<Error> for Failure {
+    fn from(failure: Error) -> Self {
+        match failure.kind {
+            ErrorKind::Usage => return Self(StatusCode::BAD_REQUEST, failure.message),
+            ErrorKind::NotFound => return Self(StatusCode::NOT_FOUND, failure.message),
+            _ => {}
+        }
+        let error = failed(failure);
+        Self(
+            error.status_code().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
+            error.message().unwrap_or_default().to_owned(),
+        )
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.0, Json(serde_json::json!({ "error": self.1 }))).into_response()
+    }
 }
 
 pub(crate) fn not_written(failure: WriteError) -> S3Error {

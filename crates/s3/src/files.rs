@@ -11,11 +11,10 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use iono_client::Error;
 use iono_storage::{Entry, Hashes, Listing, Vault};
 use serde::{Deserialize, Serialize};
 
-use crate::errors::failed;
+use crate::errors::Failure;
 
 const PAGE: usize = 1_000;
 
@@ -44,30 +43,13 @@ struct RangeQuery {
     end: Option<i64>,
 }
 
-struct Failure(StatusCode, String);
-
-impl From<Error> for Failure {
-    fn from(failure: Error) -> Self {
-        let error = failed(failure);
-        Self(
-            error.status_code().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
-            error.message().unwrap_or_default().to_owned(),
-        )
-    }
-}
-
-impl IntoResponse for Failure {
-    fn into_response(self) -> Response {
-        (self.0, Json(serde_json::json!({ "error": self.1 }))).into_response()
-    }
-}
-
 pub(crate) fn router(vault: Arc<Vault>, token: &str) -> Router {
     // Hashes are compared in constant time.
     let wanted = blake3::hash(format!("Bearer {token}").as_bytes());
     Router::new()
         .route("/v1/index", get(index))
         .route("/v1/files/{hash}", get(file))
+        .merge(crate::links::router(Arc::clone(&vault)))
         .route_layer(middleware::from_fn_with_state(wanted, authorize))
         .with_state(Arc::new(Files { vault, hashes: Hashes::default() }))
 }

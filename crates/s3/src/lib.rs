@@ -8,6 +8,7 @@ mod errors;
 mod files;
 mod get;
 mod headers;
+mod links;
 mod listings;
 mod multipart;
 mod names;

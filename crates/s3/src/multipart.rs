@@ -1,10 +1,11 @@
 //! Uploads in parts. An upload and each of its parts are objects with internal names, so they are as durable as any.
 
 use std::io;
+use std::sync::Arc;
 
 use alloy::hex;
 use futures::TryStreamExt as _;
-use iono_storage::{Listing, Staged, now};
+use iono_storage::{Entry, Listing, Staged, Vault, now};
 use iono_vault::{Change, Object, ObjectName};
 use s3s::dto::{
     AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult, CreateMultipartUploadInput,
@@ -25,6 +26,7 @@ use crate::{body, checksums};
 /// Among the headers of an upload: the checksum that each part gets.
 pub(crate) const ALGORITHM: &str = "x-amz-checksum-algorithm";
 const MAX_PARTS: i32 = 10_000;
+const ABANDONED_SECONDS: u64 = 7 * 86_400;
 
 /// The names of an upload's records.
 pub(crate) struct Upload {
@@ -60,6 +62,21 @@ impl Upload {
         write.change(Change::DeletePrefix(internal(&self.parts)));
         write
     }
+}
+
+/// Aborts the uploads that have had no new part for a week, since their parts are billed.
+pub(crate) async fn abort_abandoned(vault: &Arc<Vault>) -> iono_client::Result<()> {
+    let is_old = |entry: &Entry| entry.modified + ABANDONED_SECONDS < now();
+    for entry in vault.list_all(UPLOADS).await?.into_iter().filter(is_old) {
+        let name = entry.name.to_string();
+        let names = name[UPLOADS.len()..].split_once('/').zip(name.rsplit_once('\0'));
+        let Some(((bucket, _), (_, id))) = names else { continue };
+        let upload = Upload { parts: format!("{PARTS}{bucket}/{id}/"), record: entry.name };
+        if vault.list_all(&upload.parts).await?.iter().all(is_old) {
+            vault.write(upload.removal()).await?;
+        }
+    }
+    Ok(())
 }
 
 impl Operations {

@@ -21,6 +21,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use crate::body::Unread;
+use crate::multipart::abort_abandoned;
 use crate::operations::Operations;
 use crate::settings::Settings;
 
@@ -64,7 +65,7 @@ pub async fn serve(
     };
     let compact = async {
         loop {
-            if let Err(failure) = vault.compact().await {
+            if let Err(failure) = vault.compact().await.and(abort_abandoned(&vault).await) {
                 warn(&format!("cannot compact the vault: {failure}"));
             }
             tokio::time::sleep(COMPACTION_INTERVAL).await;

@@ -5,18 +5,22 @@ use std::sync::Arc;
 
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{Address, B256, U256};
+use iono_bindings::INominalPrice;
 use iono_chain::ChainConfig;
+use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
 use iono_client::token::Token;
 use iono_client::{AddressBook, Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_usage::{Channel, ChannelKey, Fund, Payee, UsageBook};
-use iono_vault::Endpoint;
+use iono_vault::{Endpoint, Price, Prices};
 use tokio::sync::OnceCell;
 
 use crate::peer::Dialer;
 
 /// The key of a holder in the `services` of a provider.
 const STORAGE_SERVICE: &str = "storage";
+/// Ten dollars, for a market without `NominalPrice`.
+const FIRST_PRICE: Price = Price(1_000_000_000);
 
 /// The market's contracts. A daemon connects at the first use, so that it serves while the RPC is down.
 #[derive(Clone)]
@@ -79,6 +83,17 @@ impl Market {
         let (fund, channels, head) =
             tokio::try_join!(usage.fund(vault), usage.channels(vault), client.chain().head())?;
         Ok(FundView { token: usage.token_of(&fund).await?, fund, channels, now: head.1 })
+    }
+
+    /// The reference prices that governance sets.
+    pub async fn nominal_prices(&self) -> Result<Prices> {
+        let chain = self.client().await?.chain();
+        let price_of = async |resource: u8| {
+            let Some(at) = chain.book.nominal_price else { return Ok(FIRST_PRICE) };
+            let price = INominalPrice::new(at, &chain.rpc).priceOf(U256::from(resource)).call().await;
+            price.map(Price).or_call("cannot read the nominal price")
+        };
+        Ok(Prices { storage: price_of(0).await?, traffic: price_of(1).await? })
     }
 
     /// Asks a provider, whose key is in the registry, where its holder is; `None` if it has none.

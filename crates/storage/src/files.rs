@@ -111,6 +111,11 @@ impl Vault {
         }
     }
 
+    /// The bytes that [`Vault::get_path`] would fetch.
+    pub async fn size_of(&self, name: &ObjectName) -> Result<u64> {
+        Ok(self.select(name, true).await?.0.iter().map(|entry| entry.size).sum())
+    }
+
     /// Writes an object to a stream.
     pub async fn get_into(
         &self,

@@ -5,21 +5,25 @@ use iono_client::Result;
 use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
 use serde::Serialize;
+use ts_rs::TS;
 
 use crate::database::{self, end_of};
 use crate::index::Index;
 use crate::vault::Vault;
 
 /// An object in a listing.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
+#[ts(rename = "StoredFile")]
 pub struct Entry {
     /// Its bucket and key.
+    #[ts(as = "String")]
     pub name: ObjectName,
     /// In bytes.
     pub size: u64,
     /// Unix seconds of its upload.
     pub modified: u64,
     /// The BLAKE3 root of its ciphertext.
+    #[ts(as = "String")]
     pub hash: B256,
     /// As S3 shows it, without quotes.
     pub etag: String,

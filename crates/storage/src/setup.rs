@@ -11,8 +11,6 @@ use tokio::time::Instant;
 
 use crate::vault::{Access, Found, Vault};
 
-/// Ten dollars.
-const DEFAULT_MAX_PRICE: Price = Price(1_000_000_000);
 /// Of small slices in a coded vault, which then also survive the loss of four holders.
 const CODED_REPLICAS: u8 = 5;
 const HOLDERS_TIMEOUT: Duration = Duration::from_secs(600);
@@ -36,9 +34,9 @@ pub struct InitOptions {
     pub is_coded: bool,
     /// Takes over from an indexer that is silent or pays no rent; `Some(None)` dismisses it.
     pub standby: Option<Option<Endpoint>>,
-    /// For keeping a copy; ten dollars by default.
+    /// For keeping a copy; the nominal price by default.
     pub max_price: Option<Price>,
-    /// For sending; ten dollars by default.
+    /// For sending; the nominal price by default.
     pub max_traffic_price: Option<Price>,
 }
 
@@ -159,8 +157,10 @@ async fn describe(
         }
         Ok(Manager { endpoint: endpoint.clone(), account: info.manager })
     };
-    let ceiling =
-        old.map_or(Prices { storage: DEFAULT_MAX_PRICE, traffic: DEFAULT_MAX_PRICE }, |old| old.ceiling);
+    let ceiling = match old {
+        Some(old) => old.ceiling,
+        None => Market::of(&access.client)?.nominal_prices().await?,
+    };
     Ok(Descriptor {
         vault: id,
         // By the time, so that it also replaces one at holders that do not answer now.

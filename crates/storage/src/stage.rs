@@ -7,8 +7,8 @@ use std::time::SystemTime;
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{
-    BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, MAX_PIECE_BYTES, Object, ObjectName, Part, PartCipher,
-    SEALED_BLOCK_BYTES, Slice,
+    BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
+    Slice,
 };
 use md5::{Digest as _, Md5};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
@@ -20,7 +20,6 @@ use crate::write::{Write, WriteError};
 
 /// Of one object at a time.
 const UPLOADS: usize = 3;
-const BLOCKS_PER_SLICE: u64 = MAX_PIECE_BYTES as u64 / SEALED_BLOCK_BYTES as u64;
 /// Less than this shares a slice with other objects.
 const MIN_OWN_SLICE_BYTES: usize = 1 << 20;
 pub(crate) const TOO_LARGE: &str = "an object that is written at once has at most 5 GiB";
@@ -88,14 +87,15 @@ impl Vault {
         let (cipher, mut hash, mut md5) =
             (PartCipher::new(&key), Box::new(blake3::Hasher::new()), Md5::new());
         let (mut done, mut has_ended) = (0, false);
+        let blocks_per_slice = u64::from(self.slice_bytes) / SEALED_BLOCK_BYTES as u64;
         while !has_ended {
             staged.wait_for_uploads(UPLOADS).await?;
             let room =
-                PartCipher::sealed_bytes((limit - done).min(BLOCKS_PER_SLICE * BLOCK_BYTES as u64)) as usize;
+                PartCipher::sealed_bytes((limit - done).min(blocks_per_slice * BLOCK_BYTES as u64)) as usize;
             let mut memory = self.work.reserve_for_writing(room).await;
             let mut slice = Vec::with_capacity(if size.is_some() || done > 0 { room } else { 0 });
             let mut block = Vec::with_capacity(SEALED_BLOCK_BYTES.min(room + 1));
-            for _ in 0..BLOCKS_PER_SLICE {
+            for _ in 0..blocks_per_slice {
                 let length = read_block(&mut data, &mut block).await.map_err(WriteError::Input)?;
                 has_ended = length < BLOCK_BYTES as u64;
                 match size {

@@ -6,17 +6,22 @@ use iono_client::{Amount, Result};
 use iono_storage_api::{Fee, HolderHealth, HolderInfo};
 use iono_vault::{Endpoint, MONTH};
 use serde::Serialize;
+use ts_rs::TS;
 
 use crate::vault::Vault;
 
 /// What the journal, the chain and the indexer say of a vault.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
+#[ts(rename = "VaultStatus")]
 pub struct Status {
     /// The id of its fund.
+    #[ts(as = "String")]
     pub fund: B256,
     /// Where its indexer is.
+    #[ts(as = "String")]
     pub indexer: Endpoint,
     /// Where its standby is.
+    #[ts(as = "Option<String>")]
     pub standby: Option<Endpoint>,
     /// In its journal.
     pub commits: u64,
@@ -34,9 +39,12 @@ pub struct Status {
     pub min_shards: Option<u32>,
     /// Empty if the indexer does not answer.
     pub holders: Vec<HolderStatus>,
+    /// The symbol of the fund's token.
+    pub token: String,
     /// Of all holders, for 30 days.
     pub monthly_rent: Amount,
     /// What the indexer charges.
+    #[ts(skip)]
     pub fee: Fee,
     /// That, for 30 days.
     pub monthly_fee: Amount,
@@ -49,11 +57,12 @@ pub struct Status {
 }
 
 /// One holder of a vault.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
 pub struct HolderStatus {
     /// Its provider.
     pub provider: u32,
     /// By the indexer's heartbeats and audits.
+    #[ts(as = "String")]
     pub health: HolderHealth,
     /// What it was paid for at the last audit.
     pub bytes: u64,
@@ -127,6 +136,7 @@ impl Vault {
             min_replicas: slices.as_ref().and_then(|slices| slices.min_replicas),
             is_coded: descriptor.is_coded,
             min_shards: slices.and_then(|slices| slices.min_shards),
+            token: view.token.symbol.clone(),
             fee,
             monthly_fee: view.token.amount(view.units(monthly_fee)),
             holders: holders.collect(),

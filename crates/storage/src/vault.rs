@@ -7,7 +7,7 @@ use alloy::primitives::{B256, keccak256};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Indexer, Market};
 use iono_usage::UsageBook;
-use iono_vault::{Descriptor, SignedDescriptor, VaultKeys};
+use iono_vault::{Descriptor, MAX_PIECE_BYTES, SignedDescriptor, VaultKeys};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -29,6 +29,8 @@ pub struct Access {
     pub name: String,
     /// For the caches of vaults.
     pub folder: PathBuf,
+    /// The size of the slices that large objects are cut into, from 2 to 16.
+    pub slice_mib: u8,
 }
 
 /// An open vault. It shows the journal as of its opening, or of its last write.
@@ -42,6 +44,7 @@ pub struct Vault {
     pub(crate) index: Index,
     pub(crate) holders: Holders,
     pub(crate) work: Work,
+    pub(crate) slice_bytes: u32,
     warning: Option<String>,
 }
 
@@ -132,6 +135,7 @@ impl Vault {
             index,
             holders,
             work: Work::default(),
+            slice_bytes: (u32::from(access.slice_mib) << 20).clamp(2 << 20, MAX_PIECE_BYTES),
             warning,
         })
     }

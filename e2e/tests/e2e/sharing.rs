@@ -122,6 +122,35 @@ impl Sharing {
         self.until_deleted(&copy).await;
     }
 
+    async fn the_portal_shares_a_file(&self) {
+        let arguments = [self.storage.network.anvil.url(), alloy::primitives::Address::ZERO.to_string()];
+        let seen: Value =
+            iono_e2e::portal::browse(&self.storage.owner, "storage.mjs", &arguments).await.unwrap();
+        assert_eq!(seen["problems"], json!([]));
+        assert_eq!(self.get(&seen["url"].as_str().unwrap().replace("/l/", "/v1/links/")).await.0, 410);
+    }
+
+    async fn a_program_shares_an_object(&self) {
+        let server = iono_e2e::s3::S3Server::start(&self.storage.owner).await.unwrap();
+        let token = self.run(&["serve", "--settings"]).await["token"].as_str().unwrap().to_owned();
+        let (http, links) =
+            (reqwest::Client::builder().no_proxy().build().unwrap(), format!("{}/v1/links", server.url));
+        let create = |object: &str| {
+            http.post(&links).json(&json!({ "object": object, "downloads": 1, "seconds": 600 }))
+        };
+        assert_eq!(create("work/plan.txt").send().await.unwrap().status(), 401);
+        for (object, status) in [("work/missing", 404), ("/buckets/work", 400)] {
+            assert_eq!(create(object).bearer_auth(&token).send().await.unwrap().status(), status);
+        }
+        let link: Value =
+            create("work/plan.txt").bearer_auth(&token).send().await.unwrap().json().await.unwrap();
+        let public = link["url"].as_str().unwrap().replace("/l/", "/v1/links/");
+        assert_eq!(self.get(&public).await.0, 200);
+        let revoke = http.delete(format!("{links}/{}", link["id"].as_str().unwrap())).bearer_auth(&token);
+        assert_eq!(revoke.send().await.unwrap().status(), 204);
+        assert_eq!(self.get(&public).await.0, 410);
+    }
+
     async fn the_manual_works(&self) {
         let guide = Guide::open("docs/sharing.md", &[]).unwrap();
         guide.program("iono", &binary("iono").unwrap()).unwrap();
@@ -167,6 +196,9 @@ async fn links_end_and_sites_outlive_the_indexers_database() {
     sharing.the_manual_works().await;
     let stranger = Iono::new(dir.join("stranger")).unwrap();
     sharing.links_end_without_their_owner(&stranger, &dir).await;
+
+    sharing.a_program_shares_an_object().await;
+    sharing.the_portal_shares_a_file().await;
 
     std::fs::remove_file(old).unwrap();
     assert_eq!(sharing.publish("shop", "second").await, site);

@@ -26,7 +26,8 @@ impl Vault {
     pub(crate) async fn audit(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
         let checks = async {
             let is_listed = self.reconcile(provider, holder, head).await?;
-            let is_proven = self.sample(provider, holder).await?;
+            let is_proven =
+                self.sample(provider, holder).await? && self.check_freed(provider, holder).await?;
             Ok::<_, Refusal>(is_listed && is_proven && self.sample_journal(holder, head).await?)
         };
         let has_passed = timeout(MAX_TIME, checks).await.unwrap_or(Ok(false))?;
@@ -128,6 +129,44 @@ impl Vault {
             taken += 1;
         }
         Ok(failed == 0)
+    }
+
+    /// Commits have no time, so a journal that is read anew seems to free all its slices now. Holders delete them in the
+    /// order of their commits: one that is missing ends the rent of all that were freed before it.
+    async fn check_freed(&self, provider: u32, holder: &Holder) -> Result<bool, Refusal> {
+        let mut proven = 0;
+        while proven < 2 * SAMPLE && !self.checked_freed.lock().contains(&provider) {
+            let mut found: Option<(Vec<u8>, i64, i64)> = None;
+            for from in [B256::random(), B256::ZERO] {
+                let row = sqlx::query_as(
+                    "SELECT root, size, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND number < 0
+                     ORDER BY root LIMIT 1",
+                );
+                if found.is_none() {
+                    let row = row.bind(&self.id[..]).bind(i64::from(provider)).bind(&from[..]);
+                    found = row.fetch_optional(self.database()).await?;
+                }
+            }
+            let Some((root, size, number)) = found else { break };
+            match prove(holder, Piece { root: hash(&root)?, size: size as u32 }).await {
+                Ok(()) => proven += 1,
+                Err(refusal) if refusal.code == Code::Unavailable => return Ok(false),
+                Err(_) => {
+                    let forget = sqlx::query(
+                        "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
+                    );
+                    forget
+                        .bind(&self.id[..])
+                        .bind(i64::from(provider))
+                        .bind(number)
+                        .execute(self.database())
+                        .await?;
+                    proven = 0;
+                }
+            }
+        }
+        self.checked_freed.lock().insert(provider);
+        Ok(true)
     }
 
     async fn sample_journal(&self, holder: &Holder, head: Head) -> Result<bool, Refusal> {

@@ -12,7 +12,7 @@ use crate::account::Account;
 use crate::vault::Vault;
 
 /// What a new channel reserves, and the least that is added.
-const MIN_RESERVE_CENTS: u64 = 10;
+pub(crate) const MIN_RESERVE_CENTS: u64 = 10;
 
 impl Vault {
     pub(crate) fn channel_key(&self, payee: U160, account: &Account) -> ChannelKey {
@@ -128,11 +128,15 @@ impl Vault {
     }
 }
 
-/// As much of `wanted` as the fund and its daily limit allow; notes it in the view.
-fn reserve(view: &mut FundView, wanted: U256) -> U256 {
+/// What the fund and its daily limit allow.
+pub(crate) fn reservable(FundView { fund, .. }: &FundView) -> U256 {
+    fund.free.min(U256::from(fund.settings.dailyLimit).saturating_sub(fund.reservedToday))
+}
+
+/// As much of `wanted` as is allowed; notes it in the view.
+pub(crate) fn reserve(view: &mut FundView, wanted: U256) -> U256 {
+    let amount = wanted.min(reservable(view));
     let fund = &mut view.fund;
-    let amount =
-        wanted.min(fund.free).min(U256::from(fund.settings.dailyLimit).saturating_sub(fund.reservedToday));
     (fund.free, fund.reservedToday) = (fund.free - amount, fund.reservedToday + amount);
     amount
 }

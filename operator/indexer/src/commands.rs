@@ -51,6 +51,10 @@ pub(crate) async fn init(config: &Config) -> Result<Initialised> {
 
 pub(crate) async fn check(config: &Config, findings: &mut Findings) {
     findings.record("index", status(config).await, |status| format!("{} vaults", status.vaults.len()));
+    if let Some(sharing) = &config.sharing {
+        let checked = sharing.check().map_err(anyhow::Error::msg);
+        findings.record("sharing", checked, |()| format!("links at {}", sharing.links_url));
+    }
     let Some(Connected { key: Some(key), rpc, book }) = findings.connect(config).await else { return };
     findings.record("endpoint", endpoint(config, &key), Endpoint::to_string);
     findings.check_contract(&rpc, "usage book", book.usage_book.unwrap_or_default()).await;

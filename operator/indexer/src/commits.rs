@@ -137,11 +137,14 @@ impl Vault {
         }
         for root in &commit.freed {
             let end = sqlx::query(
-                "UPDATE index_copies SET kept_until = $3 WHERE vault = $1 AND kept_until = 0
+                "UPDATE index_copies SET kept_until = $3, number = $4 WHERE vault = $1 AND kept_until = 0
                  AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2)",
             );
-            end.bind(vault).bind(&root[..]).bind(-integer(RETENTION)).execute(&mut *writing).await?;
+            let end = end.bind(vault).bind(&root[..]).bind(-integer(RETENTION));
+            end.bind(-number).execute(&mut *writing).await?;
             for statement in [
+                "DELETE FROM index_copies WHERE vault = $1
+                 AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 1)",
                 "DELETE FROM index_pieces WHERE vault = $1 AND slice = $2",
                 "DELETE FROM index_slices WHERE vault = $1 AND root = $2",
             ] {

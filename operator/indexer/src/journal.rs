@@ -24,6 +24,10 @@ impl Vault {
         if self.is_dismissed.load(SeqCst) {
             return Err(Code::Forbidden.because("it does not manage the vault's fund"));
         }
+        // A commit that is repeated has been accepted.
+        if !commit.added.is_empty() && self.head().await?.number < head.number {
+            self.require_deposit().await?;
+        }
         let mut is_caught_up = self.is_caught_up.lock().await;
         if !*is_caught_up || commit.previous.number > self.head().await?.number {
             self.catch_up().await?;
@@ -65,6 +69,7 @@ impl Vault {
         let all: Vec<Head> = heads.iter().map(|(head, _)| *head).collect();
         let votes = |head: &Head| all.iter().filter(|other| *other == head).count();
         heads.sort_by_key(|(head, _)| Reverse((votes(head), head.number)));
+        self.checked_freed.lock().clear();
         let mut read = 0;
         for (head, holder) in &heads {
             let mut pulled = self.pull(holder, *head).await;

@@ -4,12 +4,14 @@
 mod account;
 mod api;
 mod audit;
+mod candidate;
 mod channels;
 mod commands;
 mod commits;
 mod config;
 mod copies;
 mod database;
+mod deposit;
 mod fee;
 mod heartbeat;
 mod journal;

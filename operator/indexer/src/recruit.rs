@@ -10,9 +10,11 @@ use iono_bindings::IUsageBook;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
 use iono_storage_api::{Code, FundView, Holder, HolderHealth, Refusal, is_lasting};
-use iono_vault::{DAY, Endpoint, MAX_PIECE_BYTES, choose};
+use iono_usage::Channel;
+use iono_vault::{DAY, Endpoint, GRACE, MAX_PIECE_BYTES, choose};
 use rand::seq::SliceRandom as _;
 
+use crate::candidate::Candidate;
 use crate::heartbeat::Visit;
 use crate::member::Member;
 use crate::vault::Vault;
@@ -21,8 +23,6 @@ use crate::vault::Vault;
 const BATCH: usize = 32;
 /// It stops asking with this many offers for each missing holder.
 const OFFERS_PER_PLACE: usize = 4;
-/// No holder gains by stating more free bytes than this.
-pub(crate) const MAX_COUNTED_FREE: u64 = 10 << 40;
 /// Seconds for which a silent holder may come back.
 const SILENCE_BEFORE_RELEASE: u64 = 3 * DAY;
 
@@ -50,7 +50,7 @@ impl Vault {
         Ok(())
     }
 
-    /// Adds members until enough count, at random by their free space, with different owners and networks. If too few
+    /// Adds members until enough count, at random by their weights, with different owners and networks. If too few
     /// have room it adds one more, and a full one leaves.
     pub(crate) async fn recruit(&self, view: &FundView) -> Result<(), Refusal> {
         let descriptor = self.descriptor();
@@ -68,10 +68,18 @@ impl Vault {
         }
         let (chain, members) = (self.parts.market.client().await?.chain(), self.members());
         let mut providers = Provider::all(chain).await?;
+        let regions = providers.iter().filter(|provider| members.contains_key(&provider.id));
+        let mut regions: Vec<u16> = regions.map(|provider| provider.record.region).collect();
         providers.retain(|provider| {
             let takes_token = provider.record.tokens.bit(view.token.id.into());
+            // A former holder has deleted the vault by then, and asks for no arrears.
+            let is_forgotten = |channel: &Channel| {
+                channel.closed
+                    && !channel.closesAt.is_zero()
+                    && channel.closesAt + U256::from(2 * GRACE) < U256::from(view.now)
+            };
             let is_new =
-                !members.contains_key(&provider.id) && view.channels_of(provider.id).next().is_none();
+                !members.contains_key(&provider.id) && view.channels_of(provider.id).all(is_forgotten);
             takes_token && is_new && ["open", "gateway"].contains(&provider.state())
         });
         providers.shuffle(&mut rand::rng());
@@ -91,16 +99,16 @@ impl Vault {
                 networks.extend(network_of(endpoint).await);
             }
         }
-        let chosen = choose(offers, usize::MAX, &mut rand::rng());
-        for (provider, endpoint) in chosen {
-            if missing == 0 {
-                break;
-            }
+        while missing > 0 {
+            let weights = offers.iter().map(|offer| offer.weight(&regions)).enumerate();
+            let Some(chosen) = choose(weights, 1, &mut rand::rng()).pop() else { break };
+            let Candidate { provider, endpoint, region, .. } = offers.swap_remove(chosen);
             let (owner, network) = (self.owner_of(provider).await?, network_of(&endpoint).await);
             if !owners.contains(&owner) && network.is_none_or(|network| networks.insert(network)) {
                 self.update(provider, |member| member.endpoint = Some(endpoint)).await?;
                 tracing::info!(vault = %self.id, provider, "chose a holder");
                 owners.insert(owner);
+                regions.push(region);
                 missing -= 1;
             }
         }
@@ -163,13 +171,19 @@ impl Vault {
         Ok(kept.into_iter().map(|(_, member)| member).collect())
     }
 
-    async fn offer_of(&self, provider: &Provider) -> Option<((u32, Endpoint), f64)> {
+    async fn offer_of(&self, provider: &Provider) -> Option<Candidate> {
         let endpoint = self.parts.market.holder_of(provider).await.ok()??;
         let offer = Holder::new(&self.parts.dialer, endpoint.clone(), self.id).ok()?.offer().await.ok()?;
         let is_usable = offer.provider == provider.id
             && offer.prices.is_within(self.descriptor().ceiling)
             && offer.free >= 8 * u64::from(MAX_PIECE_BYTES);
-        is_usable.then(|| ((provider.id, endpoint), (offer.free.min(MAX_COUNTED_FREE) as f64).sqrt()))
+        is_usable.then_some(Candidate {
+            provider: provider.id,
+            endpoint,
+            free: offer.free,
+            region: provider.record.region,
+            trust_tier: provider.profile.trust_tier,
+        })
     }
 
     async fn owner_of(&self, provider: u32) -> Result<Address, Refusal> {

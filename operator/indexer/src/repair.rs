@@ -7,7 +7,7 @@ use iono_storage_api::{Code, Refusal, Sources as _, read_piece};
 use iono_telemetry::fail_point;
 use iono_vault::{DATA_SHARDS, Piece, Slice, choose};
 
-use crate::recruit::MAX_COUNTED_FREE;
+use crate::candidate::MAX_COUNTED_FREE;
 use crate::vault::Vault;
 
 /// Copies at a time, of all vaults.

@@ -152,7 +152,8 @@ impl Vault {
         for (provider, state) in states {
             outcome = outcome.and(self.pay(view, *provider, state).await);
         }
-        outcome.and(self.count_fee(view, earned).await).and(self.show_activity(view).await)
+        outcome = outcome.and(self.count_fee(view, earned).await).and(self.show_activity(view).await);
+        if audits { self.reserve_deposits(view).await.and(outcome) } else { outcome }
     }
 
     fn note_repair(&self, is_complete: bool) {

@@ -18,8 +18,9 @@ CREATE TABLE index_pieces (
     PRIMARY KEY (vault, root)
 );
 CREATE INDEX index_pieces_of_slices ON index_pieces (vault, slice);
--- `number` is that of the commit that brought the copy, or 0. `kept_until` is 0 while it is in use. Then it is minus the
--- seconds for which the holder keeps it, until an audit makes that the chain's time of its end.
+-- `number` is that of the commit that brought the copy, or 0, or minus that of the commit that freed it. `kept_until` is 0
+-- while it is in use. Then it is minus the seconds for which the holder keeps it, until an audit makes that the chain's time
+-- of its end.
 CREATE TABLE index_copies (
     vault BYTEA,
     provider BIGINT,

@@ -45,6 +45,10 @@ pub(crate) struct Vault {
     pub(crate) is_dismissed: AtomicBool,
     /// Its last repair has left slices with too few copies.
     pub(crate) is_degraded: AtomicBool,
+    /// The fund was short of its deposit when it was last read.
+    pub(crate) lacks_deposit: AtomicBool,
+    /// Holders that have shown which freed pieces they still keep.
+    pub(crate) checked_freed: Mutex<BTreeSet<u32>>,
     /// The chain's time, for a standby.
     pub(crate) requested_rent_at: AtomicU64,
     /// The indexer's own.
@@ -77,6 +81,8 @@ impl Vault {
             registered_at: Instant::now().into(),
             is_dismissed: false.into(),
             is_degraded: false.into(),
+            lacks_deposit: false.into(),
+            checked_freed: Mutex::default(),
             requested_rent_at: 0.into(),
             failing: Mutex::default(),
             parts,

@@ -1,6 +1,7 @@
 // One job of `iono run`. Its logs and outputs come from strangers: logs are shown as text, outputs only saved.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { send } from "../api";
+import { Download } from "../download";
 import { amount, bytes, date } from "../format";
 import { toFailure } from "../jobs";
 import { useLoaded } from "../load";
@@ -11,8 +12,6 @@ import { costOf, Progress } from "./runs";
 /** The last step of an array. */
 const JOIN = 4_294_967_295;
 const MAX_LOG_BYTES = 256 * 1_024;
-/** How long the browser has to start a download. */
-const SAVE_MS = 60_000;
 /** What a state means, and the commands of `iono jobs` that it allows. */
 const STATES: Record<JobState, [string, string[]]> = {
   running: ["a terminal runs it", ["cancel"]],
@@ -154,6 +153,13 @@ function TaskLog({ job, task }: { job: string; task: number }) {
 
 function Outputs({ details: { summary, files, more_files } }: { details: JobDetails }) {
   if (!summary.output) return null;
+  if (summary.bucket && files.length === 0) {
+    return (
+      <p>
+        Its outputs go to <code>{summary.bucket}</code>, on the page <a href="#/storage">Storage</a>.
+      </p>
+    );
+  }
   const pathOf = (file: string) =>
     `runs/${summary.job}/outputs/${file.split("/").map(encodeURIComponent).join("/")}`;
   return (
@@ -170,30 +176,6 @@ function Outputs({ details: { summary, files, more_files } }: { details: JobDeta
           </li>
         ))}
       </ul>
-    </>
-  );
-}
-
-/** A link cannot send the session, so the page reads the file and hands it to the browser. */
-function Download({ label, path, name }: { label: string; path: string; name: string }) {
-  const [failure, setFailure] = useState<Failure | null>(null);
-  const save = async () => {
-    setFailure(null);
-    const content = new Blob([await (await send(path)).blob()], { type: "application/octet-stream" });
-    const href = URL.createObjectURL(content);
-    Object.assign(document.createElement("a"), { href, download: name }).click();
-    setTimeout(() => URL.revokeObjectURL(href), SAVE_MS);
-  };
-  return (
-    <>
-      <button
-        type="button"
-        class="link"
-        onClick={() => save().catch((error) => setFailure(toFailure(error)))}
-      >
-        {label}
-      </button>
-      <Problem failure={failure} />
     </>
   );
 }

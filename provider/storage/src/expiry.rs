@@ -11,7 +11,7 @@ use crate::node::Node;
 const BATCH: i64 = 200;
 
 impl Node {
-    /// Removes pieces that have been freed, released, or in no commit for long enough.
+    /// Removes pieces that have been freed, released, or in no commit for long enough; freed temporary ones at once.
     pub(crate) async fn expire(&self, vault: B256, now: u64) -> Result<(), Refusal> {
         let mark = sqlx::query(
             "UPDATE pieces SET unused_since = ? WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
@@ -21,7 +21,8 @@ impl Node {
         loop {
             let mut writing = database::write(&self.database).await?;
             let old = sqlx::query_scalar(
-                "SELECT root FROM pieces WHERE vault = ? AND root > ? AND unused_since <= IIF(is_released AND NOT is_freed, ?, ?)
+                "SELECT root FROM pieces p WHERE vault = ? AND root > ? AND (unused_since <= IIF(is_released AND NOT is_freed, ?, ?)
+                 OR is_freed AND EXISTS (SELECT 1 FROM named_pieces WHERE vault = p.vault AND root = p.root AND is_temporary))
                  ORDER BY root LIMIT ?",
             );
             let old = old

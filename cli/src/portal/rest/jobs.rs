@@ -131,6 +131,7 @@ pub(super) async fn start(
                     observer: Box::new(Unobserved),
                     terminal: None,
                     budget: None,
+                    buckets: None,
                 };
                 if let Err(error) = job.run(&shared.client, options, shared.stop.cancelled()).await {
                     shared.failures.lock().insert(job.id().to_owned(), error);

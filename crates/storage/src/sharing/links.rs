@@ -13,6 +13,7 @@ use iono_vault::{Change, ObjectName};
 use serde::Serialize;
 use tokio::io::{AsyncRead, BufReader};
 use tokio_util::io::StreamReader;
+use ts_rs::TS;
 
 use super::copy::CopyWriter;
 use super::{require_origins, usage};
@@ -41,9 +42,10 @@ pub struct LinkTerms {
 }
 
 /// A link, for its owner.
-#[derive(Clone, Serialize)]
+#[derive(Clone, Serialize, TS)]
 pub struct LinkInfo {
     /// Names it.
+    #[ts(as = "String")]
     pub id: Id,
     /// With its key; `None` once it has ended.
     pub url: Option<String>,
@@ -52,6 +54,7 @@ pub struct LinkInfo {
     /// Of the file, in bytes.
     pub size: u64,
     /// Whether it works.
+    #[ts(as = "String")]
     pub state: LinkState,
     /// How often it can be downloaded.
     pub downloads: u32,
@@ -93,13 +96,17 @@ impl Vault {
             lifetime,
         };
         // The indexer hears of it before the journal. So a copy that it does not know can always be removed.
-        let status =
+        let status: LinkStatus =
             self.indexer().post("/links", &link).await.map_err(|refusal| self.indexer_failure(refusal))?;
         let id = link.id(self.id);
         if let Err(failure) = self.commit(&slices, &[Change::Put(copy_name(id), object)]).await {
             // Nobody has its URL, and it expires anyway.
             let _ = self.end_link(id).await;
             return Err(failure);
+        }
+        // It may have ended before the indexer knew its slices.
+        if status.expires <= crate::stage::now() {
+            self.remove_ended_links().await?;
         }
         // Not from the indexer's answer, which could be that of another link.
         self.describe_link(

@@ -15,6 +15,7 @@ use iono_storage_api::{Code, Refusal};
 use iono_vault::{Change, Object, ObjectName, Part, decode, encode};
 use serde::{Deserialize, Serialize};
 use tokio::io::BufReader;
+use ts_rs::TS;
 
 use super::copy::CopyWriter;
 use super::{require_origins, usage};
@@ -24,9 +25,10 @@ use crate::vault::Vault;
 const DEFAULT_DAILY_TRAFFIC: u64 = 10 << 30;
 
 /// A site, for its owner.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, TS)]
 pub struct SiteInfo {
     /// Within its vault.
+    #[ts(as = "String")]
     pub name: SiteName,
     /// `None` if the indexer serves no sites.
     pub url: Option<String>,
@@ -39,7 +41,7 @@ pub struct SiteInfo {
 }
 
 /// What the indexer does with a site.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum SiteState {
     /// It serves it.
@@ -120,7 +122,9 @@ impl Vault {
         let version = next_version(before.last().copied().max(present.map(|site| site.version)));
         let site = describe(name, version, manifest, &object);
         self.commit(&slices, &[Change::Put(copy_name(name, version), object)]).await?;
-        self.serve_site(&site, before).await?;
+        let hint =
+            "the files are stored, and billed: `iono storage recover` serves them, `site rm` removes them";
+        self.serve_site(&site, before).await.map_err(|failure| failure.hint(hint))?;
         Ok(Published { url, files: files.len(), bytes, skipped })
     }
 

@@ -1,0 +1,153 @@
+//! The vaults of the key of `iono`. A browser's wallet can have none, since a vault's keys follow from a private key.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{FromRequestParts, Path, Query};
+use axum::http::request::Parts;
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Json, Router};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_storage::{
+    Entry, LinkInfo, LinkTerms, Listing, ObjectName, SiteInfo, Source, Status, Vault, Writer,
+};
+use reqwest::header;
+use serde::{Deserialize, Serialize};
+use tokio::sync::Mutex;
+use tokio_util::io::StreamReader;
+use ts_rs::TS;
+
+use super::server::{Answered, Portal, Refusal};
+
+const PAGE: usize = 200;
+
+/// Those that are open, by name.
+type Vaults = Arc<Mutex<BTreeMap<String, Arc<Vault>>>>;
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new()
+        .route("/api/vaults/{vault}", get(status))
+        .route("/api/vaults/{vault}/files", get(list))
+        .route("/api/vaults/{vault}/file", get(download).post(upload))
+        .route("/api/vaults/{vault}/remove", post(remove))
+        .route("/api/vaults/{vault}/shared", get(shared).post(share))
+        .route("/api/vaults/{vault}/revoke", post(revoke))
+        .layer(Extension(Vaults::default()))
+}
+
+/// The vault of a request, with all that has been written so far.
+struct Open(Arc<Vault>);
+
+impl FromRequestParts<Arc<Portal>> for Open {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+        let Path(name) = Path::<String>::from_request_parts(parts, portal).await.map_err(usage)?;
+        let vaults = parts.extensions.get::<Vaults>().cloned().unwrap_or_default();
+        let mut vaults = vaults.lock().await;
+        if !vaults.contains_key(&name) {
+            let vault = Vault::open(&portal.context()?.vault_access(name.clone()).await?).await?;
+            vaults.insert(name.clone(), Arc::new(vault));
+        }
+        let vault = Arc::clone(&vaults[&name]);
+        drop(vaults);
+        vault.catch_up().await?;
+        Ok(Self(vault))
+    }
+}
+
+/// A page of a folder.
+#[derive(Serialize, TS)]
+pub(super) struct Folder {
+    folders: Vec<String>,
+    files: Vec<Entry>,
+    next: Option<String>,
+}
+
+#[derive(Serialize, TS)]
+pub(super) struct Shared {
+    links: Vec<LinkInfo>,
+    sites: Vec<SiteInfo>,
+}
+
+#[derive(Deserialize)]
+struct Place {
+    prefix: String,
+    after: String,
+}
+
+#[derive(Deserialize)]
+struct Named {
+    name: String,
+}
+
+#[derive(Deserialize)]
+struct NewLink {
+    name: String,
+    downloads: u32,
+    seconds: u64,
+}
+
+fn usage(why: impl std::fmt::Display) -> Error {
+    Error::new(ErrorKind::Usage, why)
+}
+
+/// Refuses the vault's internal names.
+fn object_name(text: &str) -> Result<ObjectName> {
+    text.parse().map_err(usage)
+}
+
+async fn status(Open(vault): Open) -> Answered<Status> {
+    Ok(Json(vault.status().await?))
+}
+
+async fn list(Open(vault): Open, Query(Place { prefix, after }): Query<Place>) -> Answered<Folder> {
+    let prefix = prefix.trim_start_matches('/');
+    let page =
+        vault.page(Listing { prefix, delimiter: "/", after: &after, limit: PAGE, suffix_bytes: 0 }).await?;
+    Ok(Json(Folder { folders: page.prefixes, files: page.entries, next: page.next }))
+}
+
+/// No browser may run it.
+async fn download(Open(vault): Open, Query(Named { name }): Query<Named>) -> Result<Response, Refusal> {
+    let missing = || Error::new(ErrorKind::NotFound, format!("there is no object {name}"));
+    let object = vault.object(&object_name(&name)?).await?.ok_or_else(missing)?;
+    let size = object.size();
+    let mut chunks = vault.read_object(object, 0..size);
+    // Until the first bytes are there, a failure can still be told.
+    let body = Body::from_stream(stream::iter(chunks.try_next().await?.map(Ok)).chain(chunks));
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (header::CONTENT_LENGTH, size.to_string()),
+    ];
+    Ok((headers, body).into_response())
+}
+
+async fn upload(Open(vault): Open, Query(Named { name }): Query<Named>, body: Body) -> Answered<()> {
+    let data = StreamReader::new(body.into_data_stream().map_err(std::io::Error::other));
+    let mut writer = Writer::new(vault).await?;
+    writer.put(object_name(&name)?, data, &|_| {}).await?;
+    Ok(Json(writer.flush().await?))
+}
+
+async fn remove(Open(vault): Open, Json(Named { name }): Json<Named>) -> Answered<()> {
+    vault.remove(&object_name(&name)?, false).await?;
+    vault.compact().await?;
+    Ok(Json(()))
+}
+
+async fn shared(Open(vault): Open) -> Answered<Shared> {
+    Ok(Json(Shared { links: vault.links().await?, sites: vault.sites().await? }))
+}
+
+async fn share(Open(vault): Open, Json(new): Json<NewLink>) -> Answered<LinkInfo> {
+    let terms = LinkTerms { downloads: new.downloads, lifetime: new.seconds };
+    Ok(Json(vault.share(&Source::Object(object_name(&new.name)?), terms, &|_, _| {}).await?))
+}
+
+async fn revoke(Open(vault): Open, Json(id): Json<String>) -> Answered<()> {
+    Ok(Json(vault.revoke_link(id.parse().or_fail(ErrorKind::Usage, "that is no link")?).await?))
+}

@@ -1,0 +1,115 @@
+// A vault of the key of `iono`: its health and costs, with its files and links.
+import { useState } from "preact/hooks";
+import { amount, bytes } from "../format";
+import { useLoaded } from "../load";
+import type { Shared, VaultStatus } from "../types";
+import { Copyable, Field, Problem, Table } from "../ui";
+import { Files } from "./storage-files";
+import { Links, Sites } from "./storage-sharing";
+
+/** With fewer days of money the page warns. */
+const FEW_DAYS = 30;
+const CENTURY_DAYS = 36_500;
+
+export function StoragePage() {
+  const [typed, setTyped] = useState("default");
+  const [name, setName] = useState(typed);
+  return (
+    <>
+      <h1>Storage</h1>
+      <p>Files are encrypted on this machine, and belong to the key of iono, not to the browser's wallet.</p>
+      <Vault key={name} path={`vaults/${encodeURIComponent(name)}`} />
+      <h2>Another vault</h2>
+      <div class="row">
+        <Field label="Vault" value={typed} onInput={setTyped} />
+        <button type="button" disabled={!typed || typed === name} onClick={() => setName(typed)}>
+          Open
+        </button>
+      </div>
+    </>
+  );
+}
+
+function Vault({ path }: { path: string }) {
+  const { data, failure, reload } = useLoaded<VaultStatus>(path, 15_000);
+  const shared = useLoaded<Shared>(data && `${path}/shared`, 15_000);
+  if (!data) return failure ? <Problem failure={failure} /> : <p class="quiet">Opening the vault…</p>;
+  return (
+    <>
+      <Problem failure={failure} />
+      <Warnings status={data} />
+      <Files path={path} onChange={reload} onShare={shared.reload} />
+      <Problem failure={shared.failure} />
+      {shared.data && <Links path={path} links={shared.data.links} onChange={shared.reload} />}
+      {shared.data && <Sites sites={shared.data.sites} />}
+      <Health status={data} />
+      <Costs status={data} />
+    </>
+  );
+}
+
+function Warnings({ status }: { status: VaultStatus }) {
+  const isShort = status.days_left !== null && status.days_left < FEW_DAYS;
+  return (
+    <>
+      {status.problem && <p class="notice bad">{status.problem}</p>}
+      {isShort && <p class="notice bad">The money lasts for {status.days_left} days.</p>}
+    </>
+  );
+}
+
+function Health({ status }: { status: VaultStatus }) {
+  const { objects, min_replicas, replicas, min_shards } = status;
+  return (
+    <>
+      <h2>Health</h2>
+      <p>
+        {objects} {objects === 1 ? "file" : "files"}, {bytes(status.bytes)}.
+        {min_replicas !== null && ` Each slice has ${min_replicas} of ${replicas} copies or more.`}
+        {min_shards !== null && ` Each large slice has ${min_shards} of 10 shards or more, and needs 6.`}
+      </p>
+      <Table
+        label="Holders"
+        head={["Provider", "Health", "Billed", "A TB", "A month", "Earned", "By traffic"]}
+      >
+        {status.holders.map((holder) => (
+          <tr key={holder.provider}>
+            <th scope="row">{holder.provider}</th>
+            <td class={holder.health === "healthy" ? "" : "mark failed"}>{holder.health}</td>
+            <td>{bytes(holder.bytes)}</td>
+            <td>{holder.price === null ? "–" : `$${holder.price}`}</td>
+            <td>{amount(holder.monthly_rent)}</td>
+            <td>{amount(holder.earned)}</td>
+            <td>{amount(holder.earned_by_traffic)}</td>
+          </tr>
+        ))}
+      </Table>
+    </>
+  );
+}
+
+function Costs({ status }: { status: VaultStatus }) {
+  const { token, days_left } = status;
+  const lasts = days_left !== null && days_left < CENTURY_DAYS ? `, for ${days_left} days` : "";
+  return (
+    <>
+      <h2>Costs</h2>
+      <Table label="Costs" head={["What", token]}>
+        {[
+          ["Holders, a month", amount(status.monthly_rent)],
+          ["Indexer, a month", amount(status.monthly_fee)],
+          ["Money left", amount(status.money_left) + lasts],
+        ].map(([what, value]) => (
+          <tr key={what}>
+            <th scope="row">{what}</th>
+            <td>{value}</td>
+          </tr>
+        ))}
+      </Table>
+      <p>
+        To add money:{" "}
+        <Copyable label="the command" text={`iono usage top-up ${status.fund.slice(2, 10)} 10`} />
+      </p>
+    </>
+  );
+}
