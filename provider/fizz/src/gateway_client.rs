@@ -164,10 +164,11 @@ impl GatewayClient {
     }
 
     fn handle_state(&self, state: &State, check: &Check) {
+        // Also for a new connection, since a short gap before it may not have been seen. Its requests get no answers.
+        self.session.send_replace(0);
+        self.calls().clear();
         match state {
             State::Disconnected { why } => {
-                self.session.send_replace(0);
-                self.calls().clear();
                 let why = why.as_deref().unwrap_or("connecting");
                 check.fail(format!("the gateway {} is out of reach: {why}", self.me.address));
             }
