@@ -38,4 +38,6 @@ mod storage;
 mod storage_crashes;
 mod storage_faults;
 mod storage_jobs;
+mod storage_losses;
+mod storage_money;
 mod tenant_guide;

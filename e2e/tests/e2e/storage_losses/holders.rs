@@ -1,0 +1,150 @@
+//! Holders that are full, or that come back after their repair.
+
+use std::collections::BTreeMap;
+
+use iono_e2e::s3::S3Server;
+use iono_e2e::storage::StorageNetwork;
+use serde_json::Value;
+
+use crate::storage::write;
+use crate::storage_money::accounts::*;
+
+/// More than any disk has.
+const ALL_MIB: &str = "1000000000";
+const FILES: usize = 6;
+
+async fn set_reserve(storage: &mut StorageNetwork, place: usize, mib: &str) {
+    storage.holders[place].set("storage.reserve_mib", mib).unwrap();
+    storage.holders[place].start(None).await.unwrap();
+}
+
+async fn put_files(storage: &StorageNetwork) {
+    for number in 0..FILES {
+        put(storage, &format!("file-{number}"), 10_000).await;
+    }
+}
+
+/// The number of each slice's copies that are in use and have their file.
+fn copies(storage: &StorageNetwork) -> Vec<usize> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for holder in &storage.holders {
+        let files = holder.pieces().unwrap();
+        for root in sql(holder, "SELECT LOWER(HEX(root)) FROM pieces WHERE is_live") {
+            let root = root.as_str().unwrap().to_owned();
+            let has_file = files.iter().any(|file| file.ends_with(&root));
+            *counts.entry(root).or_default() += usize::from(has_file);
+        }
+    }
+    counts.into_values().collect()
+}
+
+/// Kills the holder with the most pieces, waits for their repair, and returns its place.
+async fn lose_a_holder(storage: &mut StorageNetwork) -> usize {
+    let pieces = |place: &usize| storage.holders[*place].pieces().unwrap().len();
+    let place = (0..storage.holders.len()).max_by_key(pieces).unwrap();
+    storage.holders[place].kill().await;
+    let is_repaired =
+        |vault: &Value| vault["holders"][(place + 1).to_string()] == "silent" && vault["min_replicas"] == 3;
+    storage.until_indexed("the repair", is_repaired).await.unwrap();
+    place
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn a_full_holder_is_replaced_when_a_provider_has_room() {
+    let mut storage = network(6, 3_600, &[]).await;
+    set_reserve(&mut storage, 5, ALL_MIB).await;
+    let fund = create_vault(&storage, "50", &[]).await;
+    put_files(&storage).await;
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    for place in 0..3 {
+        set_reserve(&mut storage, place, ALL_MIB).await;
+    }
+    let later = write(storage.network.dir(), "later", 100);
+    let (body, status) = s3(&server, "later", Some(later.as_ref())).await;
+    assert!(status == 507 && body.contains("InsufficientStorage"), "{status} {body}");
+    let (_, message) = storage.owner.expect_failure(&["storage", "put", &later, BUCKET]).await.unwrap();
+    assert!(message.contains("no room"), "{message}");
+    assert_eq!(s3(&server, "file-1", None).await.1, 200);
+    remove(&storage, "file-0").await;
+
+    set_reserve(&mut storage, 5, "16").await;
+    let is_replaced = |vault: &Value| {
+        vault["holders"]["6"] == "healthy" && vault["holders"].as_object().unwrap().len() == 5
+    };
+    let vault = storage.until_indexed("the replacement", is_replaced).await.unwrap();
+    let gone = (0..3).find(|place| vault["holders"][(place + 1).to_string()].is_null()).unwrap();
+    assert_eq!(vault["min_replicas"], 3);
+    let mut ending = channels(&storage, fund).await;
+    ending.retain(|channel| !channel.closesAt.is_zero());
+    assert!(ending.len() == 1 && ending[0].key.payee.to::<usize>() == gone + 1, "{ending:?}");
+    storage.holders[gone].kill().await;
+    until(&storage, "a PUT", async || {
+        (s3(&server, "later", Some(later.as_ref())).await.1 == 200).then_some(())
+    })
+    .await;
+    assert_all_is_readable(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn surplus_copies_are_released_and_never_the_last_ones() {
+    let mut storage = network(4, 5, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    put_files(&storage).await;
+    let until_three_copies = async |storage: &StorageNetwork| {
+        let are_three = async || {
+            let counts = copies(storage);
+            assert!(counts.len() == FILES && counts.iter().all(|count| *count >= 3), "{counts:?}");
+            (counts == [3; FILES]).then_some(())
+        };
+        until(storage, "the release", are_three).await;
+    };
+    let files = |storage: &StorageNetwork| -> usize {
+        storage.holders.iter().map(|holder| holder.pieces().unwrap().len()).sum()
+    };
+    let place = lose_a_holder(&mut storage).await;
+    let with_surplus = files(&storage);
+    storage.holders[place].start(None).await.unwrap();
+    until_three_copies(&storage).await;
+    assert!(files(&storage) == with_surplus && with_surplus > 3 * FILES, "a released copy stays for 30 days");
+    let have_expired = async || {
+        storage.network.anvil.advance(4 * DAY).await.unwrap();
+        (files(&storage) == 3 * FILES).then_some(())
+    };
+    until(&storage, "the expiry", have_expired).await;
+
+    // The next one comes back with its list of pieces, and without their files.
+    let place = lose_a_holder(&mut storage).await;
+    storage.holders[place].pieces().unwrap().iter().for_each(|piece| std::fs::remove_file(piece).unwrap());
+    storage.holders[place].start(None).await.unwrap();
+    let is_found_out = async || {
+        let live = sql(&storage.holders[place], "SELECT 1 FROM pieces WHERE is_live");
+        live.is_empty().then_some(())
+    };
+    until(&storage, "its audit", is_found_out).await;
+    until_three_copies(&storage).await;
+    assert_all_is_readable(&storage).await;
+}
+
+/// Each silence has the owner pay for a repair, and for surplus copies.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn a_holder_that_is_silent_again_and_again_fails() {
+    let mut storage = network(3, 5, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    put(&storage, "file", 1_000).await;
+    for silences in 1.. {
+        storage.holders[0].kill().await;
+        let is_missed =
+            |vault: &Value| ["silent", "failed"].contains(&vault["holders"]["1"].as_str().unwrap());
+        if storage.until_indexed("the silence", is_missed).await.unwrap()["holders"]["1"] == "failed" {
+            assert!(silences > 1);
+            break;
+        }
+        assert!(silences < 5, "it still counts");
+        storage.holders[0].start(None).await.unwrap();
+        storage.until_indexed("its return", |vault| vault["holders"]["1"] != "silent").await.unwrap();
+    }
+    assert_all_is_readable(&storage).await;
+}

@@ -1,0 +1,134 @@
+//! What holders earn by traffic, and what they and their readers cannot gain by it.
+
+use std::ops::Range;
+
+use alloy::primitives::{B256, U256};
+use iono_bindings::{IERC20, IEscrow, ITrafficPool};
+use iono_e2e::storage::StorageNetwork;
+use iono_storage_api::{Code, Dialer, Holder, Refusal};
+use iono_vault::{Endpoint, Piece, SigningKey, UNRECEIPTED_BYTES, VaultKeys};
+
+use super::accounts::*;
+use crate::storage::amount;
+
+const DEAR_TRAFFIC: (&str, &str) = ("storage.traffic_price", PRICE);
+
+/// Waits until the holders together have earned these dollars by traffic, and returns what each has.
+async fn until_earned(storage: &StorageNetwork, least: f64) -> Vec<f64> {
+    let earned = async || {
+        let status = storage.storage(&["status"]).await.ok()?;
+        let all = status["holders"].as_array()?.iter().map(|holder| amount(&holder["earned_by_traffic"]));
+        Some(all.collect::<Vec<_>>()).filter(|all| all.iter().sum::<f64>() >= least)
+    };
+    until(storage, "the pay for traffic", earned).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn holders_win_their_part_of_the_pool_back() {
+    let storage = network(3, 3_600, &[DEAR_TRAFFIC, ("storage.min_redeem_cents", "1")]).await;
+    let (fund, anvil) = (create_vault(&storage, "50", &[]).await, &storage.network.anvil);
+    put(&storage, "file", 3 * MEGABYTE).await;
+    until_paid(&storage).await;
+    assert_all_is_readable(&storage).await;
+    let earned = until_earned(&storage, 13.1).await;
+
+    let escrow = IEscrow::new(storage.network.book.escrow, anvil.provider());
+    let pool = ITrafficPool::new(storage.network.book.traffic_pool.unwrap(), anvil.provider());
+    let (token, mut won) = (fund_of(&storage, fund).await.token, 0.0);
+    let asset = IERC20::new(escrow.assetOf(token).call().await.unwrap(), anvil.provider());
+    for (provider, earned) in (1_u64..).map(U256::from).zip(earned) {
+        let prize = async || {
+            // A holder that enters late needs the next cycle.
+            anvil.advance(60).await.unwrap();
+            let contributed = book(&storage).trafficOf(token, provider).call().await.unwrap().contributed;
+            let standing = pool.standingOf(token, provider).call().await.unwrap();
+            let claimed = dollars(contributed.saturating_sub(standing.credit + standing.unclaimed));
+            ((claimed - 0.045 * earned).abs() < 0.001).then_some(claimed)
+        };
+        won += until(&storage, "the prize", prize).await;
+    }
+    let left = asset.balanceOf(*pool.address()).call().await.unwrap();
+    assert!((0.59..0.6).contains(&won) && dollars(left) < 0.003, "{won} {left}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn a_holder_earns_nothing_by_the_repair_of_its_own_pieces() {
+    let storage = network(3, 3_600, &[DEAR_TRAFFIC]).await;
+    create_vault(&storage, "50", &[]).await;
+    for number in 0..8 {
+        put(&storage, &format!("file-{number}"), MEGABYTE / 8).await;
+    }
+    until_paid(&storage).await;
+    let is_repaired = async |place: usize| {
+        let (holder, live) = (&storage.holders[place], "SELECT COUNT(*) FROM pieces WHERE is_live");
+        (holder.pieces().unwrap().len() == 8 && sql(holder, live) == [8]).then_some(())
+    };
+
+    // One deletes its files.
+    storage.holders[0].pieces().unwrap().iter().for_each(|piece| std::fs::remove_file(piece).unwrap());
+    until(&storage, "the first repair", || is_repaired(0)).await;
+    let earned = until_earned(&storage, 4.0).await;
+    assert_eq!(earned[0], 0.0, "{earned:?}");
+
+    // It keeps them, and no longer lists them. So it could send them for their repair.
+    sql(&storage.holders[0], "UPDATE pieces SET is_damaged = 1");
+    until(&storage, "the second repair", || is_repaired(0)).await;
+    let earned = until_earned(&storage, 8.4).await;
+    assert_eq!(earned[0], 0.0, "{earned:?}");
+    assert_all_is_readable(&storage).await;
+}
+
+/// Reads and ends, before a receipt is signed.
+async fn read_without_receipt(
+    (key, endpoint, fund): (SigningKey, Endpoint, B256),
+    piece: Piece,
+    range: Range<u32>,
+) -> Result<usize, Refusal> {
+    let read = move || {
+        tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+            Ok(Holder::new(&Dialer::new(&key, true)?, endpoint, fund)?.read(piece, range).await?.len())
+        })
+    };
+    tokio::task::spawn_blocking(read).await?
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
+async fn a_reader_that_signs_no_receipts_is_stopped() {
+    // A round forgets what was read without a receipt.
+    let mut storage = network(3, 3_600, &[("storage.round_seconds", "3600")]).await;
+    let wallet = storage.network.fresh_key();
+    storage.owner = storage.network.user("reader", Some(&wallet)).await.unwrap();
+    storage.owner.json(&["faucet", "--amount", "100"]).await.unwrap();
+    storage.indexer.set("indexer.accepts_anyone", "true").unwrap();
+    storage.indexer.start(None).await.unwrap();
+    let fund = create_vault(&storage, "50", &[]).await;
+    put(&storage, "file", 2 * MEGABYTE).await;
+
+    let (book, salt) =
+        ((storage.network.book.chain_id, book_address(&storage)), fund_of(&storage, fund).await.salt);
+    let key = VaultKeys::derive(&wallet, book, fund, salt).signing;
+    let first = |column: &str| sql(&storage.holders[0], &format!("SELECT {column} FROM pieces")).remove(0);
+    let (root, size) =
+        (first("HEX(root)").as_str().unwrap().parse().unwrap(), first("size").as_u64().unwrap());
+    let piece = Piece { root, size: size as u32 };
+    let reader = (key, storage.holders[0].endpoint.parse().unwrap(), fund);
+    let mut read = 0;
+    let refusal = loop {
+        match read_without_receipt(reader.clone(), piece, 0..piece.size).await {
+            Ok(bytes) => read += bytes as u64,
+            Err(refusal) => break refusal,
+        }
+        assert!(read <= UNRECEIPTED_BYTES);
+    };
+    assert!(refusal.code == Code::ReceiptNeeded && read + size > UNRECEIPTED_BYTES, "{read}: {refusal}");
+
+    // The next reader needs this holder, and signs for what it has sent.
+    storage.holders[1].kill().await;
+    storage.holders[2].kill().await;
+    assert_all_is_readable(&storage).await;
+    let sent = storage.holders[0].json("status").await.unwrap()["vaults"][0]["sent_bytes"].as_u64().unwrap();
+    assert!((read..=UNRECEIPTED_BYTES + size).contains(&sent), "{sent}");
+}
