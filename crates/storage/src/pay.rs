@@ -24,23 +24,25 @@ pub struct Debt {
 
 impl Vault {
     /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.
+    /// If it cannot pay one, it pays the others and then fails.
     pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
         let view = self.holders.market.fund(self.id).await?;
         let mut left = most.map(|text| view.token.parse(text)).transpose()?.unwrap_or_default();
         let mut unpaid = sync(&self.index, &self.holders).await?.answers;
         unpaid.retain(|answer| answer.state.is_unpaid);
         unpaid.sort_by_key(|answer| answer.state.debt);
-        let mut debts = Vec::new();
+        let (mut debts, mut outcome) = (Vec::new(), Ok(()));
         for answer in &unpaid {
             let amount = view.units(answer.state.debt).saturating_add(U256::ONE);
             let is_paid = amount <= left;
             if is_paid {
-                pay_holder(access, &view, answer, amount).await?;
+                // One that refuses its voucher has got it all the same.
+                outcome = outcome.and(pay_holder(access, &view, answer, amount).await);
                 left -= amount;
             }
             debts.push(Debt { provider: answer.provider, amount: view.token.amount(amount), is_paid });
         }
-        Ok(debts)
+        outcome.map(|()| debts)
     }
 }
 

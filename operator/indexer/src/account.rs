@@ -30,6 +30,11 @@ impl Account {
         }
     }
 
+    /// The part of a holder's debt that it has not earned here yet.
+    pub(crate) fn uncounted(&self, debt: U256, view: &FundView) -> U256 {
+        debt.saturating_sub(self.earned.saturating_sub(view.precise(self.signed)))
+    }
+
     pub(crate) fn is_paid(&self, view: &FundView) -> bool {
         self.signed >= view.units(self.earned)
     }

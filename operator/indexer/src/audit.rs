@@ -119,7 +119,7 @@ impl Vault {
                 let piece = Piece { root: hash(&root)?, size: size as u32 };
                 match prove(holder, piece).await {
                     Ok(()) => {}
-                    Err(refusal) if refusal.code == Code::Unavailable => return Ok(false),
+                    Err(refusal) if is_unanswered(&refusal) => return Ok(false),
                     Err(_) => {
                         failed += 1;
                         self.remove_copy(provider, piece.root).await?;
@@ -140,17 +140,21 @@ impl Vault {
             for from in [B256::random(), B256::ZERO] {
                 let row = sqlx::query_as(
                     "SELECT root, size, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND number < 0
-                     ORDER BY root LIMIT 1",
+                     AND size >= $4 ORDER BY root LIMIT 1",
                 );
                 if found.is_none() {
                     let row = row.bind(&self.id[..]).bind(i64::from(provider)).bind(&from[..]);
+                    let row = row.bind(if proven % 2 == 0 { LARGE_BYTES } else { 0 });
                     found = row.fetch_optional(self.database()).await?;
                 }
             }
-            let Some((root, size, number)) = found else { break };
+            let Some((root, size, number)) = found else {
+                proven += if proven % 2 == 0 { 1 } else { 2 * SAMPLE };
+                continue;
+            };
             match prove(holder, Piece { root: hash(&root)?, size: size as u32 }).await {
                 Ok(()) => proven += 1,
-                Err(refusal) if refusal.code == Code::Unavailable => return Ok(false),
+                Err(refusal) if is_unanswered(&refusal) => return Ok(false),
                 Err(_) => {
                     let forget = sqlx::query(
                         "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
@@ -177,6 +181,11 @@ impl Vault {
         let number = rand::random_range(1..=last);
         Ok(holder.commit(number).await.ok() == self.commits(number - 1, number).await?.pop())
     }
+}
+
+/// It says nothing about the piece. A holder gives only so many proofs in one of its rounds.
+fn is_unanswered(refusal: &Refusal) -> bool {
+    matches!(refusal.code, Code::Unavailable | Code::ReceiptNeeded)
 }
 
 pub(crate) async fn prove(holder: &Holder, piece: Piece) -> Result<(), Refusal> {

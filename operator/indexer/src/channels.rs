@@ -13,6 +13,8 @@ use crate::vault::Vault;
 
 /// What a new channel reserves, and the least that is added.
 pub(crate) const MIN_RESERVE_CENTS: u64 = 10;
+/// A channel with less left may have promised all of it, in a voucher that is not worth its gas yet.
+const MIN_UNSPENT_CENTS: u64 = 200;
 
 impl Vault {
     pub(crate) fn channel_key(&self, payee: U160, account: &Account) -> ChannelKey {
@@ -97,6 +99,9 @@ impl Vault {
     /// Gives notice to the channels of former indexers, and closes all whose notice has ended.
     pub(crate) async fn end_old_channels(&self, view: &FundView) -> Result<(), Refusal> {
         let manager = self.parts.sender.address();
+        // Without free money no new channel can be opened. So one ends first, while the others name the holders.
+        let is_ending = view.channels.iter().any(|channel| !channel.closed && !is_lasting(channel));
+        let needed = fullest_channel(view).filter(|_| view.fund.free.is_zero() && !is_ending);
         for Channel { key, signer, closesAt: closes_at, .. } in
             view.channels.iter().filter(|channel| !channel.closed).cloned()
         {
@@ -107,7 +112,8 @@ impl Vault {
                 .channels
                 .iter()
                 .any(|new| new.key.payee == key.payee && new.signer == manager && is_lasting(new));
-            if closes_at.is_zero() && signer != manager && (is_replaced || !is_holder) {
+            let is_needed = needed.is_some_and(|channel| channel.key == key);
+            if closes_at.is_zero() && signer != manager && (is_replaced || !is_holder || is_needed) {
                 self.submit(IUsageBook::giveNoticeCall { key }).await?;
             } else if !closes_at.is_zero() && closes_at <= U256::from(view.now) {
                 self.submit(IUsageBook::closeCall { key }).await?;
@@ -126,6 +132,13 @@ impl Vault {
                 .because(format_args!("the indexer cannot call `{name}` of UsageBook; its log says why"))
         })
     }
+}
+
+/// The lasting channel with the most money left, if that is more than a little.
+pub(crate) fn fullest_channel(view: &FundView) -> Option<&Channel> {
+    let left = |channel: &&Channel| channel.limit.saturating_sub(channel.paid);
+    let fullest = view.channels.iter().filter(|channel| is_lasting(channel)).max_by_key(left);
+    fullest.filter(|channel| left(channel) >= view.cents(MIN_UNSPENT_CENTS))
 }
 
 /// What the fund and its daily limit allow.

@@ -64,38 +64,54 @@ impl Vault {
         Ok(())
     }
 
-    /// The journal and a holder's copies, also unused ones for as long as it keeps them.
-    pub(crate) async fn billed_bytes(&self, provider: u32) -> Result<u64, Refusal> {
+    /// The journal and a holder's copies, also unused ones that it keeps beyond the chain's time `since`.
+    pub(crate) async fn billed_bytes(&self, provider: u32, since: u64) -> Result<u64, Refusal> {
         let bytes = sqlx::query_scalar(
             "SELECT journal_bytes + (SELECT CAST(COALESCE(SUM(CASE WHEN size < $3 THEN $3 ELSE size END), 0) AS BIGINT)
-                FROM index_copies WHERE vault = $1 AND provider = $2)
+                FROM index_copies WHERE vault = $1 AND provider = $2 AND (kept_until <= 0 OR kept_until > $4))
              FROM index_vaults WHERE vault = $1",
         );
         let bytes = bytes.bind(&self.id[..]).bind(i64::from(provider)).bind(i64::from(MIN_BILLED_BYTES));
-        bytes.fetch_one(self.database()).await.map(|bytes: i64| bytes as u64).map_err(Into::into)
+        bytes
+            .bind(integer(since))
+            .fetch_one(self.database())
+            .await
+            .map(|bytes: i64| bytes as u64)
+            .map_err(Into::into)
+    }
+
+    /// The time for which a holder keeps its newly unused copies runs from the chain's time `now`.
+    pub(crate) async fn begin_retention(&self, provider: u32, now: u64) -> Result<(), Refusal> {
+        let begin = sqlx::query(
+            "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0",
+        );
+        begin
+            .bind(&self.id[..])
+            .bind(i64::from(provider))
+            .bind(integer(now))
+            .execute(self.database())
+            .await?;
+        Ok(())
     }
 
     /// Forgets unused copies that their holders have deleted by the chain's time `now`.
     pub(crate) async fn expire_copies(&self, now: u64) -> Result<(), Refusal> {
-        for statement in [
-            "UPDATE index_copies SET kept_until = $2 - kept_until WHERE vault = $1 AND kept_until < 0",
-            "DELETE FROM index_copies WHERE vault = $1 AND kept_until > 0 AND kept_until <= $2",
-        ] {
-            sqlx::query(statement).bind(&self.id[..]).bind(integer(now)).execute(self.database()).await?;
-        }
+        let forget =
+            sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND kept_until > 0 AND kept_until <= $2");
+        forget.bind(&self.id[..]).bind(integer(now)).execute(self.database()).await?;
         Ok(())
     }
 }
 
 impl Sources for Vault {
     fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)> {
-        let mut all: Vec<_> = self
-            .members()
-            .into_keys()
-            .filter_map(|provider| Some((provider, self.holder(provider).ok()?)))
-            .collect();
+        let members = self.members();
+        let mut all: Vec<_> =
+            members.keys().filter_map(|provider| Some((*provider, self.holder(*provider).ok()?))).collect();
         all.sort_by_cached_key(|(provider, _)| {
-            (self.is_failing(*provider), !first.contains(provider), rand::random::<u8>())
+            // Or a holder could hide a piece, and earn by sending it for its repair.
+            let has_penalty = members[provider].penalty > 0;
+            (self.is_failing(*provider), has_penalty, !first.contains(provider), rand::random::<u8>())
         });
         all
     }

@@ -84,7 +84,12 @@ impl Vault {
                 }
                 Err(_) => {}
             }
-            member.is_silent = member.is_unreachable_for(self.parts.settings.silence_seconds.get());
+            let is_silent = member.is_unreachable_for(self.parts.settings.silence_seconds.get());
+            // The owner pays for a repair, as after a failed audit. One that has never had the vault causes none.
+            if is_silent && !member.is_silent && member.prices.is_some() {
+                member.note_audit(false);
+            }
+            member.is_silent = is_silent;
             member.owes_audit |= audits;
         })
         .await?;

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
-use iono_storage_api::{Code, FundView, HolderState, Refusal};
+use iono_storage_api::{Code, FundView, HolderState, Refusal, is_lasting};
 use iono_vault::{DAY, GRACE, Price, Prices, SESSION_SECONDS};
 
-use crate::channels::no_money;
+use crate::channels::{no_money, reservable};
+use crate::heartbeat::Visit;
+use crate::member::Member;
 use crate::vault::Vault;
 
 /// A channel with rent for less than the first time is raised to the second.
@@ -15,6 +17,13 @@ const RESERVE: [u64; 2] = [7 * DAY, 21 * DAY];
 
 /// The holders that have answered in a round.
 pub(crate) type States = BTreeMap<u32, HolderState>;
+
+impl Member {
+    /// For its bytes at the last audit.
+    fn rent(&self, seconds: u64, view: &FundView) -> U256 {
+        self.prices.map_or(U256::ZERO, |prices| prices.storage.rent(self.bytes, seconds, view.token.price))
+    }
+}
 
 impl Vault {
     /// Gives each member a channel.
@@ -29,6 +38,30 @@ impl Vault {
             }
         }
         outcome
+    }
+
+    /// Whether a holder has a higher voucher of this indexer than the database, which gets each before it is sent.
+    pub(crate) async fn has_older_database(&self, states: &States, view: &FundView) -> Result<bool, Refusal> {
+        let vouchers = self.parts.market.usage().await?.vouchers();
+        Ok(self.members().into_iter().filter(|(_, member)| member.prices.is_some()).any(
+            |(provider, member)| {
+                let voucher = states.get(&provider).and_then(|state| state.voucher.as_ref());
+                let channel = view.channel(&self.channel_key(U160::from(provider), &member.account));
+                voucher.zip(channel).is_some_and(|(voucher, channel)| {
+                    U256::from(voucher.total) > member.account.signed
+                        && vouchers.check(voucher, channel, channel.signer).is_ok()
+                })
+            },
+        ))
+    }
+
+    /// After payments that the database lacks: the accounts begin anew, with what the holders have been paid.
+    pub(crate) async fn reset_accounts(&self) -> Result<(), Refusal> {
+        let mut members = self.members();
+        for member in members.values_mut() {
+            (member.prices, member.traffic.proven, member.bytes) = (None, None, 0);
+        }
+        self.save(crate::database::write(self.database()).await?, members).await
     }
 
     /// Learns the holders' prices, and what the owner or a lost database has signed for them.
@@ -50,9 +83,15 @@ impl Vault {
                 account.signed =
                     account.signed.max(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.total)));
                 if member.prices.is_none() {
-                    let paid_at = state.paid_at.clamp(earliest, view.now);
+                    let known = account.counted_at.filter(|_| account.is_paid(view));
+                    let paid_at = state.paid_at.max(known.unwrap_or(0)).clamp(earliest, view.now);
+                    // It may have got a part of the rent since.
+                    let daily = state.prices.storage.rent(state.bytes, DAY, view.token.price);
+                    let unpaid = state.debt.saturating_mul(U256::from(DAY)).checked_div(daily);
+                    let unpaid_since =
+                        unpaid.map_or(0, |seconds| view.now.saturating_sub(seconds.saturating_to()));
                     (account.earned, account.counted_at) =
-                        (account.earned.max(view.precise(account.signed)), Some(paid_at));
+                        (view.precise(account.signed), Some(paid_at.max(unpaid_since)));
                     account.traffic = account.traffic.max(
                         view.precise(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.traffic))),
                     );
@@ -77,28 +116,33 @@ impl Vault {
         &self,
         view: &FundView,
         states: &States,
-        passed: &[u32],
+        visits: &[Visit],
     ) -> Result<U256, Refusal> {
         let mut total = U256::ZERO;
         for (provider, member) in self.members() {
             let (Some(prices), Some(counted_at)) = (member.prices, member.account.counted_at) else {
                 continue;
             };
-            let bytes = self
-                .billed_bytes(provider)
-                .await?
-                .min(states.get(&provider).map_or(u64::MAX, |state| state.bytes));
+            let (visit, billed) = (
+                visits.iter().find(|visit| visit.provider == provider),
+                self.billed_bytes(provider, counted_at).await?,
+            );
+            let bytes = billed.min(states.get(&provider).map_or(u64::MAX, |state| state.bytes));
             let seconds = view.now.saturating_sub(counted_at);
-            let (seconds, rent) = if passed.contains(&provider) {
+            let (seconds, rent, bytes) = if visit.is_some_and(|visit| visit.has_passed == Some(true)) {
                 // Data may have been deleted while the indexer was away. The holder's claim counts up to the earlier size.
                 let rent = |bytes| prices.storage.rent(bytes, seconds, view.token.price);
-                let unsigned = member.account.earned.saturating_sub(view.precise(member.account.signed));
-                let claim =
-                    states.get(&provider).map_or(U256::ZERO, |state| state.debt.saturating_sub(unsigned));
-                let earlier = self.billed_bytes(provider).await?.max(member.bytes);
-                (seconds, rent(bytes).max(claim.min(rent(earlier))))
+                let claim = states
+                    .get(&provider)
+                    .map_or(U256::ZERO, |state| member.account.uncounted(state.debt, view));
+                (seconds, rent(bytes).max(claim.min(rent(billed.max(member.bytes)))), bytes)
             } else {
-                (seconds.min(2 * self.parts.settings.audit_seconds.get()), U256::ZERO)
+                // Bytes that no audit has shown must not become that earlier size.
+                (
+                    seconds.min(2 * self.parts.settings.audit_seconds.get()),
+                    U256::ZERO,
+                    bytes.min(member.bytes),
+                )
             };
             self.update(provider, |member| {
                 member.account.earned += rent;
@@ -106,31 +150,44 @@ impl Vault {
             })
             .await?;
             total += rent;
+            // One that is away or unpaid does not learn what has been freed, and keeps it for longer.
+            if visit.is_some_and(|visit| visit.has_journal || member.account.is_paid(view)) {
+                self.begin_retention(provider, view.now).await?;
+            }
         }
         self.expire_copies(view.now).await?;
         Ok(total)
     }
 
-    /// Signs what a holder has earned, and keeps money reserved for it.
+    /// What a channel may reserve ahead: an equal part of what the debts to all holders leave.
+    pub(crate) fn spare_money(&self, view: &FundView) -> U256 {
+        let (mut left, mut short) = (reservable(view), 0_u32);
+        for (provider, member) in self.members() {
+            let channel = view.channel(&self.channel_key(U160::from(provider), &member.account));
+            let Some(channel) = channel.filter(|channel| is_lasting(channel)) else { continue };
+            left = left.saturating_sub(view.units(member.account.earned).saturating_sub(channel.limit));
+            short +=
+                u32::from(channel.limit <= view.units(member.account.earned + member.rent(RESERVE[0], view)));
+        }
+        view.precise(left) / U256::from(short.max(1))
+    }
+
+    /// Signs what a holder has earned, and keeps money reserved for it, up to `spare`.
     pub(crate) async fn pay(
         &self,
         view: &mut FundView,
         provider: u32,
         state: &HolderState,
+        spare: U256,
     ) -> Result<(), Refusal> {
         let (Some(member), payee) = (self.members().remove(&provider), U160::from(provider)) else {
             return Ok(());
         };
-        let (Some(prices), mut account) =
-            (member.prices.filter(|_| !member.has_closed_channel), member.account)
-        else {
-            return Ok(());
-        };
-        if account.salt.is_none() {
+        if member.prices.is_none() || member.has_closed_channel || member.account.salt.is_none() {
             return Ok(());
         }
-        let reserves = RESERVE.map(|seconds| prices.storage.rent(member.bytes, seconds, view.token.price));
-        let is_covered = self.cover(view, payee, &mut account, reserves).await?;
+        let ([low, high], mut account) = (RESERVE.map(|seconds| member.rent(seconds, view)), member.account);
+        let is_covered = self.cover(view, payee, &mut account, [low, high.min(spare)]).await?;
         self.update(provider, |member| member.account.signed = account.signed).await?;
         let holder = self.holder(provider)?;
         let taken = holder.pay(&self.voucher(view, payee, &account).await?).await;

@@ -70,8 +70,13 @@ impl Vault {
         if self.is_dismissed.load(SeqCst) {
             return outcome;
         }
-        let states = self.heartbeats(view.is_some()).await?;
+        let mut states = self.heartbeats(view.is_some()).await?;
         if let Some(view) = &view {
+            if self.has_older_database(&states, view).await? {
+                tracing::warn!(vault = %self.id, "the database lacks payments; taking them from the holders");
+                self.reset_accounts().await?;
+                states = self.heartbeats(true).await?;
+            }
             self.note_terms(&states, view).await?;
         }
         let head = match self.journal_end().await {
@@ -138,19 +143,15 @@ impl Vault {
         };
         let (mut outcome, mut earned) = (Ok(()), U256::ZERO);
         if audits {
-            let passed: Vec<u32> = visits
-                .iter()
-                .filter(|visit| visit.has_passed == Some(true))
-                .map(|visit| visit.provider)
-                .collect();
-            earned = self.count_rent(view, states, &passed).await?;
+            earned = self.count_rent(view, states, visits).await?;
         }
         for (provider, state) in senders {
             outcome =
                 outcome.and(self.count_traffic(view, *provider, state).await.map(|amount| earned += amount));
         }
+        let spare = self.spare_money(view);
         for (provider, state) in states {
-            outcome = outcome.and(self.pay(view, *provider, state).await);
+            outcome = outcome.and(self.pay(view, *provider, state, spare).await);
         }
         outcome = outcome.and(self.count_fee(view, earned).await).and(self.show_activity(view).await);
         if audits { self.reserve_deposits(view).await.and(outcome) } else { outcome }

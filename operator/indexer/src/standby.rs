@@ -9,6 +9,7 @@ use iono_bindings::IUsageBook;
 use iono_storage_api::{Code, FundView, Holder, Refusal};
 use iono_vault::DAY;
 
+use crate::channels::fullest_channel;
 use crate::vault::Vault;
 
 /// A manager acts when a takeover is this near, and a standby when holders have waited this long.
@@ -30,9 +31,7 @@ impl Vault {
         if self.is_dismissed.swap(!is_manager, SeqCst) && is_manager {
             *self.is_caught_up.lock().await = false;
             // Another indexer has paid meanwhile.
-            for provider in self.members().into_keys() {
-                self.update(provider, |member| (member.prices, member.traffic.proven) = (None, None)).await?;
-            }
+            self.reset_accounts().await?;
         }
         if is_manager {
             Ok(true)
@@ -77,9 +76,10 @@ impl Vault {
         };
         let answers = join_all(view.holders().into_iter().map(is_waiting)).await;
         let waiting = answers.iter().filter(|answer| **answer == Some(true)).count();
-        // The contract takes a request every three days.
-        let may_ask = view.now >= self.requested_rent_at.load(SeqCst) + 3 * DAY;
-        if may_ask && 2 * waiting > answers.len() && !view.fund.free.is_zero() {
+        // The contract takes a request every three days. One just before a takeover would put that off.
+        let may_ask = view.now >= self.requested_rent_at.load(SeqCst) + 4 * DAY;
+        let has_money = !view.fund.free.is_zero() || fullest_channel(view).is_some();
+        if may_ask && 2 * waiting > answers.len() && has_money {
             self.submit(IUsageBook::requestRentCall { fund: self.id }).await?;
             self.requested_rent_at.store(view.now, SeqCst);
             tracing::warn!(vault = %self.id, "asked the manager for the holders' rent");

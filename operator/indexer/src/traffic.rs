@@ -64,7 +64,13 @@ impl Vault {
                     .await?;
             }
         }
-        let (traffic, amount) = (&mut member.traffic, prices.traffic.of(bytes, view.token.price));
+        let price = |bytes| prices.traffic.of(bytes, view.token.price);
+        let (traffic, mut amount) = (&mut member.traffic, price(bytes));
+        if traffic.proven.is_none() {
+            // Another indexer, or a lost database, has paid some of these sessions.
+            let since = price(first_report.saturating_sub(state.sent));
+            amount = amount.min(member.account.uncounted(state.debt, view).saturating_add(since));
+        }
         // No receipt of an older session reaches a holder.
         traffic.paid_before = traffic.paid_before.max(read_until.min(unix_now() - 2 * MAX_CLOCK_SKEW));
         let prune =
@@ -88,8 +94,9 @@ impl Vault {
             (member.account.earned + amount, member.account.traffic + amount);
 
         let mut changed = self.members();
+        // One that has failed an audit lately may have caused this traffic, by a repair.
         changed.retain(|other, member| {
-            *other != provider && member.health().counts() && member.prices.is_some()
+            *other != provider && member.health().counts() && member.prices.is_some() && member.penalty == 0
         });
         let (all, mut total) = (changed.values().map(|other| u128::from(other.bytes)).sum::<u128>(), amount);
         for other in changed.values_mut() {

@@ -144,7 +144,8 @@ impl Node {
             Ok(known) if !descriptor.continues(known.descriptor()) => {
                 return Err(Code::Invalid.because("a vault keeps its key and its redundancy"));
             }
-            Ok(_) => {}
+            // An indexer that begins with the vault pays no more than the debt that it is told.
+            Ok(_) => _ = self.count(id, &self.market.fund(id).await?, None).await?,
             Err(refusal) if refusal.code == Code::UnknownVault => {
                 let is_ours =
                     attach.channel.fund == id && attach.channel.payee == U160::from(self.settings.provider);

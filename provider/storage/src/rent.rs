@@ -59,7 +59,7 @@ impl Node {
     }
 
     /// Brings the account up to date.
-    async fn count(
+    pub(crate) async fn count(
         &self,
         id: B256,
         view: &FundView,
