@@ -23,9 +23,13 @@ impl Vault {
             Seen { former: &fund.all_holders() - &fund.holders(), ..Seen::default() }
         } else {
             let (keys, earlier) = (Arc::new(access.keys(id)?), history.read().head);
+            // A recovery that was refused has left the holders' journal in the cache, so its length proves nothing.
+            let later = async {
+                let index = Index::open(&cache, keys).await?;
+                if index.has(earlier).await? { index.head().await } else { Ok(earlier) }
+            };
             // A damaged cache is the usual reason to recover.
-            let cached = async { Index::open(&cache, keys).await?.head().await }.await.unwrap_or_default();
-            Seen { head: if cached.number > earlier.number { cached } else { earlier }, ..Seen::default() }
+            Seen { head: later.await.unwrap_or(earlier), ..Seen::default() }
         };
         history.write(&seen)?;
         std::fs::remove_dir_all(&cache)

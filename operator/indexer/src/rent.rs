@@ -84,19 +84,20 @@ impl Vault {
                     account.signed.max(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.total)));
                 if member.prices.is_none() {
                     let known = account.counted_at.filter(|_| account.is_paid(view));
-                    let paid_at = state.paid_at.max(known.unwrap_or(0)).clamp(earliest, view.now);
-                    // It may have got a part of the rent since.
+                    let bounded = |time: u64| time.max(known.unwrap_or(0)).clamp(earliest, view.now);
+                    // Its debt is more exact than `paid_at`, which allows small arrears and ignores partial payments.
                     let daily = state.prices.storage.rent(state.bytes, DAY, view.token.price);
                     let unpaid = state.debt.saturating_mul(U256::from(DAY)).checked_div(daily);
-                    let unpaid_since =
-                        unpaid.map_or(0, |seconds| view.now.saturating_sub(seconds.saturating_to()));
+                    let unpaid_since = unpaid
+                        .map_or(state.paid_at, |seconds| view.now.saturating_sub(seconds.saturating_to()));
                     (account.earned, account.counted_at) =
-                        (view.precise(account.signed), Some(paid_at.max(unpaid_since)));
+                        (view.precise(account.signed), Some(bounded(unpaid_since)));
                     account.traffic = account.traffic.max(
                         view.precise(voucher.map_or(U256::ZERO, |(voucher, _)| U256::from(voucher.traffic))),
                     );
+                    let waited = view.now - bounded(state.paid_at);
                     member.traffic.paid_before =
-                        iono_identity::unix_now().saturating_sub(view.now - paid_at + SESSION_SECONDS);
+                        iono_identity::unix_now().saturating_sub(waited + SESSION_SECONDS);
                 }
                 // A holder cannot raise its prices. One that a lower ceiling sends away is paid as before until it has left.
                 let asked = *member.asked.get_or_insert(state.prices);
