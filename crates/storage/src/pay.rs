@@ -2,13 +2,14 @@
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
+use futures::future::join_all;
 use iono_client::{Amount, Error, ErrorKind, Result};
-use iono_storage_api::{FundView, is_lasting};
+use iono_storage_api::{Code, FundView, is_lasting};
 use iono_usage::UsageBook;
 use serde::Serialize;
 
 use crate::holders::Answer;
-use crate::sync::sync;
+use crate::sync::{Synced, sync};
 use crate::vault::{Access, Vault};
 
 /// What a holder says that the vault owes it.
@@ -28,21 +29,29 @@ impl Vault {
     pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
         let view = self.holders.market.fund(self.id).await?;
         let mut left = most.map(|text| view.token.parse(text)).transpose()?.unwrap_or_default();
-        let mut unpaid = sync(&self.index, &self.holders).await?.answers;
+        let Synced { answers: mut unpaid, refusals } = sync(&self.index, &self.holders).await?;
+        // The journal needs no slow holder, but a slow holder needs its rent.
+        let ask_again = async |provider: u32| {
+            let holder = self.holders.present(provider)?;
+            Some(Answer { provider, state: holder.state().await.ok()?, holder })
+        };
+        let missed = refusals.into_iter().filter(|(_, refusal)| refusal.code == Code::Unavailable);
+        unpaid.extend(join_all(missed.map(|(provider, _)| ask_again(provider))).await.into_iter().flatten());
         unpaid.retain(|answer| answer.state.is_unpaid);
         unpaid.sort_by_key(|answer| answer.state.debt);
-        let (mut debts, mut outcome) = (Vec::new(), Ok(()));
+        let (mut debts, mut failures) = (Vec::new(), Vec::new());
         for answer in &unpaid {
             let amount = view.units(answer.state.debt).saturating_add(U256::ONE);
             let is_paid = amount <= left;
             if is_paid {
                 // One that refuses its voucher has got it all the same.
-                outcome = outcome.and(pay_holder(access, &view, answer, amount).await);
+                failures.extend(pay_holder(access, &view, answer, amount).await.err());
                 left -= amount;
             }
             debts.push(Debt { provider: answer.provider, amount: view.token.amount(amount), is_paid });
         }
-        outcome.map(|()| debts)
+        let join = |first: Error, next| Error { message: format!("{first}; {next}"), ..first };
+        failures.into_iter().reduce(join).map_or(Ok(debts), Err)
     }
 }
 

@@ -99,8 +99,8 @@ async fn the_owner_pays_without_an_indexer() {
     assert!((3.9..4.1).contains(&amount(&debts[2]["amount"])), "{debts}");
     let (_, message) = storage.owner.expect_failure(&["storage", "pay", "20"]).await.unwrap();
     assert!(message.contains("provider 1 takes no voucher"), "{message}");
-    let unpaid: Vec<bool> = accounts(&storage).await.iter().map(|account| account.is_unpaid).collect();
-    assert_eq!(unpaid, [true, false, false]);
+    let what = format!("the payment of the others after `{message}`");
+    until_each(&storage, &what, |place, now| now.is_unpaid == (place == 0)).await;
     assert_all_is_readable(&storage).await;
 
     rpc.restore();
