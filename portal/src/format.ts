@@ -68,3 +68,8 @@ export function bytes(count: number): string {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, count)) / 10));
   return `${(count / 1_024 ** power).toFixed(power && 1)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
+
+/** Without the characters that would reverse its letters, and so fake its extension. */
+export function fileName(name: string): string {
+  return name.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd");
+}

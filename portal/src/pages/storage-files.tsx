@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { call } from "../api";
 import { Download } from "../download";
-import { bytes, date } from "../format";
+import { bytes, date, fileName } from "../format";
 import { toFailure } from "../jobs";
 import { useLoaded } from "../load";
 import type { Failure, Folder, StoredFile } from "../types";
@@ -37,11 +37,11 @@ export function Files({
     </button>
   );
   const row = ({ name, size, modified }: StoredFile) => {
-    const short = name.slice(name.lastIndexOf("/") + 1) || ".";
+    const short = fileName(name.slice(name.lastIndexOf("/") + 1)) || ".";
     const remove = () => call(`${path}/remove`, { name }).then(() => changed() ?? null, toFailure);
     return (
       <tr key={name}>
-        <th scope="row">
+        <th scope="row" class="name">
           {size > MAX_DOWNLOAD_BYTES ? (
             <span title="Fetch it with iono storage get">{short}</span>
           ) : (

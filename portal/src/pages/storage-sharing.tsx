@@ -1,7 +1,7 @@
 // A vault's links and sites.
 import { useState } from "preact/hooks";
 import { call } from "../api";
-import { bytes, date } from "../format";
+import { bytes, date, fileName } from "../format";
 import { toFailure } from "../jobs";
 import type { LinkInfo, SiteInfo } from "../types";
 import { ActionButton, Copyable, Field, Table } from "../ui";
@@ -41,19 +41,19 @@ export function Links({ path, links, onChange }: { path: string; links: LinkInfo
   return (
     <>
       <h2>Links</h2>
-      <Table label="Links" head={["File", "State", "Downloads", "Expires", "Link"]}>
+      <Table label="Links" head={["File", "State", "Downloads", "Expires", "Action", "Link"]}>
         {links.toReversed().map((link) => (
           <tr key={link.id}>
-            <th scope="row">{link.name}</th>
+            <th scope="row" class="name">
+              {fileName(link.name)}
+            </th>
             <td>{link.state}</td>
             <td>
               {link.claimed} of {link.downloads}
             </td>
             <td>{date(link.expires)}</td>
-            <td>
-              {link.url && <Copyable label={`the link to ${link.name}`} text={link.url} isSecret />}{" "}
-              {link.url && <ActionButton label="Revoke" run={() => revoke(link.id)} />}
-            </td>
+            <td>{link.url && <ActionButton label="Revoke" run={() => revoke(link.id)} />}</td>
+            <td>{link.url && <Copyable label={`the link to ${link.name}`} text={link.url} isSecret />}</td>
           </tr>
         ))}
       </Table>

@@ -70,7 +70,7 @@ function Health({ status }: { status: VaultStatus }) {
       </p>
       <Table
         label="Holders"
-        head={["Provider", "Health", "Billed", "A TB", "A month", "Earned", "By traffic"]}
+        head={["Provider", "Health", "Billed", "Per TB", "A month", "Earned", "By traffic"]}
       >
         {status.holders.map((holder) => (
           <tr key={holder.provider}>
