@@ -89,9 +89,9 @@ async fn fetch(
         let (start, end) =
             (first * SEALED_BLOCK, ((first + WINDOW) * SEALED_BLOCK).min(sealed_size(header.size)));
         let (range, length) = (format!("bytes={start}-{}", end - 1), (end - start) as usize);
-        let mut sealed = send(|| http.get(claim).header(RANGE, &range), length).await?;
+        let sealed = send(|| http.get(claim).header(RANGE, &range), length).await?;
         let is_whole = sealed.len() == length;
-        let plain = cipher.open(first, &mut sealed).ok().filter(|_| is_whole);
+        let plain = cipher.open(first, sealed).ok().filter(|_| is_whole);
         let plain = plain.ok_or_else(|| Error::new(ErrorKind::Provider, "the indexer sent damaged data"))?;
         let write = async {
             file.write_all(&plain).await?;

@@ -143,8 +143,7 @@ impl LinkKey {
         if sealed.len() != HEADER_BYTES + 16 {
             return Err(damaged());
         }
-        let plain =
-            PartCipher::new(&self.0).open(HEADER_BLOCK, &mut sealed.to_vec()).map_err(|_| damaged())?;
+        let plain = PartCipher::new(&self.0).open(HEADER_BLOCK, sealed.to_vec()).map_err(|_| damaged())?;
         let (size, name) = plain[1..].split_first_chunk().ok_or_else(damaged)?;
         let name = String::from_utf8_lossy(name).trim_end_matches('\0').to_owned();
         match (plain[0], u64::from_be_bytes(*size)) {

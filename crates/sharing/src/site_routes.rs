@@ -79,8 +79,8 @@ impl Source {
         let blocks =
             first * SEALED_BLOCK..(range.end.div_ceil(BLOCK) * SEALED_BLOCK).min(sealed_size(content.size));
         let budget = Budget::daily(&self.label, self.site.daily_traffic);
-        let mut sealed = self.sharing.read(self.site.vault, budget, content, blocks).await?;
-        let plain = Bytes::from(PartCipher::new(key).open(first, &mut sealed)?);
+        let sealed = self.sharing.read(self.site.vault, budget, content, blocks).await?;
+        let plain = Bytes::from(PartCipher::new(key).open(first, sealed)?);
         let [start, end] = [range.start, range.end].map(|offset| (offset - first * BLOCK) as usize);
         if end <= plain.len() { Ok(plain.slice(start..end)) } else { Err(Failure::UNAVAILABLE) }
     }

@@ -15,7 +15,6 @@ use tokio::time::timeout;
 use crate::refusal::{Code, Refusal};
 use crate::types::MAX_BODY_BYTES;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Shorter than the server's, so that no request meets a connection that is being closed.
 const POOL_TIMEOUT: Duration = Duration::from_secs(15);
 /// A request may take this time, and a second more for each [`MIN_SPEED`] bytes that have been sent or received.
@@ -64,7 +63,7 @@ impl Dialer {
             .tls_backend_preconfigured(tls.map_err(|error| unusable(&error))?)
             .no_proxy()
             .redirect(redirect::Policy::none())
-            .connect_timeout(CONNECT_TIMEOUT)
+            .connect_timeout(PATIENCE)
             .pool_idle_timeout(POOL_TIMEOUT);
         if !self.allows_private {
             builder = builder.dns_resolver(Arc::new(PublicResolver));
@@ -123,6 +122,7 @@ pub(crate) async fn read_answer(
 ) -> Result<Bytes, Refusal> {
     let (mut response, mut body, start) =
         (response.map_err(no_connection)?, Vec::new(), tokio::time::Instant::now());
+    body.reserve((response.content_length().unwrap_or(0) as usize).min(limit));
     loop {
         let deadline = (start + transfer_time(body.len())).min(tokio::time::Instant::now()) + PATIENCE;
         let next = tokio::time::timeout_at(deadline, response.chunk()).await.map_err(|_| too_slow())?;

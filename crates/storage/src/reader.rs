@@ -73,7 +73,7 @@ impl Vault {
             let bytes = self.read_slice(&self.slice(extent.root).await?, extent.range).await?;
             if sealed.is_empty() { sealed = bytes.into() } else { sealed.extend_from_slice(&bytes) }
         }
-        let plain = PartCipher::new(&part.key).open(blocks.start, &mut sealed).map_err(Refusal::from)?;
+        let plain = PartCipher::new(&part.key).open(blocks.start, sealed).map_err(Refusal::from)?;
         let [start, end] = [range.start, range.end].map(|offset| (offset - blocks.start * BLOCK) as usize);
         if plain.len() < end {
             return Err(Code::Invalid.because("the object's record is damaged").into());

@@ -211,13 +211,17 @@ impl PartCipher {
     }
 
     /// Decrypts blocks that follow each other, beginning with number `first`.
-    pub fn open(&self, first: u64, sealed: &mut [u8]) -> Result<Vec<u8>, FormatError> {
-        let mut plain = Vec::with_capacity(sealed.len());
-        for (number, block) in (first..).zip(sealed.chunks_mut(SEALED_BLOCK_BYTES)) {
-            let opened = self.0.open_in_place(nonce(number), Aad::empty(), block);
-            plain.extend_from_slice(opened.map_err(|_| FormatError::Invalid("a block cannot be decrypted"))?);
+    pub fn open(&self, first: u64, mut data: Vec<u8>) -> Result<Vec<u8>, FormatError> {
+        let mut length = 0;
+        for (number, start) in (first..).zip((0..data.len()).step_by(SEALED_BLOCK_BYTES)) {
+            let end = data.len().min(start + SEALED_BLOCK_BYTES);
+            let opened = self.0.open_in_place(nonce(number), Aad::empty(), &mut data[start..end]);
+            let plain = opened.map_err(|_| FormatError::Invalid("a block cannot be decrypted"))?.len();
+            data.copy_within(start..start + plain, length);
+            length += plain;
         }
-        Ok(plain)
+        data.truncate(length);
+        Ok(data)
     }
 }
 

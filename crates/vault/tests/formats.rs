@@ -74,8 +74,8 @@ proptest! {
         let extents = part.extents_of(&(first..first + 2)).into_iter();
         let read: Vec<u8> = extents.flat_map(|extent| &sealed[extent.range.start as usize..extent.range.end as usize]).copied().collect();
         let from = first as usize * BLOCK_BYTES;
-        prop_assert_eq!(cipher.open(first, &mut read.clone()).unwrap(), &plain[from..(from + 2 * BLOCK_BYTES).min(size)]);
-        prop_assert!(cipher.open(first + 1, &mut read.clone()).is_err());
+        prop_assert_eq!(cipher.open(first, read.clone()).unwrap(), &plain[from..(from + 2 * BLOCK_BYTES).min(size)]);
+        prop_assert!(cipher.open(first + 1, read.clone()).is_err());
     }
 
     #[test]
