@@ -89,14 +89,15 @@ impl Holder {
         Ok(signed)
     }
 
-    /// A page of the roots of its pieces that are in use and not known to be damaged, in their order.
-    pub async fn roots(&self, after: B256) -> Result<Vec<B256>, Refusal> {
-        self.peer.get(&self.path(&format!("/pieces?after={after}"))).await
+    /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that
+    /// are freed or released.
+    pub async fn roots(&self, after: B256, is_unused: bool) -> Result<Vec<B256>, Refusal> {
+        self.peer.get(&self.path(&format!("/pieces?after={after}&unused={is_unused}"))).await
     }
 
     /// A verified range of a piece. A receipt for it follows.
     pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
-        let mut reading = Reading(&self.meter, range.len() as u64);
+        let mut reading = Reading(&self.meter, piece.sent_bytes(&range));
         self.fetch(piece, range, "").await.inspect_err(|_| reading.1 = 0)
     }
 

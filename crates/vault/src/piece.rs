@@ -94,6 +94,14 @@ impl Piece {
         range.start < range.end && range.end <= self.size
     }
 
+    /// What a holder sends of a range, and is paid for: the whole blocks that have it.
+    #[must_use]
+    pub fn sent_bytes(&self, range: &Range<u32>) -> u64 {
+        let block = u64::from(PROOF_BLOCK_BYTES);
+        let end = u64::from(range.end).next_multiple_of(block).min(self.size.into());
+        end.saturating_sub(u64::from(range.start) / block * block)
+    }
+
     /// More than the proof of any range of this length.
     #[must_use]
     pub fn max_proof_bytes(range: &Range<u32>) -> usize {

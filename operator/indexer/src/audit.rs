@@ -6,17 +6,15 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use futures::{StreamExt as _, stream};
 use iono_storage_api::database::{hash, integer};
-use iono_storage_api::{Code, Holder, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Holder, PAGE_ITEMS, Refusal};
 use iono_vault::{Head, Piece};
 use tokio::time::{Instant, timeout};
 
+use crate::proof::{LARGE_BYTES, SAMPLE, is_unanswered, prove};
 use crate::vault::Vault;
 
-/// Pieces in a sample. Each one that fails adds a sample, up to [`MAX_SAMPLES`].
-const SAMPLE: i64 = 8;
+/// Each piece that fails adds a sample, up to this many.
 const MAX_SAMPLES: usize = 512;
-/// Every second sample has only pieces of this size, so that many small ones do not hide lost large ones.
-const LARGE_BYTES: i64 = 1 << 20;
 /// For an audit. Half of it may go to new copies; the others wait for the next one.
 const MAX_TIME: Duration = Duration::from_secs(600);
 const PROOFS_AT_ONCE: usize = 8;
@@ -25,10 +23,12 @@ impl Vault {
     /// Whether the holder, which has been given the journal up to `head`, proved all that it was asked for.
     pub(crate) async fn audit(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
         let checks = async {
+            let has_answered = self.check_unused(provider, holder).await?;
             let is_listed = self.reconcile(provider, holder, head).await?;
-            let is_proven =
-                self.sample(provider, holder).await? && self.check_freed(provider, holder).await?;
-            Ok::<_, Refusal>(is_listed && is_proven && self.sample_journal(holder, head).await?)
+            let is_proven = self.sample(provider, holder).await?;
+            Ok::<_, Refusal>(
+                has_answered && is_listed && is_proven && self.sample_journal(holder, head).await?,
+            )
         };
         let has_passed = timeout(MAX_TIME, checks).await.unwrap_or(Ok(false))?;
         if !has_passed {
@@ -53,7 +53,7 @@ impl Vault {
         }
         let (mut after, mut has_all) = (B256::ZERO, true);
         for _ in 0..all as usize / PAGE_ITEMS + 2 {
-            let Ok(page) = holder.roots(after).await else { return Ok(false) };
+            let Ok(page) = holder.roots(after, false).await else { return Ok(false) };
             let last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(B256::repeat_byte(0xff));
             let mut listed: BTreeSet<B256> = page.into_iter().take(PAGE_ITEMS).collect();
             let known = sqlx::query_as(
@@ -131,48 +131,6 @@ impl Vault {
         Ok(failed == 0)
     }
 
-    /// Commits have no time, so a journal that is read anew seems to free all its slices now. Holders delete them in the
-    /// order of their commits: one that is missing ends the rent of all that were freed before it.
-    async fn check_freed(&self, provider: u32, holder: &Holder) -> Result<bool, Refusal> {
-        let mut proven = 0;
-        while proven < 2 * SAMPLE && !self.checked_freed.lock().contains(&provider) {
-            let mut found: Option<(Vec<u8>, i64, i64)> = None;
-            for from in [B256::random(), B256::ZERO] {
-                let row = sqlx::query_as(
-                    "SELECT root, size, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND number < 0
-                     AND size >= $4 ORDER BY root LIMIT 1",
-                );
-                if found.is_none() {
-                    let row = row.bind(&self.id[..]).bind(i64::from(provider)).bind(&from[..]);
-                    let row = row.bind(if proven % 2 == 0 { LARGE_BYTES } else { 0 });
-                    found = row.fetch_optional(self.database()).await?;
-                }
-            }
-            let Some((root, size, number)) = found else {
-                proven += if proven % 2 == 0 { 1 } else { 2 * SAMPLE };
-                continue;
-            };
-            match prove(holder, Piece { root: hash(&root)?, size: size as u32 }).await {
-                Ok(()) => proven += 1,
-                Err(refusal) if is_unanswered(&refusal) => return Ok(false),
-                Err(_) => {
-                    let forget = sqlx::query(
-                        "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
-                    );
-                    forget
-                        .bind(&self.id[..])
-                        .bind(i64::from(provider))
-                        .bind(number)
-                        .execute(self.database())
-                        .await?;
-                    proven = 0;
-                }
-            }
-        }
-        self.checked_freed.lock().insert(provider);
-        Ok(true)
-    }
-
     async fn sample_journal(&self, holder: &Holder, head: Head) -> Result<bool, Refusal> {
         let last = head.number;
         if last == 0 {
@@ -181,14 +139,4 @@ impl Vault {
         let number = rand::random_range(1..=last);
         Ok(holder.commit(number).await.ok() == self.commits(number - 1, number).await?.pop())
     }
-}
-
-/// It says nothing about the piece. A holder gives only so many proofs in one of its rounds.
-fn is_unanswered(refusal: &Refusal) -> bool {
-    matches!(refusal.code, Code::Unavailable | Code::ReceiptNeeded)
-}
-
-pub(crate) async fn prove(holder: &Holder, piece: Piece) -> Result<(), Refusal> {
-    let at = rand::random_range(0..piece.size);
-    holder.audit(piece, at).await
 }

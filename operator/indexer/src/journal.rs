@@ -69,7 +69,7 @@ impl Vault {
         let all: Vec<Head> = heads.iter().map(|(head, _)| *head).collect();
         let votes = |head: &Head| all.iter().filter(|other| *other == head).count();
         heads.sort_by_key(|(head, _)| Reverse((votes(head), head.number)));
-        self.checked_freed.lock().clear();
+        self.checked_unused.lock().clear();
         let mut read = 0;
         for (head, holder) in &heads {
             let mut pulled = self.pull(holder, *head).await;

@@ -17,6 +17,7 @@ mod heartbeat;
 mod journal;
 mod member;
 mod node;
+mod proof;
 mod recruit;
 mod rent;
 mod repair;
@@ -25,6 +26,7 @@ mod sharing;
 mod standby;
 mod surplus;
 mod traffic;
+mod unused;
 mod vault;
 
 use std::process::ExitCode;

@@ -58,6 +58,7 @@ impl Vault {
     /// After payments that the database lacks: the accounts begin anew, with what the holders have been paid.
     pub(crate) async fn reset_accounts(&self) -> Result<(), Refusal> {
         let mut members = self.members();
+        self.checked_unused.lock().clear();
         for member in members.values_mut() {
             (member.prices, member.traffic.proven, member.bytes) = (None, None, 0);
         }

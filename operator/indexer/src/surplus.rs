@@ -5,7 +5,7 @@ use iono_storage_api::Refusal;
 use iono_storage_api::database::{hash, integer};
 use iono_vault::{GRACE, Piece};
 
-use crate::audit::prove;
+use crate::proof::prove;
 use crate::vault::Vault;
 
 /// Pieces in one round.

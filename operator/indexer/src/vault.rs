@@ -47,8 +47,8 @@ pub(crate) struct Vault {
     pub(crate) is_degraded: AtomicBool,
     /// The fund was short of its deposit when it was last read.
     pub(crate) lacks_deposit: AtomicBool,
-    /// Holders that have shown which freed pieces they still keep.
-    pub(crate) checked_freed: Mutex<BTreeSet<u32>>,
+    /// Holders that have shown which unused pieces they still keep.
+    pub(crate) checked_unused: Mutex<BTreeSet<u32>>,
     /// The chain's time, for a standby.
     pub(crate) requested_rent_at: AtomicU64,
     /// The indexer's own.
@@ -82,7 +82,7 @@ impl Vault {
             is_dismissed: false.into(),
             is_degraded: false.into(),
             lacks_deposit: false.into(),
-            checked_freed: Mutex::default(),
+            checked_unused: Mutex::default(),
             requested_rent_at: 0.into(),
             failing: Mutex::default(),
             parts,

@@ -22,8 +22,15 @@ type Shared = State<Arc<Node>>;
 type Answer<T> = Result<Record<T>, Refusal>;
 
 #[derive(Deserialize)]
-struct After<T> {
-    after: T,
+struct After {
+    after: u64,
+}
+
+#[derive(Deserialize)]
+struct Roots {
+    after: B256,
+    #[serde(default)]
+    unused: bool,
 }
 
 #[derive(Deserialize)]
@@ -75,7 +82,7 @@ async fn commits(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-    Query(page): Query<After<u64>>,
+    Query(page): Query<After>,
 ) -> Answer<Vec<Signed<Commit>>> {
     node.vault_for(caller, id).await?;
     node.commits(id, page.after, PAGE_ITEMS).await.map(Record)
@@ -105,10 +112,10 @@ async fn roots(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-    Query(page): Query<After<B256>>,
+    Query(page): Query<Roots>,
 ) -> Answer<Vec<B256>> {
     node.vault_for(caller, id).await?;
-    node.roots(id, page.after).await.map(Record)
+    node.roots(id, page.after, page.unused).await.map(Record)
 }
 
 /// The grant authorises it, since the caller may be the holder before this one.
@@ -141,7 +148,7 @@ async fn receipts(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-    Query(page): Query<After<u64>>,
+    Query(page): Query<After>,
 ) -> Answer<Vec<Signed<Receipt>>> {
     node.vault_for(caller, id).await?;
     node.receipts(id, Session(page.after)).await.map(Record)

@@ -22,12 +22,22 @@ fn reader(caller: Caller, vault: &Vault) -> Reader {
 }
 
 impl Node {
-    pub(crate) async fn roots(&self, vault: B256, after: B256) -> Result<Vec<B256>, Refusal> {
+    pub(crate) async fn roots(
+        &self,
+        vault: B256,
+        after: B256,
+        is_unused: bool,
+    ) -> Result<Vec<B256>, Refusal> {
         let page = sqlx::query_scalar(
-            "SELECT root FROM pieces WHERE vault = ? AND root > ? AND is_live ORDER BY root LIMIT ?",
+            "SELECT root FROM pieces WHERE vault = ? AND root > ? AND is_committed AND NOT is_damaged AND is_live <> ? ORDER BY root LIMIT ?",
         );
-        let page: Vec<Vec<u8>> =
-            page.bind(&vault[..]).bind(&after[..]).bind(PAGE_ITEMS as i64).fetch_all(&self.database).await?;
+        let page: Vec<Vec<u8>> = page
+            .bind(&vault[..])
+            .bind(&after[..])
+            .bind(is_unused)
+            .bind(PAGE_ITEMS as i64)
+            .fetch_all(&self.database)
+            .await?;
         page.iter().map(|root| database::hash(root)).collect()
     }
 
@@ -53,7 +63,7 @@ impl Node {
             _ if vault.account.is_in_arrears => {
                 return Err(Code::Unpaid.because("the vault owes the holder money"));
             }
-            reader => (reader, range.len() as u64),
+            reader => (reader, piece.sent_bytes(&range)),
         };
         let (_turn, files, id) = (self.reads.acquire().await, self.files.clone(), vault.id);
         self.unreceipted.add((id, reader), bytes)?;

@@ -88,6 +88,31 @@ async fn a_full_holder_is_replaced_when_a_provider_has_room() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a part of `make soak`"]
+async fn a_lost_database_pays_for_released_copies_and_for_freed_repairs() {
+    let mut storage = network(4, 5, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    put_files(&storage).await;
+    let place = lose_a_holder(&mut storage).await;
+    storage.holders[place].start(None).await.unwrap();
+    until(&storage, "the release", async || (copies(&storage) == [3; FILES]).then_some(())).await;
+    for number in 0..FILES / 2 {
+        remove(&storage, &format!("file-{number}")).await;
+    }
+    storage.indexer.kill().await;
+    std::fs::remove_dir_all(storage.indexer.data()).unwrap();
+    storage.indexer.start(None).await.unwrap();
+    storage.storage(&["recover"]).await.unwrap();
+    let billed = |holder| sql(holder, "SELECT journal_bytes + piece_bytes FROM vaults").remove(0);
+    let agree = async || {
+        let status = storage.storage(&["status"]).await.ok()?;
+        let mut holders = storage.holders.iter().enumerate();
+        holders.all(|(place, holder)| status["holders"][place]["bytes"] == billed(holder)).then_some(())
+    };
+    until(&storage, "the rent for all that the holders keep", agree).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a part of `make soak`"]
 async fn surplus_copies_are_released_and_never_the_last_ones() {
     let mut storage = network(4, 5, &[]).await;
     create_vault(&storage, "50", &[]).await;

@@ -125,6 +125,17 @@ async fn a_reader_that_signs_no_receipts_is_stopped() {
     };
     assert!(refusal.code == Code::ReceiptNeeded && read + size > UNRECEIPTED_BYTES, "{read}: {refusal}");
 
+    // The answer for one byte has a whole block.
+    let (left, block) = (UNRECEIPTED_BYTES - read, iono_vault::PROOF_BLOCK_BYTES);
+    let mut blocks = 0;
+    for at in (0..piece.size).step_by(block as usize) {
+        blocks += u64::from(read_without_receipt(reader.clone(), piece, at..at + 1).await.is_ok());
+    }
+    assert!(
+        blocks <= left / u64::from(block) + 1,
+        "{blocks} blocks were sent for an allowance of {left} bytes"
+    );
+
     // The next reader needs this holder, and signs for what it has sent.
     storage.holders[1].kill().await;
     storage.holders[2].kill().await;
