@@ -55,6 +55,8 @@ pub struct HolderState {
     pub paid_at: u64,
     /// What it misses, in 1e-18 whole tokens.
     pub debt: U256,
+    /// The chain's time up to which it has counted that.
+    pub counted_at: u64,
     /// The debt is above its credit, so it neither stores nor sends pieces.
     pub is_unpaid: bool,
 }

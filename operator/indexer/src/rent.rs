@@ -89,8 +89,9 @@ impl Vault {
                     // Its debt is more exact than `paid_at`, which allows small arrears and ignores partial payments.
                     let daily = state.prices.storage.rent(state.bytes, DAY, view.token.price);
                     let unpaid = state.debt.saturating_mul(U256::from(DAY)).checked_div(daily);
-                    let unpaid_since = unpaid
-                        .map_or(state.paid_at, |seconds| view.now.saturating_sub(seconds.saturating_to()));
+                    let unpaid_since = unpaid.map_or(state.paid_at, |seconds| {
+                        state.counted_at.saturating_sub(seconds.saturating_to())
+                    });
                     (account.earned, account.counted_at) =
                         (view.precise(account.signed), Some(bounded(unpaid_since)));
                     account.traffic = account.traffic.max(

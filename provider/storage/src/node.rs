@@ -191,6 +191,7 @@ impl Node {
             voucher: vault.account.vouchers.last().cloned(),
             paid_at: vault.account.paid_at,
             debt: vault.account.owed.saturating_sub(vault.account.paid),
+            counted_at: vault.account.counted_at,
             is_unpaid: vault.account.is_unpaid(),
         })
     }
