@@ -1,13 +1,17 @@
 //! Asks each holder for its state, and gives it what it lacks.
 
+use std::collections::BTreeMap;
+
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
 use iono_identity::unix_now;
 use iono_storage_api::{Attach, Code, HolderState, Refusal};
 use iono_vault::Head;
 
-use crate::rent::States;
 use crate::vault::Vault;
+
+/// The holders that have answered in a round.
+pub(crate) type States = BTreeMap<u32, HolderState>;
 
 /// What a round has found of a holder that answers.
 pub(crate) struct Visit {

@@ -1,22 +1,17 @@
 //! Pays holders for the time in which they pass their audits.
 
-use std::collections::BTreeMap;
-
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
 use iono_storage_api::{Code, FundView, HolderState, Refusal, is_lasting};
 use iono_vault::{DAY, GRACE, Price, Prices, SESSION_SECONDS};
 
 use crate::channels::{no_money, reservable};
-use crate::heartbeat::Visit;
+use crate::heartbeat::{States, Visit};
 use crate::member::Member;
 use crate::vault::Vault;
 
 /// A channel with rent for less than the first time is raised to the second.
 const RESERVE: [u64; 2] = [7 * DAY, 21 * DAY];
-
-/// The holders that have answered in a round.
-pub(crate) type States = BTreeMap<u32, HolderState>;
 
 impl Member {
     /// For its bytes at the last audit.

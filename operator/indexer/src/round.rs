@@ -10,8 +10,7 @@ use futures::future::join_all;
 use iono_storage_api::{FundView, Refusal};
 use iono_vault::Head;
 
-use crate::heartbeat::Visit;
-use crate::rent::States;
+use crate::heartbeat::{States, Visit};
 use crate::repair;
 use crate::vault::Vault;
 
