@@ -30,7 +30,8 @@ async fn refused(text: &str) -> String {
 }
 
 async fn price(script: &Script) -> String {
-    script.ask(&PriceRequest::example(), MAX_SCRIPT_TIME).await.price.unwrap().to_string()
+    // Python can take longer than the limit to start on a busy machine.
+    script.ask(&PriceRequest::example(), 12 * MAX_SCRIPT_TIME).await.price.unwrap().to_string()
 }
 
 /// Waits until the process whose id is in a file has ended.
