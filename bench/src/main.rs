@@ -11,6 +11,7 @@ mod copy;
 mod economy;
 mod figure;
 mod first_start;
+mod functions;
 mod gas;
 mod gas_snapshot;
 mod gpu;
@@ -107,6 +108,8 @@ enum Part {
     TunnelIdle,
     /// A vault by rclone against SeaweedFS and Garage; memory for a large object; pages of listings.
     Storage,
+    /// Trusted functions: gas, blocks until a callback, calls over HTTP against the runner alone.
+    Functions,
 }
 
 impl Part {
@@ -142,6 +145,7 @@ impl Part {
             Self::TunnelOutages => tunnel::outages().await,
             Self::TunnelIdle => tunnel::idle().await,
             Self::Storage => storage::measure(shrink).await,
+            Self::Functions => functions::measure().await,
         }
     }
 }

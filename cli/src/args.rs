@@ -3,6 +3,8 @@
 pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod fizz;
+#[cfg(feature = "functions")]
+pub(crate) mod functions;
 pub(crate) mod gov;
 pub(crate) mod job;
 pub(crate) mod lease;
@@ -203,6 +205,12 @@ pub(crate) enum Command {
     Template(job::Templates),
     #[cfg(feature = "storage")]
     Storage(Box<storage::Storage>),
+    #[cfg(feature = "functions")]
+    #[command(subcommand)]
+    Fn(Box<functions::Function>),
+    #[cfg(feature = "functions")]
+    #[command(subcommand)]
+    Db(Box<functions::Db>),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

@@ -16,12 +16,18 @@ mod cash_out;
 mod check;
 mod completions;
 mod copy;
+#[cfg(feature = "functions")]
+mod database;
 mod delegate;
 mod deploy;
 mod escrow;
 mod explain;
 mod faucet;
 mod fizz;
+#[cfg(feature = "functions")]
+mod function_view;
+#[cfg(feature = "functions")]
+mod functions;
 mod gov;
 mod gov_commands;
 mod init;
@@ -96,6 +102,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
         Command::Storage(args) => storage::run(context, *args).await,
+        #[cfg(feature = "functions")]
+        Command::Fn(args) => functions::run(context, *args).await,
+        #[cfg(feature = "functions")]
+        Command::Db(args) => database::run(context, *args).await,
         Command::Template(args) => template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,

@@ -19,7 +19,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[39] memory names = [
+        string[41] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -58,7 +58,9 @@ abstract contract AddressBook is Deployer, Parameters {
             "Faucet",
             "TrafficPool",
             "UsageBook",
-            "NominalPrice"
+            "NominalPrice",
+            "FunctionBook",
+            "FunctionJudge"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

@@ -7,6 +7,7 @@ pub mod cli;
 pub mod engine;
 pub mod eras;
 pub mod examples;
+pub mod functions;
 pub mod guide_machine;
 pub mod hello;
 pub mod http;

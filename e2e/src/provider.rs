@@ -281,7 +281,20 @@ nvme = {storage_price}
     /// # Errors
     /// When the binary does not start.
     pub fn start(&mut self) -> Result<()> {
+        self.launch(None)
+    }
+
+    /// Starts the daemon so that it is killed at a fail-point.
+    ///
+    /// # Errors
+    /// When it cannot be started.
+    pub fn start_until(&mut self, fail_point: &str) -> Result<()> {
+        self.launch(Some(fail_point))
+    }
+
+    fn launch(&mut self, fail_point: Option<&str>) -> Result<()> {
         let launch = Daemon::launch(binary("provider")?).args(["--config", path(&self.config)?, "run"]);
+        let launch = fail_point.iter().fold(launch, |launch, name| launch.failpoint(name));
         let launch =
             self.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
         self.daemon = Some(launch.start()?);

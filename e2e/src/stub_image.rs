@@ -15,18 +15,23 @@ pub const IMAGE: &str = "ionosphere/stub:test";
 /// # Errors
 /// When the compiler, the engine or busybox is missing.
 pub async fn build(engine: Engine) -> Result<()> {
-    let source = iono_testkit::repo_root()?.join("e2e/images/stub");
+    build_program(engine, "stub", &["start"], IMAGE).await
+}
+
+/// The same for `e2e/images/NAME/NAME.rs` with further files.
+pub(crate) async fn build_program(engine: Engine, name: &str, files: &[&str], image: &str) -> Result<()> {
+    let source = iono_testkit::repo_root()?.join("e2e/images").join(name);
     let context = tempfile::tempdir()?;
-    for file in ["Dockerfile", "start"] {
+    for file in ["Dockerfile"].iter().chain(files) {
         std::fs::copy(source.join(file), context.path().join(file))?;
     }
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition", "2024", "-O", "-C", "target-feature=+crt-static", "-o"]);
-    rustc.arg(context.path().join("stub")).arg(source.join("stub.rs"));
+    rustc.arg(context.path().join(name)).arg(source.join(format!("{name}.rs")));
     let output = rustc.output().await.context("cannot run rustc")?;
     ensure!(output.status.success(), "rustc: {}", String::from_utf8_lossy(&output.stderr));
-    docker::build(context.path(), IMAGE).await?;
-    engine.load(IMAGE).await
+    docker::build(context.path(), image).await?;
+    engine.load(image).await
 }
 
 /// The lines of a manifest that run the stub image in a role, in place of an example's `image:` line.

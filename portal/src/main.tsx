@@ -5,6 +5,8 @@ import { account, call, isSignedOut, startSession } from "./api";
 import { short } from "./format";
 import { jobs, loadJobs, toFailure } from "./jobs";
 import { Deploy } from "./pages/deploy";
+import { FunctionPage } from "./pages/function";
+import { Functions } from "./pages/functions";
 import { Gallery, TemplatePage } from "./pages/gallery";
 import { LeasePage } from "./pages/lease";
 import { Leases } from "./pages/leases";
@@ -29,6 +31,7 @@ const GROUPS = {
     ["#/leases", "Leases"],
     ["#/jobs", "Jobs"],
     ["#/storage", "Storage"],
+    ["#/functions", "Functions"],
     ["#/money", "Money"],
   ],
   Earn: [
@@ -57,6 +60,8 @@ function Page({ info }: { info: Info }) {
   if (template) return <TemplatePage key={template} info={info} name={template} />;
   const [, job] = /^#\/jobs\/([\w-]+)$/.exec(place.value) ?? [];
   if (job) return <RunPage key={job} job={job} />;
+  const [, name] = /^#\/functions\/(.+)$/.exec(place.value) ?? [];
+  if (name) return <FunctionPage key={`${name} ${account.value}`} name={name} info={info} />;
   switch (place.value) {
     case "#/deploy":
       return <Gallery />;
@@ -66,6 +71,8 @@ function Page({ info }: { info: Info }) {
       return <Runs />;
     case "#/storage":
       return <StoragePage />;
+    case "#/functions":
+      return <Functions info={info} />;
     case "#/leases":
       return <Leases info={info} />;
     case "#/money":

@@ -69,10 +69,15 @@ class Portal {
     return text;
   }
 
-  /** Records what axe-core finds, and whether the page is wider than the screen. */
+  /** Checks a page that the documentation shows. */
   async inspect(name) {
-    const { page, problems } = this;
     await this.takePictures(name);
+    await this.check(name);
+  }
+
+  /** Records what axe-core finds, and whether the page is wider than the screen. */
+  async check(name) {
+    const { page, problems } = this;
     await page.evaluate(axe);
     for (const colorScheme of ["dark", "light"]) {
       await page.emulateMedia({ colorScheme });

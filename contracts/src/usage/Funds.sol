@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
-import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
 import {ReentrancyGuardTransient} from "@openzeppelin/contracts/utils/ReentrancyGuardTransient.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {Fund, FundSettings, IUsageBook, USAGE_NOTICE} from "../interfaces/IUsageBook.sol";
+import {Custody} from "../lib/Custody.sol";
 
 /// @title  Funds: the money of UsageBook, and who may reserve it
 abstract contract Funds is IUsageBook, ReentrancyGuardTransient {
     using SafeCast for uint256;
-    using SafeERC20 for IERC20;
 
     uint256 internal constant PAGE = 100;
 
@@ -69,10 +67,7 @@ abstract contract Funds is IUsageBook, ReentrancyGuardTransient {
     function deposit(bytes32 fund, uint256 amount) external nonReentrant {
         FundRecord storage f = _funds[fund];
         if (f.owner == address(0)) revert UsageBook_UnknownFund(fund);
-        IERC20 asset = IERC20(ESCROW.assetOf(f.token));
-        asset.safeTransferFrom(msg.sender, address(this), amount);
-        asset.forceApprove(address(ESCROW), amount);
-        ESCROW.deposit(f.wallet, f.token, amount);
+        Custody.pull(ESCROW, f.wallet, f.token, amount);
     }
 
     /// @inheritdoc IUsageBook

@@ -117,6 +117,12 @@ pub struct AddressBook {
     /// The reference price of storage and traffic; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nominal_price: Option<Address>,
+    /// Trusted functions; older deployments have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function_book: Option<Address>,
+    /// Slashes their nodes for false reveals.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function_judge: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -256,6 +262,8 @@ impl AddressBook {
             ("usageBook", self.usage_book),
             ("trafficPool", self.traffic_pool),
             ("nominalPrice", self.nominal_price),
+            ("functionBook", self.function_book),
+            ("functionJudge", self.function_judge),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

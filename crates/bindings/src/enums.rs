@@ -13,6 +13,17 @@ pub mod fizz_state {
     pub const MEMBER: u8 = 2;
     pub const LEFT: u8 = 3;
 }
+pub mod call_kind {
+    pub const REQUEST: u8 = 0;
+    pub const TRIGGER: u8 = 1;
+    pub const SIGNED: u8 = 2;
+}
+pub mod call_status {
+    pub const OK: u8 = 0;
+    pub const FAILED: u8 = 1;
+    pub const DISAGREED: u8 = 2;
+    pub const EXPIRED: u8 = 3;
+}
 pub mod skip {
     pub const NOT_OPEN: u8 = 0;
     pub const OTHER_BATCH: u8 = 1;

@@ -1,6 +1,7 @@
 //! Decodes reverts of contracts into messages for people: what failed, why, and what to do about it.
 
 mod eras;
+mod functions;
 mod market;
 mod other;
 mod provider;
@@ -18,10 +19,11 @@ use alloy::transports::{RpcError, TransportErrorKind};
 use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
     IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IDrandRandomness, IEraManager, IEscrow,
-    IFaucet, IFizzRegistry, IFoundationDelegation, IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards,
-    IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook,
-    IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules,
-    ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager, ISubnetGovernor, ITrafficPool, IUsageBook,
+    IFaucet, IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionJudge, IGuardian, ILeaseAccess,
+    ILeaseBook, ILicenseRewards, IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, INominalPrice,
+    IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry,
+    IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager,
+    ISubnetGovernor, ITrafficPool, IUsageBook,
 };
 use crate::tokens::{IERC20, IERC721, IMintable};
 
@@ -143,6 +145,8 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IUsageBook::IUsageBookErrors => usage::book,
         ITrafficPool::ITrafficPoolErrors => |_| None,
         INominalPrice::INominalPriceErrors => |_| None,
+        IFunctionBook::IFunctionBookErrors => functions::book,
+        IFunctionJudge::IFunctionJudgeErrors => |_| None,
         IEraManager::IEraManagerErrors => eras::manager,
         IRewardRules::IRewardRulesErrors => eras::rules,
         IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,

@@ -119,7 +119,11 @@ impl Manifest {
 
 /// The keys that a later version of the canonical form has added, for messages.
 pub(crate) fn new_keys(version: u16) -> &'static str {
-    if version == 2 { "the keys `init`, `user`, `ready` and `stop_grace`" } else { "`restart: never`" }
+    match version {
+        2 => "the keys `init`, `user`, `ready` and `stop_grace`",
+        3 => "`restart: never`",
+        _ => "`sealed`",
+    }
 }
 
 /// `./a` and `a` name the same file.

@@ -15,6 +15,7 @@ mod stream;
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy::primitives::B256;
 use axum::body::Body;
 use backon::{ExponentialBuilder, Retryable as _};
 use bytes::Bytes;
@@ -221,6 +222,15 @@ impl Client {
     /// [`ClientError`].
     pub async fn stats(&self, lease: LeaseId) -> Result<LeaseStats, ClientError> {
         self.get(&format!("leases/{lease}/stats")).await
+    }
+
+    /// Sends an operation to the provider's node of a function's version, once. The caller limits the time.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn function(&self, version: B256, operation: &str, body: Bytes) -> Result<Bytes, ClientError> {
+        let request = self.request(Method::POST, &format!("functions/{version}/{operation}"));
+        self.body(self.send(request.body(body.into())).await?.into_body()).await
     }
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {

@@ -11,7 +11,8 @@ use tokio_util::task::TaskTracker;
 use crate::limits::Limiter;
 use crate::peer::Peer;
 use crate::{
-    AccessRecord, Action, ApiError, Audit, ChallengeService, GpuCheckService, LeaseService, Limits, Outcome,
+    AccessRecord, Action, ApiError, Audit, ChallengeService, FunctionService, GpuCheckService, LeaseService,
+    Limits, Outcome,
 };
 
 /// State shared by all handlers.
@@ -19,6 +20,7 @@ pub(crate) struct Shared {
     pub(crate) service: Arc<dyn LeaseService>,
     pub(crate) challenges: Option<Arc<dyn ChallengeService>>,
     pub(crate) gpu_checks: OnceLock<Arc<dyn GpuCheckService>>,
+    pub(crate) functions: OnceLock<Arc<dyn FunctionService>>,
     pub(crate) authenticator: Authenticator,
     pub(crate) audit: Arc<dyn Audit>,
     pub(crate) limits: Limits,

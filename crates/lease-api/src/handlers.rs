@@ -2,6 +2,7 @@
 
 pub(crate) mod challenge;
 pub(crate) mod files;
+pub(crate) mod functions;
 pub(crate) mod gpu_check;
 pub(crate) mod network;
 pub(crate) mod replicas;

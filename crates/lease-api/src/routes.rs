@@ -10,7 +10,7 @@ use axum::routing::{delete, get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::{challenge, files, gpu_check, network, replicas, round};
+use crate::handlers::{challenge, files, functions, gpu_check, network, replicas, round};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -67,6 +67,8 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
             )
         })
         .layer(from_fn_with_state(Arc::clone(&shared), limit_rate))
+        // Nodes exchange thousands of messages a second, so the service has limits of its own.
+        .route("/v1/functions/{version}/{operation}", post(functions::answer))
         .with_state(shared)
 }
 

@@ -14,7 +14,9 @@ use tokio_util::task::TaskTracker;
 use crate::guard::Shared;
 use crate::limits::Limiter;
 use crate::peer::{Acceptor, Tls};
-use crate::{Audit, ChallengeService, GpuCheckService, LeaseService, LightNodes, Limits, routes};
+use crate::{
+    Audit, ChallengeService, FunctionService, GpuCheckService, LeaseService, LightNodes, Limits, routes,
+};
 
 /// How often wallets and addresses without recent requests are removed from the rate limits.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
@@ -75,6 +77,7 @@ impl Server {
             service,
             challenges,
             gpu_checks: OnceLock::new(),
+            functions: OnceLock::new(),
             authenticator,
             audit,
             limiter: Limiter::new(&limits),
@@ -103,6 +106,11 @@ impl Server {
     /// Lets operators with a seat measure GPUs from now on; the first service that is given stays.
     pub fn answer_gpu_checks(&self, service: Arc<dyn GpuCheckService>) {
         self.shared.gpu_checks.get_or_init(|| service);
+    }
+
+    /// Serves trusted functions from now on; the first service that is given stays.
+    pub fn answer_functions(&self, service: Arc<dyn FunctionService>) {
+        self.shared.functions.get_or_init(|| service);
     }
 
     /// The address that it listens on.

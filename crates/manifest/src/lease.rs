@@ -66,6 +66,9 @@ pub struct Service {
     /// Whether its process is never restarted, and the lease ends with it. Version 3.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub run_once: bool,
+    /// Whether it has no shell, no copies, no public port and no way out of its lease. Version 4.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sealed: bool,
 }
 
 /// The user of a service's process.
@@ -268,12 +271,18 @@ impl LeaseManifest {
     /// The first version, which all providers serve.
     pub const VERSION: u16 = 1;
     /// The newest version.
-    pub const NEWEST_VERSION: u16 = 3;
+    pub const NEWEST_VERSION: u16 = 4;
 
     /// Whether its services run once. Either all do, or none.
     #[must_use]
     pub fn runs_once(&self) -> bool {
         self.services.iter().any(|service| service.run_once)
+    }
+
+    /// Whether its services are sealed. Either all are, or none.
+    #[must_use]
+    pub fn is_sealed(&self) -> bool {
+        self.services.iter().any(|service| service.sealed)
     }
 
     /// The service with this name.
@@ -302,6 +311,9 @@ impl Service {
     /// The lowest version of the format that has all its fields.
     #[must_use]
     pub fn version(&self) -> u16 {
+        if self.sealed {
+            return 4;
+        }
         if self.run_once {
             return 3;
         }

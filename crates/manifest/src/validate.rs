@@ -30,6 +30,10 @@ pub(crate) fn check(manifest: &LeaseManifest) -> RuleResult {
     if manifest.runs_once() && !manifest.services.iter().all(|service| service.run_once) {
         return Err("`restart: never` ends the lease with its services, so all of them need it".into());
     }
+    let is_closed = |service: &Service| service.sealed && service.expose.iter().all(|port| !port.global);
+    if manifest.is_sealed() && !manifest.services.iter().all(is_closed) {
+        return Err("`sealed` closes the whole lease, so all services need it, and no port is global".into());
+    }
     for service in &manifest.services {
         check_service(service, manifest).map_err(|why| format!("service `{}`: {why}", service.name))?;
     }

@@ -268,6 +268,7 @@ mod tests {
             image_id: String::new(),
             digest: String::new(),
             ports: Vec::new(),
+            is_sealed: false,
             ready_within: std::time::Duration::ZERO,
             restart: iono_runtime::RestartPolicy::Always,
             grace: 1,

@@ -53,6 +53,7 @@ fn service(from: &iono_manifest::Service) -> Service {
         ready: from.ready.clone(),
         restart: if from.run_once { RestartPolicy::Never } else { RestartPolicy::Always },
         init: from.init,
+        sealed: from.sealed,
         user: from.user,
         stop_grace: from.stop_grace.map(seconds),
         ..defaults

@@ -119,6 +119,9 @@ pub struct Service {
     /// Whether common libraries are told how many threads to start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub thread_counts: bool,
+    /// Whether it reaches nothing outside its lease.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sealed: bool,
 }
 
 /// Variables by which libraries size their thread pools. Without them they count the cores of the host.
@@ -160,6 +163,7 @@ impl Service {
             user: None,
             stop_grace: None,
             thread_counts: false,
+            sealed: false,
         }
     }
 

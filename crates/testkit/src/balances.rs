@@ -95,6 +95,9 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
         payees.insert(matched.event.provider);
         payees.insert(U256::from_be_slice(matched.event.keeper.as_slice()));
     }
+    for charged in events::all::<IEscrow::Charged>(chain, book.escrow).await? {
+        payees.insert(charged.event.payee);
+    }
     let (mut ledgers, mut fees) = (U256::ZERO, U256::ZERO);
     for payee in payees {
         let ledger = escrow.ledgerOf(payee, token_id).call().await?;

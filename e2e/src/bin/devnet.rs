@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use iono_e2e::engine::Engine;
+use iono_e2e::functions::FunctionNetwork;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
 use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, hello};
@@ -14,9 +15,10 @@ const HELP: &str = "\
 Starts a chain with the contracts, a matchmaker, a provider and a tenant with test dollars, prints the commands to use
 them, and runs until Ctrl-C. `make devnet` builds what it needs.
 
-Usage: [SERVICES=storage] devnet
+Usage: [SERVICES=storage|functions] devnet
 
-  SERVICES=storage    starts five providers with a holder each, and an indexer";
+  SERVICES=storage    starts five providers with a holder each, and an indexer
+  SERVICES=functions  starts five providers that run functions";
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Seconds after which a holder is replaced; short enough to watch.
@@ -29,17 +31,23 @@ async fn main() -> Result<()> {
         print(HELP);
         return Ok(());
     }
-    let has_storage = match std::env::var("SERVICES").unwrap_or_default().as_str() {
-        "" => false,
-        "storage" => true,
-        other => bail!("SERVICES is `{other}`; it can be storage, or empty"),
-    };
+    let services = std::env::var("SERVICES").unwrap_or_default();
+    anyhow::ensure!(
+        ["", "storage", "functions"].contains(&&*services),
+        "SERVICES is `{services}`; it can be storage, functions, or empty"
+    );
     let engine = Engine::from_environment()?;
     hello::build(engine).await?;
     let mut network = Network::with_default_terms().await?;
     network.engine = engine;
+    if services == "functions" {
+        let mut net = FunctionNetwork::start(network, 5).await?;
+        print_function_usage(&net.owner)?;
+        serve(&net.network, &net.owner, &mut net.providers).await?;
+        return net.matchmaker.daemon.terminate(STOP_TIMEOUT).await.map(drop);
+    }
     let mut matchmaker = network.matchmaker("matchmaker").await?;
-    if has_storage {
+    if services == "storage" {
         let mut storage = StorageNetwork::with_usual_prices(network, SILENCE).await?;
         print_storage_usage(&storage)?;
         serve(&storage.network, &storage.owner, &mut storage.providers).await?;
@@ -72,6 +80,15 @@ fn print_storage_usage(storage: &StorageNetwork) -> Result<()> {
     let init = format!("init --deposit 20 --indexer {}", storage.indexer.endpoint);
     for command in [&init, "put README.md notes", "status", "serve"] {
         print(&format!("  {} storage {command}", binary("iono")?.display()));
+    }
+    Ok(())
+}
+
+fn print_function_usage(owner: &Iono) -> Result<()> {
+    print("\nFive providers run functions. To deploy one:");
+    print(&format!("  export IONO_HOME={}", owner.home().display()));
+    for command in ["new hello --lang js", "deploy --dir hello --budget 20", "call hello Ada", "show hello"] {
+        print(&format!("  {} fn {command}", binary("iono")?.display()));
     }
     Ok(())
 }

@@ -46,6 +46,7 @@ pub mod public_addresses;
 pub mod quote;
 pub mod reason;
 pub mod reload;
+pub mod runner_source;
 pub mod start_block;
 pub mod startup;
 pub mod stored;

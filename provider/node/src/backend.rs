@@ -16,6 +16,8 @@ pub fn all_fail_points() -> Vec<&'static [&'static str]> {
         iono_host::FAIL_POINTS,
         iono_chain::FAIL_POINTS,
         iono_runtime_docker::FAIL_POINTS,
+        #[cfg(feature = "functions")]
+        iono_function_node::FAIL_POINTS,
         #[cfg(feature = "kubernetes")]
         iono_runtime_kubernetes::FAIL_POINTS,
     ]

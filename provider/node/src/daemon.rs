@@ -18,7 +18,7 @@ use iono_host::node::{HostNode, NodeParts};
 use iono_host::program::{self, sources};
 use iono_host::{certificates, follow, health_checks, http_limits, machine, reload, start_block, startup};
 use iono_identity::ServerIdentity;
-use iono_lease_api::{ChallengeService, LightNodes, Server};
+use iono_lease_api::{ChallengeService, FunctionService, LightNodes, Server};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::EventKind;
@@ -96,16 +96,17 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     };
     let light_nodes = gateway.clone().map(|gateway| gateway as Arc<dyn LightNodeSolvers>);
     let challenges =
-        Challenges::open(&node, Arc::clone(&engine), light_nodes, hot_key, shutdown.token()).await?;
+        Challenges::open(&node, Arc::clone(&engine), light_nodes, hot_key.clone(), shutdown.token()).await?;
     let (chain, book) = (rpc.provider().clone(), node.reader.address_book().clone());
     shutdown.spawn("version", version::run(chain, book, me, sender.clone(), shutdown.token()));
+    let functions = start_functions(&node, &rpc, &sender, hot_key, &shutdown);
     if let Some(challenges) = &challenges {
         let speed =
             Registration { node: Arc::clone(&node), chain: rpc.provider().clone(), sender: sender.clone() };
         shutdown.spawn("speed", speed.run(challenges.measured_speed(), shutdown.token()));
         shutdown.spawn("challenges", Arc::clone(challenges).run(rpc));
     }
-    let services = Services { sender, gateway, challenges, challenge_engine: engine };
+    let services = Services { sender, gateway, challenges, challenge_engine: engine, functions };
     start_tasks(&node, services, follower, &source, &identity, (&health, checks), &shutdown)?;
     tracing::info!(provider = %me, "provider running");
 
@@ -188,6 +189,37 @@ struct Services {
     /// `None` when the market has no challenges.
     challenges: Option<Arc<Challenges>>,
     challenge_engine: Arc<dyn ChallengeEngine>,
+    /// `None` when the market has no functions.
+    functions: Option<Arc<dyn FunctionService>>,
+}
+
+#[cfg(feature = "functions")]
+fn start_functions(
+    node: &Arc<HostNode>,
+    rpc: &Rpc,
+    sender: &Sender,
+    key: PrivateKeySigner,
+    shutdown: &Shutdown,
+) -> Option<Arc<dyn FunctionService>> {
+    let (host, rpc, sender, shutdown) = (Arc::clone(node), rpc.clone(), sender.clone(), shutdown.clone());
+    Some(iono_function_node::FunctionNodes::start(iono_function_node::Parts {
+        host,
+        rpc,
+        sender,
+        key,
+        shutdown,
+    })?)
+}
+
+#[cfg(not(feature = "functions"))]
+fn start_functions(
+    _: &Arc<HostNode>,
+    _: &Rpc,
+    _: &Sender,
+    _: PrivateKeySigner,
+    _: &Shutdown,
+) -> Option<Arc<dyn FunctionService>> {
+    None
 }
 
 /// Starts all background tasks.
@@ -203,7 +235,8 @@ fn start_tasks(
     let token = || shutdown.token();
     let reconciler = Reconciler::new(Arc::clone(node), checks.engine, token());
     let server = Arc::new(lease_api(node, &reconciler, &services, identity)?);
-    let Services { sender, gateway, challenges, challenge_engine } = services;
+    let Services { sender, gateway, challenges, challenge_engine, functions } = services;
+    functions.into_iter().for_each(|functions| server.answer_functions(functions));
     if let Some(challenges) = challenges.clone() {
         let checks = GpuChecks::new(Arc::clone(node), challenges, Arc::clone(&challenge_engine), token());
         server.answer_gpu_checks(Arc::new(checks));

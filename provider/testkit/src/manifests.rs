@@ -29,6 +29,7 @@ pub fn hello(nonce: &str, count: u16, image: &str) -> LeaseManifest {
         ready: None,
         stop_grace: None,
         run_once: false,
+        sealed: false,
         name: "web".to_owned(),
         image: image.to_owned(),
         command: Vec::new(),

@@ -36,7 +36,9 @@ pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
 
 pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
     let (arbiter, mut latest) = (chain.arbiter()?, 0);
-    for judge in [chain.book.challenge_manager, chain.book.penalties].into_iter().flatten() {
+    for judge in
+        [chain.book.challenge_manager, chain.book.penalties, chain.book.function_judge].into_iter().flatten()
+    {
         let from: u64 = arbiter.judgeFrom(judge).call().await.or_call(UNREAD)?.saturating_to();
         if from == 0 {
             let name = chain.book.name_of(judge).unwrap_or_default();

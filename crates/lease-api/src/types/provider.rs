@@ -71,6 +71,8 @@ impl Hosting {
     pub const CERTIFICATES: &str = "certificates";
     /// `/network`.
     pub const PRIVATE_NETWORK: &str = "private-network";
+    /// Nodes of trusted functions.
+    pub const FUNCTIONS: &str = "functions";
 
     /// The feature of a version of the canonical manifest; `None` for the first, which all serve.
     #[must_use]

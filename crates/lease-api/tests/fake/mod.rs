@@ -123,6 +123,7 @@ pub fn manifest(env: &str) -> SaltedManifest {
         ready: None,
         stop_grace: None,
         run_once: false,
+        sealed: false,
         name: "web".into(),
         image: "hello:1".into(),
         command: vec![],

@@ -250,6 +250,7 @@ fn build_service(entry: &DeploymentEntry<'_>, reader: &mut Reader) -> Service {
         ready: service.process.ready.clone(),
         stop_grace: service.process.stop_grace,
         run_once: service.process.run_once,
+        sealed: service.process.sealed,
     }
 }
 

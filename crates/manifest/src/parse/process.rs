@@ -1,4 +1,4 @@
-//! How a service's process is started, probed and stopped: `init`, `user`, `ready`, `stop_grace` and `restart`.
+//! How a service's process is started, probed and stopped: `init`, `user`, `ready`, `stop_grace`, `restart`, `sealed`.
 
 use crate::lease::{HttpProbe, Protocol, Ready, User};
 use crate::limits::{MAX_READY_WITHIN, MAX_STOP_GRACE};
@@ -18,6 +18,7 @@ pub(crate) struct ParsedProcess {
     pub(crate) ready: Option<Ready>,
     pub(crate) stop_grace: Option<u32>,
     pub(crate) run_once: bool,
+    pub(crate) sealed: bool,
 }
 
 pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Reader) -> ParsedProcess {
@@ -29,6 +30,7 @@ pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Rea
             .get("stop_grace")
             .and_then(|node| reader.seconds(node, "stop_grace", MAX_STOP_GRACE)),
         run_once: fields.get("restart").is_some_and(|node| is_never(node, reader)),
+        sealed: fields.get("sealed").and_then(|node| reader.boolean(node, "sealed")).unwrap_or(false),
     }
 }
 

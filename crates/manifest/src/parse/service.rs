@@ -37,7 +37,7 @@ pub(crate) struct Mount {
     pub(crate) read_only: bool,
 }
 
-const SERVICE_KEYS: [&str; 17] = [
+const SERVICE_KEYS: [&str; 18] = [
     "image",
     "command",
     "args",
@@ -52,6 +52,7 @@ const SERVICE_KEYS: [&str; 17] = [
     "ready",
     "stop_grace",
     "restart",
+    "sealed",
     "depends_on",
     "depends-on",
     "dependencies",

@@ -125,6 +125,7 @@ pub(crate) struct Container {
     pub(crate) http_probe: Option<HttpProbe>,
     pub(crate) is_sandboxed: bool,
     pub(crate) has_gpus: bool,
+    pub(crate) is_sealed: bool,
     pub(crate) restart: RestartPolicy,
     /// Seconds that its process has to stop before it is killed.
     pub(crate) grace: i32,
@@ -175,6 +176,7 @@ impl Container {
             ),
             ("sandboxed", self.is_sandboxed.to_string()),
             ("gpus", self.has_gpus.to_string()),
+            ("sealed", self.is_sealed.to_string()),
         ];
         let mut labels = names.labels(self.lease, "replica");
         labels.extend(own.map(|(name, value)| (label(name), value)));
@@ -205,13 +207,14 @@ impl Container {
                 "on-failure" => RestartPolicy::OnFailure,
                 _ => RestartPolicy::Always,
             },
-            // Containers of earlier releases lack these three.
+            // Containers of earlier releases lack these four.
             http_probe: get("probe").and_then(|text| {
                 let (port, path) = text.split_once(' ')?;
                 Some(HttpProbe { path: path.to_owned(), port: port.parse().ok()? })
             }),
             is_sandboxed: get("sandboxed").is_some_and(|text| text == "true"),
             has_gpus: get("gpus").is_some_and(|text| text == "true"),
+            is_sealed: get("sealed").is_some_and(|text| text == "true"),
             mounts: summary.mounts.unwrap_or_default(),
             grace: get("grace")?.parse().ok()?,
             quota: get("quota")?.parse().ok()?,
@@ -249,6 +252,7 @@ mod tests {
             Port::new(53, Protocol::Udp),
         ];
         let container = Container {
+            is_sealed: true,
             http_probe: None,
             is_sandboxed: false,
             has_gpus: false,

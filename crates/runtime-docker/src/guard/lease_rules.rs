@@ -20,12 +20,13 @@ use crate::subnets::Ipv4Network;
 pub(crate) struct Member {
     pub(crate) service: String,
     pub(crate) ports: Vec<Port>,
+    pub(crate) is_sealed: bool,
 }
 
 impl Member {
     /// A replica of this service.
     pub(crate) fn of(service: &Service) -> Self {
-        Self { service: service.name.clone(), ports: service.ports.clone() }
+        Self { service: service.name.clone(), ports: service.ports.clone(), is_sealed: service.sealed }
     }
 }
 
@@ -34,7 +35,8 @@ pub(crate) type Members = BTreeMap<Ipv4Addr, Member>;
 
 /// What the rules need to know of these containers.
 pub(crate) fn members<'a>(containers: impl IntoIterator<Item = &'a Container>) -> Members {
-    let member = |c: &Container| Member { service: c.service.clone(), ports: c.ports.clone() };
+    let member =
+        |c: &Container| Member { service: c.service.clone(), ports: c.ports.clone(), is_sealed: c.is_sealed };
     containers.into_iter().map(|c| (c.address, member(c))).collect()
 }
 
@@ -86,6 +88,14 @@ fn filter_rules(members: &Members) -> Vec<String> {
     rules
 }
 
+/// Filter rules for packets that leave the lease's bridge. They come first in its chain.
+fn sealing_rules(bridge: &str, members: &Members) -> Vec<String> {
+    let sealed = address_blocks(members, |member| member.is_sealed);
+    let dropped =
+        sealed.iter().map(|from| format!("-s {from} ! -o {bridge} -m conntrack --ctdir ORIGINAL -j DROP"));
+    dropped.chain([format!("! -o {bridge} -j RETURN")]).collect()
+}
+
 /// All different ports of a lease.
 fn exposed_ports(members: &Members) -> impl Iterator<Item = &Port> {
     let mut seen: Vec<&Port> = Vec::new();
@@ -106,11 +116,12 @@ pub(crate) struct JumpRules {
 }
 
 /// A lease's jumps: in the nat table for packets before routing, in the filter table for packets between its
-/// containers.
-fn jump_rules(bridge: &str) -> [String; 2] {
+/// containers, and for those that leave a sealed lease.
+fn jump_rules(bridge: &str) -> [String; 3] {
     [
         format!("PREROUTING -i {bridge} -j {bridge}"),
         format!("{EGRESS_CHAIN} -i {bridge} -o {bridge} -j {bridge}"),
+        format!("{EGRESS_CHAIN} -i {bridge} ! -o {bridge} -j {bridge}"),
     ]
 }
 
@@ -123,7 +134,7 @@ impl JumpRules {
 
     /// Whether one of them leads into this lease's chains.
     pub(crate) fn contains(&self, bridge: &str) -> bool {
-        let [nat, filter] = jump_rules(bridge).map(|jump| format!("-A {jump}"));
+        let [nat, filter, _] = jump_rules(bridge).map(|jump| format!("-A {jump}"));
         self.nat.contains(&nat) || self.filter.contains(&filter)
     }
 
@@ -131,16 +142,21 @@ impl JumpRules {
     pub(crate) async fn write(&self, leases: &HashMap<String, Members>) -> Result<(), RuntimeError> {
         let (mut nat, mut filter) = (Vec::new(), Vec::new());
         for (bridge, members) in leases {
-            for (table, existing, jump, rules) in [
-                (&mut nat, &self.nat, 0, dnat_rules(members)),
-                (&mut filter, &self.filter, 1, filter_rules(members)),
-            ] {
-                let jump = &jump_rules(bridge)[jump];
+            let add = |table: &mut Vec<String>, existing: &[String], jump: &String, rules: Vec<String>| {
                 table.extend(rules.iter().map(|rule| format!("-A {bridge} {rule}")));
                 if !existing.contains(&format!("-A {jump}")) {
                     table.push(format!("-I {jump}"));
                 }
+            };
+            let [incoming, inside, outgoing] = jump_rules(bridge);
+            // A lease that was sealed keeps that jump.
+            if members.values().any(|member| member.is_sealed)
+                || self.filter.contains(&format!("-A {outgoing}"))
+            {
+                add(&mut filter, &self.filter, &outgoing, sealing_rules(bridge, members));
             }
+            add(&mut nat, &self.nat, &incoming, dnat_rules(members));
+            add(&mut filter, &self.filter, &inside, filter_rules(members));
         }
         let chains: String = leases.keys().map(|bridge| format!(":{bridge} - [0:0]\n")).collect();
         let table =
@@ -150,13 +166,14 @@ impl JumpRules {
 
     /// Removes a lease's chains. A crash may have left a duplicate of a jump.
     pub(crate) async fn remove(&self, bridge: &str) -> Result<(), RuntimeError> {
-        let table = |name: &str, existing: &[String], jump: &String| {
-            let jumps = existing.iter().filter(|rule| **rule == format!("-A {jump}"));
-            let jumps: String = jumps.map(|_| format!("-D {jump}\n")).collect();
+        let table = |name: &str, existing: &[String], own: &[String]| {
+            let jumps =
+                existing.iter().filter_map(|rule| own.iter().find(|jump| *rule == format!("-A {jump}")));
+            let jumps: String = jumps.map(|jump| format!("-D {jump}\n")).collect();
             format!("*{name}\n:{bridge} - [0:0]\n{jumps}-X {bridge}\nCOMMIT\n")
         };
-        let [nat, filter] = jump_rules(bridge);
-        restore(&(table("nat", &self.nat, &nat) + &table("filter", &self.filter, &filter))).await
+        let own = jump_rules(bridge);
+        restore(&(table("nat", &self.nat, &own) + &table("filter", &self.filter, &own))).await
     }
 }
 
@@ -173,7 +190,7 @@ mod tests {
 
     fn lease(replicas: &[(u8, &str, &[Port])]) -> Members {
         let member = |(n, service, ports): &(u8, &str, &[Port])| {
-            let member = Member { service: (*service).to_owned(), ports: ports.to_vec() };
+            let member = Member { service: (*service).to_owned(), ports: ports.to_vec(), is_sealed: false };
             (Ipv4Addr::new(10, 0, 0, *n), member)
         };
         replicas.iter().map(member).collect()

@@ -64,6 +64,7 @@ impl Leases {
             image_id: image.id.clone(),
             digest: image.digest.clone(),
             ports: service.ports.clone(),
+            is_sealed: service.sealed,
             ready_within: service.ready_within,
             restart: service.restart,
             http_probe: service.http_probe().cloned(),

@@ -135,7 +135,9 @@ impl Specs {
             ("max-file".to_owned(), "2".to_owned()),
         ]);
         let open_files = open_files::limit(limits.memory_mib, open_files::engine_limit(&self.socket));
-        let dns: Vec<String> = self.dns.iter().map(ToString::to_string).collect();
+        // The engine answers the names within a lease itself, and would pass others on from the host.
+        let servers = if own.sealed { &[IpAddr::from([127, 0, 0, 1])][..] } else { &self.dns };
+        let dns: Vec<String> = servers.iter().map(ToString::to_string).collect();
         HostConfig {
             network_mode: Some(self.names.network(lease)),
             nano_cpus: Some(i64::from(limits.cpu_millis.max(10)) * 1_000_000),

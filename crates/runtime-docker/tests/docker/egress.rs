@@ -130,6 +130,23 @@ async fn the_internet_is_reached_and_private_networks_are_not() {
     drop(outside);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sealed_lease_reaches_no_public_address() {
+    let outside = Outside::new();
+    let docker = Docker::new();
+    with_lease(&docker, async |lease| {
+        let (runtime, mut workload) = (docker.runtime(), sleeping(lease));
+        runtime.apply(&workload, &NoEndpointUpdater).await.unwrap();
+        let reaches = async || code(&*runtime, lease, PUBLIC).await == 0;
+        eventually("the public address is reached", async || reaches().await.then_some(())).await;
+        (workload.services[0].sealed, workload.manifest_hash) = (true, "2".to_owned());
+        runtime.apply(&workload, &NoEndpointUpdater).await.unwrap();
+        assert!(!reaches().await);
+    })
+    .await;
+    drop(outside);
+}
+
 /// A name server that answers every query with [`PUBLIC`].
 async fn names(server: Ipv4Addr) {
     let socket = UdpSocket::bind((server, 53)).await.unwrap();

@@ -85,8 +85,11 @@ fn dns(context: &Context<'_>) -> NetworkPolicySpec {
     egress_policy(all_pods(), std::iter::once(pods).chain(servers).collect(), ports.to_vec())
 }
 
-/// Allows traffic to all public addresses except those of the cluster itself.
+/// Allows traffic to all public addresses except those of the cluster itself; none for a sealed lease.
 fn internet(context: &Context<'_>) -> NetworkPolicySpec {
+    if context.workload.services.iter().any(|service| service.sealed) {
+        return NetworkPolicySpec { policy_types: Some(vec!["Egress".to_owned()]), ..all_pods() };
+    }
     let own = context.existing.cluster_cidrs.iter().map(String::as_str);
     let except: Vec<&str> = PRIVATE_NETWORKS.into_iter().chain(own).collect();
     egress_policy(all_pods(), vec![block("0.0.0.0/0", &except)], Vec::new())

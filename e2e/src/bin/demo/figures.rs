@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use iono_e2e::eras::EraFigures;
+use iono_e2e::functions::scenario::FunctionFigures;
 use iono_e2e::storage_recovery::StorageFigures;
 use iono_e2e::timeline::Row;
 use serde::Serialize;
@@ -36,6 +37,8 @@ pub(crate) struct Figures {
     pub(crate) eras: Option<EraFigures>,
     #[serde(flatten)]
     pub(crate) storage: Option<StorageFigures>,
+    #[serde(flatten)]
+    pub(crate) functions: Option<FunctionFigures>,
     /// Sum over all payment tokens of the difference between the escrow's balance and its accounts.
     pub(crate) wei_unaccounted: u128,
     pub(crate) timeline: Vec<Row>,
@@ -270,6 +273,18 @@ fn storage_checks(figures: &StorageFigures) -> Vec<Check> {
     ]
 }
 
+fn function_checks(figures: &FunctionFigures) -> Vec<Check> {
+    let unaccounted = u64::try_from(figures.function_wei_unaccounted).unwrap_or(u64::MAX);
+    vec![
+        Check::at_least("function_calls", figures.function_calls, 20.0),
+        Check::exactly("function_wrong_results", figures.function_wrong_results, 0.0),
+        Check::exactly("function_wrong_nodes_paid", figures.function_wrong_nodes_paid, 0.0),
+        Check::exactly("function_liars_slashed", figures.function_liars_slashed, 1.0),
+        Check::exactly("function_honest_slashed", figures.function_honest_slashed, 0.0),
+        Check::exactly("function_wei_unaccounted", unaccounted, 0.0),
+    ]
+}
+
 fn era_checks(eras: &EraFigures) -> Vec<Check> {
     let claimed = eras.delegator_claimed.parse().unwrap_or(0.0);
     vec![
@@ -295,6 +310,7 @@ impl Figures {
         checks.extend(self.slark.iter().flat_map(SlarkFigures::checks));
         checks.extend(self.eras.iter().flat_map(era_checks));
         checks.extend(self.storage.iter().flat_map(storage_checks));
+        checks.extend(self.functions.iter().flat_map(function_checks));
         checks
     }
 

@@ -3,6 +3,7 @@
 //! `KEEP=1` leaves the network running.
 
 mod figures;
+mod functions;
 mod market;
 mod portal;
 mod rent;

@@ -25,12 +25,14 @@ pub(crate) enum Stage {
     Jobs,
     /// A vault loses holders, its index and its cache. It runs only when it is named.
     Storage,
+    /// A contract gets prices from four nodes, one of which lies. It runs only when it is named.
+    Functions,
     /// Three eras close: rewards, a penalty, a promotion, a claim.
     Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 10] = [
+    const ALL: [(&str, Self); 11] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
@@ -41,10 +43,11 @@ impl Stage {
         ("slark", Self::Slark),
         ("eras", Self::Eras),
         ("storage", Self::Storage),
+        ("functions", Self::Functions),
     ];
 
     /// Stages that run only when they are named.
-    const OPTIONAL: [&str; 4] = ["jobs", "portal", "slark", "storage"];
+    const OPTIONAL: [&str; 5] = ["functions", "jobs", "portal", "slark", "storage"];
 
     /// The stages of a list such as `rent,quorum`, in the demo's order; for an empty one all that are not optional.
     pub(crate) fn chosen(list: &str) -> Result<Vec<Self>> {

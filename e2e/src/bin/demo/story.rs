@@ -117,6 +117,7 @@ impl Story {
                 Stage::Portal => self.figures.portal = Some(self.portal().await?),
                 Stage::Slark => self.figures.slark = Some(self.slark().await?),
                 Stage::Storage => self.figures.storage = Some(self.storage().await?),
+                Stage::Functions => self.figures.functions = Some(self.functions().await?),
                 Stage::Eras => self.figures.eras = Some(self.eras().await?),
             }
         }

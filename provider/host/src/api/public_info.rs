@@ -40,7 +40,10 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
         free: capacity(free.cpu, free.memory, free.storage, &free.gpus, free_addresses),
         prices: price_list(&config, offer.storage_class),
         hosting: Hosting {
-            features: features(&config),
+            features: features(&config)
+                .into_iter()
+                .chain(view.serves_functions.then(|| Hosting::FUNCTIONS.to_owned()))
+                .collect(),
             light_node_features: view.light_node_features,
             sandbox: config.runtime.sandbox().cloned(),
             keeps_volumes_seconds: config.leases.keep_volumes.0.as_secs(),

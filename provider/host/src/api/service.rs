@@ -80,6 +80,16 @@ impl LeaseApiService {
         Ok(facts)
     }
 
+    /// Refuses a way into a sealed lease.
+    async fn require_unsealed(&self, lease: LeaseId) -> Result<(), ApiError> {
+        let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        if stored.is_some_and(|stored| stored.manifest().is_sealed()) {
+            let why = format!("lease {lease} is sealed: it has no shell, no copies and no open port");
+            return Err(ApiError::forbidden("sealed", why, "its logs and status can be read"));
+        }
+        Ok(())
+    }
+
     /// Remembers when the tenant was first warned of the present crashes.
     fn note_warning(&self, status: &LeaseStatus) {
         let is_warned = status.services.iter().any(|service| service.crash_warning.is_some());
@@ -154,6 +164,13 @@ impl LeaseService for LeaseApiService {
         }
         self.check_manifest(&facts, &manifest)?;
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        // A tenant could otherwise change the files of a lease, and seal it afterwards.
+        if stored.as_ref().is_some_and(|old| {
+            old.hash() != hash && (old.manifest().is_sealed() || manifest.manifest().is_sealed())
+        }) {
+            let why = "a lease is sealed from its start, and its manifest then never changes";
+            return Err(ApiError::conflict("sealed", why, "close the lease, and deploy again"));
+        }
         let changed = stored.is_none_or(|stored| stored.hash() != hash);
         if changed {
             self.node.manifests.put(lease, manifest).await.map_err(|error| api_error(&error))?;
@@ -208,6 +225,7 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn shell(&self, lease: LeaseId, request: ShellRequest) -> Result<ShellSession<ApiError>, ApiError> {
+        self.require_unsealed(lease).await?;
         stream::shell(&*self.node.runtime, lease, request, None).await
     }
 
@@ -217,10 +235,12 @@ impl LeaseService for LeaseApiService {
         request: ShellRequest,
         user: String,
     ) -> Result<ShellSession<ApiError>, ApiError> {
+        self.require_unsealed(lease).await?;
         stream::shell(&*self.node.runtime, lease, request, Some(user)).await
     }
 
     async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+        self.require_unsealed(lease).await?;
         let connection = self.node.runtime.connect(lease, &to.service, to.replica, to.port).await;
         connection.map(forward::session).map_err(|error| api_error(&error))
     }
@@ -255,6 +275,7 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn copy_in(&self, lease: LeaseId, target: FilePath, archive: ByteStream) -> Result<(), ApiError> {
+        self.require_unsealed(lease).await?;
         let FilePath { service, replica, path } = target;
         let archive = stream::incoming(archive);
         let copied = self.node.runtime.copy_in(lease, &service, replica, &path, archive).await;
@@ -271,6 +292,7 @@ impl LeaseService for LeaseApiService {
         source: FilePath,
         request: DownloadRequest,
     ) -> Result<ByteStream, ApiError> {
+        self.require_unsealed(lease).await?;
         let FilePath { service, replica, path } = source;
         let archive = self.node.runtime.copy_out(lease, &service, replica, &path).await;
         Ok(stream::outgoing(archive::without_known(
@@ -293,6 +315,7 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn join_network(&self, lease: LeaseId, request: NetworkRequest) -> Result<NetworkStatus, ApiError> {
+        self.require_unsealed(lease).await?;
         self.join(lease, request).await
     }
 
@@ -305,10 +328,12 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn upload_state(&self, lease: LeaseId, upload: FileUpload) -> Result<UploadState, ApiError> {
+        self.require_unsealed(lease).await?;
         self.state_of_upload(lease, upload).await
     }
 
     async fn upload(&self, lease: LeaseId, upload: FileUpload, bytes: ByteStream) -> Result<(), ApiError> {
+        self.require_unsealed(lease).await?;
         self.write_upload(lease, upload, bytes).await
     }
 }

@@ -3,26 +3,23 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use alloy::hex;
 use alloy::primitives::keccak256;
-use anyhow::{Context as _, Result};
 use async_trait::async_trait;
 use iono_bindings::AddressBook;
 use iono_primitives::{LeaseId, ProviderId};
 use iono_puzzle::{Puzzle, RUNNER_PORT};
 use iono_runtime::{
-    EndpointUpdater, ObservedLease, Owner, Port, Protocol, PullPolicy, Runtime, RuntimeError, Service,
-    ServiceLimits, Workload,
+    EndpointUpdater, ObservedLease, Owner, Port, Protocol, Runtime, RuntimeError, Service, ServiceLimits,
+    Workload,
 };
 use parking_lot::Mutex;
 
-use crate::config::{Config, Engine};
+use crate::runner_source::CHALLENGE_RUNNER as PROGRAM;
+pub use crate::runner_source::RunnerSource;
 
-/// File name of the program, and its command in the image.
-const PROGRAM: &str = "slark-runner";
 /// Its only folder for files.
 const SCRATCH: &str = "/tmp";
 /// MiB of disk for what the engine writes itself.
@@ -32,45 +29,6 @@ const OWN_DISK: u32 = 64;
 #[must_use]
 pub fn owner(book: &AddressBook, provider: ProviderId) -> Owner {
     Owner { chain_id: book.chain_id, registry: book.challenge_manager.unwrap_or_default(), provider }
-}
-
-/// Where the program or its image comes from.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RunnerSource {
-    /// A file of this machine.
-    File(PathBuf),
-    /// An image in a registry that the cluster reaches.
-    Image(String),
-}
-
-impl RunnerSource {
-    /// As configured; otherwise the program beside this one.
-    ///
-    /// # Errors
-    /// When there is none: what to set.
-    pub fn find(config: &Config) -> Result<Self> {
-        let runtime = &config.runtime;
-        if runtime.engine == Engine::Kubernetes {
-            let image = runtime.kubernetes.challenge_image.clone();
-            let image = image.context(
-                "set runtime.kubernetes.challenge_image to this provider's own image, which has the program for them",
-            )?;
-            return Ok(Self::Image(image));
-        }
-        let beside = || Some(std::env::current_exe().ok()?.parent()?.join(PROGRAM));
-        let file = runtime.challenge_runner.clone().or_else(beside).unwrap_or_else(|| PROGRAM.into());
-        let missing =
-            || format!("there is no {}; install it, or set runtime.challenge_runner", file.display());
-        std::fs::metadata(&file).with_context(missing)?;
-        Ok(Self::File(file))
-    }
-
-    async fn image(&self, runtime: &dyn Runtime) -> Result<String, RuntimeError> {
-        match self {
-            Self::File(program) => runtime.import_program(program).await,
-            Self::Image(image) => Ok(image.clone()),
-        }
-    }
 }
 
 /// As [`start`], for a whole task.
@@ -94,9 +52,7 @@ pub async fn start(
     slot: u64,
     puzzles: &[(Option<String>, Puzzle)],
 ) -> Result<Vec<IpAddr>, RuntimeError> {
-    let image = source.image(runtime).await?;
-    let pull =
-        if matches!(source, RunnerSource::File(_)) { PullPolicy::Never } else { PullPolicy::IfNotPresent };
+    let (image, pull) = source.image(runtime).await?;
     let service = |(number, (machine, puzzle)): (usize, &(Option<String>, Puzzle))| Service {
         command: [PROGRAM, "--disk", SCRATCH].map(str::to_owned).to_vec(),
         pull,

@@ -4,6 +4,7 @@
 
 mod acme;
 mod engine;
+mod functions;
 mod light_node;
 pub mod public;
 mod rules;
@@ -21,6 +22,7 @@ use crate::pricing::{AnnouncedPrices, PriceTable, Pricing};
 use crate::values::PortRange;
 pub use acme::Acme;
 pub use engine::{Egress, Engine, Kubernetes, Runtime};
+pub use functions::Functions;
 pub use light_node::{Gateway, Pause, Role, Subnet};
 pub use public::{HostCertificate, Public};
 pub use rules::{Bidding, Cap, Leases, Money, Reserve};
@@ -86,6 +88,9 @@ pub struct Config {
     /// What it offers besides leases.
     #[serde(default)]
     pub services: Services,
+    /// Nodes of trusted functions.
+    #[serde(default)]
+    pub functions: Functions,
     /// The database.
     #[serde(default)]
     pub store: Store,

@@ -17,6 +17,7 @@ use super::used_ports::UsedPorts;
 use super::{ending, routes};
 use crate::market::lease::{FailureKind, LeaseFacts, WorkloadFailure};
 use crate::node::HostNode;
+use crate::runner_source::{FUNCTION_RUNNER_IMAGE, RunnerSource};
 use crate::transactor::{LeaseAction, LeaseActionError};
 
 /// Why a step failed.
@@ -123,6 +124,12 @@ pub async fn apply(
         .check_fits(&facts.spec.resources, &facts.spec.groups)
         .map_err(|error| refused(error.to_string()))?;
     let mut workload = Workload::from_manifest(lease, format!("{:#x}", facts.manifest_hash), manifest);
+    for service in workload.services.iter_mut().filter(|one| one.sealed && one.image == FUNCTION_RUNNER_IMAGE)
+    {
+        let source = RunnerSource::for_functions(&node.config());
+        let source = source.map_err(|error| RuntimeError::Engine(format!("{error:#}")))?;
+        (service.image, service.pull) = source.image(&*node.runtime).await?;
+    }
     if facts.spec.resources.gpus > 0 {
         assign_gpus(node, lease, facts, &mut workload).map_err(refused)?;
         // Stored before a container uses them, so that they are not assigned again after a crash.

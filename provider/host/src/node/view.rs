@@ -41,6 +41,8 @@ pub struct View {
     pub disks: Vec<PathBuf>,
     /// Why transactions cannot be sent, if so: the hot key lacks gas, or the gateway is unreachable.
     pub send_blocker: Option<String>,
+    /// Whether it runs nodes of trusted functions.
+    pub serves_functions: bool,
     /// For a gateway: the features that all its connected light nodes have.
     pub light_node_features: Vec<String>,
 }

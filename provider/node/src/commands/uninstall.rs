@@ -18,11 +18,12 @@ use iono_host::config::Config;
 use iono_host::program::{output, sources};
 
 /// Files that `tools/install-provider` installs, besides the configuration.
-const INSTALLED: [&str; 11] = [
+const INSTALLED: [&str; 12] = [
     "usr/local/bin/provider",
     "usr/local/bin/provider.previous",
     "usr/local/bin/slark-runner",
     "usr/local/bin/slark-gpu-runner",
+    "usr/local/bin/function-runner",
     "etc/systemd/system/provider.service",
     "etc/systemd/system/provider-remove-ended.service",
     "etc/systemd/system/provider-remove-ended.timer",

@@ -20,6 +20,9 @@ fn installs_and_upgrades_without_touching_the_configuration() {
     let config = root.join("etc/ionosphere/provider.toml");
     assert_eq!(std::fs::metadata(root.join("etc/ionosphere")).unwrap().permissions().mode() & 0o777, 0o700);
     assert!(root.join("etc/systemd/system/provider.service").is_file());
+    for runner in ["slark-runner", "slark-gpu-runner", "function-runner"] {
+        assert!(root.join("usr/local/bin").join(runner).is_file(), "{runner}");
+    }
     assert!(root.join("usr/share/bash-completion/completions/provider").metadata().unwrap().len() > 1_000);
 
     let mine = format!("# mine\n{}", std::fs::read_to_string(&config).unwrap());

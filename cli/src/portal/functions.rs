@@ -1,0 +1,139 @@
+//! Trusted functions (SS-10): the page reads them, and a browser's wallet pays for their calls. What builds or reads
+//! files of this machine is left to `iono fn`.
+
+use std::sync::Arc;
+
+use alloy::primitives::{Address, B256};
+use axum::extract::{Query, State};
+use axum::routing::get;
+use axum::{Json, Router};
+use iono_client::{Client, Error, ErrorKind, Level, Result};
+use iono_functions::summary::{FunctionRow, FunctionSummary};
+use iono_functions::{BudgetSummary, Function, Functions, Spender};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use ts_rs::TS;
+
+use super::job::Job;
+use super::server::{Answered, Portal, Reader, document};
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new().route("/api/functions", get(list)).route("/api/function", get(show))
+}
+
+/// A function with the budgets of the connected account, and those of the key of `iono`.
+#[derive(Serialize, TS)]
+pub(super) struct FunctionDetails {
+    function: FunctionSummary,
+    terminal_budgets: Vec<BudgetSummary>,
+}
+
+#[derive(Deserialize)]
+struct Named {
+    /// `NAME`, `OWNER/NAME` or an id.
+    name: String,
+}
+
+/// The functions for the key of `iono`, which deploys them. `None` without a key, or if it is the connected account.
+async fn of_terminal(portal: &Portal, connected: Address) -> Result<Option<Functions>> {
+    match portal.terminal_account()?.filter(|key| *key != connected) {
+        Some(key) => Functions::of(&portal.reader(key).await?).map(Some),
+        None => Ok(None),
+    }
+}
+
+async fn list(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answered<Vec<FunctionRow>> {
+    let mut all = Functions::of(&client)?.own().await?;
+    if let Some(terminal) = of_terminal(&portal, client.address().await?).await? {
+        all.extend(terminal.own().await?);
+    }
+    Ok(Json(all.iter().map(Function::row).collect()))
+}
+
+async fn show(
+    State(portal): State<Arc<Portal>>,
+    Reader(client): Reader,
+    Query(Named { name }): Query<Named>,
+) -> Answered<FunctionDetails> {
+    let (functions, account) = (Functions::of(&client)?, client.address().await?);
+    let terminal = of_terminal(&portal, account).await?;
+    // A name without an owner may be that of either account's function.
+    let id = match (functions.find(&name).await, &terminal) {
+        (Err(error), Some(terminal)) if error.kind == ErrorKind::NotFound => terminal.find(&name).await?.id,
+        (found, _) => found?.id,
+    };
+    let mut function = functions.find(&id.to_string()).await?.summary().await?;
+    if account.is_zero() {
+        function.budgets.clear();
+    }
+    let terminal_budgets = match terminal {
+        Some(terminal) => terminal.find(&id.to_string()).await?.budgets().await?,
+        None => Vec::new(),
+    };
+    Ok(Json(FunctionDetails { function, terminal_budgets }))
+}
+
+/// The choices of `iono fn budget`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct FillBudget {
+    function: B256,
+    /// Whole tokens.
+    amount: String,
+    /// The connected account when left out.
+    caller: Option<Address>,
+    #[serde(default)]
+    chain: bool,
+    #[serde(default)]
+    triggers: bool,
+}
+
+impl FillBudget {
+    pub(super) async fn run(self, client: &Client) -> Result<Value> {
+        let function = Functions::of(client)?.find(&self.function.to_string()).await?;
+        let caller = self.caller.unwrap_or(client.address().await?);
+        let spender = match (self.triggers, self.chain) {
+            (true, _) => Spender::Triggers,
+            (_, true) => Spender::Chain(caller),
+            _ => Spender::Key(caller),
+        };
+        let transactions = function.fill(spender, &self.amount).await?;
+        let budgets = function.budgets().await?;
+        Ok(json!({"budgets": budgets, "transactions": transactions}))
+    }
+}
+
+/// `iono fn close` for a payer, who would not expect that it ends a function.
+pub(super) async fn withdraw_budgets(client: &Client, job: &Job, id: B256) -> Result<Value> {
+    let function = Functions::of(client)?.find(&id.to_string()).await?;
+    if function.info.owner == client.address().await? {
+        return Err(Error::new(ErrorKind::Refused, "the owner's budgets end with the function")
+            .hint("`iono fn close` ends both"));
+    }
+    let closed = function.close(&|_| {}).await?;
+    job.say(Level::Note, format!("withdrew {}", closed.withdrawn));
+    if closed.repeat_at.is_some() {
+        job.say(Level::Note, format!("{} can be withdrawn when the notice has ended", closed.remaining));
+    }
+    document(closed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::portal::action::Action;
+
+    #[test]
+    fn no_request_names_a_file_or_runs_a_command_of_the_terminal() {
+        let fill = json!({"action": "fill_budget", "function": B256::ZERO, "amount": "1"});
+        assert!(Action::parse(&fill).is_ok());
+        for field in ["file", "dir", "args"] {
+            let mut request = fill.clone();
+            request[field] = json!(".");
+            assert!(Action::parse(&request).is_err(), "{field}");
+        }
+        for action in ["fn", "db", "new", "try", "deploy", "call", "cost", "serve", "logs"] {
+            assert!(Action::parse(&json!({"action": action, "dir": "."})).is_err(), "{action}");
+        }
+    }
+}

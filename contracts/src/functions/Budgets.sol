@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
+
+import {BUDGET_NOTICE, BudgetKey, CallBudget, CallKind, IFunctionBook} from "../interfaces/IFunctionBook.sol";
+import {USAGE_FEE} from "../interfaces/IUsageBook.sol";
+import {BP} from "../lib/Bill.sol";
+import {Custody} from "../lib/Custody.sol";
+import {Versions} from "./Versions.sol";
+
+/// @title  Budgets: how money enters and leaves FunctionBook
+abstract contract Budgets is Versions {
+    struct BudgetRecord {
+        uint96 balance;
+        uint96 reserved;
+        uint40 closesAt;
+        uint24 epoch;
+        uint96 priceLimit;
+    }
+
+    mapping(bytes32 budget => BudgetRecord) internal _budgets;
+
+    /// @inheritdoc IFunctionBook
+    function deposit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) external {
+        uint256 token = _tokenOf(key.id);
+        if (amount != 0) Custody.pull(ESCROW, wallet, token, amount);
+        _credit(key, amount, priceLimit);
+    }
+
+    /// @inheritdoc IFunctionBook
+    // slither-disable-next-line unused-return
+    function depositFrom(uint256 from, BudgetKey calldata key, uint96 amount, uint96 priceLimit) external {
+        if (ESCROW.ownerOf(from) != msg.sender) revert FunctionBook_NotOwner(msg.sender);
+        uint256 token = _tokenOf(key.id);
+        ESCROW.charge(from, token, uint160(address(this)), amount, 0);
+        ESCROW.cashOut(uint160(address(this)), token);
+        Custody.forward(ESCROW, IERC20(ESCROW.assetOf(token)), wallet, token, amount);
+        _credit(key, amount, priceLimit);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function giveNotice(BudgetKey calldata key) external {
+        BudgetRecord storage b = _ownBudget(key);
+        // forge-lint: disable-next-line(unsafe-typecast)
+        if (b.closesAt == 0) b.closesAt = uint40(block.timestamp + BUDGET_NOTICE);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function withdraw(BudgetKey calldata key, address to) external {
+        BudgetRecord storage b = _ownBudget(key);
+        if (b.closesAt == 0 || block.timestamp < b.closesAt) revert FunctionBook_TooEarly(b.closesAt);
+        uint256 amount = uint256(b.balance) + b.reserved;
+        // One epoch an hour lasts for 1,900 years.
+        unchecked {
+            (b.balance, b.reserved, b.closesAt, b.epoch) = (0, 0, 0, b.epoch + 1);
+        }
+        if (amount != 0) ESCROW.withdraw(wallet, _tokenOf(key.id), amount, to);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function claim(bytes32 version, uint256 node) external {
+        NodeRecord storage n = _versions[version].nodes[node];
+        uint256 amount = n.earned;
+        n.earned = 0;
+        _payOut(_versions[version].id, n.provider, amount);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function claimFees(bytes32 id) external {
+        FunctionRecord storage f = _functions[id];
+        uint256 amount = f.earned;
+        f.earned = 0;
+        _payOut(id, uint160(f.owner), amount);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function budgetOf(BudgetKey calldata key) external view returns (CallBudget memory) {
+        BudgetRecord storage b = _budget(key);
+        return CallBudget(b.balance, b.reserved, b.priceLimit, b.closesAt, b.epoch);
+    }
+
+    function _take(BudgetRecord storage b, uint96 amount) internal {
+        if (b.balance < amount) revert FunctionBook_Insufficient(b.balance, amount);
+        b.balance -= amount;
+    }
+
+    function _triggerBudget(bytes32 id) internal view returns (bytes32) {
+        return _budgetId(id, _functions[id].owner, address(0), CallKind.Trigger);
+    }
+
+    function _budgetId(bytes32 id, address payer, address caller, CallKind kind) internal pure returns (bytes32) {
+        return keccak256(abi.encode(id, payer, caller, kind));
+    }
+
+    function _credit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) private {
+        BudgetRecord storage b = _changed(key);
+        b.balance += amount;
+        if (msg.sender == key.payer) b.priceLimit = priceLimit;
+    }
+
+    function _payOut(bytes32 id, uint256 payee, uint256 amount) private {
+        if (amount == 0) return;
+        emit EarningsClaimed(id, payee, amount);
+        uint256 net = amount * (BP - USAGE_FEE) / BP;
+        ESCROW.charge(wallet, _functions[id].token, payee, net, amount - net);
+    }
+
+    function _ownBudget(BudgetKey calldata key) private returns (BudgetRecord storage) {
+        if (msg.sender != key.payer) revert FunctionBook_NotOwner(msg.sender);
+        return _changed(key);
+    }
+
+    function _changed(BudgetKey calldata key) private returns (BudgetRecord storage) {
+        emit BudgetChanged(key.id, key.payer, key.caller, key.kind);
+        return _budget(key);
+    }
+
+    function _budget(BudgetKey calldata key) private view returns (BudgetRecord storage) {
+        return _budgets[_budgetId(key.id, key.payer, key.caller, key.kind)];
+    }
+
+    function _tokenOf(bytes32 id) private view returns (uint256) {
+        if (_functions[id].owner == address(0)) revert FunctionBook_UnknownFunction(id);
+        return _functions[id].token;
+    }
+}

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
+
+import {
+    CallKind,
+    CallReport,
+    CallStatus,
+    FunctionCall,
+    IFunctionBook,
+    IFunctionReceiver,
+    MAX_CALL_BYTES,
+    NodeSignatures
+} from "../interfaces/IFunctionBook.sol";
+import {BP} from "../lib/Bill.sol";
+import {Budgets} from "./Budgets.sol";
+import {FunctionSignatures} from "./FunctionSignatures.sol";
+
+/// @title  Calls: the calls of FunctionBook that end in a transaction
+/// @dev Calls and reports are decoded into memory, which needs less code; the book is near the limit of 24,576 bytes.
+abstract contract Calls is Budgets {
+    using SafeCast for uint256;
+
+    bytes32 private constant REPORT_TYPE = keccak256(
+        "Report(bytes32 call,uint8 status,bytes32 output,uint128 bill,uint16 revealed,uint16 paid,bytes32 transcript)"
+    );
+    /// @dev Gas of a transaction that is not measured: the base, its data of fixed size, the repayment and the event.
+    uint256 private constant UNMEASURED_GAS = 37_500;
+    /// @dev For data and event, or for the least price of data (EIP-7623), which the longest outputs pay.
+    uint256 private constant OUTPUT_BYTE_GAS = 35;
+    uint256 private constant SIGNATURE_BYTE_GAS = 16;
+    /// @dev Enough to start the callback, and to end the call after one that has burnt all its gas.
+    uint256 private constant FINISH_GAS = 120_000;
+
+    /// @dev For a request's id, that it is open. For the hash of a function and a trigger's nonce, that it is delivered.
+    mapping(bytes32 => bool) private _marks;
+
+    /// @inheritdoc IFunctionBook
+    function request(bytes32 id, address payer, bytes32 pinned, bytes calldata input) external returns (bytes32 call) {
+        FunctionRecord storage f = _functions[id];
+        bytes32 version = _advance(f);
+        if (version == 0 || (pinned != 0 && pinned != version)) revert FunctionBook_WrongVersion(version);
+        if (input.length > MAX_CALL_BYTES) revert FunctionBook_TooLong(input.length);
+        VersionRecord storage v = _versions[version];
+        if (v.terms.allowedOnly && !isAllowed[id][msg.sender]) revert FunctionBook_NotAllowed(msg.sender);
+
+        BudgetRecord storage b = _budgets[_budgetId(id, payer, msg.sender, CallKind.Request)];
+        uint96 price = v.maxPrice;
+        if (b.closesAt != 0) revert FunctionBook_Closing();
+        _take(b, price);
+        if (price > b.priceLimit) revert FunctionBook_PriceAboveLimit(price, b.priceLimit);
+        b.reserved += price;
+
+        bytes32 hash = keccak256(input);
+        uint256 count = (uint256(f.log) + 1) & type(uint48).max;
+        f.log = keccak256(abi.encode(f.log, hash, block.timestamp)) << 48 | bytes32(count);
+        FunctionCall memory details =
+            FunctionCall(version, payer, msg.sender, CallKind.Request, _now(), b.epoch, f.log, hash);
+        call = keccak256(abi.encode(details));
+        _marks[call] = true;
+        emit Requested(id, call, details, input);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function post(bytes32 id, bytes32 call, bytes calldata messages) external {
+        emit Posted(id, call, messages);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function fulfil(FunctionCall memory call, CallReport memory report, NodeSignatures calldata quorum) external {
+        // Only data that the sender cannot lengthen is repaid.
+        uint256 gasBefore =
+            gasleft() + report.output.length * OUTPUT_BYTE_GAS + quorum.signatures.length * SIGNATURE_BYTE_GAS;
+        (bytes32 callId, VersionRecord storage v) = _requireReport(call, report, quorum);
+        if (report.output.length > MAX_CALL_BYTES) revert FunctionBook_TooLong(report.output.length);
+        uint256 deadline = uint256(call.time) + v.terms.timeout;
+        if (block.timestamp > deadline) revert FunctionBook_TooLate(deadline);
+        _finish(call, callId, v, report, gasBefore);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function expire(FunctionCall memory call) external {
+        uint256 gasBefore = gasleft();
+        (bytes32 callId, VersionRecord storage v) = (_idOf(call), _versions[call.version]);
+        if (call.kind != CallKind.Request) revert FunctionBook_NotOpen(callId);
+        uint256 deadline = uint256(call.time) + v.terms.timeout;
+        if (block.timestamp <= deadline) revert FunctionBook_TooEarly(deadline + 1);
+        _finish(call, callId, v, CallReport(CallStatus.Expired, 0, 0, 0, 0, ""), gasBefore);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function verify(FunctionCall memory call, CallReport memory report, NodeSignatures calldata quorum)
+        external
+        view
+        returns (bytes32)
+    {
+        (, VersionRecord storage v) = _requireReport(call, report, quorum);
+        _requireCurrentAt(call.version, call.time);
+        return v.id;
+    }
+
+    /// @inheritdoc IFunctionBook
+    function isOpen(FunctionCall memory call) external view returns (bool) {
+        return call.kind == CallKind.Trigger ? !_marks[_triggerKey(call)] : _marks[_idOf(call)];
+    }
+
+    function _requireQuorum(VersionRecord storage v, bytes32 structHash, NodeSignatures calldata quorum) internal view {
+        bytes32 digest = FunctionSignatures.digest(address(this), structHash);
+        (uint256 size, uint256 signers, bytes calldata signatures) = (v.size, quorum.signers, quorum.signatures);
+        uint256 end;
+        // There are at most 16 nodes.
+        unchecked {
+            for (uint256 i; i < size; ++i) {
+                if (signers >> i & 1 == 0) continue;
+                end += 65;
+                if (
+                    end > signatures.length
+                        || !FunctionSignatures.isBy(v.nodes[i].key, digest, signatures[end - 65:end])
+                ) {
+                    revert FunctionBook_BadSignature();
+                }
+            }
+            if (end / 65 * 3 <= size * 2 || end != signatures.length) revert FunctionBook_NoQuorum();
+        }
+    }
+
+    /// @return what the budget owes for this payment to nodes
+    function _addOwnerFee(VersionRecord storage v, uint256 forNodes) internal returns (uint96) {
+        uint96 fee = (forNodes * v.terms.ownerFee / BP).toUint96();
+        if (fee != 0) _functions[v.id].earned += fee;
+        return (forNodes + fee).toUint96();
+    }
+
+    function _budgetIdOf(FunctionCall memory call) internal view returns (bytes32) {
+        return _budgetId(_versions[call.version].id, call.payer, call.caller, call.kind);
+    }
+
+    function _idOf(FunctionCall memory call) internal pure returns (bytes32) {
+        return keccak256(abi.encode(call));
+    }
+
+    function _requireReport(FunctionCall memory call, CallReport memory r, NodeSignatures calldata quorum)
+        private
+        view
+        returns (bytes32 callId, VersionRecord storage v)
+    {
+        (callId, v) = (_idOf(call), _versions[call.version]);
+        if (r.status == CallStatus.Expired || r.bill > v.terms.maxBill) revert FunctionBook_BadReport();
+        bytes32 output = keccak256(r.output);
+        _requireQuorum(
+            v,
+            keccak256(abi.encode(REPORT_TYPE, callId, r.status, output, r.bill, r.revealed, r.paid, r.transcript)),
+            quorum
+        );
+    }
+
+    /// @dev Marks the call as ended. A request's reserve returns to the balance, unless it was withdrawn.
+    function _closeCall(FunctionCall memory call, bytes32 callId, VersionRecord storage v)
+        private
+        returns (BudgetRecord storage b)
+    {
+        bytes32 budget = _budgetIdOf(call);
+        b = _budgets[budget];
+        if (call.kind == CallKind.Request) {
+            if (!_marks[callId]) revert FunctionBook_NotOpen(callId);
+            delete _marks[callId];
+            if (call.epoch == b.epoch) (b.reserved, b.balance) = (b.reserved - v.maxPrice, b.balance + v.maxPrice);
+            return b;
+        }
+        bytes32 key = _triggerKey(call);
+        if (budget != _triggerBudget(v.id) || call.epoch != b.epoch || _marks[key]) {
+            revert FunctionBook_NotOpen(callId);
+        }
+        _requireCurrentAt(call.version, call.time);
+        _marks[key] = true;
+    }
+
+    /// @dev The validators are neighbours, beginning with the node that the call's id draws.
+    function _payNodes(VersionRecord storage v, bytes32 callId, CallReport memory report) private returns (uint96) {
+        (uint256 size, uint256 paid, uint256 bill) = (v.size, report.paid, report.bill);
+        uint256 share = v.terms.validationShare;
+        uint256 total;
+        // No sum exceeds the version's highest price, which has 96 bits.
+        unchecked {
+            // slither-disable-next-line weak-prng
+            uint256 validators = ((1 << v.terms.validators) - 1) << (uint256(callId) % size);
+            validators |= validators >> size;
+            for (uint256 i; i < size; ++i) {
+                if (paid >> i & 1 == 0) continue;
+                uint256 amount = bill + (validators >> i & 1) * share;
+                // forge-lint: disable-next-line(unsafe-typecast)
+                _earn(v.nodes[i], uint96(amount));
+                total += amount;
+            }
+        }
+        return _addOwnerFee(v, total);
+    }
+
+    function _earn(NodeRecord storage n, uint96 amount) private {
+        n.earned += amount;
+    }
+
+    /// @dev Pays, calls back, and repays gas. The money for gas is held meanwhile, since the callback may use the budget.
+    // slither-disable-next-line reentrancy-no-eth
+    function _finish(
+        FunctionCall memory call,
+        bytes32 callId,
+        VersionRecord storage v,
+        CallReport memory report,
+        uint256 gasBefore
+    ) private {
+        BudgetRecord storage b = _closeCall(call, callId, v);
+        uint96 price = _payNodes(v, callId, report);
+        _take(b, price);
+        uint96 held = call.epoch == b.epoch ? _least(b.balance, v.terms.gasCap) : 0;
+        b.balance -= held;
+        bool delivered = _callBack(call, callId, v, report);
+        uint96 repaid;
+        for (uint256 i; i < v.size; ++i) {
+            if (v.nodes[i].key != msg.sender) continue;
+            repaid = _least((gasBefore - gasleft() + UNMEASURED_GAS) * tx.gasprice * v.terms.gasRate / 1e18, held);
+            _earn(v.nodes[i], repaid);
+            break;
+        }
+        b.balance += held - repaid;
+        emit CallEnded(v.id, callId, call.version, report, uint256(price) + repaid, delivered);
+    }
+
+    function _least(uint256 amount, uint96 limit) private pure returns (uint96) {
+        // forge-lint: disable-next-line(unsafe-typecast)
+        return amount < limit ? uint96(amount) : limit;
+    }
+
+    function _callBack(FunctionCall memory c, bytes32 callId, VersionRecord storage v, CallReport memory report)
+        private
+        returns (bool delivered)
+    {
+        bool isRequest = c.kind == CallKind.Request;
+        address to = isRequest ? c.caller : v.terms.receiver;
+        bytes memory data = isRequest
+            ? abi.encodeCall(IFunctionReceiver.handleResult, (callId, report.status, report.output))
+            : abi.encodeCall(IFunctionReceiver.handleTrigger, (v.id, callId, report.status, report.output));
+        uint256 limit = v.terms.callbackGas;
+        // Neither the callback nor new code at its address can make a transaction fail whose gas was estimated.
+        if (gasleft() < limit * 64 / 63 + FINISH_GAS) revert FunctionBook_GasTooLow();
+        // What the callback returns is not copied, since that would cost the sender gas.
+        assembly ("memory-safe") {
+            delivered := call(limit, to, 0, add(data, 32), mload(data), 0, 0)
+        }
+    }
+
+    /// @dev The same in every version.
+    function _triggerKey(FunctionCall memory call) private view returns (bytes32) {
+        return keccak256(abi.encode(_versions[call.version].id, call.nonce));
+    }
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
+
+import {IEscrow} from "../interfaces/IEscrow.sol";
+import {BUDGET_NOTICE, CallKind, FunctionCall, IFunctionBook, NodeSignatures} from "../interfaces/IFunctionBook.sol";
+import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
+import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
+import {BP} from "../lib/Bill.sol";
+import {Lease0, Lease1} from "../lib/LeaseWord.sol";
+import {ProfileWord} from "../lib/ProfileWord.sol";
+import {LeaseState, Profile} from "../lib/Types.sol";
+import {Calls} from "./Calls.sol";
+import {FunctionSignatures} from "./FunctionSignatures.sol";
+import {Versions} from "./Versions.sol";
+
+/// @title  FunctionBook: nodes join a version, and are paid for calls that need no transaction (SS-6)
+/// @notice See IFunctionBook. Only `join` reads the market, so nothing there can stop a payment or an exit.
+contract FunctionBook is Calls {
+    using ProfileWord for Profile;
+    using SafeCast for uint256;
+
+    bytes32 private constant TOTAL_TYPE =
+        keccak256("Total(bytes32 version,bytes32 budget,uint32 epoch,uint8 node,uint128 total)");
+    bytes32 private constant SPEND_TYPE = keccak256("Spend(bytes32 call,uint128 cap)");
+
+    ILeaseBook private immutable LEASES;
+    IProviderRegistry private immutable REGISTRY;
+
+    /// @dev By the hash that a quorum signs for a total of 0.
+    mapping(bytes32 => uint128) private _settled;
+
+    constructor(IEscrow escrow, ILeaseBook leases, IProviderRegistry registry) Versions(escrow) {
+        (LEASES, REGISTRY) = (leases, registry);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function join(bytes32 version, uint256 node) external {
+        VersionRecord storage v = _versions[version];
+        if (node >= v.size || _functions[v.id].next != version || v.nodes[node].key != address(0)) {
+            revert FunctionBook_CannotJoin(version, node);
+        }
+        NodeRecord storage n = v.nodes[node];
+        uint256 provider = _eligibleProvider(v, n.lease);
+        _take(_budgets[_triggerBudget(v.id)], v.terms.joinFee);
+        // The registry counts providers in 32 bits.
+        // forge-lint: disable-next-line(unsafe-typecast)
+        (n.key, n.provider, n.earned) = (msg.sender, uint32(provider), v.terms.joinFee);
+        // This node was missing.
+        unchecked {
+            --v.missing;
+        }
+        if (v.missing == 0 && v.startsAt < _now()) v.startsAt = _now();
+        emit Joined(v.id, version, provider, node);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function settle(
+        FunctionCall memory call,
+        uint8 node,
+        uint128 total,
+        NodeSignatures calldata quorum,
+        uint128 cap,
+        bytes calldata capSignature
+    ) external {
+        (VersionRecord storage v, bytes32 budget) = (_versions[call.version], _budgetIdOf(call));
+        BudgetRecord storage b = _budgets[budget];
+        if (node >= v.size || v.missing != 0 || call.epoch != b.epoch) revert FunctionBook_NotOpen(_idOf(call));
+        _requireQuorum(v, _totalHash(call, node, total), quorum);
+        if (call.kind == CallKind.Signed) {
+            bytes32 spend = keccak256(abi.encode(SPEND_TYPE, _idOf(call), cap));
+            if (!FunctionSignatures.isBy(call.caller, FunctionSignatures.digest(address(this), spend), capSignature)) {
+                revert FunctionBook_BadSignature();
+            }
+            if (cap < total) total = cap;
+        } else {
+            if (budget != _triggerBudget(v.id)) revert FunctionBook_NotOpen(_idOf(call));
+            // No signature limits this budget, so nodes that were replaced lose their access to it.
+            _requireCurrentAt(call.version, call.time);
+            uint256 end = _endOf(call.version);
+            if (end != 0 && block.timestamp > end + 2 * BUDGET_NOTICE) {
+                revert FunctionBook_TooLate(end + 2 * BUDGET_NOTICE);
+            }
+        }
+
+        bytes32 account = _totalHash(call, node, 0);
+        uint256 affordable = uint256(b.balance) * BP / (BP + v.terms.ownerFee);
+        uint96 amount = Math.min(Math.saturatingSub(total, _settled[account]), affordable).toUint96();
+        // It stays at most `total`.
+        unchecked {
+            _settled[account] += amount;
+        }
+        v.nodes[node].earned += amount;
+        _take(b, _addOwnerFee(v, amount));
+        emit CallsSettled(v.id, call.version, budget, node, amount);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function settledOf(FunctionCall memory call, uint8 node) external view returns (uint128) {
+        return _settled[_totalHash(call, node, 0)];
+    }
+
+    function _totalHash(FunctionCall memory call, uint8 node, uint128 total) private view returns (bytes32) {
+        return keccak256(abi.encode(TOTAL_TYPE, call.version, _budgetIdOf(call), call.epoch, node, total));
+    }
+
+    /// @dev The caller's provider. Two nodes of one provider have the same owner too.
+    function _eligibleProvider(VersionRecord storage v, uint256 lease) private view returns (uint256 provider) {
+        Profile profile = REGISTRY.profileOf(msg.sender);
+        provider = profile.id();
+        (Lease0 word0, Lease1 word1) = LEASES.leaseWords(lease);
+        if (
+            !word1.isIn(LeaseState.Active) || word0.provider() != provider || word0.fizz() != 0
+                || profile.stake() < v.terms.minStake || profile.trustTier() > v.terms.trustTier
+        ) revert FunctionBook_NotEligible(provider);
+        address owner = REGISTRY.ownerOf(provider);
+        for (uint256 i; i < v.size; ++i) {
+            uint256 other = v.nodes[i].provider;
+            if (other != 0 && REGISTRY.ownerOf(other) == owner) revert FunctionBook_NotEligible(provider);
+        }
+    }
+}

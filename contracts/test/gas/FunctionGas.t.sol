@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+pragma solidity ^0.8.37;
+
+import {CallReport, FunctionCall, IFunctionBook} from "../../src/interfaces/IFunctionBook.sol";
+import {FunctionBase} from "../functions/FunctionBase.sol";
+
+/// @title  FunctionGas: gas of trusted functions as whole transactions, and what a node is repaid of it
+/// @notice Runs isolated, like GasTest; stored in snapshots/functions.json. The nodes and the owner have earned before.
+/// forge-config: default.isolate = true
+contract FunctionGas is FunctionBase {
+    /// The most that a node is repaid above its cost.
+    uint256 private constant SURPLUS = 10_000;
+
+    address private client = makeAddr("client");
+    uint16 private signers;
+    CallReport private report;
+
+    function setUp() public override {
+        super.setUp();
+        _priceGasByTheClock();
+        vm.etch(client, hex"00");
+        terms.receiver = client;
+        _fund(_requests(client), FUNDS);
+        _warmUp(4);
+    }
+
+    function test_request() public {
+        vm.prank(client);
+        book.request(id, payer, 0, abi.encode(OUTPUT));
+        assertLe(vm.snapshotGasLastCall("functions", "request"), 85_000);
+    }
+
+    function test_fulfil() public {
+        terms.ownerFee = 0;
+        _warmUp(4);
+        _send(_request(client));
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_4"), 110_000);
+        _warmUp(10);
+        _send(_request(client));
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_10"), 150_000);
+    }
+
+    /// The fee is another slot to write.
+    function test_fulfilWithAnOwnerFee() public {
+        _warmUp(10);
+        _send(_request(client));
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_10_with_owner_fee"), 155_000);
+    }
+
+    /// Of 260 bytes.
+    function test_post() public {
+        bytes memory message = _signReport(_request(client), report, 0xf).signatures;
+        vm.prank(_node(0));
+        book.post(id, OUTPUT, message);
+        assertLe(vm.snapshotGasLastCall("functions", "post"), 40_000);
+    }
+
+    /// The last of four.
+    function test_join() public {
+        terms.joinFee = 1000;
+        _join(_publish(nodeLeases), 0, 4);
+        assertLe(vm.snapshotGasLastCall("functions", "join"), 140_000);
+    }
+
+    function test_settle() public {
+        FunctionCall memory call = _call(_signedCalls(), OUTPUT);
+        _settle(call, 0, 1e6, 2e6);
+        vm.prank(_node(0));
+        _settle(call, 0, 2e6, 3e6);
+        assertLe(vm.snapshotGasLastCall("functions", "settle"), 95_000);
+    }
+
+    function test_claim() public {
+        book.claim(version, 0);
+        _send(_request(client));
+        vm.prank(_node(0));
+        book.claim(version, 0);
+        assertLe(vm.snapshotGasLastCall("functions", "claim"), 65_000);
+    }
+
+    function test_fulfilIsRepaid() public {
+        for (uint256 size = 1; size <= 16; size += 3) {
+            _warmUp(size);
+            _assertRepaid(_request(client), SURPLUS);
+            _assertRepaid(_call(_triggers(), keccak256(abi.encode(size))), SURPLUS);
+            // The sender's earnings change only by the repayment.
+            report.paid = ~uint16(1);
+            _assertRepaid(_call(_triggers(), keccak256(abi.encode(size, 1))), SURPLUS);
+        }
+    }
+
+    function test_aCallbackIsRepaid() public {
+        vm.etch(client, hex"fe");
+        _assertRepaid(_request(client), SURPLUS);
+    }
+
+    /// Its data has the least price of EIP-7623.
+    function test_theLongestOutputIsRepaid() public {
+        bytes memory output = abi.encode(type(uint256).max);
+        while (output.length < 8192) output = bytes.concat(output, output);
+        for (uint256 size = 1; size <= 4; size += 3) {
+            _warmUp(size);
+            report.output = output;
+            _assertRepaid(_request(client), 50_000);
+        }
+    }
+
+    function test_expireIsRepaid() public {
+        FunctionCall memory call = _request(client);
+        skip(TIMEOUT + 1);
+        uint256 before = _earned(3);
+        vm.prank(_node(3));
+        book.expire(call);
+        uint256 cost = vm.lastCallGas().gasTotalUsed;
+        _assertNear(_earned(3) - before, cost, SURPLUS);
+    }
+
+    function test_paddingIsNotRepaid() public {
+        (FunctionCall memory call, uint256 before) = (_request(client), _earned(0));
+        report.paid = 0;
+        bytes memory data = abi.encodeCall(IFunctionBook.fulfil, (call, report, _signReport(call, report, signers)));
+        vm.prank(_node(0));
+        (bool ok,) = address(book).call(bytes.concat(data, new bytes(50_000)));
+        assertTrue(ok);
+        assertLt(_gasFor(_earned(0) - before), 110_000);
+    }
+
+    /// @dev All nodes are validators, so that each paid one gets 600.
+    function _warmUp(uint256 size) private {
+        terms.validators = uint8(size);
+        _start(size);
+        signers = uint16((1 << (size * 2 / 3 + 1)) - 1);
+        report = _ok();
+        (report.revealed, report.paid) = (uint16((1 << size) - 1), uint16((1 << size) - 1));
+        _send(_request(client));
+    }
+
+    function _send(FunctionCall memory call) private {
+        vm.prank(_node(0));
+        book.fulfil(call, report, _signReport(call, report, signers));
+    }
+
+    function _assertRepaid(FunctionCall memory call, uint256 surplus) private {
+        uint256 before = _earned(0) + (report.paid & 1) * 600;
+        _send(call);
+        uint256 cost = vm.lastCallGas().gasTotalUsed;
+        _assertNear(_earned(0) - before, cost, surplus);
+    }
+
+    function _assertNear(uint256 repaid, uint256 cost, uint256 surplus) private view {
+        assertGe(_gasFor(repaid), cost, "too little");
+        assertLe(_gasFor(repaid), cost + surplus, "too much");
+    }
+
+    function _gasFor(uint256 repaid) private view returns (uint256) {
+        return repaid * 1e18 / terms.gasRate / vm.getBlockTimestamp();
+    }
+
+    /// @dev Isolated transactions have a gas price of zero, whatever `vm.txGasPrice` says. So the book's GASPRICE
+    ///      becomes TIMESTAMP, which costs the same and stands for 1.8 gwei.
+    function _priceGasByTheClock() private {
+        bytes memory code = address(book).code;
+        for (uint256 place; place < code.length; ++place) {
+            uint8 op = uint8(code[place]);
+            if (op == 0x3a) code[place] = 0x42;
+            // The data of a PUSH.
+            if (op >= 0x60 && op <= 0x7f) place += op - 0x5f;
+        }
+        vm.etch(address(book), code);
+    }
+}

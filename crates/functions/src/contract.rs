@@ -1,0 +1,109 @@
+//! Between `FunctionBook` and the types of rounds.
+
+use alloy::primitives::{Address, B256, U256, keccak256};
+use alloy::rpc::types::Filter;
+use alloy::sol_types::SolEvent as _;
+use iono_bindings::{BudgetKey, CallReport, FunctionCall, FunctionVersion, IFunctionBook, NodeSignatures};
+use iono_chain::LogReader;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_rounds::{Account, Call, Kind, NodeSet, Outcome, Signatures};
+
+const BP: u64 = 10_000;
+/// Gas to join and to claim.
+pub const JOIN_GAS: u64 = 250_000;
+
+/// The most gas of a report's transaction.
+#[must_use]
+pub fn report_gas(callback_gas: u32, nodes: usize, output_bytes: usize) -> u64 {
+    u64::from(callback_gas) + 100_000 + 10_000 * nodes as u64 + 45 * output_bytes as u64
+}
+
+/// The bytes of a version's definition.
+pub async fn published(
+    logs: &LogReader,
+    book: Address,
+    id: B256,
+    version: &FunctionVersion,
+) -> Result<Vec<u8>> {
+    let filter =
+        Filter::new().address(book).event_signature(IFunctionBook::Published::SIGNATURE_HASH).topic2(id);
+    let found = logs.read(&filter, version.publishedIn, version.publishedIn).await;
+    let found = found.or_fail(ErrorKind::Rpc, "cannot read the function's definition")?;
+    let events = found.iter().filter_map(|log| IFunctionBook::Published::decode_log(&log.inner).ok());
+    let mut definitions = events.map(|event| event.data.definition);
+    definitions.find(|bytes| keccak256(bytes) == version.definition).map(Into::into).ok_or_else(|| {
+        let why =
+            format!("the RPC does not return the function's definition from block {}", version.publishedIn);
+        Error::new(ErrorKind::Rpc, why).hint("try again, or name another --rpc")
+    })
+}
+
+/// Whether a version takes calls at this time.
+#[must_use]
+pub fn is_current(version: &FunctionVersion, time: u64) -> bool {
+    version.startsAt != 0 && version.startsAt <= time && (version.endsAt == 0 || time < version.endsAt)
+}
+
+/// What each node gets for a call. The twin of the contract's `_payNodes`.
+#[must_use]
+pub fn shares(version: &FunctionVersion, call: B256, bill: u128, paid: NodeSet) -> Vec<U256> {
+    let nodes = version.nodes.len();
+    let first: usize = (U256::from_be_bytes(call.0) % U256::from(nodes.max(1))).to();
+    let share = |node: usize| {
+        let is_validator = (node + nodes - first) % nodes < usize::from(version.terms.validators);
+        U256::from(bill) + if is_validator { version.terms.validationShare.to() } else { U256::ZERO }
+    };
+    (0..nodes).map(|node| if paid.contains(node) { share(node) } else { U256::ZERO }).collect()
+}
+
+/// The most that one node gets for a call.
+#[must_use]
+pub fn max_share(version: &FunctionVersion) -> U256 {
+    U256::from(version.terms.maxBill) + U256::from(version.terms.validationShare)
+}
+
+/// What a budget pays for this payment to nodes.
+#[must_use]
+pub fn with_owner_fee(version: &FunctionVersion, for_nodes: U256) -> U256 {
+    for_nodes + for_nodes * U256::from(version.terms.ownerFee) / U256::from(BP)
+}
+
+/// The key of an account's budget.
+#[must_use]
+pub fn budget_key(function: B256, account: &Account) -> BudgetKey {
+    BudgetKey { id: function, payer: account.payer, caller: account.caller, kind: account.kind as u8 }
+}
+
+/// A call as the contract takes it.
+#[must_use]
+pub fn to_call(call: &Call) -> FunctionCall {
+    let (Call { version, time, nonce, input, .. }, Account { payer, caller, kind, epoch }) =
+        (*call, call.account);
+    FunctionCall { version, payer, caller, kind: kind as u8, time, epoch, nonce, input }
+}
+
+/// A call as the contract emits it.
+#[must_use]
+pub fn from_request(call: &FunctionCall) -> Call {
+    let FunctionCall { version, payer, caller, time, epoch, nonce, input, .. } = *call;
+    Call { version, account: Account { payer, caller, kind: Kind::Request, epoch }, time, nonce, input }
+}
+
+/// A report as the contract takes it.
+#[must_use]
+pub fn to_report(Outcome { report, output, .. }: &Outcome) -> CallReport {
+    CallReport {
+        status: report.status as u8,
+        bill: report.bill,
+        revealed: report.revealed.0,
+        paid: report.paid.0,
+        transcript: report.transcript,
+        output: output.clone(),
+    }
+}
+
+/// Signatures as the contract takes them.
+#[must_use]
+pub fn to_signatures(quorum: &Signatures) -> NodeSignatures {
+    NodeSignatures { signers: quorum.signers.0, signatures: quorum.signatures.clone() }
+}

@@ -1,0 +1,88 @@
+//! A database is a function whose requests are its writes (SS-4).
+
+use alloy::primitives::{Address, B256};
+use iono_bindings::IFunctionBook;
+use iono_client::chain::CallContext as _;
+use iono_client::{Error, ErrorKind, Result};
+use iono_rounds::Call;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::caller::Caller;
+use crate::definition::Code;
+use crate::function::Function;
+use crate::result::CallResult;
+
+/// What a read asks.
+#[derive(Debug, Clone)]
+pub enum Query {
+    /// The rows of a statement with its parameters.
+    Sql(String, Vec<Value>),
+    /// A hash over rows that this seed chooses.
+    Audit(B256),
+    /// A hash of all content.
+    Digest,
+}
+
+impl Query {
+    /// The input of a read after this many writes.
+    #[must_use]
+    pub fn input(&self, at: u64) -> Vec<u8> {
+        let input = match self {
+            Self::Sql(sql, params) => json!({"at": at, "sql": sql, "params": params}),
+            Self::Audit(seed) => json!({"at": at, "audit": seed}),
+            Self::Digest => json!({"at": at, "digest": true}),
+        };
+        input.to_string().into_bytes()
+    }
+}
+
+/// An entry of a database's log.
+#[derive(Debug, Clone, Serialize)]
+pub struct Write {
+    /// Its place, from 1.
+    pub number: u64,
+    /// Unix seconds.
+    pub time: u64,
+    /// Who sent it.
+    pub caller: Address,
+    /// Its statements.
+    pub sql: String,
+}
+
+impl Function {
+    /// Fails unless it is a database. Returns the confirmations that its writes need.
+    pub async fn require_database(&self) -> Result<u32> {
+        let definition = self.version(self.info.latest).await?.definition;
+        if definition.code == Code::Database {
+            return Ok(definition.confirmations);
+        }
+        Err(Error::new(ErrorKind::Usage, format!("{} is no database", self.name()))
+            .hint("call it with `iono fn call`"))
+    }
+
+    /// All writes, oldest first, also those that failed.
+    pub async fn writes(&self) -> Result<Vec<Write>> {
+        let events = self.events::<IFunctionBook::Requested>(None, self.info.createdIn).await?;
+        let write = |(event, _): (IFunctionBook::Requested, u64)| Write {
+            number: Call::count_of(event.details.nonce),
+            time: event.details.time,
+            caller: event.details.caller,
+            sql: String::from_utf8_lossy(&event.input).into_owned(),
+        };
+        Ok(events.into_iter().map(write).collect())
+    }
+}
+
+impl Caller {
+    /// Reads the database after all confirmed writes. The chain names their number, so no node can hide one.
+    pub async fn query(&self, query: &Query) -> Result<CallResult> {
+        let function = self.function();
+        let confirmations = function.require_database().await?;
+        let block =
+            (function.client().chain().block_number().await? + 1).saturating_sub(confirmations.into());
+        let read = function.functions.book.functionOf(function.id).block(block.into());
+        let log = read.call().await.or_call("cannot read the database's log")?.log;
+        self.call(query.input(Call::count_of(log)).into()).await
+    }
+}

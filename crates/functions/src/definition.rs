@@ -1,0 +1,219 @@
+//! What a version publishes beside its terms: its code and how nodes run it (SS-6). It is JSON, and has no secret.
+
+use std::time::Duration;
+
+use iono_bindings::FunctionTerms;
+use iono_rounds::{Deviation, Kind, Prices, Rules};
+use iono_runner_api::{Engine, File, MAX_BYTES, Setup};
+use serde::{Deserialize, Serialize};
+
+use crate::trigger::{Schedule, Trigger};
+
+/// The version of this format.
+pub const FORMAT: u32 = 1;
+/// Most bytes of an input or an output on the chain.
+pub const MAX_CHAIN_BYTES: usize = 8_192;
+/// Longest run.
+pub const MAX_SECONDS: u32 = 900;
+/// Outbound requests that the bill of one call counts at most.
+pub const BILLED_REQUESTS: u32 = 10;
+/// Name of a container's service in its lease.
+pub const CONTAINER_SERVICE: &str = "function";
+const MAX_DEFINITION_BYTES: usize = 16 << 10;
+const MAX_CODE_BYTES: u64 = 64 << 20;
+const MAX_STORED_BYTES: u64 = 64 << 30;
+/// A peer may be 250 ms away.
+const WAIT: Duration = Duration::from_secs(2);
+/// Nodes see a block at different times.
+const CHAIN_WAIT: Duration = Duration::from_secs(4);
+
+/// What answers calls (SS-4).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case")]
+pub enum Code {
+    /// A component or a WASI command.
+    Wasm(File),
+    /// A server that answers `POST /`.
+    Container {
+        /// Its image.
+        image: String,
+        /// Its port.
+        port: u16,
+    },
+    /// SQLite.
+    Database,
+    /// Proofs that these files are kept.
+    Storage(Vec<File>),
+}
+
+/// A version's definition.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Definition {
+    /// [`FORMAT`].
+    pub format: u32,
+    /// [`iono_runner_api::VERSION`].
+    pub runner: u32,
+    /// What answers calls.
+    pub code: Code,
+    /// Longest run.
+    pub seconds: u32,
+    /// Memory of a call, or the size of a database.
+    pub memory_mib: u32,
+    /// Millicores of a node.
+    pub cpu_millis: u32,
+    /// What it may connect to: `name` or `name:port`.
+    pub hosts: Vec<String>,
+    /// Names of its secret variables.
+    pub secrets: Vec<String>,
+    /// How far outputs may differ.
+    pub deviation: Option<Deviation>,
+    /// Blocks that a request or a log needs, its own included.
+    pub confirmations: u32,
+    /// What a node gets for a second.
+    #[serde(with = "iono_rounds::amount")]
+    pub second_price: u128,
+    /// What it gets for an outbound request.
+    #[serde(with = "iono_rounds::amount")]
+    pub request_price: u128,
+    /// When it calls itself.
+    pub triggers: Vec<Trigger>,
+}
+
+impl Definition {
+    /// Reads what a stranger has published. The error says what is wrong.
+    pub fn decode(bytes: &[u8]) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct Versions {
+            format: u32,
+            runner: u32,
+        }
+
+        within("the definition's bytes", bytes.len() as u64, 0, MAX_DEFINITION_BYTES as u64)?;
+        let malformed = |error: serde_json::Error| format!("the definition is malformed: {error}");
+        let Versions { format, runner } = serde_json::from_slice(bytes).map_err(malformed)?;
+        if (format, runner) != (FORMAT, iono_runner_api::VERSION) {
+            return Err(format!(
+                "the definition has format {format} and runner {runner}, which this release lacks"
+            ));
+        }
+        let definition: Self = serde_json::from_slice(bytes).map_err(malformed)?;
+        definition.check().map(|()| definition)
+    }
+
+    /// The bytes to publish.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("plain data always becomes JSON")
+    }
+
+    fn check(&self) -> Result<(), String> {
+        within("`time` in seconds", self.seconds.into(), 1, MAX_SECONDS.into())?;
+        within("`memory` in MiB", self.memory_mib.into(), 16, 4_096)?;
+        within("`cpu` in millicores", self.cpu_millis.into(), 100, 64_000)?;
+        within("`confirmations`", self.confirmations.into(), 1, 200)?;
+        within("the number of `hosts`", self.hosts.len() as u64, 0, 32)?;
+        within("the number of `secrets`", self.secrets.len() as u64, 0, 32)?;
+        within("the number of `triggers`", self.triggers.len() as u64, 0, 8)?;
+        let most = if matches!(self.code, Code::Wasm(_)) { MAX_CODE_BYTES } else { MAX_STORED_BYTES };
+        let bytes = self.files().iter().fold(0_u64, |sum, file| sum.saturating_add(file.bytes));
+        let least = matches!(self.code, Code::Wasm(_) | Code::Storage(_));
+        within("the bytes of `code` or `files`", bytes, least.into(), most)?;
+        let is_hash =
+            |hash: &str| hash.len() == 64 && hash.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
+        if !self.files().iter().all(|file| is_hash(&file.hash)) {
+            return Err("a file's hash is malformed".to_owned());
+        }
+        if let Some(host) = self.hosts.iter().find(|host| !is_host(host)) {
+            return Err(format!(
+                "`{}` is no host; write api.example.com or example.com:8443",
+                host.escape_debug()
+            ));
+        }
+        if let Some(name) = self.secrets.iter().find(|name| !is_variable(name)) {
+            return Err(format!("`{}` is no name for a secret; write one like API_KEY", name.escape_debug()));
+        }
+        self.triggers.iter().try_for_each(|trigger| match trigger {
+            Trigger::Random(blocks) => within("`random` in blocks", *blocks, 1, u64::MAX),
+            _ if matches!(self.code, Code::Database) => {
+                Err("a database has only `random` triggers".to_owned())
+            }
+            Trigger::Cron { schedule, .. } => Schedule::parse(schedule).map(drop),
+            Trigger::Log { .. } => Ok(()),
+        })
+    }
+
+    /// What each node needs before it joins.
+    #[must_use]
+    pub fn files(&self) -> &[File] {
+        match &self.code {
+            Code::Wasm(file) => std::slice::from_ref(file),
+            Code::Storage(files) => files,
+            Code::Container { .. } | Code::Database => &[],
+        }
+    }
+
+    /// The runner's argument.
+    #[must_use]
+    pub fn setup(&self) -> Setup {
+        let engine = match &self.code {
+            Code::Wasm(file) => Engine::Wasm(file.clone()),
+            Code::Container { port, .. } => Engine::Container(format!("{CONTAINER_SERVICE}:{port}")),
+            Code::Database => Engine::Database,
+            Code::Storage(files) => Engine::Storage(files.clone()),
+        };
+        Setup { engine, seconds: self.seconds, memory_mib: self.memory_mib }
+    }
+
+    /// The bill of a call that uses all it may.
+    #[must_use]
+    pub fn max_bill(&self) -> u128 {
+        let requests = if self.hosts.is_empty() { 0 } else { BILLED_REQUESTS };
+        let prices = Prices { second: self.second_price, request: self.request_price, max_bill: u128::MAX };
+        prices.bill(self.seconds * 1_000, requests)
+    }
+
+    /// The rules of its rounds.
+    #[must_use]
+    pub fn rules(&self, terms: &FunctionTerms, kind: Kind) -> Rules {
+        let (max_output, wait) =
+            if kind == Kind::Signed { (MAX_BYTES, WAIT) } else { (MAX_CHAIN_BYTES, CHAIN_WAIT) };
+        Rules {
+            deviation: self.deviation,
+            max_output,
+            prices: Prices {
+                second: self.second_price,
+                request: self.request_price,
+                max_bill: terms.maxBill.to(),
+            },
+            run_time: Duration::from_secs(self.seconds.into()),
+            wait,
+        }
+    }
+
+    /// The longest time of a round: a run, as long again for slower nodes, and once more for missing reveals.
+    #[must_use]
+    pub fn round_time(&self) -> Duration {
+        Duration::from_secs(u64::from(self.seconds) * 3 + 60)
+    }
+}
+
+fn within(what: &str, value: u64, least: u64, most: u64) -> Result<(), String> {
+    match value {
+        _ if value < least => Err(format!("{what}: at least {least} is needed, not {value}")),
+        _ if value > most => Err(format!("{what}: at most {most} is allowed, not {value}")),
+        _ => Ok(()),
+    }
+}
+
+fn is_host(text: &str) -> bool {
+    let (name, port) = text.split_once(':').unwrap_or((text, "443"));
+    let is_name = name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-'));
+    (1..=253).contains(&name.len()) && is_name && port.parse::<u16>().is_ok()
+}
+
+fn is_variable(name: &str) -> bool {
+    let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    let is_reserved = name.starts_with("IONO_") || name.to_ascii_uppercase().ends_with("_PROXY");
+    is_word && name.len() <= 64 && name.starts_with(|first: char| first.is_ascii_alphabetic()) && !is_reserved
+}

@@ -1,0 +1,154 @@
+//! `function-runner`, and a function's container, as processes of this machine.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_runner_api::{CHUNK_BYTES, Engine, HostGate, Runner, SECRET_PREFIX, Setup};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::TcpStream;
+use tokio::process::{Child, Command};
+use tokio::task::JoinSet;
+
+use crate::definition::{Code, Definition};
+use crate::manifest::Secrets;
+use crate::project::Project;
+
+const PROGRAM: &str = "function-runner";
+const POLL: Duration = Duration::from_millis(50);
+/// For a container to answer.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A runner that is ready. It ends when this is dropped.
+pub struct LocalRunner {
+    /// Takes calls.
+    pub runner: Runner,
+    _tasks: JoinSet<()>,
+    _process: Child,
+    _container: Option<Container>,
+    _data: tempfile::TempDir,
+}
+
+impl LocalRunner {
+    pub(super) async fn start(project: &Project, definition: &Definition, secrets: &Secrets) -> Result<Self> {
+        let (mut setup, mut container) = (definition.setup(), None);
+        if let Code::Container { image, port } = &definition.code {
+            let (started, address) = Container::start(image, *port, secrets).await?;
+            (setup.engine, container) = (Engine::Container(address), Some(started));
+        }
+        let data = tempfile::tempdir().or_fail(ErrorKind::Failed, "cannot make a temporary folder")?;
+        let mut process = spawn(&setup, &data, secrets)?;
+        let mut log = BufReader::new(process.stdout.take().expect("it is piped"));
+        let mut line = String::new();
+        let address = log.read_line(&mut line).await.ok().and(line.trim().strip_prefix("listening on "));
+        let address: SocketAddr = address.and_then(|address| address.parse().ok()).ok_or_else(|| {
+            Error::new(ErrorKind::Setup, format!("{PROGRAM} did not start")).hint("its output is above")
+        })?;
+        let (runner, mut tasks) = (Runner::new(Arc::new(address)), JoinSet::new());
+        // The owner's own machine: every declared host is reached, also a private one.
+        let (relay, gate) =
+            (runner.clone(), HostGate::new(definition.hosts.clone(), None, definition.hosts.clone()));
+        tasks.spawn(async move { relay.relay(Arc::new(gate)).await });
+        tasks.spawn(async move { drop(tokio::io::copy(&mut log, &mut tokio::io::stderr()).await) });
+        load(&runner, definition, project.paths()).await?;
+        Ok(Self { runner, _tasks: tasks, _process: process, _container: container, _data: data })
+    }
+}
+
+fn spawn(setup: &Setup, data: &tempfile::TempDir, secrets: &Secrets) -> Result<Child> {
+    let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(PROGRAM)));
+    let named = std::env::var_os("IONO_FUNCTION_RUNNER").map(PathBuf::from);
+    let mut command =
+        Command::new(named.or(beside.filter(|file| file.exists())).unwrap_or_else(|| PROGRAM.into()));
+    command.arg("--setup").arg(serde_json::to_string(setup).expect("plain data always becomes JSON"));
+    command.args(["--listen", "127.0.0.1:0", "--proxy", "127.0.0.1:0", "--data"]).arg(data.path());
+    command.envs(secrets.iter().map(|(name, value)| (format!("{SECRET_PREFIX}{name}"), value.expose())));
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true).spawn().or_hint(
+        ErrorKind::Setup,
+        format_args!("cannot start {PROGRAM}"),
+        "it is in the package of `iono`; from the source, `cargo install --git URL iono-function-runner` builds it",
+    )
+}
+
+/// Sends the files, and waits until the code is compiled.
+async fn load(runner: &Runner, definition: &Definition, paths: Vec<PathBuf>) -> Result<()> {
+    for (file, path) in definition.files().iter().zip(paths) {
+        let unread = format!("cannot read {}", path.display());
+        let mut source = tokio::fs::File::open(&path).await.or_fail(ErrorKind::Manifest, &unread)?;
+        for offset in (0..file.bytes).step_by(CHUNK_BYTES) {
+            let (mut chunk, mut part) = (Vec::new(), (&mut source).take(CHUNK_BYTES as u64));
+            part.read_to_end(&mut chunk).await.or_fail(ErrorKind::Manifest, &unread)?;
+            runner
+                .put_chunk(file, offset, chunk.into())
+                .await
+                .or_fail(ErrorKind::Workload, "the runner fails")?;
+        }
+    }
+    loop {
+        let status = runner.status().await.or_fail(ErrorKind::Workload, "the runner does not answer")?;
+        match status.problem {
+            Some(problem) => {
+                return Err(Error::new(ErrorKind::Workload, format!("the code cannot run: {problem}")));
+            }
+            None if status.is_ready => return Ok(()),
+            None => tokio::time::sleep(POLL).await,
+        }
+    }
+}
+
+/// Removed when it is dropped.
+struct Container(String);
+
+impl Container {
+    /// Returns its address when it answers.
+    async fn start(image: &str, port: u16, secrets: &Secrets) -> Result<(Self, String)> {
+        let mut run = Command::new("docker");
+        run.args(["run", "--detach", "--publish", &format!("127.0.0.1::{port}")]);
+        for (name, value) in secrets {
+            run.args(["--env", name]).env(name, value.expose());
+        }
+        let container = Self(docker(run.args(["--", image])).await?);
+        let address =
+            docker(Command::new("docker").args(["port", &container.0, &format!("{port}/tcp")])).await?;
+        // Docker's proxy accepts connections before the container listens.
+        let answers = async || {
+            let mut stream = TcpStream::connect(&address).await?;
+            stream.write_all(b"OPTIONS / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").await?;
+            stream.read_u8().await
+        };
+        let wait = async {
+            while answers().await.is_err() {
+                tokio::time::sleep(POLL).await;
+            }
+        };
+        let silent = format!("the container does not answer on port {port}");
+        tokio::time::timeout(START_TIMEOUT, wait).await.or_hint(
+            ErrorKind::Workload,
+            silent,
+            "`port` names another",
+        )?;
+        Ok((container, address))
+    }
+}
+
+impl Drop for Container {
+    fn drop(&mut self) {
+        drop(std::process::Command::new("docker").args(["rm", "--force", &self.0]).output());
+    }
+}
+
+async fn docker(command: &mut Command) -> Result<String> {
+    let output = command.output().await.or_hint(
+        ErrorKind::Setup,
+        "cannot run docker",
+        "trying a container needs it",
+    )?;
+    if !output.status.success() {
+        let why = format!("docker failed: {}", String::from_utf8_lossy(&output.stderr).trim());
+        return Err(Error::new(ErrorKind::Workload, why));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).lines().next().unwrap_or_default().to_owned())
+}

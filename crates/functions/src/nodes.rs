@@ -1,0 +1,116 @@
+//! Requests of a user to the nodes of a version.
+
+use std::path::Path;
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use bytes::Bytes;
+use futures::future::try_join_all;
+use iono_client::providers::Provider;
+use iono_client::{Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result, leases};
+use iono_identity::Pin;
+use iono_lease_api::ClientError;
+use iono_runner_api::{CHUNK_BYTES, File};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
+
+use crate::function::{Function, Version};
+use crate::wire::{self, NodeStatus, Private, Request};
+
+/// For a small answer.
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// For a part of a file.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// One node.
+#[derive(Clone)]
+pub(crate) struct Node {
+    pub(crate) provider: u32,
+    version: B256,
+    /// `None` if the provider has registered an endpoint that cannot be used.
+    api: Option<iono_lease_api::Client>,
+}
+
+impl Function {
+    /// Also those that have not joined.
+    pub(crate) async fn nodes(&self, version: &Version) -> Result<Vec<Node>> {
+        let chain = self.client().chain();
+        let node = async |lease| {
+            let provider =
+                Provider::load(chain, leases::existing_lease(chain, lease).await?.provider).await?;
+            Ok::<_, Error>(Node { provider: provider.id, version: version.id, api: api_of(&provider) })
+        };
+        let leases: Vec<u64> = version.record.nodes.iter().map(|node| node.lease).collect();
+        try_join_all(leases.into_iter().map(node)).await
+    }
+}
+
+pub(crate) fn api_of(provider: &Provider) -> Option<iono_lease_api::Client> {
+    let pins = provider.pins().into_iter().map(Pin).collect();
+    iono_lease_api::Client::new(&provider.record.endpoint, pins, None).ok().map(iono_lease_api::Client::once)
+}
+
+impl Node {
+    async fn send(&self, operation: &str, body: Bytes, timeout: Duration) -> Result<Bytes, ClientError> {
+        let endpoint = format!("provider {}", self.provider);
+        let api = self.api.as_ref().ok_or_else(|| ClientError::BadEndpoint(endpoint.clone()))?;
+        let late =
+            |_| ClientError::Unreachable { endpoint, why: format!("no answer in {} s", timeout.as_secs()) };
+        tokio::time::timeout(timeout, api.function(self.version, operation, body)).await.map_err(late)?
+    }
+
+    /// An operation in JSON.
+    pub(crate) async fn ask<T: DeserializeOwned>(
+        &self,
+        operation: &str,
+        request: &(impl Serialize + Sync),
+        timeout: Duration,
+    ) -> Result<T, ClientError> {
+        let body = serde_json::to_vec(request).expect("plain data always becomes JSON");
+        let answer = self.send(operation, body.into(), timeout).await?;
+        serde_json::from_slice(&answer).map_err(|error| ClientError::Malformed(error.to_string()))
+    }
+
+    pub(crate) async fn status(&self) -> Result<NodeStatus, ClientError> {
+        self.ask(wire::STATUS, &(), ANSWER_TIMEOUT).await
+    }
+
+    /// Sends what the node lacks of a file.
+    pub(crate) async fn upload(
+        &self,
+        function: &Function,
+        owner: &PrivateKeySigner,
+        (file, path): (&File, &Path),
+    ) -> Result<()> {
+        let token = iono_rounds::sign(
+            owner,
+            wire::access_digest(&function.functions.domain(), self.version, self.provider),
+        );
+        let unread = format!("cannot read {}", path.display());
+        let failed = format!("provider {} does not take {}", self.provider, path.display());
+        let mut source = tokio::fs::File::open(path).await.or_fail(ErrorKind::Manifest, &unread)?;
+        let (mut offset, mut chunk) = (0, Vec::new());
+        loop {
+            let expected = offset + chunk.len() as u64;
+            let request = Private { token, request: Request::Upload(file.clone(), offset, chunk.into()) };
+            let body = postcard::to_allocvec(&request).expect("all lists have a length");
+            let answer = self.send(wire::PRIVATE, body.into(), CHUNK_TIMEOUT).await;
+            let answer = answer.or_fail(ErrorKind::Provider, &failed)?;
+            offset = postcard::from_bytes(&answer).unwrap_or(0);
+            if offset >= file.bytes {
+                return Ok(());
+            }
+            chunk = Vec::new();
+            source.seek(std::io::SeekFrom::Start(offset)).await.or_fail(ErrorKind::Manifest, &unread)?;
+            let mut part = (&mut source).take(CHUNK_BYTES as u64);
+            part.read_to_end(&mut chunk).await.or_fail(ErrorKind::Manifest, &unread)?;
+            if chunk.is_empty() || offset < expected {
+                return Err(Error::new(
+                    ErrorKind::Provider,
+                    format!("{failed}: it lost a part, or the file has changed"),
+                ));
+            }
+        }
+    }
+}

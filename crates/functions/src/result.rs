@@ -1,0 +1,87 @@
+//! How a call has ended, for its caller.
+
+use alloy::primitives::{B256, Bytes};
+use iono_client::{Amount, Error, ErrorKind, Result};
+use iono_rounds::{Call, NodeSet, Outcome, Status};
+use serde::Serialize;
+
+use crate::function::Version;
+
+/// The end of a call.
+#[derive(Debug, Clone, Serialize)]
+pub struct CallResult {
+    /// Its id.
+    pub call: B256,
+    /// How it ended.
+    pub status: Status,
+    /// The output, or the text of the error.
+    pub output: Bytes,
+    /// The output as text, if it is UTF-8.
+    pub text: Option<String>,
+    /// What the budget pays.
+    pub price: Amount,
+    /// Providers that agreed in time.
+    pub paid: Vec<u32>,
+    /// The others.
+    pub unpaid: Vec<u32>,
+    /// For a call over HTTP: the arguments of the contract's `verify`.
+    pub proof: Option<Proof>,
+}
+
+/// What a contract can verify.
+#[derive(Debug, Clone, Serialize)]
+pub struct Proof {
+    /// The call.
+    pub call: Call,
+    /// The report with its signatures.
+    #[serde(flatten)]
+    pub outcome: Outcome,
+}
+
+impl CallResult {
+    pub(crate) fn new(
+        call: B256,
+        version: &Version,
+        (status, paid): (Status, NodeSet),
+        output: Bytes,
+        price: Amount,
+    ) -> Self {
+        let providers = |is_paid: bool| {
+            let nodes = version.record.nodes.iter().enumerate();
+            nodes.filter(|(node, _)| paid.contains(*node) == is_paid).map(|(_, node)| node.provider).collect()
+        };
+        let text = std::str::from_utf8(&output).ok().map(str::to_owned);
+        Self {
+            call,
+            status,
+            output,
+            text,
+            price,
+            paid: providers(true),
+            unpaid: providers(false),
+            proof: None,
+        }
+    }
+
+    /// Fails unless it has an output.
+    pub fn ok(self) -> Result<Self> {
+        let (kind, why, hint) = match self.status {
+            Status::Ok => return Ok(self),
+            Status::Failed => {
+                let text = String::from_utf8_lossy(&self.output).trim().replace(char::is_control, " ");
+                (ErrorKind::Workload, format!("the function failed: {text}"), "`iono fn logs` has details")
+            }
+            Status::Disagreed => (
+                ErrorKind::Workload,
+                "the nodes disagree on the output".to_owned(),
+                "`iono fn try` shows what differs; numbers may need a `deviation`",
+            ),
+            Status::Expired => (
+                ErrorKind::Timeout,
+                "the call expired without a report".to_owned(),
+                "`iono fn show` says which nodes are lost, and `iono fn repair` replaces them",
+            ),
+        };
+        Err(Error::new(kind, format!("{why} (call {}, {})", self.call, self.price)).hint(hint))
+    }
+}

@@ -1,0 +1,52 @@
+//! A server on this machine that signs calls for plain HTTP clients.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::post;
+use axum::serve::ListenerExt as _;
+use iono_client::ErrorKind;
+use iono_rounds::Status;
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+
+use crate::caller::Caller;
+
+/// Calls that run at once; nodes take no more of one caller.
+const CONCURRENT: usize = 24;
+
+/// Answers `POST /` with the output, until the listener fails.
+pub async fn run(caller: Caller, listener: TcpListener) -> std::io::Result<()> {
+    let router =
+        Router::new().route("/", post(call)).layer(DefaultBodyLimit::max(iono_runner_api::MAX_BYTES));
+    let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
+    axum::serve(listener, router.with_state(Arc::new((caller, Semaphore::new(CONCURRENT))))).await
+}
+
+async fn call(State(state): State<Arc<(Caller, Semaphore)>>, headers: HeaderMap, input: Bytes) -> Response {
+    // Browsers name the origin of every POST, so no web page spends the budget.
+    if headers.contains_key(header::ORIGIN) {
+        return (StatusCode::FORBIDDEN, "web pages may not call this server\n").into_response();
+    }
+    let (caller, running) = &*state;
+    let _permit = running.acquire().await;
+    match caller.call(input.into()).await {
+        Ok(result) => {
+            let (code, body) = match result.status {
+                Status::Ok => (StatusCode::OK, result.output.0),
+                Status::Failed => (StatusCode::UNPROCESSABLE_ENTITY, result.output.0),
+                _ => (StatusCode::CONFLICT, "the nodes disagree on the output\n".into()),
+            };
+            let headers = [("iono-call", result.call.to_string()), ("iono-price", result.price.plain())];
+            (code, headers, body).into_response()
+        }
+        Err(error) if error.kind == ErrorKind::Funds => {
+            (StatusCode::PAYMENT_REQUIRED, error.message + "\n").into_response()
+        }
+        Err(error) => (StatusCode::BAD_GATEWAY, error.message + "\n").into_response(),
+    }
+}

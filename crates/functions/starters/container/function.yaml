@@ -1,0 +1,3 @@
+name: NAME
+image: registry.example.com/NAME:1
+port: 8080

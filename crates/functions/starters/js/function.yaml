@@ -1,0 +1,3 @@
+name: NAME
+code: function.wasm
+build: (test -x node_modules/.bin/componentize-js || npm install --no-audit --no-fund) && npm run --silent build

@@ -1,0 +1,81 @@
+//! `function.yaml` as people write it, and definitions as strangers publish them.
+
+#![allow(clippy::unwrap_used)]
+
+use alloy::primitives::B256;
+use iono_functions::Project;
+use iono_functions::definition::Definition;
+use iono_functions::manifest::{Secrets, for_order, function_of, secrets_if_equal};
+use iono_manifest::Secret;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+/// Format 1, as it is on the chain.
+const PUBLISHED: &str = r#"{"format":1,"runner":48,"code":{"container":{"image":"example.com/a:1","port":8080}},"seconds":10,
+"memory_mib":128,"cpu_millis":1000,"hosts":["example.com"],"secrets":["KEY"],"deviation":{"relative":50},"confirmations":1,
+"second_price":"20","request_price":"10","triggers":[{"cron":{"schedule":"* * * * *","input":"a"}},{"random":5}]}"#;
+
+async fn error_of(settings: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("function.yaml"), settings).unwrap();
+    match Project::open(folder.path()) {
+        Ok(project) => project.try_call(b"").await.unwrap_err().message,
+        Err(error) => error.message,
+    }
+}
+
+#[tokio::test]
+async fn mistakes_are_named() {
+    for (settings, expected) in [
+        ("name: a b", "is no name"),
+        ("name: a", "exactly one of"),
+        ("name: a\ncode: missing.wasm", "cannot read"),
+        ("name: a\nnodse: 4", "nodse"),
+        ("name: a\ndatabase: true\nnodes: 17", "1 to 16"),
+        ("name: a\ndatabase: true\ntime: 16m", "at most 900"),
+        ("name: a\ndatabase: true\ntime: soon", "is no time"),
+        ("name: a\ndatabase: true\ndeviation: 0.5", "write 0.5%"),
+        ("name: a\nimage: a\nhosts: ['https://example.com']", "is no host"),
+        ("name: a\nimage: a\nsecrets: {HTTP_PROXY: a}", "no name for a secret"),
+        ("name: a\nimage: a\nsecrets: {KEY: [a, b]}", "2 files for 4 nodes"),
+        ("name: a\nimage: a\ntriggers: [{cron: daily}]", "no cron expression"),
+        ("name: a\nimage: a\ntriggers: [{log: Ping(uint256)}]", "a trigger has"),
+    ] {
+        let error = error_of(settings).await;
+        assert!(error.contains(expected), "{settings}: {error}");
+    }
+}
+
+#[test]
+fn a_lease_serves_only_its_own_definition() {
+    let (function, definition) = (B256::repeat_byte(1), Definition::decode(PUBLISHED.as_bytes()).unwrap());
+    let secrets = Secrets::from([("KEY".to_owned(), Secret::new("hunter2"))]);
+    let deployment = for_order(function, &definition, &secrets).parse().unwrap();
+    let manifest = iono_manifest::resolve(&deployment, |_| Ok(b"hunter2".to_vec())).unwrap();
+    assert_eq!((function_of(&manifest), manifest.version), (Some(function), 4));
+    assert_eq!(secrets_if_equal(function, &definition, &manifest), Some(secrets));
+    assert_eq!(secrets_if_equal(B256::ZERO, &definition, &manifest), None);
+    let changes: [fn(&mut iono_manifest::Service); 3] = [
+        |service| service.command = vec!["sh".to_owned()],
+        |service| service.sealed = false,
+        |service| drop(service.env.insert("LD_PRELOAD".to_owned(), Secret::new("a"))),
+    ];
+    for change in changes {
+        let mut other = manifest.clone();
+        change(&mut other.services[0]);
+        assert_eq!(secrets_if_equal(function, &definition, &other), None);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_changed_definition_is_refused_or_can_be_used(at in 0..PUBLISHED.len(), text in "[0-9]{1,12}|[ -~]{0,3}") {
+        let changed = [&PUBLISHED[..at], &text, &PUBLISHED[at + 1..]].concat();
+        if let Ok(definition) = Definition::decode(changed.as_bytes()) {
+            prop_assert_eq!(Definition::decode(&definition.encode()).unwrap().max_bill(), definition.max_bill());
+            drop(for_order(B256::ZERO, &definition, &Secrets::new()).parse());
+        }
+    }
+}

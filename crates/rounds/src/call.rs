@@ -1,0 +1,105 @@
+//! A call, and the budget that pays for it, as `FunctionBook` hashes them.
+
+use alloy::primitives::{Address, B256, U256};
+use serde::{Deserialize, Serialize};
+
+use crate::signing::{Domain, hash, word};
+
+/// Where a call comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// A transaction.
+    Request,
+    /// A schedule, a log or an audit.
+    Trigger,
+    /// A signed HTTP request.
+    Signed,
+}
+
+impl Kind {
+    /// From the contract's number.
+    #[must_use]
+    pub fn from_number(number: u8) -> Option<Self> {
+        [Self::Request, Self::Trigger, Self::Signed].get(usize::from(number)).copied()
+    }
+}
+
+/// A budget between two withdrawals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Account {
+    /// Who can withdraw.
+    pub payer: Address,
+    /// Who can spend; zero for triggers.
+    pub caller: Address,
+    /// On which calls.
+    pub kind: Kind,
+    /// The number of withdrawals.
+    pub epoch: u32,
+}
+
+impl Account {
+    /// The id of its budget.
+    #[must_use]
+    pub fn budget(&self, function: B256) -> B256 {
+        hash(&[function, self.payer.into_word(), self.caller.into_word(), word(self.kind as u8)])
+    }
+
+    /// What a quorum signs to settle: a node has earned `total` from it, in one version of a function.
+    #[must_use]
+    pub fn total_digest(
+        &self,
+        domain: &Domain,
+        function: B256,
+        version: B256,
+        node: u8,
+        total: u128,
+    ) -> B256 {
+        let kind = "Total(bytes32 version,bytes32 budget,uint32 epoch,uint8 node,uint128 total)";
+        domain.digest(kind, &[version, self.budget(function), word(self.epoch), word(node), word(total)])
+    }
+}
+
+/// The contract's `FunctionCall`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Call {
+    /// The function's version.
+    pub version: B256,
+    /// What pays.
+    pub account: Account,
+    /// Unix seconds.
+    pub time: u64,
+    /// Makes it unique.
+    pub nonce: B256,
+    /// keccak256 of the input.
+    pub input: B256,
+}
+
+impl Call {
+    /// Its id.
+    #[must_use]
+    pub fn id(&self) -> B256 {
+        let Account { payer, caller, kind, epoch } = self.account;
+        let (payer, caller, time) = (payer.into_word(), caller.into_word(), word(self.time));
+        hash(&[self.version, payer, caller, word(kind as u8), time, word(epoch), self.nonce, self.input])
+    }
+
+    /// What the caller of a signed call signs. `cap` is the most that one node gets for all its calls so far.
+    #[must_use]
+    pub fn spend_digest(&self, domain: &Domain, cap: u128) -> B256 {
+        domain.digest("Spend(bytes32 call,uint128 cap)", &[self.id(), word(cap)])
+    }
+
+    /// The number of requests that a request's nonce stands for.
+    #[must_use]
+    pub fn count_of(nonce: B256) -> u64 {
+        nonce[26..].iter().fold(0, |count, byte| count << 8 | u64::from(*byte))
+    }
+
+    /// Whether this request is the next after the one with this nonce.
+    #[must_use]
+    pub fn follows(&self, nonce: B256) -> bool {
+        let chained = U256::from_be_bytes(hash(&[nonce, self.input, word(self.time)]).0) << 48_usize;
+        self.nonce == B256::from(chained | U256::from(Self::count_of(nonce) + 1))
+    }
+}

@@ -1,0 +1,181 @@
+//! What nodes send each other. Every signature covers chain, contract and call, and so version and input.
+
+use alloy::primitives::{Address, B256, Bytes, keccak256};
+use serde::{Deserialize, Serialize};
+
+use crate::report::{Outcome, Report};
+use crate::rules::Setup;
+use crate::signing::{Domain, Signature, hash, word};
+
+/// What one node has computed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answer {
+    /// Whether the output is the text of an error.
+    pub is_error: bool,
+    /// The output.
+    pub output: Bytes,
+    /// Its time, in about milliseconds.
+    pub units: u32,
+    /// Its outbound requests.
+    pub requests: u32,
+}
+
+impl Answer {
+    /// The hash in a commitment.
+    #[must_use]
+    pub fn hash(&self) -> B256 {
+        hash(&[word(self.is_error), keccak256(&self.output), word(self.units), word(self.requests)])
+    }
+}
+
+/// From a leader to one node: steps 1 and 2.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Salt {
+    /// The hash of each node's salt.
+    pub hashes: Vec<B256>,
+    /// The node.
+    pub to: usize,
+    /// Its salt.
+    pub salt: B256,
+}
+
+impl Salt {
+    /// Whether the salt has its hash.
+    #[must_use]
+    pub fn is_true(&self) -> bool {
+        self.hashes.get(self.to) == Some(&keccak256(self.salt))
+    }
+}
+
+/// Steps 3 and 4.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Commit {
+    /// The hash of the leader's salt for this node.
+    pub app_salt: B256,
+    /// The hash of the node's own salt.
+    pub node_salt: B256,
+    /// The hash of key, salts and answer.
+    pub commitment: B256,
+}
+
+impl Commit {
+    /// The commit of this key to an answer.
+    #[must_use]
+    pub fn new(key: Address, app_salt: B256, node_salt: B256, answer: &Answer) -> Self {
+        let commitment = hash(&[key.into_word(), app_salt, node_salt, answer.hash()]);
+        Self { app_salt: keccak256(app_salt), node_salt: keccak256(node_salt), commitment }
+    }
+
+    /// How a list names it.
+    #[must_use]
+    pub fn entry(&self) -> B256 {
+        hash(&[self.app_salt, self.node_salt, self.commitment])
+    }
+}
+
+/// Steps 6 to 8.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reveal {
+    /// The commitment that it opens.
+    pub commitment: B256,
+    /// The leader's salt.
+    pub app_salt: B256,
+    /// The node's salt.
+    pub node_salt: B256,
+    /// The answer.
+    pub answer: Answer,
+    /// Each node's [`Commit::entry`] when this one closed its list; zero for none.
+    pub list: Vec<B256>,
+}
+
+impl Reveal {
+    /// The commit that it really opens.
+    #[must_use]
+    pub fn commit(&self, key: Address) -> Commit {
+        Commit::new(key, self.app_salt, self.node_salt, &self.answer)
+    }
+
+    /// The hash of its list.
+    #[must_use]
+    pub fn list_hash(&self) -> B256 {
+        hash(&self.list)
+    }
+}
+
+/// A step of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Body {
+    /// As a leader.
+    Salt(Salt),
+    /// A leader has signed a false salt.
+    Complaint {
+        /// That leader.
+        leader: usize,
+        /// Its message.
+        salt: Salt,
+        /// Its signature.
+        signature: Signature,
+    },
+    /// It has computed.
+    Commit(Commit),
+    /// It lists no more commits: step 5.
+    Close,
+    /// A quorum has closed.
+    Reveal(Reveal),
+    /// Steps 9 to 11. A node votes again when it learns of more reveals.
+    Vote(Report),
+}
+
+impl Body {
+    /// What is signed. Contracts check reveals and votes.
+    #[must_use]
+    pub fn digest(&self, domain: &Domain, call: B256) -> B256 {
+        match self {
+            Self::Vote(report) => report.digest(domain, call),
+            Self::Reveal(r) => domain.digest(
+                "Reveal(bytes32 call,bytes32 commitment,bytes32 appSalt,bytes32 nodeSalt,bytes32 answer,\
+                 bytes32 list)",
+                &[call, r.commitment, r.app_salt, r.node_salt, r.answer.hash(), r.list_hash()],
+            ),
+            other => {
+                let bytes = postcard::to_allocvec(other).expect("all lists have a length");
+                domain.digest("Message(bytes32 call,bytes32 body)", &[call, keccak256(bytes)])
+            }
+        }
+    }
+}
+
+/// A step with its node's signature, which anybody can pass on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signed {
+    /// The node.
+    pub from: usize,
+    /// The step.
+    pub body: Body,
+    /// The signature.
+    pub signature: Signature,
+}
+
+impl Signed {
+    /// Signs as the setup's node.
+    #[must_use]
+    pub fn new(setup: &Setup, call: B256, body: Body) -> Self {
+        Self { from: setup.me, signature: setup.scheme.sign(body.digest(&setup.domain, call)), body }
+    }
+
+    /// Whether its node has signed it for this call.
+    #[must_use]
+    pub fn is_valid(&self, setup: &Setup, call: B256) -> bool {
+        let verify = |key| setup.scheme.verify(key, self.body.digest(&setup.domain, call), &self.signature);
+        setup.keys.get(self.from).copied().is_some_and(verify)
+    }
+}
+
+/// What travels between the nodes of a round.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Packet {
+    /// A step.
+    Message(Signed),
+    /// The end, for a node that is behind.
+    Outcome(Outcome),
+}

@@ -1,0 +1,103 @@
+//! What a round ends with.
+
+use alloy::primitives::{Address, B256, Bytes, keccak256};
+use serde::{Deserialize, Serialize};
+
+use crate::nodes::{NodeSet, quorum};
+use crate::signing::{Domain, Signature, word};
+
+/// How a call ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// With an output.
+    Ok,
+    /// With an error that the nodes agree on; the output is its text.
+    Failed,
+    /// No quorum has the same output.
+    Disagreed,
+    /// There was no report in time. Only the contract states this.
+    Expired,
+}
+
+impl Status {
+    /// From the contract's number.
+    #[must_use]
+    pub fn from_number(number: u8) -> Option<Self> {
+        [Self::Ok, Self::Failed, Self::Disagreed, Self::Expired].get(usize::from(number)).copied()
+    }
+}
+
+/// What nodes vote for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// How the call ended.
+    pub status: Status,
+    /// keccak256 of the output.
+    pub output: B256,
+    /// What each paid node gets for its work.
+    #[serde(with = "crate::amount")]
+    pub bill: u128,
+    /// Nodes with a valid reveal.
+    pub revealed: NodeSet,
+    /// Those of them that agree and had committed in time.
+    pub paid: NodeSet,
+    /// Hash of the reveals.
+    pub transcript: B256,
+}
+
+impl Report {
+    /// What is signed.
+    #[must_use]
+    pub fn digest(&self, domain: &Domain, call: B256) -> B256 {
+        let kind = "Report(bytes32 call,uint8 status,bytes32 output,uint128 bill,uint16 revealed,uint16 paid,\
+                    bytes32 transcript)";
+        let (status, revealed, paid) = (word(self.status as u8), word(self.revealed.0), word(self.paid.0));
+        domain.digest(kind, &[call, status, self.output, word(self.bill), revealed, paid, self.transcript])
+    }
+}
+
+/// The contract's `NodeSignatures`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signatures {
+    /// Who has signed.
+    pub signers: NodeSet,
+    /// Their signatures, one after the other.
+    pub signatures: Bytes,
+}
+
+impl Signatures {
+    /// The first quorum of these signatures, which are ordered by node. `None` if they are too few.
+    pub fn of_quorum(nodes: usize, all: impl IntoIterator<Item = (usize, Signature)>) -> Option<Self> {
+        let chosen: Vec<_> = all.into_iter().take(quorum(nodes)).collect();
+        (chosen.len() == quorum(nodes)).then(|| Self {
+            signers: chosen.iter().map(|(node, _)| *node).collect(),
+            signatures: chosen.iter().flat_map(|(_, signature)| signature.0).collect(),
+        })
+    }
+}
+
+/// A report that a quorum has signed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The report.
+    pub report: Report,
+    /// The output, or the error's text.
+    pub output: Bytes,
+    /// The signatures.
+    pub quorum: Signatures,
+}
+
+impl Outcome {
+    /// Whether the contract would accept it for these keys. `verify` checks that a key has signed.
+    pub fn is_signed(&self, keys: &[Address], verify: impl Fn(Address, &Signature) -> bool) -> bool {
+        let Signatures { signers, signatures } = &self.quorum;
+        let is_valid = |(node, signature): (usize, &[u8; 65])| {
+            keys.get(node).is_some_and(|key| verify(*key, &signature.into()))
+        };
+        signers.count() >= quorum(keys.len())
+            && signatures.len() == signers.count() * 65
+            && keccak256(&self.output) == self.report.output
+            && signers.iter().zip(signatures.as_chunks::<65>().0).all(is_valid)
+    }
+}

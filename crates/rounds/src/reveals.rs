@@ -1,0 +1,90 @@
+//! The reveals that a node knows. The set only grows and nodes pass it on, so all honest ones end with the same.
+
+use alloy::primitives::B256;
+
+use crate::message::{Body, Reveal, Signed};
+use crate::nodes::NodeSet;
+use crate::rules::Setup;
+use crate::tally::Revealed;
+
+/// What is known of one node.
+#[derive(Clone, Default)]
+struct Known {
+    /// Its reveal, or those that exclude it.
+    messages: Vec<Signed>,
+    /// Of a valid reveal: its commit's entry, and what was signed.
+    hashes: Option<(B256, B256)>,
+    is_false: bool,
+}
+
+/// What a reveal has turned out to be.
+pub(crate) enum Checked {
+    /// It opens the commit with this entry.
+    Valid(B256),
+    /// It is the node's first that does not open its commitment.
+    False,
+    /// Anything else.
+    Other,
+}
+
+pub(crate) struct Reveals {
+    nodes: Vec<Known>,
+    heard: NodeSet,
+    /// Counts changes.
+    pub(crate) version: u32,
+}
+
+impl Reveals {
+    pub(crate) fn new(nodes: usize) -> Self {
+        Self { nodes: vec![Known::default(); nodes], heard: NodeSet::default(), version: 0 }
+    }
+
+    /// Adds a reveal with a valid signature. A false one excludes its node, and so do two different ones.
+    pub(crate) fn add(&mut self, setup: &Setup, call: B256, message: &Signed, reveal: &Reveal) -> Checked {
+        let (known, commit) = (&mut self.nodes[message.from], reveal.commit(setup.keys[message.from]));
+        let (answer, digest) = (&reveal.answer, message.body.digest(&setup.domain, call));
+        let limit = setup.rules.limit(answer);
+        let is_false = commit.commitment != reveal.commitment;
+        if known.is_false || answer.output.len() > limit || reveal.list.len() != setup.keys.len() {
+            return Checked::Other;
+        }
+        // ECDSA has many signatures for one digest.
+        let is_repeated = known.hashes.is_some_and(|(_, first)| first == digest);
+        if !is_false && (is_repeated || known.messages.len() == 2) {
+            return Checked::Other;
+        }
+        self.version += 1;
+        self.heard.insert(message.from);
+        if is_false {
+            *known = Known { messages: vec![message.clone()], hashes: None, is_false };
+            return Checked::False;
+        }
+        known.messages.push(message.clone());
+        known.hashes = (known.messages.len() == 1).then(|| (commit.entry(), digest));
+        known.hashes.map_or(Checked::Other, |(entry, _)| Checked::Valid(entry))
+    }
+
+    /// Nodes that have revealed or are excluded.
+    pub(crate) fn heard(&self) -> NodeSet {
+        self.heard
+    }
+
+    pub(crate) fn of(&self, node: usize) -> &[Signed] {
+        &self.nodes[node].messages
+    }
+
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &Signed> {
+        self.nodes.iter().flat_map(|known| &known.messages)
+    }
+
+    /// Those that count, by node.
+    pub(crate) fn valid(&self) -> Vec<Revealed<'_>> {
+        let valid = self.nodes.iter().enumerate().filter_map(|(node, known)| {
+            let ((entry, digest), Body::Reveal(reveal)) = (known.hashes?, &known.messages[0].body) else {
+                return None;
+            };
+            Some(Revealed { node, reveal, entry, digest })
+        });
+        valid.collect()
+    }
+}

@@ -1,0 +1,236 @@
+//! One node's state in one round. Messages may be lost, late or repeated.
+
+mod steps;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::B256;
+
+use crate::message::{Answer, Body, Packet, Salt, Signed};
+use crate::nodes::NodeSet;
+use crate::report::Outcome;
+use crate::reveals::{Checked, Reveals};
+use crate::rules::Setup;
+use crate::votes::Votes;
+
+/// What the node has to do, in this order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Action {
+    /// Store this reveal, and [receive](Round::receive) it after a restart. A second one would exclude the node.
+    Save(Signed),
+    /// Send to one node.
+    Send(usize, Packet),
+    /// Send to all others.
+    Broadcast(Packet),
+    /// Prove this false reveal to the judge.
+    Prove(Signed),
+}
+
+/// The state machine. After any input, call [`Round::advance`], and also about ten times in a wait.
+pub struct Round {
+    setup: Arc<Setup>,
+    call: B256,
+    actions: Vec<Action>,
+    /// Nobody waits for these.
+    unreachable: NodeSet,
+    false_leaders: NodeSet,
+    has_led: bool,
+    app_salt: Option<B256>,
+    answer: Option<Answer>,
+    /// Each node's first commit, as its entry; zero for none.
+    commits: Vec<B256>,
+    committed: NodeSet,
+    /// When a quorum had committed.
+    committed_at: Option<Duration>,
+    list: Option<Vec<B256>>,
+    closed: NodeSet,
+    /// When a quorum had closed.
+    closed_at: Option<Duration>,
+    reveals: Reveals,
+    /// What the last tally was made of.
+    tallied: Option<(u32, usize)>,
+    votes: Votes,
+    /// Its messages, but for its reveal and earlier votes.
+    own: Vec<Signed>,
+    repeats: u32,
+    repeated_at: Duration,
+    outcome: Option<Outcome>,
+    /// Nodes that need the outcome.
+    behind: NodeSet,
+    /// When each node may be sent the outcome again.
+    tell_at: Vec<Duration>,
+}
+
+impl Round {
+    /// The round of the call with this id. Its time begins at zero.
+    #[must_use]
+    pub fn new(setup: Arc<Setup>, call: B256) -> Self {
+        let nodes = setup.keys.len();
+        Self {
+            setup,
+            call,
+            actions: Vec::new(),
+            unreachable: NodeSet::default(),
+            false_leaders: NodeSet::default(),
+            has_led: false,
+            app_salt: None,
+            answer: None,
+            commits: vec![B256::ZERO; nodes],
+            committed: NodeSet::default(),
+            committed_at: None,
+            list: None,
+            closed: NodeSet::default(),
+            closed_at: None,
+            reveals: Reveals::new(nodes),
+            tallied: None,
+            votes: Votes::new(nodes),
+            own: Vec::new(),
+            repeats: 0,
+            repeated_at: Duration::ZERO,
+            outcome: None,
+            behind: NodeSet::default(),
+            tell_at: vec![Duration::ZERO; nodes],
+        }
+    }
+
+    /// Gives what this node has computed. Only the first answer counts. An output above the limit becomes an error.
+    pub fn answer(&mut self, answer: Answer) {
+        self.answer.get_or_insert_with(|| self.setup.rules.fit(answer));
+    }
+
+    /// Names the nodes to which connections fail.
+    pub fn set_unreachable(&mut self, nodes: NodeSet) {
+        self.unreachable = nodes;
+    }
+
+    /// How the round has ended.
+    #[must_use]
+    pub fn outcome(&self) -> Option<&Outcome> {
+        self.outcome.as_ref()
+    }
+
+    /// Nodes from which this one has a commit.
+    #[must_use]
+    pub fn committed(&self) -> NodeSet {
+        self.committed
+    }
+
+    /// This node's messages that others may still need, for another way to them.
+    pub fn own_messages(&self) -> impl Iterator<Item = &Signed> {
+        self.own.iter().chain(self.reveals.of(self.setup.me))
+    }
+
+    /// Takes a packet from anybody. What is invalid is ignored.
+    pub fn receive(&mut self, packet: Packet) {
+        match packet {
+            Packet::Message(message) => self.receive_message(&message),
+            Packet::Outcome(outcome) if self.outcome.is_none() => {
+                let Setup { domain, keys, scheme, .. } = &*self.setup;
+                let digest = outcome.report.digest(domain, self.call);
+                if outcome.is_signed(keys, |key, signature| scheme.verify(key, digest, signature)) {
+                    self.outcome = Some(outcome);
+                }
+            }
+            Packet::Outcome(_) => {}
+        }
+    }
+
+    fn receive_message(&mut self, message: &Signed) {
+        let is_reveal = matches!(message.body, Body::Reveal(_));
+        // After a restart, a replay of its own commit would keep this node from getting a salt.
+        if message.from >= self.setup.keys.len() || (message.from == self.setup.me && !is_reveal) {
+            return;
+        }
+        if self.outcome.is_some() && !is_reveal {
+            // A node that has not ended repeats its close or its commit. A vote may just be the last one.
+            if matches!(message.body, Body::Close | Body::Commit(_)) {
+                self.behind.insert(message.from);
+            }
+            return;
+        }
+        if self.is_new(message) && message.is_valid(&self.setup, self.call) {
+            self.take(message);
+        }
+    }
+
+    /// Whether a message has the right size and could change anything. It saves checking signatures again.
+    fn is_new(&self, message: &Signed) -> bool {
+        let from = message.from;
+        let fits = |salt: &Salt| salt.hashes.len() == self.setup.keys.len();
+        match &message.body {
+            Body::Salt(salt) => {
+                let is_needed = salt.to == self.setup.me && self.app_salt.is_none();
+                is_needed && fits(salt) && !self.false_leaders.contains(from)
+            }
+            Body::Complaint { leader, salt, .. } => fits(salt) && !self.false_leaders.contains(*leader),
+            Body::Commit(_) => !self.committed.contains(from),
+            Body::Close => !self.closed.contains(from),
+            Body::Reveal(_) => !self.reveals.of(from).contains(message),
+            Body::Vote(report) => self.votes.signature(from, report).is_none(),
+        }
+    }
+
+    /// Takes a valid message, also an own one.
+    fn take(&mut self, message: &Signed) {
+        let from = message.from;
+        match &message.body {
+            Body::Salt(salt) => self.take_salt(message, salt),
+            Body::Complaint { leader, salt, signature } => {
+                let proof = Signed { from: *leader, body: Body::Salt(salt.clone()), signature: *signature };
+                if !salt.is_true() && proof.is_valid(&self.setup, self.call) {
+                    self.false_leaders.insert(*leader);
+                }
+            }
+            Body::Commit(commit) => self.take_commit(from, commit.entry()),
+            Body::Close => self.closed.insert(from),
+            Body::Reveal(reveal) => match self.reveals.add(&self.setup, self.call, message, reveal) {
+                Checked::Valid(entry) => {
+                    self.closed.insert(from);
+                    self.take_commit(from, entry);
+                    // After a restart. Nodes that have ended answer the close.
+                    if from == self.setup.me && self.list.is_none() {
+                        self.list = Some(reveal.list.clone());
+                        self.broadcast(Body::Close);
+                    }
+                }
+                Checked::False => self.actions.push(Action::Prove(message.clone())),
+                Checked::Other => {}
+            },
+            Body::Vote(report) => self.votes.add(from, *report, message.signature),
+        }
+    }
+
+    fn take_commit(&mut self, node: usize, entry: B256) {
+        if !self.committed.contains(node) {
+            self.committed.insert(node);
+            self.commits[node] = entry;
+        }
+    }
+
+    fn take_salt(&mut self, message: &Signed, salt: &Salt) {
+        if salt.is_true() {
+            self.app_salt.get_or_insert(salt.salt);
+        } else {
+            self.broadcast(Body::Complaint {
+                leader: message.from,
+                salt: salt.clone(),
+                signature: message.signature,
+            });
+        }
+    }
+
+    fn broadcast(&mut self, body: Body) {
+        let message = Signed::new(&self.setup, self.call, body);
+        self.take(&message);
+        match message.body {
+            Body::Reveal(_) => self.actions.push(Action::Save(message.clone())),
+            Body::Vote(_) => {
+                self.own.retain(|earlier| !matches!(earlier.body, Body::Vote(_)));
+                self.own.push(message.clone());
+            }
+            _ => self.own.push(message.clone()),
+        }
+        self.actions.push(Action::Broadcast(Packet::Message(message)));
+    }
+}

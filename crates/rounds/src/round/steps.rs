@@ -1,0 +1,172 @@
+//! What a node does when its turn comes.
+
+use std::time::Duration;
+
+use super::{Action, Round};
+use crate::message::{Body, Commit, Packet, Reveal, Signed};
+use crate::nodes::quorum;
+use crate::salts;
+use crate::tally::tally;
+
+/// Waits, after the code's longest run, until missing reveals no longer prevent a report of disagreement.
+const WAITS_FOR_MISSING: u32 = 8;
+/// The time between repetitions grows up to this many waits.
+const MAX_REPEAT_WAITS: u32 = 4;
+
+impl Round {
+    /// Takes every step that is due at this time since the round's start, and returns what to do.
+    pub fn advance(&mut self, now: Duration) -> Vec<Action> {
+        if self.outcome.is_none() {
+            self.repeat(now);
+            self.lead(now);
+            self.commit();
+            self.close(now);
+            self.reveal(now);
+            self.vote(now);
+            self.finish();
+        }
+        self.tell(now);
+        std::mem::take(&mut self.actions)
+    }
+
+    fn nodes(&self) -> usize {
+        self.setup.keys.len()
+    }
+
+    /// A node also leads before its time for commits is up. Else lying leaders could keep others off its list.
+    fn lead(&mut self, now: Duration) {
+        if self.has_led || self.committed.count() == self.nodes() {
+            return;
+        }
+        let has_failed = |node| self.unreachable.contains(node) || self.false_leaders.contains(node);
+        let is_urgent = self.committed_at.is_some_and(|since| now >= since + self.setup.rules.wait / 2);
+        if !is_urgent && now < salts::turn(&self.setup, self.call, has_failed) {
+            return;
+        }
+        self.has_led = true;
+        for salt in salts::for_nodes(&self.setup, self.call) {
+            let to = salt.to;
+            if to == self.setup.me {
+                self.app_salt.get_or_insert(salt.salt);
+            } else if !self.committed.contains(to) {
+                let message = Signed::new(&self.setup, self.call, Body::Salt(salt));
+                self.own.push(message.clone());
+                self.actions.push(Action::Send(to, Packet::Message(message)));
+            }
+        }
+    }
+
+    fn commit(&mut self) {
+        if let (Some(app_salt), Some(answer)) = (self.app_salt, &self.answer)
+            && !self.committed.contains(self.setup.me)
+        {
+            let key = self.setup.keys[self.setup.me];
+            self.broadcast(Body::Commit(Commit::new(
+                key,
+                app_salt,
+                salts::own(&self.setup, self.call),
+                answer,
+            )));
+        }
+    }
+
+    /// A node closes only after its own commit. So each close is followed by a reveal, whose list shows copies.
+    fn close(&mut self, now: Duration) {
+        let committed = self.committed;
+        if self.list.is_some() || committed.count() < quorum(self.nodes()) {
+            return;
+        }
+        let since = *self.committed_at.get_or_insert(now);
+        let is_complete =
+            (0..self.nodes()).all(|node| committed.contains(node) || self.unreachable.contains(node));
+        if committed.contains(self.setup.me)
+            && (is_complete || now >= self.setup.rules.commit_deadline(since))
+        {
+            self.list = Some(self.commits.clone());
+            self.broadcast(Body::Close);
+        }
+    }
+
+    fn reveal(&mut self, now: Duration) {
+        if self.list.is_none() || self.closed.count() < quorum(self.nodes()) {
+            return;
+        }
+        self.closed_at.get_or_insert(now);
+        let (Some(app_salt), Some(answer), Some(list)) = (self.app_salt, &self.answer, &self.list) else {
+            return;
+        };
+        if !self.reveals.heard().contains(self.setup.me) {
+            let node_salt = salts::own(&self.setup, self.call);
+            let Commit { commitment, .. } =
+                Commit::new(self.setup.keys[self.setup.me], app_salt, node_salt, answer);
+            let (answer, list) = (answer.clone(), list.clone());
+            self.broadcast(Body::Reveal(Reveal { commitment, app_salt, node_salt, answer, list }));
+        }
+    }
+
+    fn vote(&mut self, now: Duration) {
+        let (Some(since), Some(list), rules) = (self.closed_at, &self.list, &self.setup.rules) else {
+            return;
+        };
+        let heard = self.reveals.heard();
+        let is_awaited = |node: usize| {
+            !heard.contains(node)
+                && !self.unreachable.contains(node)
+                && (self.closed.contains(node) || !list[node].is_zero())
+        };
+        // Those that close last wait as long as `close` lets them. Their reveals need one more wait.
+        if now < rules.commit_deadline(since) + rules.wait && (0..self.nodes()).any(is_awaited) {
+            return;
+        }
+        if self.tallied.is_none() {
+            (self.repeats, self.repeated_at) = (0, now);
+        }
+        let is_late = now >= since + rules.run_time + rules.wait * WAITS_FOR_MISSING;
+        let expected = if is_late { 0 } else { self.nodes() - heard.count() };
+        if self.tallied.replace((self.reveals.version, expected)) == Some((self.reveals.version, expected)) {
+            return;
+        }
+        if let Some((report, output)) = tally(rules, self.nodes(), &self.reveals.valid(), expected)
+            && self.votes.choose(report, output)
+        {
+            self.broadcast(Body::Vote(report));
+        }
+    }
+
+    fn finish(&mut self) {
+        self.outcome = self.votes.outcome();
+        let Some(outcome) = &self.outcome else { return };
+        let is_absent = |node: &usize| *node != self.setup.me && !outcome.report.revealed.contains(*node);
+        self.behind = (0..self.nodes()).filter(is_absent).collect();
+    }
+
+    /// Sends the outcome to nodes that are behind. It can be large, so each gets it at most twice in a wait.
+    fn tell(&mut self, now: Duration) {
+        let Some(outcome) = &self.outcome else { return };
+        for node in std::mem::take(&mut self.behind).iter() {
+            if now >= self.tell_at[node] {
+                self.tell_at[node] = now + self.setup.rules.wait / 2;
+                self.actions.push(Action::Send(node, Packet::Outcome(outcome.clone())));
+            }
+        }
+    }
+
+    /// Sends its messages again. If a tally has not ended the round, it also passes on the reveals of others.
+    fn repeat(&mut self, now: Duration) {
+        if now < self.repeated_at + self.setup.rules.wait * (self.repeats + 1).min(MAX_REPEAT_WAITS) / 2 {
+            return;
+        }
+        (self.repeats, self.repeated_at) = (self.repeats + 1, now);
+        let is_due = |message: &&Signed| self.tallied.is_some() || message.from == self.setup.me;
+        for message in self.own.iter().chain(self.reveals.messages().filter(is_due)) {
+            let packet = Packet::Message(message.clone());
+            match &message.body {
+                Body::Salt(salt) if !self.committed.contains(salt.to) => {
+                    self.actions.push(Action::Send(salt.to, packet));
+                }
+                Body::Salt(_) => {}
+                _ => self.actions.push(Action::Broadcast(packet)),
+            }
+        }
+    }
+}

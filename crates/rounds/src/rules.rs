@@ -1,0 +1,86 @@
+//! What all rounds of a version have in common.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::Address;
+
+use crate::deviation::Deviation;
+use crate::message::Answer;
+use crate::signing::{Domain, Scheme};
+
+/// Most bytes of an error's text.
+pub const MAX_ERROR_BYTES: usize = 1_024;
+
+/// What one node gets for its work, in the token's smallest unit (SS-5, SS-6).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Prices {
+    /// For 1,000 units.
+    pub second: u128,
+    /// For an outbound request.
+    pub request: u128,
+    /// The most for a call.
+    pub max_bill: u128,
+}
+
+impl Prices {
+    /// The bill for this usage, rounded up.
+    #[must_use]
+    pub fn bill(&self, units: u32, requests: u32) -> u128 {
+        let time = self.second.saturating_mul(units.into()).div_ceil(1_000);
+        time.saturating_add(self.request.saturating_mul(requests.into())).min(self.max_bill)
+    }
+}
+
+/// How a result is found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Rules {
+    /// How far outputs may differ.
+    pub deviation: Option<Deviation>,
+    /// Most bytes of an output.
+    pub max_output: usize,
+    /// The prices.
+    pub prices: Prices,
+    /// The longest time that the code runs.
+    pub run_time: Duration,
+    /// How long the others wait for a node at each step.
+    pub wait: Duration,
+}
+
+impl Rules {
+    /// Most bytes of this answer's output.
+    pub(crate) fn limit(&self, answer: &Answer) -> usize {
+        if answer.is_error { MAX_ERROR_BYTES } else { self.max_output }
+    }
+
+    /// The answer as the other nodes accept it. A long output becomes an error, and a long error is cut.
+    pub(crate) fn fit(&self, mut answer: Answer) -> Answer {
+        if !answer.is_error && answer.output.len() > self.max_output {
+            let text = format!("the output is longer than the function's limit of {} bytes", self.max_output);
+            (answer.is_error, answer.output) = (true, text.into_bytes().into());
+        }
+        answer.output = answer.output.slice(..answer.output.len().min(self.limit(&answer)));
+        answer
+    }
+
+    /// Until when the last nodes may commit, if a quorum had at this time. They get as long again, so a machine of
+    /// half the speed is still paid. No code runs beyond the run time.
+    pub(crate) fn commit_deadline(&self, quorum_at: Duration) -> Duration {
+        (quorum_at * 2).min(self.run_time + self.wait).max(quorum_at + self.wait)
+    }
+}
+
+/// A node's part in the rounds of a version.
+#[derive(Clone)]
+pub struct Setup {
+    /// Of all signatures.
+    pub domain: Domain,
+    /// The nodes' keys, at most [`crate::MAX_NODES`].
+    pub keys: Vec<Address>,
+    /// This node's place among them.
+    pub me: usize,
+    /// Signs with its key.
+    pub scheme: Arc<dyn Scheme>,
+    /// How a result is found.
+    pub rules: Rules,
+}

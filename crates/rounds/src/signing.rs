@@ -1,0 +1,84 @@
+//! Signatures in the EIP-712 domain of `FunctionBook`.
+
+use alloy::primitives::{Address, B256, FixedBytes, keccak256};
+use alloy::signers::SignerSync as _;
+use alloy::signers::local::PrivateKeySigner;
+
+/// r, s and v.
+pub type Signature = FixedBytes<65>;
+
+/// A chain and its `FunctionBook`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Domain(B256);
+
+impl Domain {
+    /// The twin of `FunctionSignatures.digest`.
+    #[must_use]
+    pub fn new(chain_id: u64, book: Address) -> Self {
+        let kind = "EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)";
+        let name = keccak256("Ionosphere FunctionBook");
+        Self(hash(&[keccak256(kind), name, keccak256("1"), word(chain_id), book.into_word()]))
+    }
+
+    /// What is signed for a struct of this type with these fields.
+    #[must_use]
+    pub fn digest(&self, kind: &str, fields: &[B256]) -> B256 {
+        let of_struct = hash(&[&[keccak256(kind)], fields].concat());
+        keccak256([&[0x19, 0x01], self.0.as_slice(), of_struct.as_slice()].concat())
+    }
+}
+
+/// `keccak256(abi.encode(…))` of these words.
+pub(crate) fn hash(words: &[B256]) -> B256 {
+    // `Keccak256` would be compiled as part of this crate, and so be many times slower in tests.
+    let mut bytes = Vec::with_capacity(words.len() * 32);
+    for word in words {
+        bytes.extend_from_slice(&word.0);
+    }
+    keccak256(bytes)
+}
+
+pub(crate) fn word(number: impl Into<u128>) -> B256 {
+    B256::left_padding_from(&number.into().to_be_bytes())
+}
+
+/// Signs a digest.
+#[must_use]
+pub fn sign(key: &PrivateKeySigner, digest: B256) -> Signature {
+    key.sign_hash_sync(&digest).expect("a valid key signs every digest").as_bytes().into()
+}
+
+/// The signer. `None` also for those forms of a signature that the contracts refuse.
+#[must_use]
+pub fn recover(digest: B256, signature: &Signature) -> Option<Address> {
+    let parsed = alloy::primitives::Signature::from_raw_array(&signature.0).ok()?;
+    let is_canonical = matches!(signature[64], 27 | 28) && parsed.normalize_s().is_none();
+    is_canonical.then(|| parsed.recover_address_from_prehash(&digest).ok())?
+}
+
+/// How a node signs and checks. Simulations of many rounds use a faster one than [`Ecdsa`].
+pub trait Scheme: Send + Sync {
+    /// With the node's own key.
+    fn sign(&self, digest: B256) -> Signature;
+    /// Whether this key has signed.
+    fn verify(&self, key: Address, digest: B256, signature: &Signature) -> bool;
+    /// What only this node knows. Its salts follow from it, so a restart repeats them.
+    fn secret(&self) -> B256;
+}
+
+/// The signatures that the contracts check.
+pub struct Ecdsa(pub PrivateKeySigner);
+
+impl Scheme for Ecdsa {
+    fn sign(&self, digest: B256) -> Signature {
+        sign(&self.0, digest)
+    }
+
+    fn verify(&self, key: Address, digest: B256, signature: &Signature) -> bool {
+        recover(digest, signature) == Some(key)
+    }
+
+    fn secret(&self) -> B256 {
+        hash(&[keccak256("ionosphere/functions/salts"), self.0.to_bytes()])
+    }
+}

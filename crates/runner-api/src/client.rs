@@ -1,0 +1,172 @@
+//! The client of a runner. It trusts the runner with neither memory nor time.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{Method, Request};
+use http_body_util::{BodyExt, Full, Limited};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::time::timeout;
+
+use crate::connection::Link;
+use crate::wire::{MAX_BODY_BYTES, is_hash};
+use crate::{Answer, Call, Checkpoint, Connector, File, Gate, MAX_BYTES, Status, relay};
+
+/// Most bytes of a file in one request.
+pub const CHUNK_BYTES: usize = 1 << 20;
+
+const READ_TIME: Duration = Duration::from_secs(60);
+/// The runner may have to hash or copy a whole file.
+const FILE_TIME: Duration = Duration::from_secs(10 * 60);
+/// Above the longest call and its wait in the queue.
+const CALL_TIME: Duration = Duration::from_secs(20 * 60);
+const MAX_REFUSAL_BYTES: usize = 1_024;
+
+/// Why a request has no answer.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RunnerError {
+    /// No valid response came. The request may have had its effect.
+    #[error("cannot reach the function's runner: {0}")]
+    Unreachable(String),
+    /// The runner cannot take this: it is not ready or busy, or a position or hash is wrong.
+    #[error("the function's runner refused: {0}")]
+    Refused(String),
+}
+
+/// A runner. Clones share one connection.
+#[derive(Clone)]
+pub struct Runner {
+    link: Arc<Link>,
+}
+
+impl Runner {
+    /// It connects at the first request.
+    #[must_use]
+    pub fn new(connector: Arc<dyn Connector>) -> Self {
+        Self { link: Arc::new(Link::new(connector)) }
+    }
+
+    /// What the runner can do now.
+    ///
+    /// # Errors
+    /// When it is unreachable.
+    pub async fn status(&self) -> Result<Status, RunnerError> {
+        decode(&self.repeatable(Method::GET, "status", Bytes::new(), READ_TIME).await?)
+    }
+
+    /// Runs a call. It is sent once, since it may have effects.
+    ///
+    /// # Errors
+    /// When the runner is not ready or busy, or a database is at another position.
+    pub async fn call(&self, call: &Call) -> Result<Answer, RunnerError> {
+        if call.input.len() > MAX_BYTES {
+            return Err(RunnerError::Refused(format!("the input is above {MAX_BYTES} bytes; send less")));
+        }
+        let exchange = self.exchange(Method::POST, "call", encode(call)?);
+        let answer: Answer = decode(&timeout(CALL_TIME, exchange).await.map_err(|_| silent(CALL_TIME))??)?;
+        // A repeated write gets its stored answer, whatever the limit is now.
+        if call.write.is_none() && answer.output.as_ref().is_ok_and(|output| output.len() > call.max_output) {
+            return Err(RunnerError::Unreachable("its output is above the call's limit".into()));
+        }
+        Ok(answer)
+    }
+
+    /// Uploads up to [`CHUNK_BYTES`] of a file, and returns how many bytes the runner now has. A chunk at another
+    /// offset than that is ignored, and an empty one only asks.
+    ///
+    /// # Errors
+    /// When the runner does not want this file, or the complete file has another hash, which discards it.
+    pub async fn put_chunk(&self, file: &File, offset: u64, chunk: Bytes) -> Result<u64, RunnerError> {
+        if chunk.len() > CHUNK_BYTES {
+            return Err(RunnerError::Refused(format!("the chunk is above {CHUNK_BYTES} bytes; split it")));
+        }
+        let path = format!("{}/{}", chunk_path(&file.hash, offset)?, file.bytes);
+        decode(&self.repeatable(Method::PUT, &path, chunk, FILE_TIME).await?)
+    }
+
+    /// Reads up to [`CHUNK_BYTES`] of a complete file or a checkpoint. At its end, the chunk is empty.
+    ///
+    /// # Errors
+    /// When the runner does not have it.
+    pub async fn chunk(&self, hash: &str, offset: u64) -> Result<Bytes, RunnerError> {
+        self.repeatable(Method::GET, &chunk_path(hash, offset)?, Bytes::new(), READ_TIME).await
+    }
+
+    /// Sets a database to one of its checkpoints or an uploaded one, or empties it.
+    ///
+    /// # Errors
+    /// When the runner does not have the file, or the file is at another position.
+    pub async fn restore(&self, checkpoint: Option<&Checkpoint>) -> Result<(), RunnerError> {
+        self.repeatable(Method::POST, "restore", encode(&checkpoint)?, FILE_TIME).await.map(drop)
+    }
+
+    /// Carries the function's outbound connections through a gate, until it is dropped (SS-11).
+    pub async fn relay(&self, gate: Arc<dyn Gate>) {
+        relay::run(&self.link, gate).await;
+    }
+
+    /// Sends a request again if the shared connection turns out to be broken.
+    async fn repeatable(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        limit: Duration,
+    ) -> Result<Bytes, RunnerError> {
+        let attempts = async {
+            // A runner that takes no connection gets no second try.
+            self.link.sender().await.map_err(|error| unreachable(&error))?;
+            match self.exchange(method.clone(), path, body.clone()).await {
+                Err(RunnerError::Unreachable(_)) => self.exchange(method, path, body).await,
+                outcome => outcome,
+            }
+        };
+        timeout(limit, attempts).await.map_err(|_| silent(limit))?
+    }
+
+    async fn exchange(&self, method: Method, path: &str, body: Bytes) -> Result<Bytes, RunnerError> {
+        let request = Request::builder().method(method).uri(format!("http://runner/{path}"));
+        let request = request.body(Full::new(body)).map_err(|error| unreachable(&error))?;
+        let mut sender = self.link.sender().await.map_err(|error| unreachable(&error))?;
+        let broken = |error: &dyn Error| {
+            self.link.reset();
+            unreachable(error)
+        };
+        let (head, body) = sender.send_request(request).await.map_err(|error| broken(&error))?.into_parts();
+        let body = Limited::new(body, MAX_BODY_BYTES).collect().await;
+        let body = body.map_err(|error| broken(&*error))?.to_bytes();
+        if head.status.is_success() {
+            return Ok(body);
+        }
+        Err(RunnerError::Refused(String::from_utf8_lossy(&body[..body.len().min(MAX_REFUSAL_BYTES)]).into()))
+    }
+}
+
+fn chunk_path(hash: &str, offset: u64) -> Result<String, RunnerError> {
+    if !is_hash(hash) {
+        return Err(RunnerError::Refused("a file's hash must be 64 small hexadecimal digits".into()));
+    }
+    Ok(format!("files/{hash}/{offset}"))
+}
+
+fn encode(value: &impl Serialize) -> Result<Bytes, RunnerError> {
+    postcard::to_allocvec(value).map(Bytes::from).map_err(|error| unreachable(&error))
+}
+
+fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, RunnerError> {
+    postcard::from_bytes(body).map_err(|error| {
+        RunnerError::Unreachable(format!("its response is malformed ({error}); check its version"))
+    })
+}
+
+fn unreachable(error: &dyn Error) -> RunnerError {
+    let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+    RunnerError::Unreachable(format!("{error}{cause}"))
+}
+
+fn silent(limit: Duration) -> RunnerError {
+    RunnerError::Unreachable(format!("no response within {} seconds", limit.as_secs()))
+}

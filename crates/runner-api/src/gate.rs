@@ -1,0 +1,101 @@
+//! Decides where a function may connect (SS-11).
+
+use std::collections::VecDeque;
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use parking_lot::Mutex;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{Instant, timeout};
+
+const MINUTE: Duration = Duration::from_secs(60);
+/// Time for each address of a host.
+const CONNECT_TIME: Duration = Duration::from_secs(4);
+
+/// Opens a function's outbound connections.
+#[async_trait]
+pub trait Gate: Send + Sync {
+    /// Connects, or says why not. The function's owner reads that text in the runner's log.
+    async fn open(&self, host: &str, port: u16) -> Result<TcpStream, String>;
+}
+
+/// Lets a function reach the public hosts that it has declared, at a limited rate.
+pub struct HostGate {
+    hosts: Vec<String>,
+    per_minute: Option<u32>,
+    private_hosts: Vec<String>,
+    /// When the connections of the last minute were opened.
+    recent: Mutex<VecDeque<Instant>>,
+}
+
+impl HostGate {
+    /// `hosts` are in lower case, as `name` for ports 80 and 443 or as `name:port`. Those that are also in
+    /// `private_hosts`, as `name` for any port or as `name:port`, may have addresses that are not public.
+    #[must_use]
+    pub fn new(hosts: Vec<String>, per_minute: Option<u32>, private_hosts: Vec<String>) -> Self {
+        Self { hosts, per_minute, private_hosts, recent: Mutex::default() }
+    }
+
+    fn count(&self, now: Instant) -> Result<(), String> {
+        let Some(limit) = self.per_minute else { return Ok(()) };
+        let mut recent = self.recent.lock();
+        while recent.pop_front_if(|opened| now.duration_since(*opened) >= MINUTE).is_some() {}
+        if recent.len() >= limit as usize {
+            return Err(format!("the function is at its limit of {limit} requests a minute; send fewer"));
+        }
+        recent.push_back(now);
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Gate for HostGate {
+    async fn open(&self, host: &str, port: u16) -> Result<TcpStream, String> {
+        let host = host.to_ascii_lowercase();
+        let with_port = format!("{host}:{port}");
+        let is_web = matches!(port, 80 | 443);
+        // With a colon, the name alone could match another entry's `name:port`.
+        let is_plain = !host.contains(':') || host.starts_with('[') && host.ends_with(']');
+        if !(is_plain && (self.hosts.contains(&with_port) || is_web && self.hosts.contains(&host))) {
+            let entry = if is_web { &host } else { &with_port };
+            return Err(format!("{entry} is not among the function's hosts; declare it there"));
+        }
+        self.count(Instant::now())?;
+        let may_be_private = self.private_hosts.contains(&with_port) || self.private_hosts.contains(&host);
+        let connected = connect(host.trim_matches(['[', ']']), port, may_be_private).await;
+        connected.map_err(|error| format!("cannot connect to {with_port}: {error}"))
+    }
+}
+
+async fn connect(name: &str, port: u16, may_be_private: bool) -> io::Result<TcpStream> {
+    let addresses = if may_be_private {
+        lookup_host((name, 0)).await?.collect()
+    } else {
+        iono_net::resolve_public(name).await?
+    };
+    let mut failure = io::Error::other("it has no address");
+    for address in addresses {
+        match timeout(CONNECT_TIME, TcpStream::connect(SocketAddr::new(address.ip(), port))).await {
+            Ok(Ok(stream)) => return Ok(stream),
+            Ok(Err(error)) => failure = error,
+            Err(elapsed) => failure = elapsed.into(),
+        }
+    }
+    Err(failure)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_slides() {
+        let gate = HostGate::new(Vec::new(), Some(2), Vec::new());
+        let start = Instant::now();
+        let passed =
+            [0, 30, 59, 60, 61, 90].map(|second| gate.count(start + Duration::from_secs(second)).is_ok());
+        assert_eq!(passed, [true, true, false, true, false, true]);
+    }
+}

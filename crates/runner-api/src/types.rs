@@ -1,0 +1,143 @@
+//! What the runner is started with, and the requests and answers of its interface.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The major version of Wasmtime. It decides how much fuel a call takes, so all nodes of a function need the same.
+pub const VERSION: u32 = 48;
+/// Port of this interface in a lease.
+pub const PORT: u16 = 7_000;
+/// Port of the HTTP proxy for a function's container.
+pub const PROXY_PORT: u16 = 3_128;
+/// The runner's variables with this prefix are those of a WebAssembly function, without the prefix.
+pub const SECRET_PREFIX: &str = "IONO_SECRET_";
+/// Most bytes of a call's input, and of its output.
+pub const MAX_BYTES: usize = 1 << 20;
+/// A database is saved whenever the number of its writes is a multiple of this.
+pub const CHECKPOINT_WRITES: u64 = 256;
+
+/// A file by its content.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct File {
+    /// BLAKE3, in 64 small hexadecimal digits.
+    pub hash: String,
+    /// Its length.
+    pub bytes: u64,
+}
+
+/// What answers calls.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "snake_case")]
+pub enum Engine {
+    /// A component or a WASI command.
+    Wasm(File),
+    /// A server at `host:port` that answers `POST /`.
+    Container(String),
+    /// SQLite.
+    Database,
+    /// Proofs that these files are kept.
+    Storage(Vec<File>),
+}
+
+/// The runner's argument, as JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Setup {
+    /// What answers calls.
+    pub engine: Engine,
+    /// Longest time of a call. It may use 1,000 units for each second.
+    pub seconds: u32,
+    /// Most memory of a call, or the largest size of a database.
+    pub memory_mib: u32,
+}
+
+/// How far a database has come in its log of writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Position {
+    /// Number of writes.
+    pub count: u64,
+    /// The chain's hash over them.
+    pub hash: [u8; 32],
+    /// The block of the last one.
+    pub block: u64,
+}
+
+/// A database at a position. Equal databases have equal files.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checkpoint {
+    /// Its last write.
+    pub position: Position,
+    /// Its content.
+    pub file: File,
+}
+
+/// What a runner can do now.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Status {
+    /// Files that it lacks.
+    pub missing: Vec<File>,
+    /// Whether it takes calls: it has all files, and the code is compiled.
+    pub is_ready: bool,
+    /// Why it never will, such as code that is no WebAssembly.
+    pub problem: Option<String>,
+    /// Of a database.
+    pub position: Position,
+    /// The latest two of a database, the newer one first.
+    pub checkpoints: Vec<Checkpoint>,
+}
+
+/// A call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Call {
+    /// Seeds the randomness, and is the idempotency key of outbound requests.
+    pub id: [u8; 32],
+    /// What the clock shows, in unix seconds.
+    pub time: u64,
+    /// The input.
+    pub input: Vec<u8>,
+    /// A longer output is a failure.
+    pub max_output: usize,
+    /// For a write to a database: the position after it.
+    pub write: Option<Position>,
+}
+
+/// Why a call has no output. Its text is the same on all nodes; details are in the runner's log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Failure {
+    /// The function's own message, of at most 1,024 bytes.
+    Error(String),
+    /// It used up its time or fuel.
+    Timeout,
+    /// It asked for more memory than it has.
+    OutOfMemory,
+    /// A trap, or a container that broke the connection.
+    Crashed,
+    /// Its output is above the limit.
+    OutputTooLong,
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Error(message) => message,
+            Self::Timeout => "the function used up its time",
+            Self::OutOfMemory => "the function used up its memory",
+            Self::Crashed => "the function crashed",
+            Self::OutputTooLong => "the function's output is above the limit",
+        })
+    }
+}
+
+/// The end of a call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answer {
+    /// The output.
+    pub output: Result<Vec<u8>, Failure>,
+    /// About a millisecond each: a million units of fuel, a container's millisecond, or 10,000 steps of SQLite. At
+    /// least 1.
+    pub units: u32,
+    /// Outbound requests; connections for a container.
+    pub requests: u32,
+}

@@ -1,0 +1,60 @@
+//! What only the runner and its client need to agree on.
+//!
+//! The runner's port takes two kinds of connections. Requests use HTTP/2 with prior knowledge. A relay's connection
+//! starts with [`RELAY_GREETING`]; the runner sends a [`Target`], the relay a [`Verdict`], and raw bytes follow.
+
+use std::io;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+use crate::MAX_BYTES;
+
+/// The first byte of a relay's connection. HTTP/2 starts with `P`.
+pub const RELAY_GREETING: u8 = b'R';
+/// Most bytes in the body of a request or response.
+pub const MAX_BODY_BYTES: usize = MAX_BYTES + 4_096;
+/// HTTP/2 window of a stream. A whole body fits.
+pub const STREAM_WINDOW: u32 = 2 << 20;
+/// HTTP/2 window of a connection.
+pub const CONNECTION_WINDOW: u32 = 16 << 20;
+
+/// Where a function wants to connect.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    /// A name or an address, as in a URL.
+    pub host: String,
+    /// The TCP port.
+    pub port: u16,
+}
+
+/// Whether the relay has connected, or why not.
+pub type Verdict = Result<(), String>;
+
+/// Sends a message after its length.
+///
+/// # Errors
+/// When it is above 64 KiB, or the connection fails.
+pub async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) -> io::Result<()> {
+    let body = postcard::to_allocvec(message).map_err(io::Error::other)?;
+    let length = u16::try_from(body.len()).map_err(io::Error::other)?;
+    stream.write_all(&[&length.to_be_bytes()[..], &body].concat()).await?;
+    stream.flush().await
+}
+
+/// Receives what [`send`] sent.
+///
+/// # Errors
+/// When it is malformed, or the connection fails.
+pub async fn receive<T: DeserializeOwned>(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
+    let mut body = vec![0; stream.read_u16().await?.into()];
+    stream.read_exact(&mut body).await?;
+    postcard::from_bytes(&body).map_err(io::Error::other)
+}
+
+/// Whether a text has the form of a file's hash, and so is safe in a path.
+#[must_use]
+pub fn is_hash(text: &str) -> bool {
+    text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+}

@@ -1,0 +1,26 @@
+;; A WASI command that greets its input, as the starters do. `!` makes it loop, `?` trap, and `-` write nothing.
+(module
+  (import "wasi_snapshot_preview1" "fd_read" (func $read (param i32 i32 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
+  (memory (export "memory") 20)
+  (data (i32.const 57) "Hello, ")
+  (func $is (param i32) (result i32) (i32.eq (i32.load8_u (i32.const 64)) (local.get 0)))
+  (func (export "_start") (local $end i32)
+    (local.set $end (i32.const 64))
+    (loop
+      (i32.store (i32.const 0) (local.get $end))
+      (i32.store (i32.const 4) (i32.const 65536))
+      (drop (call $read (i32.const 0) (i32.const 0) (i32.const 1) (i32.const 8)))
+      (local.set $end (i32.add (local.get $end) (i32.load (i32.const 8))))
+      (br_if 0 (i32.load (i32.const 8))))
+    (if (call $is (i32.const 33)) (then (loop (br 0))))
+    (if (call $is (i32.const 63)) (then unreachable))
+    (if (call $is (i32.const 45)) (then (return)))
+    (i32.store8 (local.get $end) (i32.const 33))
+    (local.set $end (i32.add (local.get $end) (i32.const 1)))
+    (i32.store (i32.const 0) (i32.const 57))
+    (loop
+      (i32.store (i32.const 4) (i32.sub (local.get $end) (i32.load (i32.const 0))))
+      (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 8)))
+      (i32.store (i32.const 0) (i32.add (i32.load (i32.const 0)) (i32.load (i32.const 8))))
+      (br_if 0 (i32.lt_u (i32.load (i32.const 0)) (local.get $end))))))

@@ -1,0 +1,1 @@
+//! What callers, owners and nodes of functions pay and get.

@@ -1,0 +1,108 @@
+//! Trusted functions as the demo and the manual show them.
+
+use std::path::Path;
+
+use iono_e2e::Network;
+use iono_e2e::functions::{FunctionNetwork, HELLO_WAT, scenario};
+use iono_testkit::guide::{BOOK, Guide, RPC};
+use iono_testkit::{binary, docker};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_contract_gets_prices_and_a_liar_is_unpaid_and_slashed() {
+    let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
+    let figures = scenario::run(&net, &mut |_, _, _| {}).await.unwrap();
+    assert_eq!(
+        (figures.function_calls, figures.function_wrong_results, figures.function_wrong_nodes_paid),
+        (21, 0, 0)
+    );
+    assert_eq!((figures.function_liars_slashed, figures.function_honest_slashed), (1, 0));
+    assert_eq!(figures.function_wei_unaccounted, 0);
+    let shown = net.run(&["fn", "show", "price"]).await.unwrap();
+    assert_eq!(
+        (&shown["state"], &shown["nodes"][3]["agreed"], &shown["nodes"][3]["slashes"]),
+        (&"closed".into(), &0.into(), &1.into())
+    );
+}
+
+/// With `guest`, npm is replaced by a script that writes it.
+async fn follow_the_guide(guest: Option<Vec<u8>>) {
+    let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
+    let (rpc, book) = (net.network.anvil.url(), net.network.book_path.display().to_string());
+    let guide = Guide::open("docs/functions.md", &[(RPC, &rpc), (BOOK, &book)]).unwrap();
+    guide.program("iono", &binary("iono").unwrap()).unwrap();
+    std::os::unix::fs::symlink(net.owner.home(), guide.folder().join("home")).unwrap();
+    if let Some(guest) = guest {
+        let file = guide.folder().join("guest.wasm");
+        std::fs::write(&file, guest).unwrap();
+        guide.script("npm", &format!("cp {} function.wasm", file.display())).unwrap();
+    }
+    assert_eq!(guide.blocks[0].lines().count(), 5, "five commands lead to a result");
+    let printed = tokio::task::block_in_place(|| guide.run(&guide.blocks.join("\n")));
+    let printed = printed.unwrap_or_else(|error| panic!("{error:#}\n{}", net.logs()));
+    for expected in [
+        "all 4 runs agree",
+        "\nHello, Ada!",
+        "Hello, Grace!",
+        "Hello, Linus!",
+        "buy milk",
+        "4 of 4 nodes agree",
+    ] {
+        assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_guide_works_as_written() {
+    follow_the_guide(Some(wat::parse_str(HELLO_WAT).unwrap())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "compiles JavaScript five times; `make soak PARTS=starters` runs it"]
+async fn starters_the_guide_works_with_javascript() {
+    follow_the_guide(None).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the languages' tools; `make soak PARTS=starters` runs it"]
+async fn starters_build_and_run() {
+    let net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
+    for language in ["js", "python", "go", "container"] {
+        let (name, dir) = (format!("in-{language}"), net.network.dir());
+        let made =
+            net.owner.command(&["fn", "new", &name, "--lang", language]).current_dir(dir).status().await;
+        assert!(made.unwrap().success());
+        let folder = dir.join(&name);
+        if language == "container" {
+            build_starter_image(&folder, &name).await;
+        }
+        let folder = folder.to_str().unwrap();
+        let tried = net.run(&["fn", "try", "Ada", "--dir", folder]).await.unwrap();
+        assert_eq!(
+            (&tried["agreeing"], &tried["difference"]),
+            (&4.into(), &serde_json::Value::Null),
+            "{language}"
+        );
+        net.run(&["fn", "deploy", "--dir", folder, "--no-build", "--nodes", "1", "--budget", "1"])
+            .await
+            .unwrap();
+        assert_eq!(
+            net.run(&["fn", "call", &name, "Ada"]).await.unwrap()["text"],
+            "Hello, Ada!",
+            "{language}"
+        );
+        let (code, message) = net.owner.expect_failure(&["fn", "call", &name]).await.unwrap();
+        assert!(code == 12 && message.contains("the function failed"), "{language}: {message}");
+        net.run(&["fn", "close", &name]).await.unwrap();
+    }
+}
+
+/// On the image of `e2e/workloads/images plain-python`, since test machines cannot pull one.
+async fn build_starter_image(folder: &Path, name: &str) {
+    let (file, image) = (folder.join("Dockerfile"), format!("registry.example.com/{name}:1"));
+    let text = std::fs::read_to_string(&file).unwrap();
+    let base = text.lines().find(|line| line.starts_with("FROM ")).unwrap();
+    std::fs::write(&file, text.replace(base, "FROM ionosphere/plain-python:soak")).unwrap();
+    docker::run(&["build", "--quiet", "--tag", &image, folder.to_str().unwrap()]).await.unwrap();
+    let settings = std::fs::read_to_string(folder.join("function.yaml")).unwrap();
+    std::fs::write(folder.join("function.yaml"), settings + "unpinned: true\n").unwrap();
+}

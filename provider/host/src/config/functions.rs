@@ -1,0 +1,36 @@
+//! A provider's rules for nodes of trusted functions.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::values::Dollars;
+
+/// Nodes of trusted functions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Functions {
+    /// Whether they are offered.
+    pub enabled: bool,
+    /// The program `function-runner`; the one beside this program when left out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub runner: Option<PathBuf>,
+    /// What one of the chain's native tokens is worth at least. A function has to repay gas at this price.
+    pub native_price: Dollars,
+    /// Outbound requests a minute of a function that is older than six months; younger ones have ten.
+    pub requests_per_minute: u32,
+    /// Hosts that functions may reach although they are not public, as `name` or `name:port`.
+    pub private_hosts: Vec<String>,
+}
+
+impl Default for Functions {
+    fn default() -> Self {
+        Self {
+            enabled: true,
+            runner: None,
+            native_price: Dollars::whole(2_000),
+            requests_per_minute: 600,
+            private_hosts: Vec::new(),
+        }
+    }
+}

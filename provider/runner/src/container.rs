@@ -1,0 +1,125 @@
+//! Calls of a function that is a container: `POST /` to its server (SS-4).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use bytes::Bytes;
+use http::uri::Authority;
+use http::{Request, header};
+use http_body_util::{BodyExt, Full};
+use iono_runner_api::{Answer, Call, Failure};
+use parking_lot::Mutex;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::log::log;
+use crate::outbound::send;
+use crate::outcome::{Limits, MAX_MESSAGE_BYTES, Output, error};
+
+const CONNECT_TIME: Duration = Duration::from_secs(5);
+const PROBE_DELAY: Duration = Duration::from_millis(100);
+
+/// Counts the proxy's connections. Nothing tells which call made one, so it goes to the next call that ends.
+#[derive(Default)]
+pub(crate) struct Connections(Mutex<Counts>);
+
+#[derive(Default)]
+struct Counts {
+    running_calls: u32,
+    unclaimed: u32,
+}
+
+impl Connections {
+    pub(crate) fn count(&self) {
+        let mut counts = self.0.lock();
+        if counts.running_calls > 0 {
+            counts.unclaimed = counts.unclaimed.saturating_add(1);
+        }
+    }
+
+    fn begin_call(&self) {
+        self.0.lock().running_calls += 1;
+    }
+
+    fn end_call(&self) -> u32 {
+        let mut counts = self.0.lock();
+        counts.running_calls -= 1;
+        std::mem::take(&mut counts.unclaimed)
+    }
+}
+
+pub(crate) struct Container {
+    address: String,
+    limits: Limits,
+    connections: Arc<Connections>,
+}
+
+impl Container {
+    /// Returns once the server has accepted a connection.
+    pub(crate) async fn wait_for(
+        address: &str,
+        limits: Limits,
+        connections: Arc<Connections>,
+    ) -> anyhow::Result<Self> {
+        let port = address.parse::<Authority>().ok().and_then(|parsed| parsed.port_u16());
+        port.with_context(|| format!("{address} is no address of a container; write it as host:port"))?;
+        let container = Self { address: address.into(), limits, connections };
+        while container.connect().await.is_err() {
+            sleep(PROBE_DELAY).await;
+        }
+        Ok(container)
+    }
+
+    async fn connect(&self) -> std::io::Result<TcpStream> {
+        let stream = timeout(CONNECT_TIME, TcpStream::connect(&self.address)).await??;
+        stream.set_nodelay(true)?;
+        Ok(stream)
+    }
+
+    pub(crate) async fn call(&self, call: Call) -> anyhow::Result<Answer> {
+        let stream = self.connect().await;
+        let stream = stream.with_context(|| format!("cannot reach the container at {}", self.address))?;
+        let request = Request::post("/")
+            .header(header::HOST, &self.address)
+            .header(header::CONTENT_TYPE, "application/octet-stream")
+            .header(header::CONTENT_LENGTH, call.input.len())
+            .header("Iono-Call", format!("0x{}", hex::encode(call.id)))
+            .header("Iono-Time", call.time)
+            .body(Full::new(Bytes::from(call.input)))?;
+        let started = Instant::now();
+        self.connections.begin_call();
+        let output = match timeout(self.limits.time, exchange(stream, request, call.max_output)).await {
+            Ok(Ok(output)) => output,
+            Ok(Err(error)) => {
+                log!("the container broke the connection: {error}");
+                Err(Failure::Crashed)
+            }
+            Err(_) => Err(Failure::Timeout),
+        };
+        let units = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+        Ok(self.limits.answer(output, units, self.connections.end_call()))
+    }
+}
+
+async fn exchange(
+    stream: TcpStream,
+    request: Request<Full<Bytes>>,
+    max_output: usize,
+) -> hyper::Result<Output> {
+    let (mut response, _driver) = send(stream, request).await?;
+    let status = response.status();
+    let limit = if status.is_success() { max_output } else { MAX_MESSAGE_BYTES + 4 };
+    let mut body = Vec::new();
+    while body.len() <= limit
+        && let Some(frame) = response.frame().await
+    {
+        body.extend_from_slice(&frame?.into_data().unwrap_or_default());
+    }
+    Ok(match status.is_success() {
+        true if body.len() > limit => Err(Failure::OutputTooLong),
+        true => Ok(body),
+        false if body.is_empty() => Err(error(format!("the container answered {status}"))),
+        false => Err(error(body)),
+    })
+}

@@ -1,0 +1,103 @@
+//! Copies of a database at every 256th write. Nodes with the same writes have the same bytes.
+
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use iono_runner_api::{CHECKPOINT_WRITES, Checkpoint, Position};
+use parking_lot::Mutex;
+use rusqlite::backup::{Backup, StepResult};
+use rusqlite::{Connection, OpenFlags};
+
+use super::journal;
+use crate::files::{describe, publish, remove_others, replace};
+
+const KEPT: usize = 2;
+const LIST: &str = "list";
+/// Offsets of the header's fields that depend on a file's history: the change counter, the counter at which the
+/// version was written, and the version of SQLite.
+const VOLATILE_FIELDS: [u64; 3] = [24, 92, 96];
+
+pub(super) struct Checkpoints {
+    folder: PathBuf,
+    /// The newer one first.
+    kept: Mutex<Vec<Checkpoint>>,
+}
+
+impl Checkpoints {
+    pub(super) fn open(folder: PathBuf) -> anyhow::Result<Self> {
+        fs::create_dir_all(&folder)?;
+        let kept = fs::read(folder.join(LIST)).ok().and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        Ok(Self { folder, kept: Mutex::new(kept.unwrap_or_default()) })
+    }
+
+    pub(super) fn list(&self) -> Vec<Checkpoint> {
+        self.kept.lock().clone()
+    }
+
+    pub(super) fn path(&self, hash: &str) -> PathBuf {
+        self.folder.join(hash)
+    }
+
+    /// Drops those that are not in this database's past, as after a restore.
+    pub(super) fn drop_foreign(&self, database: &Connection) -> anyhow::Result<()> {
+        let mut kept = Vec::new();
+        for checkpoint in self.list() {
+            if self.path(&checkpoint.file.hash).exists()
+                && journal::answer(database, &checkpoint.position)?.is_some()
+            {
+                kept.push(checkpoint);
+            }
+        }
+        self.keep(kept)
+    }
+
+    /// Saves the database, which is at this position, if a checkpoint is due and does not exist.
+    pub(super) fn save_if_due(&self, database: &Connection, position: Position) -> anyhow::Result<()> {
+        if position.count == 0 || !position.count.is_multiple_of(CHECKPOINT_WRITES) {
+            return Ok(());
+        }
+        let mut kept = self.list();
+        if kept.first().is_some_and(|newest| newest.position == position) {
+            return Ok(());
+        }
+        let part = self.folder.join("new.part");
+        copy(database, &part).context("cannot save a checkpoint; check the lease's disk")?;
+        let file = describe(&part)?;
+        publish(&part, &self.path(&file.hash))?;
+        kept.insert(0, Checkpoint { position, file });
+        kept.truncate(KEPT);
+        self.keep(kept)
+    }
+
+    fn keep(&self, kept: Vec<Checkpoint>) -> anyhow::Result<()> {
+        if kept != self.list() {
+            replace(&self.folder.join(LIST), &postcard::to_allocvec(&kept)?)?;
+            self.kept.lock().clone_from(&kept);
+        }
+        let is_kept = |name: &str| name == LIST || kept.iter().any(|checkpoint| checkpoint.file.hash == name);
+        Ok(remove_others(&self.folder, is_kept)?)
+    }
+}
+
+/// Copies page by page, so that a restored database goes on exactly as the original.
+fn copy(database: &Connection, path: &Path) -> anyhow::Result<()> {
+    let file = fs::File::create(path)?;
+    let mut copy = Connection::open(path)?;
+    copy.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")?;
+    ensure!(Backup::new(database, &mut copy)?.step(-1)? == StepResult::Done, "the database is locked");
+    drop(copy);
+    for offset in VOLATILE_FIELDS {
+        file.write_all_at(&[0; 4], offset)?;
+    }
+    Ok(())
+}
+
+/// The position in a checkpoint's file. Reading it creates no other files.
+pub(super) fn position_of(path: &Path) -> rusqlite::Result<Position> {
+    let escaped: String = path.as_os_str().as_bytes().iter().map(|byte| format!("%{byte:02x}")).collect();
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    journal::position(&Connection::open_with_flags(format!("file:{escaped}?immutable=1"), flags)?)
+}

@@ -1,0 +1,162 @@
+//! Replaces the SQL functions whose results would differ between nodes.
+
+use std::sync::Arc;
+
+use iono_runner_api::MAX_BYTES;
+use parking_lot::Mutex;
+use rusqlite::functions::{Context, FunctionFlags};
+use rusqlite::types::{ToSqlOutput, Value, ValueRef};
+use rusqlite::{Connection, Error, ErrorCode, Result, ffi, params_from_iter};
+
+use super::sandbox::Meter;
+use crate::random::Random;
+
+pub(super) const REFUSED_KIND: &str = "a function for extensions or for the build of SQLite";
+/// With their numbers of arguments.
+const REFUSED: [(&str, i32); 11] = [
+    ("load_extension", 1),
+    ("load_extension", 2),
+    ("sqlite_version", 0),
+    ("sqlite_source_id", 0),
+    ("sqlite_compileoption_get", 1),
+    ("sqlite_compileoption_used", 1),
+    ("fts3_tokenizer", 1),
+    ("fts3_tokenizer", 2),
+    ("fts5_locale", 2),
+    ("fts5_source_id", 0),
+    ("rtreecheck", -1),
+];
+
+/// Each function's name, the built-in one that computes it, its number of arguments, and where its first time is.
+const DATE_FUNCTIONS: [(&str, &str, i32, usize); 10] = [
+    ("date", "date", -1, 0),
+    ("time", "time", -1, 0),
+    ("datetime", "datetime", -1, 0),
+    ("julianday", "julianday", -1, 0),
+    ("unixepoch", "unixepoch", -1, 0),
+    ("strftime", "strftime", -1, 1),
+    ("timediff", "timediff", 2, 0),
+    ("current_date", "date", 0, 0),
+    ("current_time", "time", 0, 0),
+    ("current_timestamp", "datetime", 0, 0),
+];
+const STEPS_PER_DATE: u64 = 100;
+const RANDOM_BYTES_PER_STEP: usize = 32;
+
+/// None is marked deterministic. That keeps them out of indexes and generated columns, which `'now'` would corrupt.
+const FLAGS: FunctionFlags = FunctionFlags::SQLITE_UTF8;
+
+pub(super) fn is_refused(name: &str) -> bool {
+    REFUSED.iter().any(|(refused, _)| refused.eq_ignore_ascii_case(name))
+}
+
+pub(super) fn replace(
+    connection: &Connection,
+    meter: &Arc<Mutex<Meter>>,
+    time: u64,
+    seed: &[u8; 32],
+) -> Result<()> {
+    // The authorizer does not see the functions in a column's default.
+    for (name, arguments) in REFUSED {
+        connection.create_scalar_function(name, arguments, FLAGS, move |_| -> Result<Value> {
+            Err(Error::UserFunctionError(
+                format!("{name}() is not allowed in this database; remove it").into(),
+            ))
+        })?;
+    }
+    replace_random(connection, meter.clone(), seed)?;
+    let calendar = Arc::new(Mutex::new(Calendar { time, plain: None }));
+    for (name, builtin, arguments, time_index) in DATE_FUNCTIONS {
+        let (calendar, meter) = (calendar.clone(), meter.clone());
+        connection.create_scalar_function(name, arguments, FLAGS, move |context| {
+            meter.lock().charge(STEPS_PER_DATE);
+            calendar.lock().call(builtin, time_index, context).map_err(|error| match error {
+                // With a message, the code would be lost.
+                Error::SqliteFailure(code, _) if code.code == ErrorCode::OutOfMemory => {
+                    Error::SqliteFailure(code, None)
+                }
+                other => other,
+            })
+        })?;
+    }
+    Ok(())
+}
+
+fn replace_random(connection: &Connection, meter: Arc<Mutex<Meter>>, seed: &[u8; 32]) -> Result<()> {
+    let random = Arc::new(Mutex::new(Random::new(seed)));
+    let numbers = random.clone();
+    // As in SQLite, the result is never the lowest integer, which abs() cannot take.
+    connection.create_scalar_function("random", 0, FLAGS, move |_| {
+        Ok(numbers.lock().number().cast_signed().max(-i64::MAX))
+    })?;
+    connection.create_scalar_function("randomblob", 1, FLAGS, move |context| {
+        let length = match context.get_raw(0) {
+            ValueRef::Integer(length) => length.max(1) as usize,
+            ValueRef::Real(length) => length as usize,
+            ValueRef::Text(text) => String::from_utf8_lossy(text).trim().parse().unwrap_or(1),
+            ValueRef::Null | ValueRef::Blob(_) => 1,
+        };
+        if length > MAX_BYTES {
+            return Err(Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_TOOBIG), None));
+        }
+        meter.lock().charge((length / RANDOM_BYTES_PER_STEP) as u64);
+        Ok(random.lock().bytes(length.max(1)))
+    })
+}
+
+/// Runs the built-in date functions on another connection, with the call's time for "now" and UTC for local time.
+struct Calendar {
+    time: u64,
+    /// That connection, and the call's time as text. Most calls never need them.
+    plain: Option<(Connection, Value)>,
+}
+
+impl Calendar {
+    fn call(&mut self, builtin: &str, time_index: usize, context: &Context<'_>) -> Result<Value> {
+        let (plain, now) = match &mut self.plain {
+            Some(opened) => opened,
+            absent => {
+                let plain = Connection::open_in_memory()?;
+                plain.set_limit(rusqlite::limits::Limit::SQLITE_LIMIT_LENGTH, MAX_BYTES as i32)?;
+                let now =
+                    plain.query_row("SELECT datetime(?, 'unixepoch')", [self.time.cast_signed()], |row| {
+                        row.get(0)
+                    })?;
+                absent.insert((plain, now))
+            }
+        };
+        let now = ValueRef::from(&*now);
+        let mut arguments = Vec::new();
+        for index in 0..context.len() {
+            let argument = context.get_raw(index);
+            let is_time = index == time_index || builtin == "timediff";
+            if is_time && is_word(argument, &["now", "subsec", "subsecond"]) {
+                arguments.push(now);
+                if builtin != "timediff" && !is_word(argument, &["now"]) {
+                    arguments.push("subsec".into());
+                }
+            } else if index > time_index && !is_time && is_word(argument, &["localtime", "utc"]) {
+                arguments.push("+0 seconds".into());
+            } else {
+                arguments.push(argument);
+            }
+        }
+        if context.len() == time_index {
+            arguments.push(now);
+        }
+        let sql = format!("SELECT {builtin}({})", vec!["?"; arguments.len()].join(","));
+        plain.query_row(&sql, params_from_iter(arguments.into_iter().map(ToSqlOutput::Borrowed)), |row| {
+            match row.get_ref(0)? {
+                ValueRef::Text(text) => Ok(Value::Text(String::from_utf8_lossy(text).into())),
+                _ => row.get(0),
+            }
+        })
+    }
+}
+
+/// Compares as SQLite's date functions do: texts and blobs, in any case, up to the first NUL.
+fn is_word(value: ValueRef<'_>, words: &[&str]) -> bool {
+    let (ValueRef::Text(bytes) | ValueRef::Blob(bytes)) = value else { return false };
+    let start = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
+    words.iter().any(|word| start.eq_ignore_ascii_case(word.as_bytes()))
+}

@@ -1,0 +1,88 @@
+//! Hashes over a database's content: all of it, or rows that a seed chooses (SS-4).
+
+use blake3::Hasher;
+use rusqlite::types::ValueRef;
+use rusqlite::{Connection, Result, Row};
+
+use crate::random::Random;
+
+const AUDITED_ROWS: usize = 64;
+const CALLERS_SCHEMA: &str = "FROM sqlite_schema WHERE name <> '_iono_writes'";
+
+/// The names of the callers' tables, sorted.
+pub(super) fn tables(connection: &Connection) -> Result<Vec<String>> {
+    let mut names =
+        connection.prepare(&format!("SELECT name {CALLERS_SCHEMA} AND type = 'table' ORDER BY name"))?;
+    names.query_map([], |row| row.get(0))?.collect()
+}
+
+/// A hash of the schema and all rows.
+pub(super) fn digest(connection: &Connection) -> Result<Vec<u8>> {
+    let mut hasher = Hasher::new();
+    let schema = format!("SELECT type, name, sql {CALLERS_SCHEMA} ORDER BY type, name");
+    let tables = tables(connection)?;
+    for sql in [schema].into_iter().chain(tables.iter().map(|table| select("*", table))) {
+        hash_value(&mut hasher, sql.as_str().into());
+        let mut statement = connection.prepare(&sql)?;
+        let mut rows = statement.query([])?;
+        while let Some(row) = rows.next()? {
+            hash_row(&mut hasher, row)?;
+        }
+    }
+    Ok(hasher.finalize().as_bytes().into())
+}
+
+/// A hash of the seed and a sample of rows, in which every row of every table is as likely.
+pub(super) fn audit(connection: &Connection, seed: &str) -> Result<Vec<u8>> {
+    let seed = blake3::hash(seed.as_bytes());
+    let mut counted = Vec::new();
+    for table in tables(connection)? {
+        let count: i64 = connection.query_row(&select("count(*)", &table), [], |row| row.get(0))?;
+        counted.push((table, count.cast_unsigned()));
+    }
+    let chosen =
+        Random::new(seed.as_bytes()).sample(AUDITED_ROWS, counted.iter().map(|(_, count)| count).sum());
+    let mut chosen = chosen.into_iter().peekable();
+    let mut hasher = Hasher::new();
+    hasher.update(seed.as_bytes());
+    let mut end = 0;
+    for (table, count) in counted {
+        let mut index = end;
+        end += count;
+        hash_value(&mut hasher, table.as_str().into());
+        let mut statement = connection.prepare(&select("*", &table))?;
+        let mut rows = statement.query([])?;
+        while chosen.peek().is_some_and(|next| *next < end)
+            && let Some(row) = rows.next()?
+        {
+            if chosen.next_if_eq(&index).is_some() {
+                hash_row(&mut hasher, row)?;
+            }
+            index += 1;
+        }
+    }
+    Ok(hasher.finalize().as_bytes().into())
+}
+
+fn select(what: &str, table: &str) -> String {
+    format!(r#"SELECT {what} FROM "{}" NOT INDEXED"#, table.replace('"', r#""""#))
+}
+
+fn hash_row(hasher: &mut Hasher, row: &Row<'_>) -> Result<()> {
+    hasher.update(b"r");
+    for column in 0..row.as_ref().column_count() {
+        hash_value(hasher, row.get_ref(column)?);
+    }
+    Ok(())
+}
+
+fn hash_value(hasher: &mut Hasher, value: ValueRef<'_>) {
+    let (tag, number, bytes): (&[u8], u64, &[u8]) = match value {
+        ValueRef::Null => (b"n", 0, &[]),
+        ValueRef::Integer(number) => (b"i", number.cast_unsigned(), &[]),
+        ValueRef::Real(number) => (b"f", number.to_bits(), &[]),
+        ValueRef::Text(text) => (b"t", text.len() as u64, text),
+        ValueRef::Blob(bytes) => (b"b", bytes.len() as u64, bytes),
+    };
+    hasher.update(tag).update(&number.to_le_bytes()).update(bytes);
+}

@@ -1,0 +1,70 @@
+//! The input of a read.
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use rusqlite::types::Value;
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+const FORM: &str =
+    r#"send JSON with "at" and one of "sql" (with optional "params"), "audit" or "digest": true"#;
+
+#[derive(Debug, PartialEq)]
+pub(super) struct Query {
+    /// The number of writes after which the state is read.
+    pub(super) at: u64,
+    pub(super) request: Request,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Request {
+    Sql(String, Vec<Value>),
+    /// With its seed.
+    Audit(String),
+    Digest,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Input {
+    at: u64,
+    sql: Option<String>,
+    params: Option<Vec<Json>>,
+    audit: Option<String>,
+    digest: Option<bool>,
+}
+
+impl Query {
+    /// The error is the call's message.
+    pub(super) fn parse(input: &[u8]) -> Result<Self, String> {
+        let Input { at, sql, params, audit, digest } = serde_json::from_slice(input)
+            .map_err(|error| format!("the read is malformed ({error}); {FORM}"))?;
+        let request = match (sql, params, audit, digest) {
+            (Some(sql), params, None, None) => {
+                Request::Sql(sql, params.into_iter().flatten().map(parameter).collect::<Result<_, _>>()?)
+            }
+            (None, None, Some(seed), None) => Request::Audit(seed),
+            (None, None, None, Some(true)) => Request::Digest,
+            _ => return Err(format!("the read is malformed; {FORM}")),
+        };
+        Ok(Self { at, request })
+    }
+}
+
+fn parameter(json: Json) -> Result<Value, String> {
+    let value = match json {
+        Json::Null => Some(Value::Null),
+        Json::Bool(flag) => Some(Value::Integer(flag.into())),
+        Json::Number(number) if number.is_f64() => number.as_f64().map(Value::Real),
+        Json::Number(number) => number.as_i64().map(Value::Integer),
+        Json::String(text) => Some(Value::Text(text)),
+        Json::Object(fields) => {
+            let text = fields.get("base64").and_then(Json::as_str).filter(|_| fields.len() == 1);
+            text.and_then(|text| BASE64_STANDARD.decode(text).ok()).map(Value::Blob)
+        }
+        Json::Array(_) => None,
+    };
+    value.ok_or_else(|| {
+        r#"a parameter must be null, a boolean, a 64-bit number, a text or {"base64": ".."}"#.into()
+    })
+}

@@ -1,0 +1,62 @@
+//! Open read transactions at the latest positions, so that nodes at different heads give the same answer to a read.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use parking_lot::Mutex;
+use rusqlite::Connection;
+
+const KEPT: usize = 64;
+/// From the write that follows a position.
+const KEPT_TIME: Duration = Duration::from_secs(60);
+/// A snapshot serves one read at a time.
+const TURN_TIME: Duration = Duration::from_secs(10);
+
+struct Snapshot {
+    count: u64,
+    taken: Instant,
+    connection: Mutex<Connection>,
+}
+
+/// The oldest first. Old ones are closed at the next write or read; until then, they hold nothing back.
+#[derive(Default)]
+pub(super) struct Snapshots(Mutex<VecDeque<Arc<Snapshot>>>);
+
+impl Snapshots {
+    pub(super) fn keep(&self, count: u64, connection: Connection) {
+        let mut kept = self.0.lock();
+        kept.retain(|old| {
+            old.count < count && count - old.count < KEPT as u64 && old.taken.elapsed() < KEPT_TIME
+        });
+        kept.push_back(Arc::new(Snapshot {
+            count,
+            taken: Instant::now(),
+            connection: Mutex::new(connection),
+        }));
+    }
+
+    pub(super) fn clear(&self) {
+        self.0.lock().clear();
+    }
+
+    /// Reads the state after so many writes.
+    pub(super) fn with<T>(
+        &self,
+        count: u64,
+        read: impl FnOnce(&Connection) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let gone = || format!("the state at write {count} is no longer kept; read at a later one");
+        let snapshot = {
+            let mut kept = self.0.lock();
+            kept.retain(|old| old.taken.elapsed() < KEPT_TIME);
+            kept.iter().find(|snapshot| snapshot.count == count).cloned().with_context(gone)?
+        };
+        let connection = snapshot.connection.try_lock_for(TURN_TIME);
+        let connection = connection.context("other reads keep this position busy; try again later")?;
+        // Some errors of an earlier read end the transaction.
+        ensure!(!connection.is_autocommit(), gone());
+        read(&connection)
+    }
+}

@@ -1,0 +1,245 @@
+//! The function that this runner serves: its files, its engine, and the queue of its calls.
+//!
+//! An `Err` here is a refusal: it says nothing about the function, and another node may well answer.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use iono_runner_api::wire::is_hash;
+use iono_runner_api::{
+    Answer, CHUNK_BYTES, Call, Checkpoint, Engine, Failure, File, MAX_BYTES, Setup, Status,
+};
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::timeout;
+
+use crate::container::{Connections, Container};
+use crate::database::{self, Database};
+use crate::files::{Files, Wanted, read_range};
+use crate::log::{log, short};
+use crate::outbound::Outbound;
+use crate::outcome::{Limits, blocking};
+use crate::storage;
+use crate::wasm::{self, Program};
+
+const MAX_RUNNING: usize = 8;
+/// Most calls that run or wait.
+const MAX_ADMITTED: usize = 128;
+const QUEUE_TIME: Duration = Duration::from_secs(10);
+
+/// An engine that takes calls.
+enum Ready {
+    Wasm(Arc<Program>),
+    Container(Container),
+    Database(Arc<Database>),
+    Storage(Arc<[File]>),
+}
+
+pub(crate) struct Function {
+    engine: Engine,
+    limits: Limits,
+    data: PathBuf,
+    files: Arc<Files>,
+    outbound: Arc<Outbound>,
+    connections: Arc<Connections>,
+    uploaded: Notify,
+    /// The engine, or why there will be none.
+    ready: OnceLock<Result<Ready, String>>,
+    admitted: Semaphore,
+    running: Semaphore,
+}
+
+impl Function {
+    pub(crate) fn new(setup: Setup, data: &Path, outbound: Arc<Outbound>) -> anyhow::Result<Self> {
+        let limits = Limits::of(&setup);
+        let (wanted, slots) = match &setup.engine {
+            Engine::Wasm(file) => (Wanted::Listed(vec![file.clone()]), wasm::instances_in_memory(limits)),
+            Engine::Container(_) => (Wanted::Listed(Vec::new()), MAX_RUNNING),
+            Engine::Database => (Wanted::Checkpoint(database::max_file_bytes(limits)), MAX_RUNNING),
+            Engine::Storage(files) => (Wanted::Listed(files.clone()), MAX_RUNNING),
+        };
+        Ok(Self {
+            engine: setup.engine,
+            limits,
+            data: data.into(),
+            files: Arc::new(Files::open(data.join("files"), wanted)?),
+            outbound,
+            connections: Arc::default(),
+            uploaded: Notify::new(),
+            ready: OnceLock::new(),
+            admitted: Semaphore::new(MAX_ADMITTED),
+            running: Semaphore::new(slots.clamp(1, MAX_RUNNING)),
+        })
+    }
+
+    pub(crate) fn connections(&self) -> Arc<Connections> {
+        self.connections.clone()
+    }
+
+    /// Waits for the files, and starts the engine.
+    pub(crate) async fn prepare(self: Arc<Self>) {
+        // Empty files, and uploads that were killed after their last byte, need no further chunk.
+        for file in self.files.missing() {
+            if let Err(error) = self.put(file, 0, Vec::new()).await {
+                log!("{error:#}");
+            }
+        }
+        while !self.files.missing().is_empty() {
+            self.uploaded.notified().await;
+        }
+        match self.start().await {
+            Ok(ready) => {
+                self.ready.get_or_init(|| Ok(ready));
+                log!("ready");
+            }
+            Err(error) => {
+                let problem = format!("{error:#}");
+                log!("cannot start: {problem}");
+                self.ready.get_or_init(|| Err(problem.chars().take(1_000).collect()));
+            }
+        }
+    }
+
+    async fn start(&self) -> anyhow::Result<Ready> {
+        let limits = self.limits;
+        Ok(match &self.engine {
+            Engine::Wasm(file) => {
+                let (code, outbound) = (self.files.path(&file.hash), self.outbound.clone());
+                let cache = self.data.join("compiled").join(&file.hash);
+                Ready::Wasm(Arc::new(blocking(move || Program::load(&code, &cache, limits, outbound)).await?))
+            }
+            Engine::Container(address) => {
+                Ready::Container(Container::wait_for(address, limits, self.connections()).await?)
+            }
+            Engine::Database => {
+                let folder = self.data.join("database");
+                Ready::Database(Arc::new(blocking(move || Database::open(folder, limits)).await?))
+            }
+            Engine::Storage(files) => Ready::Storage(files.as_slice().into()),
+        })
+    }
+
+    fn ready(&self) -> anyhow::Result<&Ready> {
+        match self.ready.get() {
+            Some(Ok(ready)) => Ok(ready),
+            Some(Err(problem)) => bail!("the function cannot start: {problem}"),
+            None => bail!("the function is not ready; upload its missing files and wait"),
+        }
+    }
+
+    fn database(&self) -> anyhow::Result<&Arc<Database>> {
+        let Ready::Database(database) = self.ready()? else { bail!("this function is no database") };
+        Ok(database)
+    }
+
+    pub(crate) fn status(&self) -> Status {
+        let ready = self.ready.get();
+        let missing = self.files.missing();
+        let (position, checkpoints) = self.database().map(|database| database.progress()).unwrap_or_default();
+        Status {
+            is_ready: matches!(ready, Some(Ok(_))) && missing.is_empty(),
+            problem: ready.and_then(|ready| ready.as_ref().err().cloned()),
+            missing,
+            position,
+            checkpoints,
+        }
+    }
+
+    pub(crate) async fn put(&self, file: File, offset: u64, chunk: Vec<u8>) -> anyhow::Result<u64> {
+        check_hash(&file.hash)?;
+        let (files, bytes) = (self.files.clone(), file.bytes);
+        let length = blocking(move || files.put(&file, offset, &chunk)).await?;
+        if length == bytes {
+            self.uploaded.notify_one();
+        }
+        Ok(length)
+    }
+
+    pub(crate) async fn chunk(&self, hash: &str, offset: u64) -> anyhow::Result<Vec<u8>> {
+        let path = self.find(hash)?;
+        blocking(move || Ok(read_range(&path, offset, CHUNK_BYTES as u64)?)).await
+    }
+
+    pub(crate) async fn restore(&self, checkpoint: Option<Checkpoint>) -> anyhow::Result<()> {
+        let (database, files) = (self.database()?.clone(), self.files.clone());
+        let Some(checkpoint) = checkpoint else { return blocking(move || database.restore(None)).await };
+        let path = self.find(&checkpoint.file.hash)?;
+        blocking(move || {
+            database.restore(Some((&path, checkpoint.position)))?;
+            files.remove(&checkpoint.file.hash);
+            Ok(())
+        })
+        .await
+    }
+
+    /// The path of a complete upload or a checkpoint.
+    fn find(&self, hash: &str) -> anyhow::Result<PathBuf> {
+        check_hash(hash)?;
+        let own = self.database().ok().map(|database| database.checkpoint_path(hash));
+        let found = own.into_iter().chain([self.files.path(hash)]).find(|path| path.exists());
+        found.with_context(|| format!("the runner does not have the file {hash}; upload it"))
+    }
+
+    pub(crate) async fn call(self: Arc<Self>, call: Call) -> anyhow::Result<Answer> {
+        let id = short(&call.id);
+        // In its own task, a call keeps its place until it ends, even if the caller has left.
+        tokio::spawn(async move {
+            let answer = self.queue(call).await;
+            match &answer {
+                Ok(Answer { output: Ok(output), units, .. }) => {
+                    log!("call {id}: {units} units, {} bytes", output.len());
+                }
+                Ok(Answer { output: Err(failure), units, .. }) => log!("call {id}: {units} units, {failure}"),
+                Err(error) => log!("call {id}: refused, {error:#}"),
+            }
+            answer
+        })
+        .await?
+    }
+
+    async fn queue(&self, mut call: Call) -> anyhow::Result<Answer> {
+        const BUSY: &str = "the runner is busy; try again later";
+        let ready = self.ready()?;
+        ensure!(call.input.len() <= MAX_BYTES, "the input is above {MAX_BYTES} bytes; send less");
+        call.max_output = call.max_output.min(MAX_BYTES);
+        let _admitted = self.admitted.try_acquire().ok().context(BUSY)?;
+        if call.write.is_some() {
+            self.database()?;
+        } else if let Ready::Database(database) = ready {
+            // Without a slot, so that waiting reads leave room for the write that they wait for.
+            database.wait_for_position(&call.input).await?;
+        }
+        let _running = timeout(QUEUE_TIME, self.running.acquire()).await.ok().context(BUSY)??;
+        let (max_output, is_write) = (call.max_output, call.write.is_some());
+        let mut answer = self.run(ready, call).await?;
+        if !is_write && answer.output.as_ref().is_ok_and(|output| output.len() > max_output) {
+            answer.output = Err(Failure::OutputTooLong);
+        }
+        Ok(answer)
+    }
+
+    async fn run(&self, ready: &Ready, call: Call) -> anyhow::Result<Answer> {
+        match ready {
+            Ready::Wasm(program) => {
+                let program = program.clone();
+                blocking(move || program.call(call)).await
+            }
+            Ready::Container(container) => container.call(call).await,
+            Ready::Database(database) => {
+                let database = database.clone();
+                blocking(move || database.call(&call)).await
+            }
+            Ready::Storage(listed) => {
+                let (files, listed) = (self.files.clone(), listed.clone());
+                let proof = blocking(move || storage::prove(&files, &listed, &call.input)).await?;
+                Ok(self.limits.answer(Ok(proof), 1, 0))
+            }
+        }
+    }
+}
+
+fn check_hash(hash: &str) -> anyhow::Result<()> {
+    ensure!(is_hash(hash), "a file's hash must be 64 small hexadecimal digits");
+    Ok(())
+}

@@ -1,0 +1,100 @@
+//! `function-runner`: answers the calls of one function inside its lease (SS-4).
+
+mod container;
+mod database;
+mod files;
+mod function;
+mod log;
+mod outbound;
+mod outcome;
+mod proxy;
+mod random;
+mod server;
+mod storage;
+mod wasm;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use anyhow::{Context, ensure};
+use clap::Parser;
+use iono_runner_api::{Engine, PORT, PROXY_PORT, Setup};
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::function::Function;
+use crate::log::log;
+use crate::outbound::Outbound;
+
+const MAX_SECONDS: u32 = 15 * 60;
+/// SQLite recurses for each query that selects from another one, without a limit. Only used pages take memory.
+const STACK_BYTES: usize = 128 << 20;
+
+/// Answers the calls of one function.
+#[derive(Parser)]
+#[command(name = "function-runner", version)]
+struct Arguments {
+    /// The engine and its limits.
+    #[arg(long, value_name = "JSON")]
+    setup: String,
+    /// Folder for files, compiled code and the database.
+    #[arg(long, value_name = "DIR", default_value = "/tmp/function")]
+    data: PathBuf,
+    /// Address for the provider.
+    #[arg(long, value_name = "ADDR", default_value_t = SocketAddr::from(([0; 4], PORT)))]
+    listen: SocketAddr,
+    /// Address of the HTTP proxy. It is opened for a container only.
+    #[arg(long, value_name = "ADDR", default_value_t = SocketAddr::from(([0; 4], PROXY_PORT)))]
+    proxy: SocketAddr,
+    /// The function's id, for the log.
+    #[arg(long, value_name = "ID")]
+    function: Option<String>,
+}
+
+fn main() -> anyhow::Result<()> {
+    let arguments = Arguments::parse();
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    runtime.worker_threads(2).thread_stack_size(STACK_BYTES).enable_all().build()?.block_on(run(arguments))
+}
+
+async fn run(arguments: Arguments) -> anyhow::Result<()> {
+    // As pid 1, a process ignores the signals that it has no handler for.
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    start(arguments).await?;
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
+    // Returning would wait for running calls. The data is safe at any instruction.
+    std::process::exit(0)
+}
+
+async fn start(arguments: Arguments) -> anyhow::Result<()> {
+    let setup: Setup = serde_json::from_str(&arguments.setup).context("--setup is not valid; correct it")?;
+    ensure!((1..=MAX_SECONDS).contains(&setup.seconds), "set `seconds` in --setup to 1 to {MAX_SECONDS}");
+    ensure!(setup.memory_mib > 0, "set `memory_mib` in --setup to at least 1");
+    let listener = bind(arguments.listen, "--listen").await?;
+    log!("listening on {}", listener.local_addr()?);
+    let outbound = Arc::new(Outbound::default());
+    let has_proxy = matches!(setup.engine, Engine::Container(_));
+    let function = Function::new(setup, &arguments.data, outbound.clone());
+    let function =
+        Arc::new(function.with_context(|| format!("cannot start in {}", arguments.data.display()))?);
+    if has_proxy {
+        let listener = bind(arguments.proxy, "--proxy").await?;
+        log!("proxy on {}", listener.local_addr()?);
+        tokio::spawn(proxy::serve(listener, outbound.clone(), function.connections()));
+    }
+    if let Some(id) = arguments.function {
+        log!("function {id}");
+    }
+    tokio::spawn(function.clone().prepare());
+    tokio::spawn(server::serve(listener, function, outbound));
+    Ok(())
+}
+
+async fn bind(address: SocketAddr, option: &str) -> anyhow::Result<TcpListener> {
+    TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}; change {option}"))
+}

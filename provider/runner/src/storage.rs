@@ -1,0 +1,29 @@
+//! Proof of Storage: a hash over ranges of the files that a seed chooses (SS-4).
+
+use anyhow::Context;
+use iono_runner_api::File;
+
+use crate::files::{Files, read_range};
+use crate::random::Random;
+
+const RANGES: usize = 64;
+const RANGE_BYTES: u64 = 4_096;
+
+/// Cuts each file into ranges, and hashes the seed and a sample of all ranges.
+pub(crate) fn prove(files: &Files, listed: &[File], seed: &[u8]) -> anyhow::Result<Vec<u8>> {
+    let seed = blake3::hash(seed);
+    let ranges = |file: &File| file.bytes.div_ceil(RANGE_BYTES);
+    let chosen = Random::new(seed.as_bytes()).sample(RANGES, listed.iter().map(ranges).sum());
+    let mut chosen = chosen.into_iter().peekable();
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(seed.as_bytes());
+    let mut first = 0;
+    for file in listed {
+        while let Some(range) = chosen.next_if(|range| *range < first + ranges(file)) {
+            let bytes = read_range(&files.path(&file.hash), (range - first) * RANGE_BYTES, RANGE_BYTES);
+            hasher.update(&bytes.with_context(|| format!("cannot read {}; upload it again", file.hash))?);
+        }
+        first += ranges(file);
+    }
+    Ok(hasher.finalize().as_bytes().into())
+}

@@ -1,0 +1,117 @@
+//! Sends a component's wasi:http requests through the relay, with TLS from here to the server (SS-11).
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::uri::Scheme;
+use http::{HeaderValue, Method, Request, Response, Uri};
+use http_body_util::BodyExt;
+use iono_runner_api::Connection;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
+
+use crate::log::log;
+use crate::outbound::{Outbound, send};
+
+const MAX_REQUESTS: u32 = 1_000;
+const IDEMPOTENCY_KEY: &str = "idempotency-key";
+const BODY_CHUNK_BYTES: usize = 64 << 10;
+
+type Pending<T> = Box<dyn Future<Output = Result<T, Error>> + Send>;
+
+/// What the requests of all calls share.
+pub(super) struct Client {
+    outbound: Arc<Outbound>,
+    tls: TlsConnector,
+}
+
+impl Client {
+    pub(super) fn new(outbound: Arc<Outbound>) -> Result<Self, rustls::Error> {
+        let config =
+            ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
+                .with_safe_default_protocol_versions()?
+                .with_root_certificates(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() })
+                .with_no_client_auth();
+        Ok(Self { outbound, tls: Arc::new(config).into() })
+    }
+
+    async fn connect(&self, url: &Uri) -> Result<Connection, Error> {
+        let is_tls = url.scheme() == Some(&Scheme::HTTPS);
+        let stream = self.outbound.open(url, if is_tls { 443 } else { 80 }).await;
+        let stream = stream.map_err(|error| match error.kind() {
+            io::ErrorKind::PermissionDenied => Error::HttpRequestDenied,
+            io::ErrorKind::InvalidInput => Error::HttpRequestUriInvalid,
+            _ => Error::DestinationUnavailable,
+        })?;
+        if !is_tls {
+            return Ok(Box::new(stream));
+        }
+        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned()).map_err(|_| Error::HttpRequestUriInvalid)?;
+        let stream =
+            self.tls.connect(name, stream).await.inspect_err(|error| log!("no TLS with {host}: {error}"));
+        Ok(Box::new(stream.map_err(Error::Tls)?))
+    }
+
+    async fn exchange(
+        &self,
+        request: Request<WasiBody>,
+        options: RequestOptions,
+    ) -> Result<(Response<WasiBody>, Pending<()>), Error> {
+        let url = request.uri().clone();
+        let stream = timeout(options.connect_timeout.unwrap_or(Duration::MAX), self.connect(&url)).await;
+        let stream = stream.map_err(|_| Error::ConnectionTimeout)??;
+        let sent = timeout(options.first_byte_timeout.unwrap_or(Duration::MAX), send(stream, request)).await;
+        let (response, driver) = sent.map_err(|_| Error::ConnectionReadTimeout)??;
+        let driver = async move { Ok(driver.await.map_err(|_| Error::ConnectionTerminated)??) };
+        Ok((response.map(|body| body.map_err(Error::from).boxed_unsync()), Box::new(driver)))
+    }
+}
+
+/// The requests of one call.
+pub(super) struct Requests {
+    client: Arc<Client>,
+    call: [u8; 32],
+    count: u32,
+}
+
+impl Requests {
+    pub(super) fn new(client: Arc<Client>, call: [u8; 32]) -> Self {
+        Self { client, call, count: 0 }
+    }
+
+    /// It includes those that the relay refused, which may differ between nodes.
+    pub(super) fn count(&self) -> u32 {
+        self.count
+    }
+}
+
+impl WasiHttpHooks for Requests {
+    fn send_request(
+        &mut self,
+        mut request: Request<WasiBody>,
+        options: Option<RequestOptions>,
+        _: Pending<()>,
+    ) -> Pending<(Response<WasiBody>, Pending<()>)> {
+        if self.count == MAX_REQUESTS {
+            return Box::new(async { Err(Error::HttpRequestDenied) });
+        }
+        self.count += 1;
+        // Every node sends the request. The key lets the server apply it once.
+        if !matches!(*request.method(), Method::GET | Method::HEAD)
+            && let Ok(key) = HeaderValue::try_from(format!("0x{}-{}", hex::encode(self.call), self.count))
+        {
+            request.headers_mut().entry(IDEMPOTENCY_KEY).or_insert(key);
+        }
+        let client = self.client.clone();
+        Box::new(async move { client.exchange(request, options.unwrap_or_default()).await })
+    }
+
+    fn p2_outgoing_body_chunk_size(&mut self) -> usize {
+        BODY_CHUNK_BYTES
+    }
+}

@@ -1,0 +1,168 @@
+//! Calls of a function that is WebAssembly. Each gets a fresh instance (SS-4).
+
+mod capture;
+mod clock;
+mod compile;
+mod guest;
+mod http;
+mod preview1;
+mod preview2;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use iono_runner_api::{Answer, Call, Failure, SECRET_PREFIX};
+use tokio::runtime::Handle;
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio_util::task::AbortOnDropHandle;
+use wasmtime::{Engine, Store, Trap, UpdateDeadline};
+use wasmtime_wasi::I32Exit;
+
+use self::compile::Code;
+use self::guest::Guest;
+use self::http::Client;
+use crate::log::{log, short};
+use crate::outbound::Outbound;
+use crate::outcome::{Limits, MAX_MESSAGE_BYTES, Output, error};
+
+const FUEL_PER_UNIT: u64 = 1_000_000;
+/// Memory for the runner itself and the compiled code.
+const RESERVED_BYTES: u64 = 128 << 20;
+const MAX_LOG_LINES: usize = 50;
+const INTERRUPT_DELAY: Duration = Duration::from_millis(10);
+
+/// How many instances of the largest size fit under the memory limit of this process.
+pub(crate) fn instances_in_memory(limits: Limits) -> usize {
+    let read = |path| std::fs::read_to_string(path).ok()?.trim().parse::<u64>().ok();
+    let limit =
+        read("/sys/fs/cgroup/memory.max").or_else(|| read("/sys/fs/cgroup/memory/memory.limit_in_bytes"));
+    let fitting = limit.map(|limit| limit.saturating_sub(RESERVED_BYTES) / limits.memory_bytes);
+    fitting.and_then(|fitting| fitting.try_into().ok()).unwrap_or(usize::MAX)
+}
+
+/// Compiled and linked code.
+pub(crate) struct Program {
+    engine: Engine,
+    code: Code,
+    limits: Limits,
+    secrets: Vec<(String, String)>,
+    client: Arc<Client>,
+}
+
+impl Program {
+    pub(crate) fn load(
+        code: &Path,
+        cache: &Path,
+        limits: Limits,
+        outbound: Arc<Outbound>,
+    ) -> anyhow::Result<Self> {
+        let engine = compile::engine()?;
+        let code = compile::load(&engine, code, cache)?;
+        Ok(Self { engine, code, limits, secrets: secrets(), client: Arc::new(Client::new(outbound)?) })
+    }
+
+    /// Blocks its thread until the call ends.
+    pub(crate) fn call(&self, call: Call) -> anyhow::Result<Answer> {
+        let deadline = Instant::now() + self.limits.time;
+        let is_command = matches!(self.code, Code::Command(_));
+        let guest = Guest::new(&call, is_command, &self.secrets, self.limits, self.client.clone());
+        let mut store = Store::new(&self.engine, guest);
+        store.limiter(|guest| &mut guest.memory);
+        let fuel = u64::from(self.limits.units) * FUEL_PER_UNIT;
+        store.set_fuel(fuel)?;
+        // All calls share the engine's epoch, so a new epoch only makes each look at its own deadline.
+        store.set_epoch_deadline(1);
+        store.epoch_deadline_callback(move |_| {
+            Ok(if Instant::now() < deadline {
+                UpdateDeadline::Continue(1)
+            } else {
+                UpdateDeadline::Interrupt
+            })
+        });
+        let _alarm = AbortOnDropHandle::new(tokio::spawn(interrupt(self.engine.clone(), deadline)));
+        let ended = Handle::current().block_on(timeout_at(deadline, self.run(&mut store, call.input)));
+        let id = short(&call.id);
+        let guest = store.data();
+        log_lines(&id, &guest.log.bytes());
+        let output = match ended {
+            Ok(Ok(output)) => output,
+            Ok(Err(trap)) => explain(&trap, guest, is_command, &id),
+            Err(_) => Err(Failure::Timeout),
+        };
+        let units = (fuel - store.get_fuel()?).div_ceil(FUEL_PER_UNIT);
+        Ok(self.limits.answer(output, units, guest.requests.count()))
+    }
+
+    async fn run(&self, store: &mut Store<Guest>, input: Vec<u8>) -> wasmtime::Result<Output> {
+        match &self.code {
+            Code::Command(linked) => {
+                let instance = linked.instantiate_async(&mut *store).await?;
+                instance.get_typed_func::<(), ()>(&mut *store, "_start")?.call_async(&mut *store, ()).await?;
+                Ok(Ok(store.data().output.bytes()))
+            }
+            Code::Component(linked) => {
+                let instance = linked.instantiate_async(&mut *store).await?;
+                let run =
+                    instance.get_typed_func::<(Vec<u8>,), (Result<Vec<u8>, String>,)>(&mut *store, "run")?;
+                let (output,) = run.call_async(&mut *store, (input,)).await?;
+                Ok(output.map_err(error))
+            }
+        }
+    }
+}
+
+/// Logs the end of what a guest has written.
+fn log_lines(id: &str, written: &[u8]) {
+    let text = String::from_utf8_lossy(written);
+    for line in text.lines().skip(text.lines().count().saturating_sub(MAX_LOG_LINES)) {
+        log!("call {id} | {line}");
+    }
+}
+
+async fn interrupt(engine: Engine, deadline: Instant) {
+    sleep_until(deadline).await;
+    loop {
+        engine.increment_epoch();
+        sleep(INTERRUPT_DELAY).await;
+    }
+}
+
+/// The output of a guest that did not return.
+fn explain(trap: &wasmtime::Error, guest: &Guest, is_command: bool, id: &str) -> Output {
+    if guest.memory.is_exceeded {
+        return Err(Failure::OutOfMemory);
+    }
+    if guest.output.has_overflowed() {
+        return Err(Failure::OutputTooLong);
+    }
+    match (trap.downcast_ref::<I32Exit>(), trap.downcast_ref::<Trap>()) {
+        (Some(I32Exit(0)), _) if is_command => Ok(guest.output.bytes()),
+        (Some(I32Exit(code)), _) if is_command => {
+            let log = guest.log.bytes();
+            let text = String::from_utf8_lossy(&log);
+            let text = text.trim();
+            let end = &text[text.ceil_char_boundary(text.len().saturating_sub(MAX_MESSAGE_BYTES))..];
+            Err(if end.is_empty() {
+                error(format!("the function exited with code {code}"))
+            } else {
+                error(end)
+            })
+        }
+        (_, Some(Trap::OutOfFuel | Trap::Interrupt)) => Err(Failure::Timeout),
+        _ => {
+            log!("call {id} crashed: {}", trap.root_cause());
+            Err(Failure::Crashed)
+        }
+    }
+}
+
+/// The runner's variables with the prefix of secrets, without it, sorted.
+fn secrets() -> Vec<(String, String)> {
+    let secrets = std::env::vars_os().filter_map(|(name, value)| {
+        Some((name.to_str()?.strip_prefix(SECRET_PREFIX)?.to_owned(), value.into_string().ok()?))
+    });
+    let mut secrets: Vec<_> = secrets.filter(|(name, _)| name != guest::CALL_VARIABLE).collect();
+    secrets.sort();
+    secrets
+}

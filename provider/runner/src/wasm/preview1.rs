@@ -1,0 +1,84 @@
+//! The imports of a WASI command: Wasmtime's, with our own randomness, sleep and exit.
+
+use wasmtime::{Caller, Engine, Extern, Linker, Result, bail, format_err};
+use wasmtime_wasi::I32Exit;
+
+use super::guest::Guest;
+
+const MODULE: &str = "wasi_snapshot_preview1";
+const SUCCESS: u32 = 0;
+const INVALID: u32 = 28;
+const SUBSCRIPTION_BYTES: usize = 48;
+const EVENT_BYTES: usize = 32;
+const MAX_SUBSCRIPTIONS: u32 = 1_024;
+
+pub(super) fn linker(engine: &Engine) -> Result<Linker<Guest>> {
+    let mut linker = Linker::new(engine);
+    wasmtime_wasi::p1::add_to_linker_async(&mut linker, |guest: &mut Guest| &mut guest.wasi)?;
+    linker.allow_shadowing(true);
+    linker.func_wrap(MODULE, "random_get", random_get)?;
+    linker.func_wrap(MODULE, "poll_oneoff", poll_oneoff)?;
+    // Wasmtime's own takes only codes below 126.
+    linker.func_wrap(MODULE, "proc_exit", |code: i32| -> Result<()> { Err(I32Exit(code).into()) })?;
+    Ok(linker)
+}
+
+fn memory<'a>(caller: &'a mut Caller<'_, Guest>) -> Result<(&'a mut [u8], &'a mut Guest)> {
+    let Some(Extern::Memory(memory)) = caller.get_export("memory") else {
+        bail!("the module does not export `memory`");
+    };
+    Ok(memory.data_and_store_mut(caller))
+}
+
+fn range(memory: &mut [u8], start: u32, length: usize) -> Result<&mut [u8]> {
+    let bytes = memory.get_mut(start as usize..).and_then(|rest| rest.get_mut(..length));
+    bytes.ok_or_else(|| format_err!("a pointer is outside the memory"))
+}
+
+fn random_get(mut caller: Caller<'_, Guest>, start: u32, length: u32) -> Result<u32> {
+    let (memory, guest) = memory(&mut caller)?;
+    guest.random.fill(range(memory, start, length as usize)?);
+    Ok(SUCCESS)
+}
+
+/// Never waits: a command's streams are always ready, and a sleep only moves the monotonic clock.
+fn poll_oneoff(
+    mut caller: Caller<'_, Guest>,
+    input: u32,
+    output: u32,
+    count: u32,
+    result: u32,
+) -> Result<u32> {
+    if !(1..=MAX_SUBSCRIPTIONS).contains(&count) {
+        return Ok(INVALID);
+    }
+    let (memory, guest) = memory(&mut caller)?;
+    let subscriptions = range(memory, input, count as usize * SUBSCRIPTION_BYTES)?.to_vec();
+    let subscriptions = subscriptions.as_chunks::<SUBSCRIPTION_BYTES>().0;
+    let shortest = subscriptions.iter().map(|subscription| delay(subscription, guest)).min().unwrap_or(0);
+    let mut events = Vec::new();
+    for subscription in subscriptions.iter().filter(|subscription| delay(subscription, guest) == shortest) {
+        // The user's data, no error, the subscription's type, and one byte to read or write.
+        let mut event = [0; EVENT_BYTES];
+        event[..8].copy_from_slice(&subscription[..8]);
+        event[10] = subscription[8];
+        event[16] = 1;
+        events.push(event);
+    }
+    guest.clock.advance_to(guest.clock.peek().saturating_add(shortest));
+    range(memory, output, events.len() * EVENT_BYTES)?.copy_from_slice(events.as_flattened());
+    range(memory, result, 4)?.copy_from_slice(&u32::try_from(events.len())?.to_le_bytes());
+    Ok(SUCCESS)
+}
+
+/// Nanoseconds until a subscription is ready.
+fn delay(subscription: &[u8; SUBSCRIPTION_BYTES], guest: &Guest) -> u64 {
+    let (is_clock, is_wall, is_absolute) =
+        (subscription[8] == 0, subscription[16] == 0, subscription[40] & 1 == 1);
+    let time = u64::from_le_bytes(subscription.as_chunks::<8>().0[3]);
+    match (is_clock, is_absolute) {
+        (false, _) => 0,
+        (true, false) => time,
+        (true, true) => time.saturating_sub(if is_wall { guest.clock.wall() } else { guest.clock.peek() }),
+    }
+}

@@ -1,0 +1,41 @@
+;; A component. It sleeps for as many milliseconds as the input has bytes. Then it returns the monotonic clock, a
+;; random number and the number of its calls. An input that starts with `x` is returned as an error.
+(component
+  (import "wasi:io/poll@0.2.0" (instance $poll
+    (export "pollable" (type $pollable (sub resource)))
+    (export "[method]pollable.block" (func (param "self" (borrow $pollable))))))
+  (alias export $poll "pollable" (type $pollable))
+  (import "wasi:clocks/monotonic-clock@0.2.0" (instance $clock
+    (export "pollable" (type $timer (eq $pollable)))
+    (export "now" (func (result u64)))
+    (export "subscribe-duration" (func (param "when" u64) (result (own $timer))))))
+  (import "wasi:random/random@0.2.3" (instance $random (export "get-random-u64" (func (result u64)))))
+  (core func $block (canon lower (func $poll "[method]pollable.block")))
+  (core func $now (canon lower (func $clock "now")))
+  (core func $timer (canon lower (func $clock "subscribe-duration")))
+  (core func $number (canon lower (func $random "get-random-u64")))
+  (core module $main
+    (import "" "block" (func $block (param i32)))
+    (import "" "now" (func $now (result i64)))
+    (import "" "timer" (func $timer (param i64) (result i32)))
+    (import "" "number" (func $number (result i64)))
+    (memory (export "memory") 1)
+    (func (export "realloc") (param i32 i32 i32 i32) (result i32) (i32.const 1024))
+    (func (export "run") (param $input i32) (param $length i32) (result i32)
+      (if (i32.eq (i32.load8_u (local.get $input)) (i32.const 120))
+        (then (i32.store (i32.const 0) (i32.const 1))
+          (i32.store (i32.const 4) (local.get $input))
+          (i32.store (i32.const 8) (local.get $length))
+          (return (i32.const 0))))
+      (call $block (call $timer (i64.mul (i64.extend_i32_u (local.get $length)) (i64.const 1000000))))
+      (i64.store (i32.const 64) (call $now))
+      (i64.store (i32.const 72) (call $number))
+      (i64.store (i32.const 80) (i64.add (i64.load (i32.const 80)) (i64.const 1)))
+      (i32.store (i32.const 4) (i32.const 64))
+      (i32.store (i32.const 8) (i32.const 24))
+      (i32.const 0)))
+  (core instance $main (instantiate $main (with "" (instance
+    (export "block" (func $block)) (export "now" (func $now))
+    (export "timer" (func $timer)) (export "number" (func $number))))))
+  (func (export "run") (param "input" (list u8)) (result (result (list u8) (error string)))
+    (canon lift (core func $main "run") (memory (core memory $main "memory")) (realloc (core func $main "realloc")))))
