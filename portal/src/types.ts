@@ -12,6 +12,10 @@ export type AutoClaim = "off" | "pay" | "restake";
 
 export type Balances = { address: string, ether: string, wei: string, tokens: Array<TokenBalance> };
 
+export type BudgetSummary = { kind: string, caller: string, balance: Amount, reserved: Amount, price_limit: Amount, closes_at: number | null };
+
+export type CallSummary = { call: string, kind: string, time: number, status: "ok" | "failed" | "disagreed" | "expired", paid: number, price: Amount, callback_failed: boolean };
+
 export type CommissionChange = { from_era: number, bp: number };
 
 export type CpuSpeed = { tasks_per_second: number, percent: number };
@@ -41,6 +45,12 @@ export type Folder = { folders: Array<string>, files: Array<StoredFile>, next: s
 export type FreeCapacity = { cpu_millicores: number, memory_mib: number, storage_mib: number, addresses: number };
 
 export type FreeGpus = { model: string, region: string, free: number };
+
+export type FunctionDetails = { function: FunctionSummary, terminal_budgets: Array<BudgetSummary> };
+
+export type FunctionRow = { name: string, id: string, owner: string, state: string, token: string, requests: number };
+
+export type FunctionSummary = { version: string, number: number, code: string, hosts: Array<string>, delay: number, max_price: Amount, spent: Amount, fees: Amount, nodes: Array<NodeSummary>, calls: Array<CallSummary>, budgets: Array<BudgetSummary>, name: string, id: string, owner: string, state: string, token: string, requests: number };
 
 export type Funds = { account: Balances, wallets: Array<EscrowWallet> };
 
@@ -119,6 +129,8 @@ export type MoneyWarning = { hours: number, message: string };
 export type NetworkProposal = { proposal: number, id: string, title: string, proposer: string, changes: Array<string>, state: ProposalState, until: number | null, status: string, yes: Spon, no: Spon, abstain: Spon, quorum: Spon | null };
 
 export type NextEra = { reward: Spon, proven_units: string, rewarded_units: string, trust_multiplier: string, attribute_multiplier: string, attributes: unknown };
+
+export type NodeSummary = { provider: number, lease: number, ends_at: number, state: string, stake: number, slashes: number, agreed: number, minority: number, absent: number };
 
 export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null, sandbox: string | null, keeps_volumes_seconds: number, features: Array<string> };
 

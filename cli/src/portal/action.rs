@@ -84,6 +84,13 @@ pub(super) enum TenantAction {
         wallet: u64,
         duration: u32,
     },
+    #[cfg(feature = "functions")]
+    FillBudget(super::functions::FillBudget),
+    /// Gives the budgets for a function their notice, or withdraws them after it.
+    #[cfg(feature = "functions")]
+    WithdrawBudgets {
+        function: alloy::primitives::B256,
+    },
 }
 
 impl Action {
@@ -161,6 +168,12 @@ impl TenantAction {
             }
             Self::Delegate { account, wallet, duration } => {
                 document(client.add_delegate(Some(wallet), account, duration, true).await?)
+            }
+            #[cfg(feature = "functions")]
+            Self::FillBudget(choices) => choices.run(client).await,
+            #[cfg(feature = "functions")]
+            Self::WithdrawBudgets { function } => {
+                super::functions::withdraw_budgets(client, job, function).await
             }
         }
     }

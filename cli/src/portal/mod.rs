@@ -4,6 +4,8 @@
 mod action;
 mod browser_account;
 mod browser_link;
+#[cfg(feature = "functions")]
+mod functions;
 mod job;
 mod job_files;
 mod logs;
@@ -17,7 +19,7 @@ mod shell;
 #[cfg(feature = "storage")]
 mod storage;
 mod templates;
-#[cfg(all(test, feature = "storage"))]
+#[cfg(all(test, feature = "functions", feature = "storage"))]
 mod typescript;
 
 use std::net::{Ipv4Addr, SocketAddr};

@@ -26,7 +26,6 @@ use super::manifest_input::ManifestInput;
 use super::server::{Answered, Portal, Reader, connected};
 use super::{logs, network, runs, shell, templates};
 use crate::args::Global;
-use crate::keys;
 
 /// How long a request waits for a job's next change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
@@ -43,6 +42,8 @@ const EXAMPLES: [(&str, &str); 5] = [
 pub(super) fn api(global: Global) -> Router {
     let portal = Arc::new(Portal { global, jobs: Jobs::default() });
     let router = Router::new();
+    #[cfg(feature = "functions")]
+    let router = router.merge(super::functions::routes());
     #[cfg(feature = "storage")]
     let router = router.merge(super::storage::routes());
     router
@@ -103,7 +104,7 @@ async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answ
         token: client.pick_token(&tokens, None).ok().map(|token| token.symbol.clone()),
         is_devnet,
         version: env!("CARGO_PKG_VERSION"),
-        terminal_account: portal.context()?.key().ok().and_then(|key| keys::address(&key).ok().flatten()),
+        terminal_account: portal.terminal_account()?,
         examples: EXAMPLES.map(|(name, text)| Example { name, text }).into(),
     }))
 }

@@ -17,6 +17,7 @@ use super::browser_account::BrowserAccount;
 use super::job::{Job, Jobs};
 use crate::args::Global;
 use crate::context::Context;
+use crate::keys;
 use crate::output::{ErrorDocument, Output};
 
 /// The header with the account that is connected in the browser.
@@ -64,6 +65,11 @@ impl Portal {
     /// The configuration as it is now.
     pub(super) fn context(&self) -> Result<Context> {
         Context::new(self.global.clone(), Output::default())
+    }
+
+    /// The account of the key of `iono`, if it has one.
+    pub(super) fn terminal_account(&self) -> Result<Option<Address>> {
+        Ok(self.context()?.key().ok().and_then(|key| keys::address(&key).ok().flatten()))
     }
 
     /// A client that cannot sign.

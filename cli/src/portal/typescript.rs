@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{job, routes, runs, storage};
+use super::{functions, job, routes, runs, storage};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../portal/src/types.ts");
 const HEADER: &str =
@@ -67,6 +67,8 @@ fn generate() -> String {
     all.visit::<light_nodes::LightNodeStatus>();
     all.visit::<licenses::License>();
     all.visit::<licenses::LicenseTier>();
+    all.visit::<iono_functions::summary::FunctionRow>();
+    all.visit::<functions::FunctionDetails>();
     all.visit::<storage::Folder>();
     all.visit::<storage::Shared>();
     all.visit::<iono_storage::Status>();

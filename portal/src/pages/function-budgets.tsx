@@ -70,7 +70,8 @@ function stateOf(budget: BudgetSummary, price: string): string {
   if (budget.closes_at !== null) return `notice until ${date(budget.closes_at)}`;
   if (budget.kind !== "triggers" && Number(budget.price_limit) < Number(price))
     return "the price has risen: fill it to accept";
-  return Number(budget.balance) < Number(price) ? "below a call's highest price" : "open";
+  // Only a request on the chain reserves the highest price.
+  return budget.kind === "chain" && Number(budget.balance) < Number(price) ? "too low for a request" : "open";
 }
 
 function Filling({
@@ -95,10 +96,10 @@ function Filling({
       <h2>Fill a budget</h2>
       <div class="fields filling">
         <label>
-          For
+          For calls by
           <select value={kind} onChange={(event) => setKind(event.currentTarget.value)}>
-            <option value="http">calls over HTTP</option>
-            <option value="chain">requests on the chain</option>
+            <option value="http">HTTP</option>
+            <option value="chain">chain</option>
             {isSame(summary.owner, account.value) && <option value="triggers">triggers</option>}
           </select>
         </label>
