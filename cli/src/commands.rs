@@ -25,6 +25,8 @@ mod explain;
 mod faucet;
 mod fizz;
 #[cfg(feature = "functions")]
+mod function_cost;
+#[cfg(feature = "functions")]
 mod function_view;
 #[cfg(feature = "functions")]
 mod functions;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use clap::{Args, Subcommand, ValueEnum};
+use iono_primitives::parse_address;
 
 /// Functions that several providers compute, and whose result counts when more than two thirds agree
 #[derive(Debug, Subcommand)]
@@ -55,7 +56,7 @@ pub(crate) enum Function {
         #[arg(long)]
         chain: bool,
         /// The account whose budget for you pays [default: yours]
-        #[arg(long, value_name = "ADDRESS")]
+        #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         payer: Option<Address>,
     },
     /// Fill one of your budgets for a function, and accept its present price
@@ -71,7 +72,7 @@ pub(crate) enum Function {
         #[arg(long)]
         chain: bool,
         /// The contract or key that may spend it [default: your account]
-        #[arg(long, value_name = "ADDRESS")]
+        #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         caller: Option<Address>,
         /// For the function's triggers
         #[arg(long, conflicts_with_all = ["chain", "caller"])]
@@ -117,7 +118,7 @@ pub(crate) enum Function {
         #[arg(long, default_value_t = 8_090)]
         port: u16,
         /// The account whose budget for you pays [default: yours]
-        #[arg(long, value_name = "ADDRESS")]
+        #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         payer: Option<Address>,
     },
     /// Take your budgets back; as the owner, also end the function and its leases

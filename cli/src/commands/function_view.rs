@@ -3,12 +3,10 @@
 use alloy::primitives::Bytes;
 use iono_client::time::format_timestamp;
 use iono_client::{ErrorKind, Result};
-use iono_functions::cost::PaperCost;
 use iono_functions::local::Trial;
 use iono_functions::summary::FunctionSummary;
 use iono_functions::{BudgetSummary, CallResult, Function, Functions};
 
-use crate::args::functions::Cost;
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
 
@@ -130,37 +128,6 @@ pub(super) fn trial(trial: &Trial) -> Report {
     let is_ok = has_result && trial.runs.iter().filter(|run| run.error.is_none()).count() >= trial.quorum;
     let text = format!("{}\n{verdict}", table(&["RUN", "MS", "UNITS", "REQUESTS", "OUTPUT"], rows));
     Report { status: if is_ok { 0 } else { ErrorKind::Workload as u8 }, ..Report::new(trial, text) }
-}
-
-pub(super) async fn cost(context: &Context, args: &Cost) -> Result<Report> {
-    if args.paper {
-        let cost = PaperCost::of(args.nodes.unwrap_or(10));
-        let pairs = [
-            ("storage", format!("${:.2} a GB-month", cost.storage)),
-            ("database", format!("${:.2} a GB-month", cost.database)),
-            ("call", format!("${:.6}", cost.call)),
-        ];
-        return Ok(Report::new(&cost, format_pairs(&pairs)));
-    }
-    let project = super::functions::built(context, &args.folder, args.nodes).await?;
-    let (token, millis) = (
-        args.token.as_ref().or(context.config.token.as_ref()),
-        args.time.as_millis().try_into().unwrap_or(u32::MAX),
-    );
-    let cost = Functions::of(context.client().await?)?
-        .cost(&project, token.map(String::as_str), millis, args.requests)
-        .await?;
-    let rent = cost
-        .rent_a_month
-        .map_or("no provider lists a price".to_owned(), |dollars| format!("${dollars:.2} a month"));
-    let pairs = [
-        ("rent", format!("{rent} for {} nodes", cost.nodes)),
-        ("each version", cost.joining.to_string()),
-        ("call over HTTP", cost.call.to_string()),
-        ("call on chain", format!("that, {} for the report's gas, and the callback's gas", cost.gas)),
-        ("its reserve", cost.reserve.to_string()),
-    ];
-    Ok(Report::new(&cost, format_pairs(&pairs)))
 }
 
 fn date(seconds: u64) -> String {

@@ -13,7 +13,7 @@ use iono_functions::{CallResult, Caller, DeployOptions, Deployed, Function, Func
 use iono_lease_api::LogQuery;
 use serde_json::json;
 
-use super::function_view;
+use super::{function_cost, function_view};
 use crate::args::functions::{Folder, Function as Command, Input, Language, Name, Rollout};
 use crate::context::Context;
 use crate::output::{Report, write_out};
@@ -68,7 +68,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
             deployed.transactions.extend(function.claim_fees().await?);
             Ok(report_deployed(&deployed))
         }
-        Command::Cost(args) => function_view::cost(context, &args).await,
+        Command::Cost(args) if args.paper => Ok(function_cost::of_paper(&args)),
+        Command::Cost(args) => {
+            function_cost::of_project(context, &built(context, &args.folder, args.nodes).await?, &args).await
+        }
         Command::Serve { function, port, payer } => {
             serve(context, caller(context, find(context, &function).await?, payer).await?, port).await
         }

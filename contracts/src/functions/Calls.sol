@@ -74,6 +74,10 @@ abstract contract Calls is Budgets {
             gasleft() + report.output.length * OUTPUT_BYTE_GAS + quorum.signatures.length * SIGNATURE_BYTE_GAS;
         (bytes32 callId, VersionRecord storage v) = _requireReport(call, report, quorum);
         if (report.output.length > MAX_CALL_BYTES) revert FunctionBook_TooLong(report.output.length);
+        // `settle` pays for it.
+        if (call.kind == CallKind.Trigger && report.status == CallStatus.Ok && report.output.length == 0) {
+            revert FunctionBook_BadReport();
+        }
         uint256 deadline = uint256(call.time) + v.terms.timeout;
         if (block.timestamp > deadline) revert FunctionBook_TooLate(deadline);
         _finish(call, callId, v, report, gasBefore);

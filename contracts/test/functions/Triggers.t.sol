@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {
     BudgetKey,
     CallKind,
+    CallReport,
     CallStatus,
     FunctionCall,
     IFunctionBook as Book
@@ -26,6 +27,16 @@ contract FunctionTriggersTest is FunctionBase {
         _assertRefused(call, Book.FunctionBook_NotOpen.selector);
         _start(4);
         _assertRefused(_call(_triggers(), "tick"), Book.FunctionBook_NotOpen.selector);
+    }
+
+    function test_aTickWithoutAnOutputIsNotPaidByATransaction() public {
+        (FunctionCall memory call, CallReport memory report) = (_call(_triggers(), "tick"), _ok());
+        report.output = "";
+        _expect(Book.FunctionBook_BadReport.selector);
+        _fulfil(call, report);
+        report.status = CallStatus.Disagreed;
+        _fulfil(call, report);
+        assertFalse(book.isOpen(call));
     }
 
     function test_onlyTheOwnersBudgetOfTriggersPays() public {

@@ -9,7 +9,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 use iono_lease_api::ClientError;
-use iono_rounds::{Account, Call, Kind, Outcome, quorum, recover, sign};
+use iono_rounds::{Account, Call, Domain, Kind, Outcome, quorum, recover, sign};
 use iono_runner_api::MAX_BYTES;
 
 use crate::budget::Spender;
@@ -172,9 +172,13 @@ impl Caller {
             kind: Kind::Signed,
             epoch: budget.epoch,
         };
-        let request = StatementRequest { account, before: 0 };
-        let asked = nodes.iter().map(|node| node.ask::<Statement>(wire::STATEMENT, &request, ANSWER_TIMEOUT));
-        let (mut asked, mut answers): (FuturesUnordered<_>, Vec<Statement>) = (asked.collect(), Vec::new());
+        let (domain, mut asked, mut answers) =
+            (function.functions.domain(), FuturesUnordered::new(), Vec::new());
+        for node in &nodes {
+            let token = Some(sign(&self.key, wire::access_digest(&domain, version.id, node.provider)));
+            let request = StatementRequest { account, before: 0, token };
+            asked.push(async move { node.ask::<Statement>(wire::STATEMENT, &request, ANSWER_TIMEOUT).await });
+        }
         while answers.len() < quorum(nodes.len())
             && let Some(answer) = asked.next().await
         {
@@ -194,7 +198,9 @@ impl Caller {
         let highest = answers.iter().map(|answer| answer.totals.iter().max().copied().unwrap_or_default());
         let times = answers.iter().map(|answer| U256::from(answer.time));
         Ok(Session {
-            spent: vouched(nodes.len(), highest.collect()).min(U256::from(u128::MAX)).into(),
+            spent: vouched(nodes.len(), highest.collect())
+                .min(highest_cap(&domain, version.id, account, &answers))
+                .into(),
             time: vouched(nodes.len(), times.collect()).saturating_to::<u32>().into(),
             first: rand::random_range(0..nodes.len()).into(),
             opened: Instant::now(),
@@ -203,6 +209,16 @@ impl Caller {
             account,
         })
     }
+}
+
+/// The highest cap that this key has signed. No node has earned more, whatever all of them state.
+fn highest_cap(domain: &Domain, version: B256, account: Account, answers: &[Statement]) -> U256 {
+    let own = answers.iter().filter_map(|answer| {
+        let (call, cap, signature) = answer.cap?;
+        let signer = recover(call.spend_digest(domain, cap.try_into().ok()?), &signature)?;
+        ((call.version, call.account, signer) == (version, account, account.caller)).then_some(cap)
+    });
+    own.max().unwrap_or_default()
 }
 
 /// The most useful of the nodes' errors.
@@ -215,4 +231,27 @@ fn failure(mut refusals: Vec<(u32, ClientError)>) -> Error {
     let kind = if body.code == wire::NO_BUDGET { ErrorKind::Funds } else { ErrorKind::Provider };
     let failure = Error::new(kind, format!("no node has a report; provider {provider}: {}", body.message));
     if body.hint.is_empty() { failure } else { failure.hint(&body.hint) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_callers_own_signature_raises_its_cap() {
+        let (key, domain) = (PrivateKeySigner::random(), Domain::new(1, Address::ZERO));
+        let account = Account { payer: Address::ZERO, caller: key.address(), kind: Kind::Signed, epoch: 0 };
+        let stated = |key: &PrivateKeySigner, version: B256, signed: u128, shown: u128| {
+            let call = Call { version, account, time: 0, nonce: B256::ZERO, input: B256::ZERO };
+            let cap = Some((call, U256::from(shown), sign(key, call.spend_digest(&domain, signed))));
+            Statement { time: 0, totals: Vec::new(), before: Vec::new(), cap }
+        };
+        let answers = [
+            stated(&key, B256::ZERO, 5, 5),
+            stated(&key, B256::ZERO, 5, 100),
+            stated(&key, B256::repeat_byte(1), 100, 100),
+            stated(&PrivateKeySigner::random(), B256::ZERO, 100, 100),
+        ];
+        assert_eq!(highest_cap(&domain, B256::ZERO, account, &answers), U256::from(5));
+    }
 }

@@ -68,6 +68,12 @@ pub fn with_owner_fee(version: &FunctionVersion, for_nodes: U256) -> U256 {
     for_nodes + for_nodes * U256::from(version.terms.ownerFee) / U256::from(BP)
 }
 
+/// The most that nodes can get of a balance.
+#[must_use]
+pub fn without_owner_fee(version: &FunctionVersion, balance: U256) -> U256 {
+    balance * U256::from(BP) / U256::from(BP + u64::from(version.terms.ownerFee))
+}
+
 /// The key of an account's budget.
 #[must_use]
 pub fn budget_key(function: B256, account: &Account) -> BudgetKey {

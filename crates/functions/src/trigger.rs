@@ -7,6 +7,8 @@ use chrono::DateTime;
 use croner::Cron;
 use serde::{Deserialize, Serialize};
 
+const MAX_SCHEDULE_BYTES: usize = 256;
+
 /// When a function calls itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "snake_case")]
@@ -51,6 +53,9 @@ pub struct Schedule(Cron);
 impl Schedule {
     /// The error says what is wrong.
     pub fn parse(text: &str) -> Result<Self, String> {
+        if !text.is_ascii() || text.len() > MAX_SCHEDULE_BYTES {
+            return Err(format!("a cron expression has at most {MAX_SCHEDULE_BYTES} characters, all ASCII"));
+        }
         Cron::from_str(text).map(Self).map_err(|error| format!("`{text}` is no cron expression: {error}"))
     }
 

@@ -73,6 +73,9 @@ pub struct StatementRequest {
     /// A number of ten-minute periods since 1970.
     #[serde(default)]
     pub before: u64,
+    /// The caller's signature of [`access_digest`], to get its highest cap too.
+    #[serde(default)]
+    pub token: Option<Signature>,
 }
 
 /// What each node has earned of an account without a transaction, by one node's count.
@@ -84,6 +87,9 @@ pub struct Statement {
     pub totals: Vec<U256>,
     /// By calls before the period that was asked for.
     pub before: Vec<U256>,
+    /// Only for the caller: its call with the highest cap, that cap, and its signature.
+    #[serde(default)]
+    pub cap: Option<(Call, U256, Signature)>,
 }
 
 /// A request of the function's owner or of another node.

@@ -4,6 +4,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod amount;
+mod answer;
 mod call;
 mod deviation;
 mod message;
@@ -17,9 +18,10 @@ mod signing;
 mod tally;
 mod votes;
 
+pub use answer::Answer;
 pub use call::{Account, Call, Kind};
 pub use deviation::Deviation;
-pub use message::{Answer, Body, Commit, Packet, Reveal, Salt, Signed};
+pub use message::{Body, Commit, Packet, Reveal, Salt, Signed};
 pub use nodes::{MAX_NODES, NodeSet, quorum, tolerated};
 pub use report::{Outcome, Report, Signatures, Status};
 pub use round::{Action, Round};

@@ -1,32 +1,12 @@
 //! What nodes send each other. Every signature covers chain, contract and call, and so version and input.
 
-use alloy::primitives::{Address, B256, Bytes, keccak256};
+use alloy::primitives::{Address, B256, keccak256};
 use serde::{Deserialize, Serialize};
 
+use crate::answer::Answer;
 use crate::report::{Outcome, Report};
 use crate::rules::Setup;
-use crate::signing::{Domain, Signature, hash, word};
-
-/// What one node has computed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Answer {
-    /// Whether the output is the text of an error.
-    pub is_error: bool,
-    /// The output.
-    pub output: Bytes,
-    /// Its time, in about milliseconds.
-    pub units: u32,
-    /// Its outbound requests.
-    pub requests: u32,
-}
-
-impl Answer {
-    /// The hash in a commitment.
-    #[must_use]
-    pub fn hash(&self) -> B256 {
-        hash(&[word(self.is_error), keccak256(&self.output), word(self.units), word(self.requests)])
-    }
-}
+use crate::signing::{Domain, Signature, hash};
 
 /// From a leader to one node: steps 1 and 2.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

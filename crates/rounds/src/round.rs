@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 
-use crate::message::{Answer, Body, Packet, Salt, Signed};
+use crate::answer::Answer;
+use crate::message::{Body, Packet, Salt, Signed};
 use crate::nodes::NodeSet;
 use crate::report::Outcome;
 use crate::reveals::{Checked, Reveals};

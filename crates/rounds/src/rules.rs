@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 
+use crate::answer::Answer;
 use crate::deviation::Deviation;
-use crate::message::Answer;
 use crate::signing::{Domain, Scheme};
 
 /// Most bytes of an error's text.

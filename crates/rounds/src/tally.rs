@@ -2,8 +2,9 @@
 
 use alloy::primitives::{B256, Bytes, keccak256};
 
+use crate::answer::Answer;
 use crate::deviation::{Deviation, lower_median};
-use crate::message::{Answer, Reveal};
+use crate::message::Reveal;
 use crate::nodes::{quorum, tolerated};
 use crate::report::{Report, Status};
 use crate::rules::Rules;

@@ -59,7 +59,7 @@ async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
         net.run(&["db", "query", "notes", "SELECT count(*) FROM t"]).await.unwrap()["rows"][0][0].clone()
     };
     let holders = async || net.run(&["db", "audit", "notes", "--all"]).await.unwrap()["paid"].clone();
-    assert_eq!((count().await, holders().await), (json!(WRITES), json!([1, 5, 3, 4])));
+    assert_eq!((count().await, holders().await), (json!(WRITES), json!([1, 3, 4, 5])));
     assert_eq!(net.run(&["db", "log", "notes"]).await.unwrap().as_array().unwrap().len(), WRITES + 1);
     net.until(TEST_TIMEOUT, |audit: &CallEnded| audit.report.output.len() == 32).await.unwrap();
 
@@ -68,6 +68,6 @@ async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
     let head = net.network.anvil.provider().get_block_number().await.unwrap();
     net.network.anvil.reorg(head + 1 - before).await.unwrap();
     assert_eq!(net.run(&["db", "exec", "notes", "DELETE FROM t WHERE id = 1"]).await.unwrap()["changes"], 1);
-    assert_eq!((count().await, holders().await), (json!(WRITES - 1), json!([1, 5, 3, 4])));
+    assert_eq!((count().await, holders().await), (json!(WRITES - 1), json!([1, 3, 4, 5])));
     assert_eq!(scenario::unaccounted(&net, database).await.unwrap(), 0);
 }

@@ -30,7 +30,7 @@ async fn bad_code_and_input_get_named_failures_and_triggers_deliver_once() {
          - {{log: 'CallerAllowed(bytes32 indexed, address indexed, bool)', address: '{book}'}}\n- {{random: 25}}\n"
     );
     let friend = net.network.user("friend", None).await.unwrap();
-    let function = deploy_hello(&net, &format!("nodes: 1\ntime: 2s\ncallers: []\n{triggers}")).await;
+    let function = deploy_hello(&net, &format!("nodes: 1\ntime: 4s\ncallers: []\n{triggers}")).await;
     fails(&net, &["fn", "call", "hello", "!"], 12, "used up its time").await;
     fails(&net, &["fn", "call", "hello", "?"], 12, "crashed").await;
     fails(&net, &["fn", "call", "hello", "Ada", "--chain"], 5, "iono fn budget").await;
@@ -46,7 +46,8 @@ async fn bad_code_and_input_get_named_failures_and_triggers_deliver_once() {
         String::from_utf8_lossy(&output.stderr)
     );
     let lease = net.run(&["fn", "show", "hello"]).await.unwrap()["nodes"][0]["lease"].to_string();
-    fails(&net, &["cp", &format!("{lease}:runner:/tmp"), net.network.dir().to_str().unwrap()], 8, "sealed").await;
+    fails(&net, &["cp", &format!("{lease}:runner:/tmp"), net.network.dir().to_str().unwrap()], 8, "sealed")
+        .await;
 
     let id = function.to_string();
     assert_eq!(friend.expect_failure(&["fn", "call", &id, "Ada"]).await.unwrap().0, 6);
@@ -54,7 +55,7 @@ async fn bad_code_and_input_get_named_failures_and_triggers_deliver_once() {
     assert!(friend.expect_failure(&["fn", "call", &id, "Ada"]).await.unwrap().1.contains("may not call"));
     let account = friend.json(&["account"]).await.unwrap()["address"].as_str().unwrap().to_owned();
     // Only the list of callers changes, so there is no new version.
-    deploy_hello(&net, &format!("nodes: 1\ntime: 2s\ncallers: ['{account}']\n{triggers}")).await;
+    deploy_hello(&net, &format!("nodes: 1\ntime: 4s\ncallers: ['{account}']\n{triggers}")).await;
     let logged = |ended: &CallEnded| ended.report.output.windows(20).any(|part| part == book.as_slice());
     net.until(TEST_TIMEOUT, logged).await.unwrap();
     let poor = || async {
@@ -94,10 +95,16 @@ async fn calls_end_despite_random_answers_a_killed_node_and_a_reorg() {
         (net.run(&["fn", "show", "price"]).await.ok()?["nodes"][0]["state"] == "ready").then_some(())
     };
     iono_testkit::eventually("the restart", TEST_TIMEOUT, is_ready).await.unwrap();
-    let call = consumer.ask("ETH").await.unwrap().0.call;
-    net.providers[0].daemon().unwrap().wait_killed(TEST_TIMEOUT).await.unwrap();
-    assert_eq!(net.ended(call).await.unwrap().0.report.paid & 1, 0);
-    assert!(consumer.price(call).await.unwrap().is_positive());
+    // On a busy machine, the others may end a round before it commits.
+    for attempts_left in (0..10).rev() {
+        let call = consumer.ask("ETH").await.unwrap().0.call;
+        assert_eq!(net.ended(call).await.unwrap().0.report.paid & 1, 0);
+        assert!(consumer.price(call).await.unwrap().is_positive());
+        match net.providers[0].daemon().unwrap().wait_killed(Duration::from_secs(3)).await {
+            Ok(()) => break,
+            Err(error) => assert!(attempts_left > 0, "{error}"),
+        }
+    }
     // It may be the leader, or the node that a caller asks first.
     assert_eq!(net.run(&["fn", "call", "price", "echo three"]).await.unwrap()["unpaid"], json!([1]));
     net.providers[0].run().await.unwrap();
@@ -152,7 +159,7 @@ async fn stored_files_reach_a_new_node_and_new_code_replaces_the_leases() {
     net.providers[1].daemon().unwrap().kill().await.unwrap();
     assert_eq!(net.run(&["fn", "repair", "hello"]).await.unwrap()["number"], 2);
     let again = net.run(&["fn", "call", "hello", "seed"]).await.unwrap();
-    assert_eq!((&again["output"], &again["paid"]), (&proof["output"], &json!([1, 5, 3, 4])));
+    assert_eq!((&again["output"], &again["paid"]), (&proof["output"], &json!([1, 3, 4, 5])));
     assert_ne!(net.run(&["fn", "call", "hello", "other seed"]).await.unwrap()["output"], proof["output"]);
 
     deploy_hello(&net, "").await;

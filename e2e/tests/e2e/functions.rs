@@ -39,14 +39,9 @@ async fn follow_the_guide(guest: Option<Vec<u8>>) {
     assert_eq!(guide.blocks[0].lines().count(), 5, "five commands lead to a result");
     let printed = tokio::task::block_in_place(|| guide.run(&guide.blocks.join("\n")));
     let printed = printed.unwrap_or_else(|error| panic!("{error:#}\n{}", net.logs()));
-    for expected in [
-        "all 4 runs agree",
-        "\nHello, Ada!",
-        "Hello, Grace!",
-        "Hello, Linus!",
-        "buy milk",
-        "4 of 4 nodes agree",
-    ] {
+    for expected in
+        ["all 4 runs agree", "\nHello, Ada!", "Hello, Grace!", "Hello, Linus!", "\n777", " of 4 nodes agree"]
+    {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
     }
 }

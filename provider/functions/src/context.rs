@@ -27,7 +27,7 @@ use crate::workload::Workload;
 /// How long a gas price is used.
 const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
 /// Reveals that open rounds of signed calls may hold, of up to 1 MiB each.
-const MAX_REVEALS: usize = 1_024;
+pub(crate) const MAX_REVEALS: usize = 1_024;
 /// Unknown budgets that one address may have read from the chain in a second.
 const BUDGET_READS: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
 

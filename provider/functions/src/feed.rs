@@ -73,6 +73,12 @@ impl Feed {
         self.recent.lock().hashes.get(&block).copied()
     }
 
+    /// Forgets all, when it has stopped and has no readers.
+    pub(crate) fn clear(&self) {
+        *self.recent.lock() = Recent::default();
+        self.head.send_replace(Head::default());
+    }
+
     /// Follows the chain. Fails only if its store in memory does.
     pub(crate) async fn run(&self, host: &HostNode, rpc: &Rpc, book: Address) -> Result<()> {
         let kept = || {
@@ -85,7 +91,7 @@ impl Feed {
         let open = || Handle::current().block_on(iono_store::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
-        let (mut follower, mut rollbacks) = (follower.secondary(), 0);
+        let (mut follower, mut rollbacks, mut pruned_at) = (follower.secondary(), 0, start);
         loop {
             let update = follower.next().await?;
             follower.commit(&update, &[]).await?;
@@ -96,7 +102,8 @@ impl Feed {
                 }
                 Update::Blocks { to, timestamp, logs, blocks, .. } => {
                     self.add(logs, blocks);
-                    if to.number.is_multiple_of(KEPT_BLOCKS) {
+                    if to.number >= pruned_at + KEPT_BLOCKS {
+                        pruned_at = to.number;
                         let first = to.number.saturating_sub(kept());
                         self.recent.lock().retain(first..=u64::MAX);
                         store

@@ -30,6 +30,9 @@ pub(crate) struct Ledger {
     /// Names the account in a settlement; the call with the highest cap.
     pub(crate) call: Call,
     pub(crate) cap: Option<Cap>,
+    /// The time of the latest call that was counted, in unix seconds.
+    #[serde(default)]
+    pub(crate) latest: u64,
     /// What each node has earned in each period. The first one also has all earlier ones.
     periods: BTreeMap<u64, Vec<U256>>,
     nodes: usize,
@@ -37,7 +40,7 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     pub(crate) fn new(call: Call, nodes: usize) -> Self {
-        Self { call, cap: None, periods: BTreeMap::new(), nodes }
+        Self { call, cap: None, latest: 0, periods: BTreeMap::new(), nodes }
     }
 
     /// Keeps the highest.

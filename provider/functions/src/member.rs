@@ -5,6 +5,7 @@ mod database;
 mod delivery;
 mod driver;
 mod files;
+mod inbox;
 mod joining;
 mod rounds;
 mod settlement;
@@ -25,10 +26,11 @@ use iono_primitives::{LeaseId, LeaseState};
 use iono_rounds::{Ecdsa, Kind, Packet, Setup, Signed};
 use iono_store::Change;
 use parking_lot::{Mutex, RwLock};
+use tokio::sync::Semaphore;
 
 use self::accounts::Accounts;
 use self::rounds::{Job, Rounds};
-use crate::context::Context;
+use crate::context::{Context, MAX_REVEALS};
 use crate::feed::{Cursor, Head};
 use crate::peers::Peers;
 use crate::workload::Workload;
@@ -63,6 +65,8 @@ pub(crate) struct Member {
     recent: Mutex<VecDeque<EndedCall>>,
     accounts: Accounts,
     rounds: Mutex<Rounds>,
+    /// Its part of the provider's room for reveals.
+    reveals: Arc<Semaphore>,
     /// Tokens of the owner and of peers that were checked.
     pub(crate) senders: Mutex<Vec<(iono_rounds::Signature, Address)>>,
 }
@@ -94,6 +98,7 @@ impl Member {
             status: Mutex::new(NodeStatus { waiting: Some("starts".to_owned()), ..NodeStatus::default() }),
             recent: Mutex::default(),
             senders: Mutex::default(),
+            reveals: Arc::new(Semaphore::new(MAX_REVEALS / 4)),
             context,
         };
         member.refresh(true).await?;
@@ -158,7 +163,7 @@ impl Member {
             anyhow::bail!("the RPC's answers disagree");
         }
         let leases: Vec<u64> = record.nodes.iter().map(|node| node.lease).collect();
-        let peers = if with_peers {
+        let peers = if with_peers || old.peers.iter().count() + 1 < leases.len() {
             old.peers.load(context, self.version, &leases, self.me).await?
         } else {
             old.peers.clone()
@@ -186,7 +191,7 @@ impl Member {
             let blocks = newest.advance(head, 1);
             is_stale |= *blocks.start() == 0 || next_starts_at.is_some_and(|time| time <= head.timestamp);
             if *blocks.start() == 0 {
-                self.accounts.forget_budgets(None);
+                self.accounts.forget_budgets(|_| true);
             }
             let events = self.context.feed.events(self.function, blocks);
             is_stale |= events.iter().fold(false, |changed, (_, event)| self.note(event) || changed);
@@ -223,14 +228,22 @@ impl Member {
 
     /// Returns whether the version may have changed.
     fn note(&self, event: &Event) -> bool {
+        let accounts = &self.accounts;
         match event {
-            Event::BudgetChanged(changed) => self.accounts.forget_budgets(Some(changed.caller)),
-            Event::CallerAllowed(changed) => self.accounts.forget_budgets(Some(changed.caller)),
-            Event::CallsSettled(_) => self.accounts.forget_budgets(None),
-            Event::CallEnded(_) | Event::Joined(_) => self.accounts.forget_budgets(Some(Address::ZERO)),
+            Event::BudgetChanged(changed) => accounts.forget_budgets(|one| one.caller == changed.caller),
+            Event::CallerAllowed(changed) => accounts.forget_budgets(|one| one.caller == changed.caller),
+            Event::CallsSettled(settled) => {
+                accounts.forget_budgets(|one| one.budget(self.function) == settled.budget)
+            }
+            Event::CallEnded(_) | Event::Joined(_) => {
+                accounts.forget_budgets(|one| one.kind == Kind::Trigger)
+            }
             _ => {}
         }
+        // Only a re-org changes a version that has started and ended.
+        let record = &self.state().record;
         matches!(event, Event::Published(_) | Event::Joined(_) | Event::FunctionClosed(_))
+            && (record.endsAt == 0 || record.startsAt == 0)
     }
 
     fn start_requests(self: &Arc<Self>, head: Head, blocks: std::ops::RangeInclusive<u64>) {

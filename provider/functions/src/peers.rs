@@ -21,6 +21,8 @@ use tokio::task::JoinSet;
 use crate::context::Context;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// For questions to all. It is shorter, since a peer may wait for what follows from their answers.
+const ASK_ALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Items that wait for one peer. More are dropped, since rounds repeat theirs.
 const QUEUE: usize = 1_024;
 /// Requests to one peer at a time, so that a distant one does not wait for each answer.
@@ -126,7 +128,8 @@ impl Peers {
         request: &(impl Serialize + Sync),
     ) -> Vec<(usize, T)> {
         let body = Bytes::from(serde_json::to_vec(request).expect("plain data always becomes JSON"));
-        let asked: Vec<_> = self.iter().map(|(_, peer)| peer.link.send(operation, body.clone())).collect();
+        let asked: Vec<_> =
+            self.iter().map(|(_, peer)| peer.link.send(operation, body.clone(), ASK_ALL_TIMEOUT)).collect();
         let answers =
             self.iter().map(|(node, _)| node).collect::<Vec<_>>().into_iter().zip(join_all(asked).await);
         answers
@@ -150,14 +153,14 @@ impl Peer {
 }
 
 impl Link {
-    async fn send(&self, operation: &str, body: Bytes) -> Result<Bytes> {
+    async fn send(&self, operation: &str, body: Bytes, limit: Duration) -> Result<Bytes> {
         let api = self.api.as_ref().context("its endpoint cannot be used")?;
-        Ok(tokio::time::timeout(TIMEOUT, api.function(self.version, operation, body)).await??)
+        Ok(tokio::time::timeout(limit, api.function(self.version, operation, body)).await??)
     }
 
     async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T> {
         let body = postcard::to_allocvec(&Private { token: self.token, request })?;
-        Ok(postcard::from_bytes(&self.send(wire::PRIVATE, body.into()).await?)?)
+        Ok(postcard::from_bytes(&self.send(wire::PRIVATE, body.into(), TIMEOUT).await?)?)
     }
 
     async fn send_items(self: Arc<Self>, mut queue: mpsc::Receiver<Item>) {
@@ -185,10 +188,17 @@ impl Link {
 
 /// About its bytes.
 pub(crate) fn size_of_item(item: &Item) -> usize {
-    let payload = match item {
-        Item::Call(signed) => signed.input.len(),
-        Item::Packet(_, Packet::Outcome(outcome)) => outcome.output.len() + outcome.quorum.signatures.len(),
-        Item::Packet(_, Packet::Message(message)) => match &message.body {
+    match item {
+        Item::Call(signed) => signed.input.len() + 512,
+        Item::Packet(_, packet) => size_of_packet(packet),
+    }
+}
+
+/// About its bytes.
+pub(crate) fn size_of_packet(packet: &Packet) -> usize {
+    let payload = match packet {
+        Packet::Outcome(outcome) => outcome.output.len() + outcome.quorum.signatures.len(),
+        Packet::Message(message) => match &message.body {
             Body::Reveal(reveal) => reveal.answer.output.len() + 32 * reveal.list.len(),
             Body::Salt(salt) | Body::Complaint { salt, .. } => 32 * salt.hashes.len(),
             _ => 0,

@@ -37,7 +37,7 @@ impl FunctionService for FunctionNodes {
             wire::STATUS => Ok(json(&member.status())),
             wire::STATEMENT => Ok(json(&member.statement(parse(&body)?))),
             wire::CALL => {
-                let mut ended = member.accept(parse(&body)?, Some(from)).await?;
+                let mut ended = member.accept(parse(&body)?, from, true).await?;
                 let outcome = ended.wait_for(Option::is_some).await.map(|outcome| json(&*outcome));
                 outcome.map_err(|_| {
                     let hint = "`iono fn show` says which nodes are lost, and `iono fn repair` replaces them";
@@ -48,8 +48,13 @@ impl FunctionService for FunctionNodes {
                 let malformed = |_| ApiError::bad_request("the request is malformed");
                 let (token, _) = postcard::take_from_bytes::<Signature>(&body).map_err(malformed)?;
                 let sender = signer_of(&member, token)?;
-                private(&member, sender, postcard::from_bytes::<Private>(&body).map_err(malformed)?.request)
-                    .await
+                private(
+                    &member,
+                    from,
+                    sender,
+                    postcard::from_bytes::<Private>(&body).map_err(malformed)?.request,
+                )
+                .await
             }
             _ => Err(ApiError::not_found("there is no such operation", "docs/rounds.md lists them")),
         }
@@ -72,7 +77,12 @@ fn signer_of(member: &Member, token: Signature) -> Result<Address, ApiError> {
     Ok(sender)
 }
 
-async fn private(member: &Arc<Member>, sender: Address, request: Request) -> Result<Bytes, ApiError> {
+async fn private(
+    member: &Arc<Member>,
+    from: IpAddr,
+    sender: Address,
+    request: Request,
+) -> Result<Bytes, ApiError> {
     let state = member.state();
     let peer = state.peers.iter().find(|(_, peer)| peer.hot_key == sender);
     let runner =
@@ -95,7 +105,7 @@ async fn private(member: &Arc<Member>, sender: Address, request: Request) -> Res
                 match item {
                     Item::Packet(call, packet) => member.deliver(node, call, packet),
                     Item::Call(signed) => {
-                        if let Err(error) = member.accept(signed, None).await {
+                        if let Err(error) = member.accept(signed, from, false).await {
                             tracing::debug!(version = %member.version, why = error.body.message, "a call is refused");
                         }
                     }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use anyhow::Result;
@@ -10,14 +10,38 @@ use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_host::runner_source::RunnerSource;
 use iono_primitives::{LeaseId, LeaseState};
 use parking_lot::RwLock;
+use tokio::task::JoinSet;
 
 use crate::context::{Context, Parts};
 use crate::feed::Cursor;
 use crate::member::Member;
 
 const TICK: Duration = Duration::from_millis(500);
+/// The longest wait after a failure to read.
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// Documents with the lease of each version that may still owe something.
 const MEMBERS: &str = "function_member";
+
+/// Functions and versions that cannot be read, so that they hold up no other. Each failure doubles the wait.
+#[derive(Default)]
+struct Pauses(HashMap<B256, (Instant, Duration)>);
+
+impl Pauses {
+    /// `None` during the wait, and after a failure.
+    async fn attempt<T>(&mut self, id: B256, read: impl Future<Output = Result<T>>) -> Option<T> {
+        self.0.retain(|_, (at, _)| at.elapsed() < 2 * MAX_PAUSE);
+        let last = self.0.get(&id).copied();
+        if last.is_some_and(|(at, wait)| at.elapsed() < wait) {
+            return None;
+        }
+        let result = read.await;
+        if let Err(error) = &result {
+            tracing::debug!(%id, error = format!("{error:#}"), "a function cannot be read yet");
+            self.0.insert(id, (Instant::now(), last.map_or(TICK, |(_, wait)| MAX_PAUSE.min(2 * wait))));
+        }
+        result.ok()
+    }
+}
 
 /// All nodes of functions at one provider.
 pub struct FunctionNodes {
@@ -37,7 +61,8 @@ impl FunctionNodes {
     }
 
     async fn run(self: Arc<Self>) {
-        let (mut cursors, mut stored, mut is_following) = (HashMap::new(), None, false);
+        let (mut cursors, mut stored, mut pauses) = (HashMap::new(), None, Pauses::default());
+        let mut following = JoinSet::<Result<()>>::new();
         loop {
             let (context, config) = (&self.context, self.context.host.config());
             let is_offered = config.functions.enabled && RunnerSource::for_functions(&config).is_ok();
@@ -51,19 +76,35 @@ impl FunctionNodes {
                     .ok();
             }
             let leases = self.function_leases().await;
-            let is_needed = !leases.is_empty() || stored.as_ref().is_some_and(|stored| !stored.is_empty());
-            if is_needed && context.host.view().caught_up && !std::mem::replace(&mut is_following, true) {
+            let is_needed = !leases.is_empty()
+                || !self.members.read().is_empty()
+                || stored.as_ref().is_some_and(|stored| !stored.is_empty());
+            if let Some(ended) = following.try_join_next() {
+                ended.expect("the feed does not panic").expect("a store in memory does not fail");
+            }
+            if is_needed && following.is_empty() && context.host.view().caught_up {
                 let context = Arc::clone(context);
-                self.context.spawn(async move {
-                    let ended = context.feed.run(&context.host, &context.rpc, *context.book.address()).await;
-                    ended.expect("a store in memory does not fail");
+                following.spawn(async move {
+                    context.feed.run(&context.host, &context.rpc, *context.book.address()).await
                 });
+            } else if !is_needed && !following.is_empty() {
+                following.shutdown().await;
+                context.feed.clear();
+                cursors.clear();
             }
             if context.feed.head().number != 0
                 && let Some(stored) = &mut stored
-                && let Err(error) = self.discover(&leases, &mut cursors, stored).await
             {
-                tracing::debug!(error = format!("{error:#}"), "functions cannot be read yet");
+                for (version, lease) in std::mem::take(stored) {
+                    if pauses.attempt(version, self.resume(version, lease)).await.is_none() {
+                        stored.push((version, lease));
+                    }
+                }
+                cursors.retain(|lease, _| leases.iter().any(|(active, _)| active == lease));
+                for (lease, function) in leases {
+                    let read = self.discover(lease, function, cursors.get(&lease).copied());
+                    cursors.extend(pauses.attempt(function, read).await.map(|cursor| (lease, cursor)));
+                }
             }
             tokio::time::sleep(TICK).await;
         }
@@ -94,34 +135,30 @@ impl FunctionNodes {
         found
     }
 
+    async fn resume(self: &Arc<Self>, version: B256, lease: LeaseId) -> Result<()> {
+        if !self.add(version, lease).await? {
+            self.context.host.store.change(&[iono_store::Change::delete(MEMBERS, version)]).await?;
+        }
+        Ok(())
+    }
+
     /// Reads a lease's function at first, and after each publication.
     async fn discover(
         self: &Arc<Self>,
-        leases: &[(LeaseId, B256)],
-        cursors: &mut HashMap<LeaseId, Cursor>,
-        stored: &mut Vec<(B256, LeaseId)>,
-    ) -> Result<()> {
-        let (context, head) = (&self.context, self.context.feed.head());
-        while let Some((version, lease)) = stored.last().copied() {
-            if !self.add(version, lease).await? {
-                context.host.store.change(&[iono_store::Change::delete(MEMBERS, version)]).await?;
+        lease: LeaseId,
+        function: B256,
+        known: Option<Cursor>,
+    ) -> Result<Cursor> {
+        let (context, head, mut cursor) =
+            (&self.context, self.context.feed.head(), known.unwrap_or_default());
+        let events = context.feed.events(function, cursor.advance(head, 1));
+        if known.is_none() || events.iter().any(|(_, event)| matches!(**event, Event::Published(_))) {
+            let info = context.book.functionOf(function).block(head.number.into()).call().await?;
+            for version in [info.current, info.next].into_iter().filter(|version| !version.is_zero()) {
+                self.add(version, lease).await?;
             }
-            stored.pop();
         }
-        cursors.retain(|lease, _| leases.iter().any(|(active, _)| active == lease));
-        for (lease, function) in leases {
-            let known = cursors.get(lease).copied();
-            let mut cursor = known.unwrap_or_default();
-            let events = context.feed.events(*function, cursor.advance(head, 1));
-            if known.is_none() || events.iter().any(|(_, event)| matches!(**event, Event::Published(_))) {
-                let info = context.book.functionOf(*function).block(head.number.into()).call().await?;
-                for version in [info.current, info.next].into_iter().filter(|version| !version.is_zero()) {
-                    self.add(version, *lease).await?;
-                }
-            }
-            cursors.insert(*lease, cursor);
-        }
-        Ok(())
+        Ok(cursor)
     }
 
     /// Returns whether the version has this lease.

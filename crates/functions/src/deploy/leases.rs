@@ -22,6 +22,8 @@ use crate::project::Plan;
 const ATTEMPTS: usize = 3;
 /// Seconds beyond the longest run that a replaced version keeps its leases.
 const DRAIN_MARGIN: u64 = 5;
+/// Seconds that it keeps them for each further confirmation of a request.
+const DRAIN_BLOCK: u64 = 12;
 /// The longest wait for that.
 const MAX_DRAIN_WAIT: u64 = 60;
 /// A new node may cost this many times the dearest old one.
@@ -186,7 +188,8 @@ impl Function {
         let ended = if latest.endsAt == 0 { latest.previous } else { self.info.latest };
         if !unused.is_empty() && !ended.is_zero() {
             let (ended, (_, now)) = (self.version(ended).await?, self.client().chain().head().await?);
-            let until = ended.record.endsAt + u64::from(ended.definition.seconds) + DRAIN_MARGIN;
+            let confirming = DRAIN_BLOCK * u64::from(ended.definition.confirmations - 1);
+            let until = ended.record.endsAt + confirming + u64::from(ended.definition.seconds) + DRAIN_MARGIN;
             let wait = if ended.record.startsAt == 0 { 0 } else { until.saturating_sub(now) };
             if wait > MAX_DRAIN_WAIT {
                 return Ok([old, unused].concat());

@@ -69,7 +69,7 @@ fn spawn(setup: &Setup, data: &tempfile::TempDir, secrets: &Secrets) -> Result<C
     command.stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true).spawn().or_hint(
         ErrorKind::Setup,
         format_args!("cannot start {PROGRAM}"),
-        "it is in the package of `iono`; from the source, `cargo install --git URL iono-function-runner` builds it",
+        "install the package ionosphere-function-runner; from the source, `cargo install --git URL iono-function-runner` builds it",
     )
 }
 

@@ -49,6 +49,17 @@ fn a_service_that_runs_once_makes_the_third_version() {
 }
 
 #[test]
+fn a_sealed_lease_makes_the_fourth_version_and_has_no_global_port() {
+    let mut sealed = LeaseManifest::decode(canonical(HELLO).as_bytes()).unwrap();
+    (sealed.services[0].sealed, sealed.version) = (true, 4);
+    assert!(
+        LeaseManifest::decode(&sealed.canonical()).unwrap_err().to_string().contains("no port is global")
+    );
+    sealed.services[0].expose.clear();
+    assert!(LeaseManifest::decode(&sealed.canonical()).unwrap().is_sealed());
+}
+
+#[test]
 fn wrong_values_name_their_key() {
     for keys in [
         "user: jovyan",

@@ -72,7 +72,7 @@ mod tests {
     fn stages_are_chosen_by_name() {
         assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
-        assert_eq!(Stage::chosen("all").unwrap().len(), 10);
+        assert_eq!(Stage::chosen("all").unwrap().len(), 11);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));
     }

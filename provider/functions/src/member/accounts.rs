@@ -3,14 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256, U256};
+use alloy::primitives::{B256, U256};
 use anyhow::Result;
 use futures::future::try_join_all;
 use iono_bindings::CallBudget;
 use iono_functions::contract::{self, max_share, with_owner_fee};
 use iono_functions::wire::{self, EndedCall, SignedCall, Statement, StatementRequest};
 use iono_lease_api::ApiError;
-use iono_rounds::{Account, Call, Kind, Outcome};
+use iono_rounds::{Account, Call, Kind, Outcome, recover};
 use iono_store::{Change, SharedStore};
 use parking_lot::Mutex;
 
@@ -40,6 +40,8 @@ pub(super) struct Accounts {
     pub(super) ledgers: Mutex<HashMap<Account, Ledger>>,
     open: Arc<Mutex<HashMap<Account, usize>>>,
     unsaved: Mutex<HashSet<Account>>,
+    /// The time of each account's latest call that was counted before this start.
+    counted_until: HashMap<Account, u64>,
 }
 
 /// An open call of an account.
@@ -61,13 +63,19 @@ fn document_key(version: B256, account: &Account) -> String {
 
 impl Accounts {
     pub(super) async fn load(store: &SharedStore, version: B256) -> Result<Self> {
-        let (accounts, prefix) = (Self::default(), version.to_string());
+        let (mut accounts, prefix) = (Self::default(), version.to_string());
         for document in store.documents(LEDGERS).await?.into_iter().filter(|one| one.key.starts_with(&prefix))
         {
             let ledger: Ledger = serde_json::from_value(document.body)?;
+            accounts.counted_until.insert(ledger.call.account, ledger.latest);
             accounts.ledgers.lock().insert(ledger.call.account, ledger);
         }
         Ok(accounts)
+    }
+
+    /// Whether a stored ledger may have this call from before a restart.
+    pub(super) fn may_have_counted(&self, call: &Call) -> bool {
+        self.counted_until.get(&call.account).is_some_and(|latest| call.time <= *latest)
     }
 
     /// Stores the changed ledgers with other changes. What a crash loses of them, the other nodes vouch for.
@@ -112,10 +120,10 @@ impl Accounts {
         self.unsaved.lock().insert(*account);
     }
 
-    /// Those of one caller, or all, are read again.
-    pub(super) fn forget_budgets(&self, caller: Option<Address>) {
+    /// These are read again.
+    pub(super) fn forget_budgets(&self, has_changed: impl Fn(&Account) -> bool) {
         let (changes, budgets) = &mut *self.budgets.lock();
-        budgets.retain(|account, _| caller.is_some_and(|caller| caller != account.caller));
+        budgets.retain(|account, _| !has_changed(account));
         *changes += 1;
     }
 }
@@ -181,8 +189,9 @@ impl Member {
         if record.closesAt != 0 || (signed.is_some() && record.priceLimit < version.maxPrice) {
             return no_budget("the budget has its notice, or does not accept this price");
         }
-        let totals = self.totals(&call.account);
+        // In this order, a call that ends meanwhile is open or counted.
         let mut all_open = self.accounts.open.lock();
+        let totals = self.totals(&call.account);
         let open = all_open.get(&call.account).copied().unwrap_or(0) + 1;
         let (open, is_busy) = (U256::from(open), open > MAX_OPEN);
         let owed: U256 =
@@ -215,9 +224,15 @@ impl Member {
 
     /// Counts a call that no transaction ends.
     pub(super) fn count(&self, call: &Call, Outcome { report, .. }: &Outcome) {
+        if self.accounts.may_have_counted(call) {
+            return;
+        }
         let state = self.state();
         let shares = contract::shares(&state.record, call.id(), report.bill, report.paid);
-        self.accounts.change(call, shares.len(), |ledger| ledger.add(call.time, &shares));
+        self.accounts.change(call, shares.len(), |ledger| {
+            ledger.add(call.time, &shares);
+            ledger.latest = ledger.latest.max(call.time);
+        });
         let (price, mut recent) =
             (with_owner_fee(&state.record, shares.into_iter().sum()), self.recent.lock());
         recent.push_front(EndedCall {
@@ -231,14 +246,26 @@ impl Member {
     }
 
     pub(super) fn totals(&self, account: &Account) -> Vec<U256> {
-        self.statement(StatementRequest { account: *account, before: 0 }).totals
+        self.statement(StatementRequest { account: *account, before: 0, token: None }).totals
     }
 
-    pub(crate) fn statement(&self, StatementRequest { account, before }: StatementRequest) -> Statement {
+    pub(crate) fn statement(
+        &self,
+        StatementRequest { account, before, token }: StatementRequest,
+    ) -> Statement {
         let (time, none) = (self.context.now(), vec![U256::ZERO; self.state().record.nodes.len()]);
+        let digest =
+            || wire::access_digest(&self.context.domain, self.version, self.context.host.host_id.provider.0);
+        let is_caller = token.is_some_and(|token| recover(digest(), &token) == Some(account.caller));
         match self.accounts.ledgers.lock().get(&account) {
-            Some(ledger) => Statement { time, totals: ledger.totals(), before: ledger.before(before) },
-            None => Statement { time, totals: none.clone(), before: none },
+            Some(ledger) => {
+                let cap = ledger
+                    .cap
+                    .filter(|_| is_caller)
+                    .map(|cap| (ledger.call, U256::from(cap.amount), cap.signature));
+                Statement { time, totals: ledger.totals(), before: ledger.before(before), cap }
+            }
+            None => Statement { time, totals: none.clone(), before: none, cap: None },
         }
     }
 }

@@ -67,8 +67,8 @@ impl Member {
 
     /// Brings the database to the state of a block.
     async fn catch_up(&self, workload: &Workload, block: u64) -> Result<Position> {
-        let target = self.context.book.functionOf(self.function).block(block.into()).call().await?.log;
         let status = workload.runner.status().await?;
+        let target = self.context.book.functionOf(self.function).block(block.into()).call().await?.log;
         let mut position = status.position;
         if position.hash != target.0 && !self.is_on_chain(position, block).await? {
             // An RPC may be late with a log.

@@ -37,7 +37,9 @@ impl Member {
                     (contract::to_report(&outcome), contract::to_signatures(&outcome.quorum));
                 let fulfil = IFunctionBook::fulfilCall { call: contract::to_call(call), report, quorum };
                 match self.send_repaid(&format!("fulfil:{id}"), fulfil, outcome.output.len()).await {
-                    Ok(()) => return,
+                    // A request is also not open at an RPC that is late, or during a re-org.
+                    Ok(false) if call.account.kind == Kind::Request => {}
+                    Ok(_) => return,
                     Err(error) => {
                         tracing::info!(call = %id, error = format!("{error:#}"), "a report is not delivered")
                     }
@@ -71,15 +73,16 @@ impl Member {
             0,
         )
         .await
+        .map(drop)
     }
 
-    /// A transaction that another node or a re-org has made needless is no failure.
+    /// Returns whether the call was open.
     async fn send_repaid(
         &self,
         key: &str,
         call: impl alloy::sol_types::SolCall,
         output_bytes: usize,
-    ) -> Result<()> {
+    ) -> Result<bool> {
         let (context, state) = (&self.context, self.state());
         let gas = report_gas(state.record.terms.callbackGas, state.record.nodes.len(), output_bytes);
         let is_repaid =
@@ -87,7 +90,7 @@ impl Member {
         anyhow::ensure!(is_repaid, "gas costs more than the function repays");
         match context.send(key, *context.book.address(), call).await {
             Err(error) if error.revert_code() != Some("FunctionBook_NotOpen") => Err(error.into()),
-            _ => Ok(()),
+            sent => Ok(sent.is_ok()),
         }
     }
 

@@ -6,20 +6,19 @@ use std::time::{Duration, Instant};
 use alloy::primitives::{B256, Bytes};
 use iono_functions::definition::Code;
 use iono_functions::wire::Item;
-use iono_rounds::{
-    Action, Answer, Body, Call, Kind, MAX_ERROR_BYTES, Outcome, Packet, Round, Setup, Signed, Status,
-};
+use iono_rounds::{Action, Answer, Body, Call, Kind, Outcome, Packet, Round, Setup, Signed, Status};
 use iono_runner_api::Position;
 use iono_store::Change;
 use iono_telemetry::fail_point;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 
 use super::Member;
+use super::inbox::Packets;
 use super::rounds::{Job, REVEALS, SavedReveal};
 
 /// Between two attempts to reach the runner.
 const RETRY: Duration = Duration::from_millis(500);
-/// How long an ended round answers nodes that are behind, and notices false reveals. Less with a large output.
+/// How long an ended round answers nodes that are behind, and notices false reveals. Less if reveals may be large.
 const LINGER: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(3));
 const LARGE_BYTES: usize = 16 << 10;
 /// Waits of a round, after the code's longest run, until messages also go through the chain.
@@ -30,7 +29,7 @@ impl Member {
         self: Arc<Self>,
         mut job: Job,
         setup: Arc<Setup>,
-        mut packets: mpsc::Receiver<Packet>,
+        mut packets: Packets,
         ended: watch::Sender<Option<Outcome>>,
     ) {
         let (call, id, started) = (job.call, job.call.id(), Instant::now());
@@ -58,16 +57,16 @@ impl Member {
                 drop(admission);
             });
         }
-        let linger = if outcome.as_ref().is_some_and(|outcome| outcome.output.len() > LARGE_BYTES) {
-            LINGER.1
-        } else {
-            LINGER.0
+        let is_small = |outcome: &Outcome| {
+            outcome.report.status != Status::Disagreed && outcome.output.len() <= LARGE_BYTES
         };
+        let is_large = call.account.kind == Kind::Signed && !outcome.as_ref().is_some_and(is_small);
+        let linger = if is_large { LINGER.1 } else { LINGER.0 };
         drop(job);
         ended.send_replace(outcome);
         drop(ended);
         let answer_late_packets = async {
-            while let Some(packet) = packets.recv().await {
+            while let Some((packet, _)) = packets.recv().await {
                 round.receive(packet);
                 let actions = round.advance(started.elapsed());
                 self.act(
@@ -89,7 +88,7 @@ impl Member {
         job: &Job,
         setup: &Setup,
         round: &mut Round,
-        packets: &mut mpsc::Receiver<Packet>,
+        packets: &mut Packets,
     ) -> Option<Outcome> {
         let (call, id, started, rules) = (&job.call, job.call.id(), Instant::now(), &setup.rules);
         let round_time = self.definition.as_ref().ok()?.round_time();
@@ -107,8 +106,9 @@ impl Member {
                     missing.for_each(|(_, peer)| peer.send(Item::Call(signed.clone())));
                 }
             }
-            while let Ok(packet) = packets.try_recv() {
-                round.receive(packet);
+            // Only those that wait now, so that a flood cannot keep the round from its steps.
+            for _ in 0..packets.len() {
+                packets.try_recv().into_iter().for_each(|(packet, _)| round.receive(packet));
             }
             round.set_unreachable(self.state().peers.unreachable());
             let actions = round.advance(started.elapsed());
@@ -128,7 +128,7 @@ impl Member {
                     has_computed = true;
                     round.answer(answer);
                 }
-                Some(packet) = packets.recv() => round.receive(packet),
+                Some((packet, _)) = packets.recv() => round.receive(packet),
                 () = tokio::time::sleep(rules.wait / 10) => {}
             }
         }
@@ -204,7 +204,7 @@ impl Member {
                         .await,
                 );
                 match workload.runner.call(&request).await {
-                    Ok(answer) => return to_answer(answer, max_output),
+                    Ok(answer) => return to_answer(answer),
                     Err(error) => tracing::debug!(call = %call.id(), %error, "the runner does not answer"),
                 }
             }
@@ -213,16 +213,8 @@ impl Member {
     }
 }
 
-fn to_answer(
-    iono_runner_api::Answer { output, units, requests }: iono_runner_api::Answer,
-    max_output: usize,
-) -> Answer {
-    let output = output.and_then(|bytes| {
-        if bytes.len() > max_output { Err(iono_runner_api::Failure::OutputTooLong) } else { Ok(bytes) }
-    });
-    let is_error = output.is_err();
-    let output = output.unwrap_or_else(|failure| {
-        failure.to_string().into_bytes().into_iter().take(MAX_ERROR_BYTES).collect()
-    });
+fn to_answer(iono_runner_api::Answer { output, units, requests }: iono_runner_api::Answer) -> Answer {
+    let (is_error, output) =
+        (output.is_err(), output.unwrap_or_else(|failure| failure.to_string().into_bytes()));
     Answer { is_error, output: Bytes::from(output), units, requests }
 }

@@ -15,7 +15,7 @@ use crate::workload::Workload;
 
 /// Between two looks at the runner: before it is ready, and afterwards.
 const POLL: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
-/// After a refusal, or a failed transaction.
+/// After a refusal, or a failed transaction. It grows up to twelve times while they last.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Why a node does not serve.
@@ -24,17 +24,24 @@ enum Obstacle {
     Refusal(String),
     /// It cannot yet.
     Waiting(String),
+    /// Its transaction has failed.
+    Failure(String),
 }
 
 impl Member {
     pub(super) async fn prepare(&self) {
+        let mut failures = 0_u32;
         loop {
             let result = self.prepare_once().await;
+            let has_failed = matches!(result, Err(Obstacle::Refusal(_) | Obstacle::Failure(_)));
+            failures = if has_failed { failures.saturating_add(1) } else { 0 };
+            let retry = RETRY * (failures / 6).clamp(1, 12);
             let wait = {
                 let mut status = self.status.lock();
                 let (refusal, waiting, wait) = match result {
                     Ok(()) => (None, None, POLL.1),
-                    Err(Obstacle::Refusal(why)) => (Some(why), None, RETRY),
+                    Err(Obstacle::Refusal(why)) => (Some(why), None, retry),
+                    Err(Obstacle::Failure(why)) => (None, Some(why), retry),
                     Err(Obstacle::Waiting(what)) => (None, Some(what), POLL.0),
                 };
                 if let Some(why) = refusal.as_ref().filter(|_| status.refusal != refusal) {
@@ -75,11 +82,7 @@ impl Member {
             Err(error) if error.revert_code() == Some("FunctionBook_NotEligible") => {
                 Err(Obstacle::Refusal(error.to_string()))
             }
-            Err(error) => {
-                self.status.lock().waiting = Some(format!("cannot join yet: {error}"));
-                tokio::time::sleep(RETRY / 2).await;
-                Err(Obstacle::Waiting(format!("cannot join yet: {error}")))
-            }
+            Err(error) => Err(Obstacle::Failure(format!("cannot join yet: {error}"))),
         }
     }
 

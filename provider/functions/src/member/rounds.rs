@@ -13,10 +13,11 @@ use iono_rounds::{Call, Kind, MAX_NODES, Outcome, Packet, Signed, recover};
 use iono_runner_api::MAX_BYTES;
 use iono_store::{Change, SharedStore};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::Member;
 use super::accounts::Admission;
+use super::inbox::Inbox;
 use crate::peers::size_of_item;
 
 pub(super) const REVEALS: &str = "function_reveal";
@@ -26,7 +27,6 @@ const CLOCK_ROOM: (u64, u64) = (60, 30);
 const START_ROOM: u64 = 2;
 /// Bytes that are kept of each peer's packets for calls that are not known yet.
 const EARLY_BYTES: usize = 4 << 20;
-const INBOX: usize = 512;
 
 /// A call to run.
 pub(super) struct Job {
@@ -34,7 +34,7 @@ pub(super) struct Job {
     pub(super) input: Bytes,
     /// Of a request.
     pub(super) block: u64,
-    pub(super) signed: Option<(SignedCall, OwnedSemaphorePermit)>,
+    pub(super) signed: Option<(SignedCall, [OwnedSemaphorePermit; 2])>,
     /// Whether the caller has sent it to this node.
     pub(super) is_first: bool,
     pub(super) admission: Option<Admission>,
@@ -52,7 +52,7 @@ type OutcomeWatch = watch::Receiver<Option<Outcome>>;
 
 #[derive(Default)]
 pub(super) struct Rounds {
-    open: HashMap<B256, (mpsc::Sender<Packet>, OutcomeWatch)>,
+    open: HashMap<B256, (Inbox, OutcomeWatch)>,
     /// Signed calls and triggers that have run, and until when they could come again.
     seen: HashMap<B256, u64>,
     /// By sender, with their bytes.
@@ -100,14 +100,14 @@ impl Member {
         if until != 0 && rounds.seen.insert(id, until).is_some() {
             return None;
         }
-        let ((inbox, packets), (outcome, watched)) = (mpsc::channel(INBOX), watch::channel(None));
+        let ((inbox, packets), (outcome, watched)) = (Inbox::new(), watch::channel(None));
         let saved = rounds.saved.get(&id).map(|saved| Packet::Message(saved.message.clone()));
-        saved.into_iter().for_each(|packet| drop(inbox.try_send(packet)));
-        for (bytes, items) in &mut rounds.early {
+        saved.into_iter().for_each(|packet| inbox.offer(self.me, packet));
+        for (sender, (bytes, items)) in rounds.early.iter_mut().enumerate() {
             items.retain(|item| match item {
                 Item::Packet(call, packet) if *call == id => {
                     *bytes -= size_of_item(item);
-                    drop(inbox.try_send(packet.clone()));
+                    inbox.offer(sender, packet.clone());
                     false
                 }
                 _ => true,
@@ -122,7 +122,7 @@ impl Member {
     pub(crate) fn deliver(&self, sender: usize, call: B256, packet: Packet) {
         let mut rounds = self.rounds.lock();
         if let Some((inbox, _)) = rounds.open.get(&call) {
-            drop(inbox.try_send(packet));
+            inbox.offer(sender, packet);
         } else if !rounds.seen.contains_key(&call) {
             let ((bytes, items), item) = (&mut rounds.early[sender], Item::Packet(call, packet));
             *bytes += size_of_item(&item);
@@ -143,17 +143,19 @@ impl Member {
         Err(ApiError::unavailable("not_ready", "this node cannot run the function now", 1))
     }
 
-    /// Checks a signed call and starts its round, or finds that. `from` is the address of a caller, and `None` for a peer.
+    /// Checks a signed call and starts its round, or finds that. `is_first` is false if a peer passes it on.
     pub(crate) async fn accept(
         self: &Arc<Self>,
         signed: SignedCall,
-        from: Option<IpAddr>,
+        from: IpAddr,
+        is_first: bool,
     ) -> Result<OutcomeWatch, ApiError> {
         let (call, state, now) = (signed.call, self.state(), self.context.now());
-        if let Some((_, outcome)) = self.rounds.lock().open.get(&call.id()) {
-            return Ok(outcome.clone());
+        let running = || self.rounds.lock().open.get(&call.id()).map(|(_, outcome)| outcome.clone());
+        // The status lists calls, so only the signature earns the output. A peer is sent none from here.
+        if !is_first && let Some(outcome) = running() {
+            return Ok(outcome);
         }
-        self.require_ready()?;
         let digest = call.spend_digest(&self.context.domain, signed.cap);
         if (call.version, call.account.kind) != (self.version, Kind::Signed)
             || signed.input.len() > MAX_BYTES
@@ -162,12 +164,19 @@ impl Member {
         {
             return Err(ApiError::bad_request("version, kind, input or signature do not fit the call"));
         }
+        if let Some(outcome) = running() {
+            return Ok(outcome);
+        }
+        self.require_ready()?;
         let ended = || ApiError::conflict("ended", "this call has ended, or is too old", "make another one");
         if self.rounds.lock().seen.contains_key(&call.id()) {
-            return Err(ended());
+            return running().ok_or_else(ended);
         }
         let earliest = now.saturating_sub(CLOCK_ROOM.0).max(self.started_at.saturating_sub(START_ROOM));
-        if !(earliest..=now + CLOCK_ROOM.1).contains(&call.time) || !is_current(&state.record, now) {
+        if !(earliest..=now + CLOCK_ROOM.1).contains(&call.time)
+            || self.accounts.may_have_counted(&call)
+            || !is_current(&state.record, now)
+        {
             return Err(ApiError::conflict(
                 wire::OUTDATED,
                 format!("the version or the time is not that of {now}"),
@@ -175,18 +184,19 @@ impl Member {
             ));
         }
         let busy = || ApiError::unavailable("busy", "this provider takes no more calls now", 1);
-        let address = from.unwrap_or(IpAddr::from([0; 4]));
-        if !self.knows(&call.account) && self.context.budget_reads.check_key(&address).is_err() {
+        if !self.knows(&call.account) && self.context.budget_reads.check_key(&from).is_err() {
             return Err(busy());
         }
-        let room = Arc::clone(&self.context.reveals).try_acquire_many_owned(state.record.nodes.len() as u32);
-        let (room, admission) = (room.map_err(|_| busy())?, self.admit(&call, Some(&signed)).await?);
+        let nodes = state.record.nodes.len() as u32;
+        let take = |room: &Arc<Semaphore>| Arc::clone(room).try_acquire_many_owned(nodes).map_err(|_| busy());
+        let room = [take(&self.reveals)?, take(&self.context.reveals)?];
+        let admission = self.admit(&call, Some(&signed)).await?;
         let job = Job {
             call,
             input: signed.input.clone(),
             block: 0,
             signed: Some((signed, room)),
-            is_first: from.is_some(),
+            is_first,
             admission: Some(admission),
         };
         self.start(job).ok_or_else(ended)

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use alloy::primitives::{Bytes, U256};
+use alloy::primitives::{B256, Bytes, U256};
 use anyhow::{Context as _, Result};
 use futures::future::join_all;
 use iono_bindings::IFunctionBook;
@@ -18,6 +18,8 @@ const TICK: Duration = Duration::from_secs(2);
 const DAY: u64 = 86_400;
 /// Seconds after a failure.
 const RETRY: u64 = 20;
+/// Seconds for which a mined settlement counts although the chain does not show it.
+const TRUSTED: u64 = 600;
 /// Gas to settle, and to claim.
 const GAS: (u64, u64) = (150_000, 90_000);
 /// A sum is collected daily from this many times its gas on, and at once from this many.
@@ -31,6 +33,12 @@ struct Times {
     settled: u64,
     failed: u64,
     adopted_before: u64,
+    /// The last settlement, with the total that it has paid.
+    mined: (u64, U256),
+    /// The last sum that was not worth so many times its gas. It waits before the gas price is read again.
+    too_small: ((U256, u64), u64),
+    /// The waiting version for which it was last settled.
+    announced: B256,
 }
 
 impl Member {
@@ -42,9 +50,7 @@ impl Member {
             tokio::time::sleep(TICK).await;
             let (now, state) = (self.context.now(), self.state());
             with_lease = if self.has_lease(None) { now } else { with_lease };
-            let is_ending = with_lease != now
-                || state.record.endsAt != 0
-                || !state.info.next.is_zero() && state.info.next != self.version;
+            let is_ending = with_lease != now || state.record.endsAt != 0;
             let ledgers: Vec<Ledger> = self.accounts.ledgers.lock().values().cloned().collect();
             times.retain(|account, _| ledgers.iter().any(|ledger| ledger.call.account == *account));
             for ledger in ledgers {
@@ -97,26 +103,36 @@ impl Member {
             times.failed = if times.adopted_before == before { times.failed } else { now };
         }
         let cap = ledger.cap.map_or(U256::MAX, |cap| U256::from(cap.amount));
-        let due = ledger.totals()[self.me]
-            .min(cap)
-            .saturating_sub(budget.settled[self.me])
-            .min(U256::from(budget.record.balance));
+        let mut paid = budget.settled[self.me];
+        if now < times.mined.0 + TRUSTED {
+            paid = paid.max(times.mined.1);
+        }
+        let affordable = contract::without_owner_fee(&state.record, U256::from(budget.record.balance));
+        let due_of = |total: U256| total.min(cap).saturating_sub(paid).min(affordable);
+        let due = due_of(ledger.totals()[self.me]);
+        // Once for each version that waits: it may wait for days, and each settlement costs gas.
+        let next = state.info.next;
+        let is_announced = !next.is_zero() && next != self.version && next != times.announced;
         if due.is_zero() || budget.record.epoch != call.account.epoch || now < times.settled + RETRY / 2 {
             return Ok(false);
         }
-        let (gas, dollar) =
-            (self.context.gas_cost(GAS.0, state.info.token).await?, U256::from(10_u64.pow(18)));
-        let least = match () {
-            () if is_ending || budget.record.closesAt != 0 => gas,
-            () if now >= times.settled + DAY => gas * U256::from(WORTH.0),
-            () => (gas * U256::from(WORTH.1)).max(self.context.in_token(dollar, state.info.token)?),
+        let (times_gas, least) = match () {
+            () if is_ending || is_announced || budget.record.closesAt != 0 => (1, U256::ZERO),
+            () if now >= times.settled + DAY => (WORTH.0, U256::ZERO),
+            () => (WORTH.1, self.context.in_token(U256::from(10_u64.pow(18)), state.info.token)?),
         };
-        if due <= least {
+        if due <= least || (times.too_small.0 == (due, times_gas) && now < times.too_small.1 + PERIOD / 2) {
+            return Ok(false);
+        }
+        let gas = self.context.gas_cost(GAS.0, state.info.token).await?;
+        if due <= gas * U256::from(times_gas) {
+            (times.too_small, times.announced) = (((due, times_gas), now), next);
             return Ok(false);
         }
         let (total, quorum) = self.signed_total(call.account).await?;
         times.settled = now;
-        if U256::from(total) <= budget.settled[self.me] {
+        let amount = due_of(U256::from(total));
+        if amount <= gas {
             return Ok(false);
         }
         let settle = IFunctionBook::settleCall {
@@ -129,13 +145,17 @@ impl Member {
         };
         let key = format!("settle:{}:{total}:{}", call.id(), budget.settled[self.me]);
         self.context.send(&key, *self.context.book.address(), settle).await?;
+        (times.mined, times.announced) = ((now, paid + amount), next);
         tracing::info!(version = %self.version, total, "calls of a function are settled");
         Ok(true)
     }
 
     async fn statements(&self, account: Account, before: u64) -> Vec<Statement> {
-        let answers =
-            self.state().peers.ask_all(wire::STATEMENT, &StatementRequest { account, before }).await;
+        let answers = self
+            .state()
+            .peers
+            .ask_all(wire::STATEMENT, &StatementRequest { account, before, token: None })
+            .await;
         answers.into_iter().map(|(_, statement)| statement).collect()
     }
 

@@ -42,6 +42,7 @@ impl Member {
         let (mut heads, mut last_time, mut last_block) = (self.context.feed.subscribe(), 0, 0);
         // By nonce, with the time of each.
         let mut started: HashMap<B256, u64> = HashMap::new();
+        let (mut block_times, mut rollbacks) = (HashMap::new(), 0);
         while heads.changed().await.is_ok() {
             let (head, state) = (*heads.borrow_and_update(), self.state());
             let has_ended = state.record.endsAt != 0
@@ -54,9 +55,11 @@ impl Member {
                 .saturating_sub(OVERLAP)
                 .max(confirmed.saturating_sub(LATE_BLOCKS))..=confirmed;
             let times = (last_time + 1).max(head.timestamp.saturating_sub(LATE_SECONDS))..=head.timestamp;
+            block_times.retain(|block, _| rollbacks == head.rollbacks && blocks.contains(block));
+            rollbacks = head.rollbacks;
             let mut is_complete = true;
             for trigger in &definition.triggers {
-                match self.due(definition, trigger, times.clone(), blocks.clone()).await {
+                match self.due(definition, trigger, times.clone(), blocks.clone(), &mut block_times).await {
                     Ok(found) => {
                         for due in found.into_iter().filter(|due| is_current(&state.record, due.time)) {
                             if started.insert(due.nonce, due.time) != Some(due.time) {
@@ -81,6 +84,7 @@ impl Member {
         trigger: &Trigger,
         times: RangeInclusive<u64>,
         blocks: RangeInclusive<u64>,
+        block_times: &mut HashMap<u64, u64>,
     ) -> Result<Vec<Due>> {
         let mut found = Vec::new();
         match trigger {
@@ -106,7 +110,7 @@ impl Member {
                         (*address, log.topics().to_vec(), log.data().data.clone()).abi_encode_params();
                     let time = match log.block_timestamp {
                         Some(time) => time,
-                        None => self.time_of(block).await?,
+                        None => self.time_of(block, block_times).await?,
                     };
                     found.extend((input.len() <= MAX_CHAIN_BYTES).then(|| Due {
                         nonce,
@@ -131,7 +135,7 @@ impl Member {
                     };
                     found.push(Due {
                         nonce: trigger.nonce(&block.to_be_bytes()),
-                        time: self.time_of(block).await?,
+                        time: self.time_of(block, block_times).await?,
                         input: input.into(),
                     });
                 }
@@ -140,9 +144,12 @@ impl Member {
         Ok(found)
     }
 
-    async fn time_of(&self, block: u64) -> Result<u64> {
+    async fn time_of(&self, block: u64, known: &mut HashMap<u64, u64>) -> Result<u64> {
+        if let Some(time) = known.get(&block) {
+            return Ok(*time);
+        }
         let found = self.context.rpc.provider().get_block_by_number(block.into()).await?;
-        Ok(found.context("the RPC lacks a block")?.header.timestamp)
+        Ok(*known.entry(block).or_insert(found.context("the RPC lacks a block")?.header.timestamp))
     }
 
     async fn start_trigger(self: &Arc<Self>, Due { nonce, time, input }: Due) {

@@ -8,7 +8,7 @@ use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::types::{ToSqlOutput, Value, ValueRef};
 use rusqlite::{Connection, Error, ErrorCode, Result, ffi, params_from_iter};
 
-use super::sandbox::Meter;
+use super::meter::Meter;
 use crate::random::Random;
 
 pub(super) const REFUSED_KIND: &str = "a function for extensions or for the build of SQLite";

@@ -5,6 +5,7 @@
 mod checkpoints;
 mod functions;
 mod journal;
+mod meter;
 mod proofs;
 mod query;
 mod read;

@@ -12,6 +12,7 @@ use rusqlite::limits::Limit;
 use rusqlite::{Batch, Connection, ErrorCode, Statement};
 
 use super::functions;
+use super::meter::Meter;
 use super::rules::forbidden;
 use crate::outcome::{Limits, Output, error};
 
@@ -56,28 +57,6 @@ impl From<rusqlite::Error> for Stop {
             | ErrorCode::TypeMismatch => Self::error(&message),
             _ => Self::Fault(cause.into()),
         }
-    }
-}
-
-/// What the hooks of a connection have seen of one call.
-#[derive(Default)]
-pub(super) struct Meter {
-    pub(super) steps: u64,
-    /// The first thing that was refused. It fails the call, and no later step is counted.
-    refusal: Option<String>,
-    /// Whether the current statement is `ALTER TABLE`.
-    is_altering: bool,
-}
-
-impl Meter {
-    pub(super) fn charge(&mut self, steps: u64) {
-        if self.refusal.is_none() {
-            self.steps += steps;
-        }
-    }
-
-    fn refuse(&mut self, what: &str) {
-        self.refusal.get_or_insert_with(|| format!("{what} is not allowed in this database; remove it"));
     }
 }
 

@@ -1,0 +1,27 @@
+//! What one node has computed.
+
+use alloy::primitives::{B256, Bytes, keccak256};
+use serde::{Deserialize, Serialize};
+
+use crate::signing::{hash, word};
+
+/// What one node has computed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answer {
+    /// Whether the output is the text of an error.
+    pub is_error: bool,
+    /// The output.
+    pub output: Bytes,
+    /// Its time, in about milliseconds.
+    pub units: u32,
+    /// Its outbound requests.
+    pub requests: u32,
+}
+
+impl Answer {
+    /// The hash in a commitment.
+    #[must_use]
+    pub fn hash(&self) -> B256 {
+        hash(&[word(self.is_error), keccak256(&self.output), word(self.units), word(self.requests)])
+    }
+}
