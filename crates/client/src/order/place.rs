@@ -193,6 +193,11 @@ impl PendingOrder {
                 Err(failure) if matches!(failure.kind, ErrorKind::Refused | ErrorKind::Funds) => failure,
                 Err(failure) => return Err(failure),
             };
+            // Another order has used the permit or the approval, in a block that the RPC may not show yet.
+            let lacks_allowance = failure.message.to_lowercase().contains("allowance");
+            if lacks_allowance {
+                tokio::time::sleep(POLL_INTERVAL * 2_u32.pow(attempts)).await;
+            }
             let has_waited = self.wait_for_pending().await?;
             if progress.is_offered
                 && let Some(placed) =
@@ -201,7 +206,7 @@ impl PendingOrder {
                 return Ok(placed);
             }
             let now = self.funds(wallet, &draft.token).await?;
-            if (now == funds && !has_waited) || attempts >= MAX_ATTEMPTS {
+            if (now == funds && !has_waited && !lacks_allowance) || attempts >= MAX_ATTEMPTS {
                 return Err(failure);
             }
             (funds, attempts) = (now, attempts + 1);
