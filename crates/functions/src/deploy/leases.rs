@@ -18,8 +18,8 @@ use crate::manifest::{self, Secrets};
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
 use crate::project::Plan;
 
-/// Rounds of orders, each with other providers.
-const ATTEMPTS: usize = 3;
+/// Draws of providers, each followed by orders if it finds enough.
+const ATTEMPTS: usize = 5;
 /// Seconds beyond the longest run that a replaced version keeps its leases.
 const DRAIN_MARGIN: u64 = 5;
 /// Seconds that it keeps them for each further confirmation of a request.
@@ -46,19 +46,25 @@ impl Function {
                 self.extend(lease, &words, options.duration).await?;
             }
         }
-        let (mut failed, mut failure) = (options.replace.clone(), None);
+        // Providers that have only missed an order are asked again when there are no others.
+        let (mut failed, mut missed, mut failure) = (options.replace.clone(), Vec::new(), None);
         for _ in 0..ATTEMPTS {
             let open: Vec<usize> = (0..nodes.len()).filter(|node| nodes[*node].is_none()).collect();
             if open.is_empty() {
                 break;
             }
-            let taken: Vec<u32> =
-                nodes.iter().flatten().map(|(_, provider)| *provider).chain(failed.clone()).collect();
+            let taken: Vec<u32> = nodes
+                .iter()
+                .flatten()
+                .map(|(_, provider)| *provider)
+                .chain(failed.iter().chain(&missed).copied())
+                .collect();
             let lists = match self.draw_providers(&plan.terms, open.len(), &taken, &options.providers).await {
                 Ok(lists) => lists,
                 Err(error) => {
                     failure.get_or_insert(error);
-                    break;
+                    missed.clear();
+                    continue;
                 }
             };
             (options.progress)(&format!("renting {} of {} nodes", open.len(), nodes.len()));
@@ -71,7 +77,7 @@ impl Function {
                 match rented {
                     Ok(lease) => nodes[node] = Some(lease),
                     Err(error) => {
-                        failed.extend(list);
+                        if error.kind == ErrorKind::NoMatch { &mut missed } else { &mut failed }.extend(list);
                         failure = Some(error);
                     }
                 }
