@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 const ATTEMPTS: usize = 4;
 
 async fn until<T>(what: &str, logs: impl Fn() -> String, check: impl AsyncFn() -> Option<T>) -> T {
-    eventually(what, TIMEOUT, || check()).await.unwrap_or_else(|error| panic!("{error}\n{}", logs()))
+    eventually(what, TIMEOUT, || check()).await.unwrap_or_else(|error| panic!("{}\n{error}", logs()))
 }
 
 /// The provider's newest challenge, if it is that of this slot.

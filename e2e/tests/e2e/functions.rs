@@ -38,7 +38,7 @@ async fn follow_the_guide(guest: Option<Vec<u8>>) {
     }
     assert_eq!(guide.blocks[0].lines().count(), 5, "five commands lead to a result");
     let printed = tokio::task::block_in_place(|| guide.run(&guide.blocks.join("\n")));
-    let printed = printed.unwrap_or_else(|error| panic!("{error:#}\n{}", net.logs()));
+    let printed = printed.unwrap_or_else(|error| panic!("{}\n{error:#}", net.logs()));
     for expected in
         ["all 4 runs agree", "\nHello, Ada!", "Hello, Grace!", "Hello, Linus!", "\n777", " of 4 nodes agree"]
     {

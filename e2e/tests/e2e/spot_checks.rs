@@ -7,6 +7,7 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, examples};
 use iono_primitives::LeaseState;
 use iono_testkit::{docker, events, eventually};
+use nix::sys::signal::Signal;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill() {
@@ -35,9 +36,12 @@ async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill
 
     node.run(network).await.unwrap();
     market.until_state(1, LeaseState::Closed).await.unwrap();
-    let second = eventually("the second container", TEST_TIMEOUT, || container(2)).await;
-    let second = second.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
+    market.until_state(2, LeaseState::Active).await.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
+    // On a busy machine the check could be over before Docker has answered.
+    node.running().unwrap().signal(Signal::SIGSTOP).unwrap();
+    let second = eventually("the second container", TEST_TIMEOUT, || container(2)).await.unwrap();
     docker::run(&["update", "--cpus", "0.1", &second]).await.unwrap();
+    node.running().unwrap().signal(Signal::SIGCONT).unwrap();
     node.running().unwrap().logged("asked for an early challenge", 3 * TEST_TIMEOUT).await.unwrap();
     let rules = network.book.challenge_rules.unwrap();
     let requested = events::all::<ChallengeRequested>(network.anvil.provider(), rules).await.unwrap();
