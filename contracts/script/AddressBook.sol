@@ -19,7 +19,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[41] memory names = [
+        string[42] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -60,7 +60,8 @@ abstract contract AddressBook is Deployer, Parameters {
             "UsageBook",
             "NominalPrice",
             "FunctionBook",
-            "FunctionJudge"
+            "FunctionJudge",
+            "ClassRewards"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

@@ -58,6 +58,7 @@ contract Deploy is DeploySlark, DeployLaunch, DeployEras, DeployUsage, DeployFun
             _deployFunctions();
             _launch();
             _deployRewards();
+            _deployClassRewards();
             _deployGovernance();
         }
         _transferRoles();

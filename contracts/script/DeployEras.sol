@@ -11,6 +11,7 @@ import {IEraManager} from "../src/interfaces/IEraManager.sol";
 import {IPenalties} from "../src/interfaces/IPenalties.sol";
 import {IProviderRegistry} from "../src/interfaces/IProviderRegistry.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
+import {ClassRewards} from "../src/rewards/ClassRewards.sol";
 import {EraManager} from "../src/rewards/EraManager.sol";
 import {LicenseRewards} from "../src/rewards/LicenseRewards.sol";
 import {Penalties} from "../src/rewards/Penalties.sol";
@@ -44,6 +45,14 @@ abstract contract DeployEras is DeployRoles {
         _allow(TIER_SETTER, "ProviderRegistry", IProviderRegistry.setTrustTier.selector);
         _allow(TIER_SETTER, "SlarkRegistry", ISlarkRegistry.setTier.selector);
         _deployOnce("EraManager", type(EraManager).name, abi.encode(_eraWiring()));
+    }
+
+    /// @dev It needs no role, and does nothing until somebody sends it SPON.
+    function _deployClassRewards() internal {
+        if (_addr("EraManager").code.length == 0) return;
+        bytes memory market = abi.encode(_addr("AccessManager"), _addr("EraClock"), _addr("Escrow"));
+        bytes memory rewards = abi.encode(_addr("PaymentTokens"), _addr("RewardRules"), _addr("EraManager"));
+        _deployOnce("ClassRewards", type(ClassRewards).name, bytes.concat(market, rewards));
     }
 
     /// @dev The timelock has no rights until the administrator hands them over.

@@ -56,6 +56,21 @@ pub(crate) enum Rewards {
         /// The provider
         provider: u32,
     },
+    /// A provider's part in the optional distributor with the classes base, GPU, VPN and rent
+    #[command(after_help = "Examples:\n  iono rewards classes 3\n  iono rewards classes 3 --enter")]
+    Classes {
+        /// The provider
+        provider: u32,
+        /// Enter the latest closed era, and have the one before paid
+        #[arg(long)]
+        enter: bool,
+        /// The account of its VPN exit, whose fees count too
+        #[arg(long, value_name = "ADDRESS", requires = "enter", value_parser = parse_address)]
+        exit: Option<Address>,
+        /// Only have the entered era paid
+        #[arg(long, conflicts_with = "enter")]
+        claim: bool,
+    },
     /// The latest closed eras: what was minted, and for whom
     #[command(after_help = "Examples:\n  iono rewards eras\n  iono rewards eras --last 30 --json")]
     Eras {

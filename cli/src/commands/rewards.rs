@@ -2,7 +2,7 @@
 
 use iono_client::Result;
 use iono_client::eras::hundredths;
-use iono_client::rewards::{ClosedEras, Earned, LicenseEarnings, RewardPool, RewardStatement};
+use iono_client::rewards::{Classes, ClosedEras, Earned, LicenseEarnings, RewardPool, RewardStatement};
 
 use crate::args::rewards::{AutoClaim, Rewards};
 use crate::context::Context;
@@ -27,6 +27,11 @@ pub(crate) async fn run(context: &Context, args: Rewards) -> Result<Report> {
             };
             Report::new(&claimed, text)
         }
+        Rewards::Classes { provider, enter, exit, claim } => classes(&match (enter, claim) {
+            (true, _) => rewards.enter_classes(provider, exit).await?,
+            (_, true) => rewards.claim_classes(provider).await?,
+            _ => rewards.classes(provider).await?,
+        }),
         Rewards::Eras { last } => closed_eras(context, &rewards.closed_eras(last).await?),
         Rewards::Commission { provider, bp } => {
             let set = rewards.set_commission(provider, bp).await?;
@@ -50,6 +55,28 @@ pub(crate) async fn run(context: &Context, args: Rewards) -> Result<Report> {
             Report::new(&rewards.delegate_to(provider).await?, text)
         }
     })
+}
+
+fn classes(shown: &Classes) -> Report {
+    let rows = shown.classes.iter().map(|class| {
+        let credit = class.credit.map_or("-".to_owned(), |credit| credit.to_string());
+        vec![
+            class.class.to_owned(),
+            class.pot.to_string(),
+            class.members.to_string(),
+            class.share.to_string(),
+            credit,
+        ]
+    });
+    let era = shown.era.map_or("no era".to_owned(), |era| format!("era {era}"));
+    let rows = table(&["CLASS", "SPON", "MEMBERS", "SHARE", "CREDIT"], rows);
+    Report::new(
+        shown,
+        format!(
+            "provider {} has entered {era}; {} SPON are left for later eras\n{rows}",
+            shown.provider, shown.free
+        ),
+    )
 }
 
 fn closed_eras(context: &Context, eras: &ClosedEras) -> Report {

@@ -87,3 +87,26 @@ async fn stakers_see_and_claim_what_they_earned() {
     owner.json(&["provider", "step-down", "1", "7"]);
     assert_eq!(ann.json(&["tier", "1"])["next_era"]["reward"], "0");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_provider_that_meets_its_tier_is_paid_by_the_distributor() {
+    let devnet = quick_market().await;
+    let ((ann, quorum), admin) = (after_an_era(&devnet).await, Person::admin(&devnet));
+    let distributor = devnet.book.class_rewards.unwrap().to_string();
+    admin.json(&["send", "9000", "--to", &distributor, "--token", "SPON"]);
+    let refused = ann.run(&["rewards", "classes", "1", "--enter"]);
+    assert!(refused.stderr.contains("that meets a trust tier"), "{}", refused.stderr);
+
+    // A provider without ratings meets no tier, unless the rules ask for none.
+    admin.json(&["admin", "rules", "set", "rating=0,0,0,0,0,0,0"]);
+    quorum.end_era().await.unwrap();
+    short_era(&quorum).await;
+    let entered = ann.json(&["rewards", "classes", "1", "--enter"]);
+    assert_eq!(
+        (&entered["classes"][0]["share"], &entered["classes"][1]["share"]),
+        (&json!("5184"), &json!("0"))
+    );
+    short_era(&quorum).await;
+    let paid = ann.json(&["rewards", "classes", "1", "--claim"]);
+    assert_eq!((&paid["era"], &paid["free"]), (&Value::Null, &json!("360")));
+}

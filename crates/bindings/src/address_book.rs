@@ -123,6 +123,9 @@ pub struct AddressBook {
     /// Slashes their nodes for false reveals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function_judge: Option<Address>,
+    /// The optional distributor by classes of work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub class_rewards: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -264,6 +267,7 @@ impl AddressBook {
             ("nominalPrice", self.nominal_price),
             ("functionBook", self.function_book),
             ("functionJudge", self.function_judge),
+            ("classRewards", self.class_rewards),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

@@ -18,12 +18,12 @@ use alloy::transports::{RpcError, TransportErrorKind};
 
 use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
-    IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IDrandRandomness, IEraManager, IEscrow,
-    IFaucet, IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionJudge, IGuardian, ILeaseAccess,
-    ILeaseBook, ILicenseRewards, IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit, INominalPrice,
-    IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount, IProviderRegistry,
-    IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards, IStakingManager,
-    ISubnetGovernor, ITrafficPool, IUsageBook,
+    IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IClassRewards, IDrandRandomness, IEraManager,
+    IEscrow, IFaucet, IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionJudge, IGuardian,
+    ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit,
+    INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount,
+    IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards,
+    IStakingManager, ISubnetGovernor, ITrafficPool, IUsageBook,
 };
 use crate::tokens::{IERC20, IERC721, IMintable};
 
@@ -148,6 +148,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IFunctionBook::IFunctionBookErrors => functions::book,
         IFunctionJudge::IFunctionJudgeErrors => |_| None,
         IEraManager::IEraManagerErrors => eras::manager,
+        IClassRewards::IClassRewardsErrors => eras::classes,
         IRewardRules::IRewardRulesErrors => eras::rules,
         IStakeRewards::IStakeRewardsErrors => eras::stake_rewards,
         ILicenseRewards::ILicenseRewardsErrors => |_| None,

@@ -60,6 +60,18 @@ alloy::sol! {
         uint96 salt;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct ClassPots {
+        uint128[4] tokens;
+        uint32[4] members;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct ClassStanding {
+        uint32 era;
+        uint8 classes;
+        uint112 vpnCredit;
+        uint112 rentCredit;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct EmissionStep {
         uint32 fromEra;
         uint96 perEra;
@@ -553,6 +565,30 @@ alloy::sol! {
         function speedOf(uint256 provider) external view returns (uint32 speed);
         function speedRequiredFrom() external view returns (uint32 era);
         function version() external view returns (uint256 present, uint256 next, uint256 fromEra);
+    }
+    #[sol(rpc)]
+    interface IClassRewards {
+        error ClassRewards_NotEligible(uint256 provider, uint256 era);
+        error ClassRewards_NotFunded();
+        error ClassRewards_NotItsExit(address exit, uint256 provider);
+        error ClassRewards_Reserved(uint256 free);
+        event BudgetSet(uint256 perEra);
+        event ClassesEntered(uint256 indexed provider, uint256 indexed era, uint256 classes);
+        event ClassesPaid(uint256 indexed provider, uint256 indexed era, uint256[4] tokens);
+        event ExitNamed(address indexed exit, uint256 indexed provider);
+        event FeesCounted(uint256 indexed provider, uint256 vpnCredit, uint256 rentCredit);
+        function claim(uint256 provider) external;
+        function countFees(uint256 provider, address exit, uint256 token) external;
+        function enter(uint256 provider) external;
+        function multicall(bytes[] memory calls) external returns (bytes[] memory results);
+        function nameProvider(uint256 provider) external;
+        function perEra() external view returns (uint96);
+        function potsOf(uint256 era) external view returns (ClassPots memory);
+        function providerOf(address exit) external view returns (uint256);
+        function reserved() external view returns (uint256);
+        function setBudget(uint96 perEra) external;
+        function standingOf(uint256 provider) external view returns (ClassStanding memory);
+        function withdraw(address to, uint256 tokens) external;
     }
     #[sol(rpc)]
     interface IDrandRandomness {

@@ -1,5 +1,6 @@
 //! Rewards of stakes and licenses: claims, settings of stakers and owners, and closed eras (SP-4, SP-47, SP-49).
 
+mod classes;
 mod earned;
 mod statement;
 mod tiers;
@@ -12,6 +13,7 @@ use iono_bindings::{IERC20, IFoundationDelegation, ILicenseRewards, IStakeReward
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use self::classes::{Class, Classes};
 pub use self::earned::Earned;
 pub use self::statement::{CommissionChange, LicenseEarnings, RewardPool, RewardStatement};
 pub use self::tiers::{LatestEra, NextEra, TierMove, TierStanding, TrustTier};

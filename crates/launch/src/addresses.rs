@@ -23,7 +23,8 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     FoundationDelegation Escrow OrderBook LeaseBook Randomness Ratings LeaseAccess BlsVerifier OperatorRegistry \
     OperatorStaking MatchTaskManager FizzRegistry SubnetGovernor Arbiter MarketLens SlarkLicense SlarkRegistry \
     ChallengeManager ChallengeRules Measurements RewardRules StakeRewards LicenseRewards Penalties EraManager Timelock \
-    NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge";
+    NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
+    ClassRewards";
 const NOT_IN_BOOK: [&str; 4] = ["FirstBalances", "TestDollar", "DevDollar", "RestakingSource"];
 const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);

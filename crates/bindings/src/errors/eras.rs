@@ -6,7 +6,7 @@ use iono_primitives::money::format_decimal;
 use super::Message;
 use crate::governance::{IAccessManager, INetworkGovernor};
 use crate::interfaces::{
-    IArbiter, IEraManager, IGuardian, IMintLimit, IPenalties, IRewardRules, IStakeRewards,
+    IArbiter, IClassRewards, IEraManager, IGuardian, IMintLimit, IPenalties, IRewardRules, IStakeRewards,
 };
 use crate::tokens::IMintable;
 
@@ -129,4 +129,23 @@ pub(super) fn governor(error: &INetworkGovernor::INetworkGovernorErrors) -> Opti
 pub(super) fn roles(error: &IAccessManager::IAccessManagerErrors) -> Option<Message> {
     let IAccessManager::IAccessManagerErrors::AccessManagerUnauthorizedAccount(e) = error;
     Some((format!("{} is not allowed to do this", e.caller), "use the administrator's key"))
+}
+
+pub(super) fn classes(error: &IClassRewards::IClassRewardsErrors) -> Option<Message> {
+    use IClassRewards::IClassRewardsErrors as E;
+    Some(match error {
+        E::ClassRewards_NotEligible(e) => (
+            format!(
+                "provider {} has no record of era {} that meets a trust tier of 6 or better",
+                e.provider, e.era
+            ),
+            "`iono tier` shows what it lacks",
+        ),
+        E::ClassRewards_NotItsExit(e) => (
+            format!("{} has not named provider {}", e.exit, e.provider),
+            "`vpn-node` does that while the distributor holds SPON",
+        ),
+        E::ClassRewards_NotFunded(_) => ("the distributor holds no SPON".to_owned(), ""),
+        E::ClassRewards_Reserved(_) => return None,
+    })
 }
