@@ -36,6 +36,7 @@ mod storage;
 mod tenant;
 mod tls;
 mod tunnel;
+mod vpn;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -110,6 +111,8 @@ enum Part {
     Storage,
     /// Trusted functions: gas, blocks until a callback, calls over HTTP against the runner alone.
     Functions,
+    /// Downloads through an exit against the plain servers, also with 1,000 idle passes.
+    Vpn,
 }
 
 impl Part {
@@ -146,6 +149,7 @@ impl Part {
             Self::TunnelIdle => tunnel::idle().await,
             Self::Storage => storage::measure(shrink).await,
             Self::Functions => functions::measure().await,
+            Self::Vpn => vpn::measure().await,
         }
     }
 }

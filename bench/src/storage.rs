@@ -10,8 +10,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use iono_e2e::Network;
+use iono_e2e::ServiceDaemon;
 use iono_e2e::s3::S3Server;
-use iono_e2e::storage::{StorageDaemon, StorageNetwork};
+use iono_e2e::storage::StorageNetwork;
 use iono_e2e::workload::local;
 use rand::RngCore as _;
 
@@ -116,7 +117,7 @@ async fn memory(
         ensure!(child.wait().await?.success(), "iono {} failed", args.join(" "));
     }
     let of_daemon =
-        |daemon: &StorageDaemon| daemon.daemon.as_ref().and_then(|it| it.pid()).map_or(0.0, peak_kib);
+        |daemon: &ServiceDaemon| daemon.daemon.as_ref().and_then(|it| it.pid()).map_or(0.0, peak_kib);
     let peaks = [
         ("serve", "`iono storage serve`", server.pid().map_or(0.0, peak_kib)),
         ("command", "`iono storage put` or `get`", command_kib),

@@ -23,6 +23,8 @@ pub(crate) mod slark;
 #[cfg(feature = "storage")]
 pub(crate) mod storage;
 pub(crate) mod usage;
+#[cfg(feature = "vpn")]
+pub(crate) mod vpn;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -211,6 +213,8 @@ pub(crate) enum Command {
     #[cfg(feature = "functions")]
     #[command(subcommand)]
     Db(Box<functions::Db>),
+    #[cfg(feature = "vpn")]
+    Vpn(vpn::Vpn),
     // Leases
     Deploy(lease::Deploy),
     SendManifest(lease::SendManifest),

@@ -78,6 +78,8 @@ mod template;
 mod tier;
 mod update;
 mod usage;
+#[cfg(feature = "vpn")]
+mod vpn;
 mod wallet;
 
 pub(crate) use self::deploy::wait_for_signal;
@@ -108,6 +110,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Fn(args) => functions::run(context, *args).await,
         #[cfg(feature = "functions")]
         Command::Db(args) => database::run(context, *args).await,
+        #[cfg(feature = "vpn")]
+        Command::Vpn(args) => vpn::run(context, args).await,
         Command::Template(args) => template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,

@@ -161,6 +161,12 @@ impl Context {
         })
     }
 
+    /// The passes of this machine.
+    #[cfg(feature = "vpn")]
+    pub(crate) fn vpn(&self, client: &Client) -> iono_vpn::Vpn {
+        iono_vpn::Vpn::new(client, self.home.root().join("vpn"))
+    }
+
     /// The address of the account; needs the passphrase only when the key file does not contain the address.
     pub(crate) async fn address(&self) -> Result<Address> {
         self.key.address().await

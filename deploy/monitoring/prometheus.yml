@@ -19,3 +19,5 @@ scrape_configs:
     static_configs: [{targets: ["127.0.0.1:9468"]}]
   - job_name: ionosphere-indexer
     static_configs: [{targets: ["127.0.0.1:9469"]}]
+  - job_name: ionosphere-vpn-node
+    static_configs: [{targets: ["127.0.0.1:9470"]}]

@@ -28,6 +28,12 @@ impl Iono {
         Ok(Self { binary: iono_testkit::binary("iono")?, home: home.into() })
     }
 
+    /// The same user with another program, such as a script that starts `iono` elsewhere.
+    #[must_use]
+    pub fn with_binary(&self, binary: PathBuf) -> Self {
+        Self { binary, home: self.home.clone() }
+    }
+
     /// The home folder.
     #[must_use]
     pub fn home(&self) -> &Path {

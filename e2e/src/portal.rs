@@ -1,5 +1,6 @@
 //! A user of the portal, whose key is in the wallet of a browser. The browser is Chromium.
 
+use std::path::Path;
 use std::time::Duration;
 
 use alloy::primitives::Address;
@@ -96,10 +97,23 @@ impl PortalUser {
 /// # Errors
 /// With what the page showed when a step failed.
 pub async fn browse<T: DeserializeOwned>(iono: &Iono, script: &str, arguments: &[String]) -> Result<T> {
+    browse_from(Path::new("node"), iono, script, arguments).await
+}
+
+/// As [`browse`], with a program that starts Node.js on the machine of `iono`.
+///
+/// # Errors
+/// As [`browse`].
+pub async fn browse_from<T: DeserializeOwned>(
+    node: &Path,
+    iono: &Iono,
+    script: &str,
+    arguments: &[String],
+) -> Result<T> {
     let port = free_port()?.to_string();
     let mut portal = iono.stream(&["portal", "--port", &port, "--no-open"])?;
     let link = portal.line_with("#key=", TIMEOUTS[0]).await?;
-    let mut browser = Command::new("node");
+    let mut browser = Command::new(node);
     browser.arg(repo_root()?.join("portal/test").join(script));
     browser.arg(link).args(arguments);
     let rental = tokio::time::timeout(TIMEOUTS[1], browser.kill_on_drop(true).output()).await;

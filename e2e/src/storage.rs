@@ -9,142 +9,27 @@ use iono_testkit::{Daemon, binary, free_port};
 use serde_json::Value;
 
 use crate::cli::text;
-use crate::network::{READY_TIMEOUT, path};
-use crate::{Iono, Network, ProviderPlan, TestProvider};
+use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 
 /// Dollars for a terabyte and month; so high that megabytes cost cents.
 pub const PRICE: &str = "40000";
 const WAIT: Duration = Duration::from_secs(120);
 
-/// A `storage-node` or an `indexer`.
-pub struct StorageDaemon {
-    program: &'static str,
-    dir: PathBuf,
-    metrics: String,
-    /// `KEY@HOST:PORT`.
-    pub endpoint: String,
-    /// Its process, while it runs.
-    pub daemon: Option<Daemon>,
-}
-
 /// An owner with all that its vault needs.
 pub struct StorageNetwork {
     /// In the order of their providers' ids.
-    pub holders: Vec<StorageDaemon>,
+    pub holders: Vec<ServiceDaemon>,
     /// Those of the holders.
     pub providers: Vec<TestProvider>,
     /// It works for the owner.
-    pub indexer: StorageDaemon,
+    pub indexer: ServiceDaemon,
     /// Has test dollars, and no vault yet.
     pub owner: Iono,
     /// Last, since it deletes the others' files.
     pub network: Network,
 }
 
-impl StorageDaemon {
-    /// Configures it with the file of `deploy/`, in which `changes` replace settings, and runs `init`.
-    async fn init(
-        network: &Network,
-        program: &'static str,
-        name: &str,
-        changes: &[(&str, String)],
-    ) -> Result<Self> {
-        let (dir, metrics, address) =
-            (network.dir().join(name), free_port()?, format!("'127.0.0.1:{}'", free_port()?));
-        std::fs::create_dir_all(&dir)?;
-        let file = |name: &str| anyhow::Ok(format!("'{}'", path(&dir.join(name))?));
-        let table = if program == "indexer" { "indexer" } else { "storage" };
-        let own =
-            [("listen", address.clone()), ("endpoint", address), ("private_addresses", "true".to_owned())];
-        let own = own.iter().chain(changes).map(|(key, value)| format!("{table}.{key} = {value}\n"));
-        let overrides = format!(
-            "data_dir = {}\nchain.rpc = ['{}']\nchain.address_book = '{}'\nchain.sender.lock_dir = {}\nkeys.hot_key = {}\n\
-             keys.passphrase_file = {}\ntelemetry.listen = '127.0.0.1:{metrics}'\n{}",
-            file("data")?,
-            network.rpc,
-            path(&network.book_path)?,
-            file("locks")?,
-            file("key.json")?,
-            file("key.passphrase")?,
-            own.collect::<String>(),
-        );
-        let example =
-            std::fs::read_to_string(iono_testkit::repo_root()?.join(format!("deploy/{program}.toml")))?;
-        let mut settings: toml::Table = toml::from_str(&example)?;
-        merge(&mut settings, toml::from_str(&overrides)?);
-        std::fs::write(dir.join("config.toml"), toml::to_string(&settings)?)?;
-
-        let mut daemon = Self {
-            program,
-            dir,
-            metrics: format!("http://127.0.0.1:{metrics}"),
-            endpoint: String::new(),
-            daemon: None,
-        };
-        let made = daemon.json("init").await?;
-        network.anvil.fund(text(&made, "/account")?.parse()?, 10_u128.pow(19)).await?;
-        daemon.endpoint = text(&made, "/endpoint")?;
-        Ok(daemon)
-    }
-
-    /// Changes a setting, such as `table.key`, for its next start. The value is TOML.
-    ///
-    /// # Errors
-    /// When it is not.
-    pub fn set(&self, key: &str, value: &str) -> Result<()> {
-        let mut settings: toml::Table =
-            toml::from_str(&std::fs::read_to_string(self.dir.join("config.toml"))?)?;
-        merge(&mut settings, toml::from_str(&format!("{key} = {value}"))?);
-        Ok(std::fs::write(self.dir.join("config.toml"), toml::to_string(&settings)?)?)
-    }
-
-    /// Its `data_dir`.
-    #[must_use]
-    pub fn data(&self) -> PathBuf {
-        self.dir.join("data")
-    }
-
-    /// Runs one of its commands with `--json`.
-    ///
-    /// # Errors
-    /// When it fails.
-    pub async fn json(&self, command: &str) -> Result<Value> {
-        let mut run = tokio::process::Command::new(binary(self.program)?);
-        let output =
-            run.arg("--config").arg(self.dir.join("config.toml")).args([command, "--json"]).output().await?;
-        let printed = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
-        ensure!(output.status.success(), "{} {command}: {printed}", self.program);
-        Ok(serde_json::from_slice(&output.stdout)?)
-    }
-
-    /// Kills it if it runs, and starts it; with a fail-point it dies there.
-    ///
-    /// # Errors
-    /// When it does not become ready.
-    pub async fn start(&mut self, failpoint: Option<&str>) -> Result<()> {
-        self.kill().await;
-        let launch = Daemon::launch(binary(self.program)?).args([
-            "--config",
-            path(&self.dir.join("config.toml"))?,
-            "run",
-        ]);
-        let launch = match failpoint {
-            Some(name) => launch.failpoint(name),
-            None => launch,
-        };
-        let daemon = self.daemon.insert(launch.start()?);
-        daemon.ready(&format!("{}/healthz", self.metrics), READY_TIMEOUT).await?;
-        daemon.logged(" running", READY_TIMEOUT).await
-    }
-
-    /// With SIGKILL.
-    pub async fn kill(&mut self) {
-        if let Some(mut daemon) = self.daemon.take() {
-            // It may have died already.
-            let _ = daemon.kill().await;
-        }
-    }
-
+impl ServiceDaemon {
     /// The files of its pieces.
     ///
     /// # Errors
@@ -165,7 +50,7 @@ impl StorageNetwork {
         let times = [("heartbeat_seconds", 1), ("audit_seconds", 3), ("silence_seconds", silence)];
         let mut changes = Vec::from(times.map(|(key, seconds)| (key, seconds.to_string())));
         changes.push(("owners", format!("['{address}']")));
-        let mut indexer = StorageDaemon::init(&network, "indexer", "indexer", &changes).await?;
+        let mut indexer = init(&network, "indexer", "indexer", &changes).await?;
         indexer.start(None).await?;
         let (mut all, mut providers) = (Vec::new(), Vec::new());
         for id in 1..=holders {
@@ -175,8 +60,7 @@ impl StorageNetwork {
                 ("round_seconds", "3".into()),
                 ("reserve_mib", "16".into()),
             ];
-            let mut holder =
-                StorageDaemon::init(&network, "storage-node", &format!("holder-{id}"), &changes).await?;
+            let mut holder = init(&network, "storage-node", &format!("holder-{id}"), &changes).await?;
             let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
             let provider = network
                 .running_provider(ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-{id}")) })
@@ -193,10 +77,10 @@ impl StorageNetwork {
     ///
     /// # Errors
     /// When it does not start.
-    pub async fn standby(&self) -> Result<StorageDaemon> {
+    pub async fn standby(&self) -> Result<ServiceDaemon> {
         let changes = [("heartbeat_seconds", "1"), ("audit_seconds", "3"), ("accepts_anyone", "true")]
             .map(|(key, value)| (key, value.to_owned()));
-        let mut standby = StorageDaemon::init(&self.network, "indexer", "standby", &changes).await?;
+        let mut standby = init(&self.network, "indexer", "standby", &changes).await?;
         standby.start(None).await?;
         Ok(standby)
     }
@@ -236,6 +120,21 @@ impl StorageNetwork {
     }
 }
 
+/// Sets up a holder or an indexer, with changes to its own table.
+async fn init(
+    network: &Network,
+    program: &'static str,
+    name: &str,
+    changes: &[(&str, String)],
+) -> Result<ServiceDaemon> {
+    let (table, address) =
+        (if program == "indexer" { "indexer" } else { "storage" }, format!("'127.0.0.1:{}'", free_port()?));
+    let own = [("listen", address.clone()), ("endpoint", address), ("private_addresses", "true".to_owned())];
+    let lines: String =
+        own.iter().chain(changes).map(|(key, value)| format!("{table}.{key} = {value}\n")).collect();
+    ServiceDaemon::init(network, (program, binary(program)?), name, &lines).await
+}
+
 /// All files below a folder.
 ///
 /// # Errors
@@ -247,13 +146,4 @@ pub fn files_in(folder: &Path) -> Result<Vec<PathBuf>> {
         if path.is_dir() { files.extend(files_in(&path)?) } else { files.push(path) }
     }
     Ok(files)
-}
-
-fn merge(into: &mut toml::Table, from: toml::Table) {
-    for (key, value) in from {
-        match (into.get_mut(&key), value) {
-            (Some(toml::Value::Table(present)), toml::Value::Table(table)) => merge(present, table),
-            (_, value) => _ = into.insert(key, value),
-        }
-    }
 }

@@ -20,6 +20,7 @@ import { Slark } from "./pages/slark";
 import { StakePage } from "./pages/stake";
 import { StoragePage } from "./pages/storage";
 import { VotesPage } from "./pages/votes";
+import { VpnPage } from "./pages/vpn";
 import type { Failure, Info } from "./types";
 import { JobCard, Problem } from "./ui";
 import { connect, disconnect, findWallets, wallets } from "./wallet";
@@ -32,6 +33,7 @@ const GROUPS = {
     ["#/jobs", "Jobs"],
     ["#/storage", "Storage"],
     ["#/functions", "Functions"],
+    ["#/vpn", "VPN"],
     ["#/money", "Money"],
   ],
   Earn: [
@@ -73,6 +75,8 @@ function Page({ info }: { info: Info }) {
       return <StoragePage />;
     case "#/functions":
       return <Functions info={info} />;
+    case "#/vpn":
+      return <VpnPage info={info} />;
     case "#/leases":
       return <Leases info={info} />;
     case "#/money":

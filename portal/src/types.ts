@@ -22,6 +22,8 @@ export type CpuSpeed = { tasks_per_second: number, percent: number };
 
 export type CrashWarning = { crashes: number, limit: number, message: string };
 
+export type DeviceRow = { name: string, protocol: VpnProtocol | null };
+
 export type Diagnostic = { line: number, column: number, severity: Severity, message: string };
 
 export type DiskStats = { path: string, used_bytes: number, free_bytes: number };
@@ -37,6 +39,8 @@ export type EscrowBalance = { token: string, id: number, free: Amount, reserved:
 export type EscrowWallet = { wallet: number, owner: string, balances: Array<EscrowBalance> };
 
 export type Example = { name: string, text: string };
+
+export type ExitRow = { provider: number, region: string, trust_tier: number, price: string, min_limit: string, has_room: boolean, ipv6: boolean, ports: Array<[number, number]>, abuse_contact: string };
 
 export type Failure = { code: ErrorKind, message: string, hint?: string };
 
@@ -142,6 +146,12 @@ export type OutputKind = "stdout" | "stderr";
 
 export type ParameterKind = "text" | "file" | "tasks" | "count" | "port";
 
+export type PassMode = "metered" | "verified";
+
+export type PassState = "active" | "limit_reached" | "unsigned" | "no_chain" | "exit_failing" | "ended" | "unknown";
+
+export type PassStatus = { pass: string, owner: string, provider: number, mode: PassMode, state: PassState, reason: string | null, token: string, price: Amount, limit: Amount, cost: Amount, paid: Amount, used_bytes: number | null, limit_bytes: number, devices: Array<DeviceRow> };
+
 export type PortStatus = { container_port: number, protocol: string, host: string, port: number };
 
 export type PriceLists = { asked: number, silent: number, with_room: number, dollars_per_hour: ListedRange | null };
@@ -186,6 +196,8 @@ export type Severity = "error" | "unavailable" | "warning";
 
 export type Shared = { links: Array<LinkInfo>, sites: Array<SiteInfo> };
 
+export type ShownProfile = { name: string, file_name: string, text: string, qr: string | null };
+
 export type SiteInfo = { name: string, url: string | null, state: SiteState, daily_traffic: number | null, traffic_today: number };
 
 export type SiteState = "served" | "missing" | "removed";
@@ -221,3 +233,5 @@ export type TokenBalance = { token: string, id: number, asset: string, balance: 
 export type UnbondingRequest = { request: number, provider: number, target: number, tokens: Spon, until: number };
 
 export type VaultStatus = { fund: string, indexer: string, standby: string | null, commits: number, objects: number, bytes: number, replicas: number, min_replicas: number | null, is_coded: boolean, min_shards: number | null, holders: Array<HolderStatus>, token: string, monthly_rent: Amount, monthly_fee: Amount, money_left: Amount, days_left: number | null, problem: string | null };
+
+export type VpnProtocol = "wireguard" | "openvpn" | "shadowsocks" | "shadowsocks2022";

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::job::Job;
 use super::manifest_input::ManifestInput;
 use super::network::NetworkAction;
-use super::server::document;
+use super::server::{Portal, document};
 
 /// How long a deployment may take, with the time that the owner needs to sign.
 const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
@@ -91,6 +91,17 @@ pub(super) enum TenantAction {
     WithdrawBudgets {
         function: alloy::primitives::B256,
     },
+    #[cfg(feature = "vpn")]
+    BuyPass(super::vpn::BuyPass),
+    #[cfg(feature = "vpn")]
+    TopUpPass {
+        pass: String,
+        amount: String,
+    },
+    #[cfg(feature = "vpn")]
+    ClosePass {
+        pass: String,
+    },
 }
 
 impl Action {
@@ -113,9 +124,9 @@ impl Action {
     }
 
     /// The result is the document that the command of the same name writes with `--json`.
-    pub(super) async fn run(self, client: &Client, job: &Job) -> Result<Value> {
+    pub(super) async fn run(self, portal: &Portal, client: &Client, job: &Job) -> Result<Value> {
         let result = match self {
-            Self::Tenant(action) => action.run(client, job).await,
+            Self::Tenant(action) => action.run(portal, client, job).await,
             Self::Network(action) => action.run(client).await,
         };
         match result {
@@ -129,7 +140,8 @@ impl Action {
 }
 
 impl TenantAction {
-    async fn run(self, client: &Client, job: &Job) -> Result<Value> {
+    #[cfg_attr(not(feature = "vpn"), expect(unused_variables, reason = "only passes have files"))]
+    async fn run(self, portal: &Portal, client: &Client, job: &Job) -> Result<Value> {
         match self {
             Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
                 let (price, manifest) = (Price { token, max_rate, duration }, manifest.decode()?);
@@ -174,6 +186,16 @@ impl TenantAction {
             #[cfg(feature = "functions")]
             Self::WithdrawBudgets { function } => {
                 super::functions::withdraw_budgets(client, job, function).await
+            }
+            #[cfg(feature = "vpn")]
+            Self::BuyPass(choices) => choices.run(portal, client).await,
+            #[cfg(feature = "vpn")]
+            Self::TopUpPass { pass, amount } => {
+                document(super::vpn::find(portal, client, &pass)?.top_up(&amount).await?)
+            }
+            #[cfg(feature = "vpn")]
+            Self::ClosePass { pass } => {
+                super::vpn::close(&super::vpn::find(portal, client, &pass)?, job).await
             }
         }
     }

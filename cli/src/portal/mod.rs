@@ -19,8 +19,10 @@ mod shell;
 #[cfg(feature = "storage")]
 mod storage;
 mod templates;
-#[cfg(all(test, feature = "functions", feature = "storage"))]
+#[cfg(all(test, feature = "functions", feature = "storage", feature = "vpn"))]
 mod typescript;
+#[cfg(feature = "vpn")]
+mod vpn;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

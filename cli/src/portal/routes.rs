@@ -46,6 +46,8 @@ pub(super) fn api(global: Global) -> Router {
     let router = router.merge(super::functions::routes());
     #[cfg(feature = "storage")]
     let router = router.merge(super::storage::routes());
+    #[cfg(feature = "vpn")]
+    let router = router.merge(super::vpn::routes());
     router
         .route("/api/info", get(info))
         .route("/api/market", get(market))
@@ -183,7 +185,7 @@ async fn start(
     let (running, view) = (Arc::clone(&job), job.view());
     let task = tokio::spawn(async move {
         let client = portal.client_for(Arc::clone(&running)).await?;
-        action.run(&client, &running).await
+        action.run(&portal, &client, &running).await
     });
     // A second task ends the job, also after a panic.
     tokio::spawn(

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{functions, job, routes, runs, storage};
+use super::{functions, job, routes, runs, storage, vpn};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../portal/src/types.ts");
 const HEADER: &str =
@@ -72,6 +72,9 @@ fn generate() -> String {
     all.visit::<storage::Folder>();
     all.visit::<storage::Shared>();
     all.visit::<iono_storage::Status>();
+    all.visit::<iono_vpn::ExitRow>();
+    all.visit::<iono_vpn::PassStatus>();
+    all.visit::<vpn::ShownProfile>();
     all.by_name.into_values().fold(HEADER.to_owned(), |file, declaration| file + "\n" + &declaration)
 }
 

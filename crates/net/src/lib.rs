@@ -8,5 +8,5 @@ mod udp;
 
 pub use accept::accept;
 pub use counts::{Counts, Permit};
-pub use public::{is_public, refuse_private, resolve_public};
+pub use public::{RESERVED_V4, is_public, refuse_private, resolve_public};
 pub use udp::connect_udp;

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// IPv4 networks that the internet does not route (IANA's special-purpose registry), with their prefix lengths.
-const RESERVED: [([u8; 4], u32); 13] = [
+pub const RESERVED_V4: [([u8; 4], u32); 13] = [
     ([0, 0, 0, 0], 8),
     ([10, 0, 0, 0], 8),
     ([100, 64, 0, 0], 10),
@@ -33,7 +33,7 @@ fn is_public_v4(address: Ipv4Addr) -> bool {
     let is_in = |(network, bits): &([u8; 4], u32)| {
         (address.to_bits() ^ u32::from_be_bytes(*network)).leading_zeros() >= *bits
     };
-    !RESERVED.iter().any(is_in)
+    !RESERVED_V4.iter().any(is_in)
 }
 
 fn is_public_v6(address: Ipv6Addr) -> bool {

@@ -9,6 +9,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
+use iono_service::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
+use iono_service::{Code, Refusal};
 use iono_usage::SignedVoucher;
 use iono_vault::{
     Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SigningKey, decode, encode,
@@ -18,8 +20,6 @@ use reqwest::{Body, Method};
 use tokio::time::Instant;
 
 use crate::meter::{Meter, Reading};
-use crate::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
-use crate::refusal::{Code, Refusal};
 use crate::types::{Attach, HolderState, Offer};
 
 /// Has the signed grant of an upload, in Base64.
@@ -47,7 +47,7 @@ pub struct Holder {
 impl Holder {
     /// Connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, Refusal> {
-        let (peer, key) = (dialer.peer(&endpoint)?, Arc::clone(&dialer.key));
+        let (peer, key) = (dialer.peer(&endpoint)?, Arc::clone(&dialer.secret));
         let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
         Ok(Self { endpoint, vault, peer, key, meter })
     }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
+use iono_service::Refusal;
+use iono_service::peer::{Dialer, Peer, printable};
 use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::peer::{Dialer, Peer, printable};
-use crate::refusal::Refusal;
 use crate::types::{Acknowledgements, IndexerInfo, SliceCount, VaultState};
 
 /// It may wait for holders meanwhile.

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_identity::unix_now;
+use iono_service::Refusal;
+use iono_service::peer::{PATIENCE, Peer};
 use iono_vault::{PublicKey, Receipt, SESSION_SECONDS, Session, Signed, SigningKey, UNRECEIPTED_BYTES};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-
-use crate::peer::{PATIENCE, Peer};
-use crate::refusal::Refusal;
 
 /// A receipt is sent after this time, or for this many bytes.
 const BATCH: (Duration, u64) = (Duration::from_secs(2), UNRECEIPTED_BYTES / 8);

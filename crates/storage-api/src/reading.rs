@@ -6,10 +6,10 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::future::{BoxFuture, try_join_all};
 use futures::stream::FuturesUnordered;
+use iono_service::{Code, Refusal};
 use iono_vault::{DATA_SHARDS, PROOF_BLOCK_BYTES, Piece, Slice, columns_of, restore_shard};
 
 use crate::holder::Holder;
-use crate::refusal::{Code, Refusal};
 
 /// The holders of a vault.
 pub trait Sources: Sync {

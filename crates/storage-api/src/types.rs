@@ -2,12 +2,10 @@
 
 use alloy::primitives::{Address, U256};
 use iono_usage::{ChannelKey, SignedVoucher};
-use iono_vault::{Commit, Custody, Head, Prices, Signed, SignedDescriptor};
+use iono_vault::{Custody, Head, Prices, Signed, SignedDescriptor};
 use serde::{Deserialize, Serialize};
 
-/// Of a body that is no piece. A page of commits ends with the one that reaches [`PAGE_BYTES`].
-pub const MAX_BODY_BYTES: usize = Commit::MAX_BYTES + 2 * PAGE_BYTES;
-/// See [`MAX_BODY_BYTES`].
+/// A page of commits ends with the one that reaches this. It fits into [`crate::MAX_BODY_BYTES`].
 pub const PAGE_BYTES: usize = 1 << 20;
 /// Commits or roots in a page, at most.
 pub const PAGE_ITEMS: usize = 2_000;

@@ -7,7 +7,7 @@ use alloy::primitives::B256;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, Refusal, Sources};
+use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, Refusal, STORAGE, Sources};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
@@ -52,8 +52,8 @@ impl Holders {
     }
 
     pub(crate) fn follow(&self, fund: &FundView) {
-        let (present, mut known) = (fund.holders(), self.known.lock());
-        for provider in fund.all_holders() {
+        let (present, mut known) = (fund.providers(), self.known.lock());
+        for provider in fund.all_providers() {
             known.entry(provider).or_default().is_former = !present.contains(&provider);
         }
     }
@@ -154,7 +154,7 @@ impl Holders {
                 return Ok(answer);
             }
             // It may have moved.
-            match (self.market.find_holder(provider).await, first) {
+            match (self.market.find_service(provider, STORAGE).await, first) {
                 (Ok(endpoint), _) if cached.is_none_or(|holder| holder.endpoint != endpoint) => {
                     index.keep_endpoint(provider, &endpoint).await?;
                     self.state_of(provider, Holder::new(&self.dialer, endpoint, self.vault)?).await

@@ -20,7 +20,7 @@ impl Vault {
         let history = History::beside(&cache);
         let seen = if is_forced {
             let fund = Market::of(&access.client)?.fund(id).await?;
-            Seen { former: &fund.all_holders() - &fund.holders(), ..Seen::default() }
+            Seen { former: &fund.all_providers() - &fund.providers(), ..Seen::default() }
         } else {
             let (keys, earlier) = (Arc::new(access.keys(id)?), history.read().head);
             // A recovery that was refused has left the holders' journal in the cache, so its length proves nothing.

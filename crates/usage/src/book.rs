@@ -139,6 +139,42 @@ impl UsageBook {
             .await
     }
 
+    /// Creates a fund of the account whose whole deposit is reserved in one channel, all or nothing.
+    pub async fn create_with_channel(
+        &self,
+        token: &Token,
+        salt: B256,
+        (key, signer): (ChannelKey, Address),
+        limit: U96,
+    ) -> Result<Vec<StepReceipt>> {
+        let (amount, settings) = (U256::from(limit), FundSettings::default());
+        let calls = vec![
+            encoded(&IUsageBook::createCall { token: U256::from(token.id), salt, settings }),
+            encoded(&IUsageBook::depositCall { fund: key.fund, amount }),
+            encoded(&IUsageBook::openCall { key, signer, limit }),
+        ];
+        let doing = format!("reserve {}", token.show(amount));
+        self.pay_in(token, amount, self.step("open_channel", doing, &IUsageBook::multicallCall { calls }))
+            .await
+    }
+
+    /// Deposits `amount` and raises the channel to `limit`, both or neither.
+    pub async fn top_up_channel(
+        &self,
+        token: &Token,
+        key: ChannelKey,
+        amount: U256,
+        limit: U96,
+    ) -> Result<Vec<StepReceipt>> {
+        let calls = vec![
+            encoded(&IUsageBook::depositCall { fund: key.fund, amount }),
+            encoded(&IUsageBook::raiseCall { key, limit }),
+        ];
+        let doing = format!("reserve {} more", token.show(amount));
+        self.pay_in(token, amount, self.step("raise_channel", doing, &IUsageBook::multicallCall { calls }))
+            .await
+    }
+
     /// Moves whole tokens, such as `12.5`, from the account into anybody's fund.
     pub async fn top_up(&self, fund: B256, amount: &str) -> Result<Vec<StepReceipt>> {
         let token = self.token_of(&self.fund(fund).await?).await?;

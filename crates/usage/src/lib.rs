@@ -11,4 +11,4 @@ pub use iono_bindings::{Channel, ChannelKey, Fund, FundSettings, SignedVoucher};
 pub use self::book::{UsageBook, fund_id};
 pub use self::closing::Closed;
 pub use self::summary::{ChannelSummary, FundSummary, Payee};
-pub use self::voucher::{Payment, VoucherDomain, channel_id};
+pub use self::voucher::{Payment, VoucherDomain, channel_id, net_of};

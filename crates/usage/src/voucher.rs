@@ -26,6 +26,12 @@ pub fn channel_id(key: &ChannelKey) -> B256 {
     keccak256(key.abi_encode())
 }
 
+/// What is left of all that a channel has paid after the foundation's fee.
+#[must_use]
+pub fn net_of(paid: U256) -> U256 {
+    part(paid, U256::ZERO, U256::from(BP - FEE))
+}
+
 /// What a voucher adds to the ledgers, in the token's smallest unit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Payment {

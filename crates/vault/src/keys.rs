@@ -44,6 +44,18 @@ impl SigningKey {
         Self::from_seed(derive(gas_key, &B256::ZERO, &[b"ionosphere storage daemon 1"]))
     }
 
+    /// A key that is used once.
+    #[must_use]
+    pub fn random() -> Self {
+        Self::from_seed(Zeroizing::new(rand::random()))
+    }
+
+    /// The key of a pass of the VPN, which follows from the key that signs its vouchers.
+    #[must_use]
+    pub fn of_pass(signer: &PrivateKeySigner) -> Self {
+        Self::from_seed(derive(signer, &B256::ZERO, &[b"ionosphere vpn pass 1"]))
+    }
+
     /// What others know it by.
     #[must_use]
     pub fn public(&self) -> PublicKey {

@@ -7,6 +7,7 @@ use iono_e2e::engine::Engine;
 use iono_e2e::functions::FunctionNetwork;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
+use iono_e2e::vpn::{SITE_NAME, VpnNetwork};
 use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, hello};
 use iono_testkit::binary;
 use tokio::signal::unix::{SignalKind, signal};
@@ -15,10 +16,11 @@ const HELP: &str = "\
 Starts a chain with the contracts, a matchmaker, a provider and a tenant with test dollars, prints the commands to use
 them, and runs until Ctrl-C. `make devnet` builds what it needs.
 
-Usage: [SERVICES=storage|functions] devnet
+Usage: [SERVICES=storage|functions|vpn] devnet
 
   SERVICES=storage    starts five providers with a holder each, and an indexer
-  SERVICES=functions  starts five providers that run functions";
+  SERVICES=functions  starts five providers that run functions
+  SERVICES=vpn        starts a provider with an exit, in an internet of network namespaces";
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Seconds after which a holder is replaced; short enough to watch.
@@ -33,8 +35,8 @@ async fn main() -> Result<()> {
     }
     let services = std::env::var("SERVICES").unwrap_or_default();
     anyhow::ensure!(
-        ["", "storage", "functions"].contains(&&*services),
-        "SERVICES is `{services}`; it can be storage, functions, or empty"
+        ["", "storage", "functions", "vpn"].contains(&&*services),
+        "SERVICES is `{services}`; it can be storage, functions, vpn, or empty"
     );
     let engine = Engine::from_environment()?;
     hello::build(engine).await?;
@@ -51,6 +53,11 @@ async fn main() -> Result<()> {
         let mut storage = StorageNetwork::with_usual_prices(network, SILENCE).await?;
         print_storage_usage(&storage)?;
         serve(&storage.network, &storage.owner, &mut storage.providers).await?;
+        matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
+    } else if services == "vpn" {
+        let mut net = VpnNetwork::start(network, "0.02").await?;
+        print_vpn_usage(&net)?;
+        serve(&net.network, &net.user, std::slice::from_mut(&mut net.provider)).await?;
         matchmaker.daemon.terminate(STOP_TIMEOUT).await?;
     } else {
         let provider = network.running_provider(ProviderPlan::new("provider")).await?;
@@ -90,5 +97,15 @@ fn print_function_usage(owner: &Iono) -> Result<()> {
     for command in ["new hello --lang js", "deploy --dir hello --budget 20", "call hello Ada", "show hello"] {
         print(&format!("  {} fn {command}", binary("iono")?.display()));
     }
+    Ok(())
+}
+
+fn print_vpn_usage(net: &VpnNetwork) -> Result<()> {
+    print("\nAn exit runs in a small internet of its own. To use it from a machine there:");
+    print(&format!("  IONO_HOME={} {} bash", net.user.home().display(), net.user_host.enter().display()));
+    for command in ["exits", &format!("buy {} --limit 2", net.provider.id), "device add laptop --wireguard"] {
+        print(&format!("  {} vpn {command}", binary("iono")?.display()));
+    }
+    print(&format!("  wg-quick up ./laptop.conf && curl {SITE_NAME}"));
     Ok(())
 }

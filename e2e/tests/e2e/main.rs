@@ -46,3 +46,8 @@ mod storage_jobs;
 mod storage_losses;
 mod storage_money;
 mod tenant_guide;
+mod vpn;
+mod vpn_faults;
+mod vpn_isolation;
+mod vpn_money;
+mod vpn_sharing;

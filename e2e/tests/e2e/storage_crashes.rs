@@ -13,7 +13,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use futures::future::{join_all, try_join_all};
 use iono_e2e::Network;
-use iono_e2e::storage::{StorageDaemon, StorageNetwork};
+use iono_e2e::ServiceDaemon;
+use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
@@ -169,7 +170,7 @@ async fn kill_at_random(seed: u64, holders: u32, kills: usize) -> Result<()> {
 }
 
 /// The holders, and then the indexer.
-fn daemons(storage: &mut StorageNetwork) -> impl Iterator<Item = &mut StorageDaemon> {
+fn daemons(storage: &mut StorageNetwork) -> impl Iterator<Item = &mut ServiceDaemon> {
     storage.holders.iter_mut().chain([&mut storage.indexer])
 }
 

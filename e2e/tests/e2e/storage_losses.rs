@@ -4,7 +4,8 @@ mod holders;
 
 use std::path::{Path, PathBuf};
 
-use iono_e2e::storage::{StorageDaemon, StorageNetwork};
+use iono_e2e::ServiceDaemon;
+use iono_e2e::storage::StorageNetwork;
 
 use crate::storage::write;
 use crate::storage_money::accounts::*;
@@ -13,18 +14,18 @@ fn copy(from: &Path, to: &Path) {
     assert!(std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
 }
 
-fn backup_of(daemon: &StorageDaemon) -> PathBuf {
+fn backup_of(daemon: &ServiceDaemon) -> PathBuf {
     daemon.data().with_extension("backup")
 }
 
-async fn back_up(daemon: &mut StorageDaemon) {
+async fn back_up(daemon: &mut ServiceDaemon) {
     daemon.kill().await;
     copy(&daemon.data(), &backup_of(daemon));
     daemon.start(None).await.unwrap();
 }
 
 /// It stays stopped.
-async fn restore(daemon: &mut StorageDaemon) {
+async fn restore(daemon: &mut ServiceDaemon) {
     daemon.kill().await;
     std::fs::remove_dir_all(daemon.data()).unwrap();
     copy(&backup_of(daemon), &daemon.data());

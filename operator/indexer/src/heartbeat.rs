@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
 use iono_identity::unix_now;
-use iono_storage_api::{Attach, Code, HolderState, Refusal};
+use iono_storage_api::{Attach, Code, HolderState, Refusal, STORAGE};
 use iono_vault::Head;
 
 use crate::vault::Vault;
@@ -73,7 +73,7 @@ impl Vault {
         let mut asked = self.ask(provider).await;
         if asked.is_err()
             && audits
-            && let Ok(endpoint) = self.parts.market.find_holder(provider).await
+            && let Ok(endpoint) = self.parts.market.find_service(provider, STORAGE).await
         {
             self.update(provider, |member| member.endpoint = Some(endpoint)).await?;
             asked = self.ask(provider).await;

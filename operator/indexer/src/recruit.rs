@@ -9,7 +9,7 @@ use futures::future::join_all;
 use iono_bindings::IUsageBook;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
-use iono_storage_api::{Code, FundView, Holder, HolderHealth, Refusal, is_lasting};
+use iono_storage_api::{Code, FundView, Holder, HolderHealth, Refusal, STORAGE, is_lasting};
 use iono_usage::Channel;
 use iono_vault::{DAY, Endpoint, GRACE, MAX_PIECE_BYTES, choose};
 use rand::seq::SliceRandom as _;
@@ -33,7 +33,7 @@ impl Vault {
         // Closed channels name the holders only of a fund that was closed.
         let has_channel = |provider: &u32| view.channels_of(*provider).any(is_lasting);
         for provider in
-            view.holders().into_iter().filter(|provider| members.is_empty() || has_channel(provider))
+            view.providers().into_iter().filter(|provider| members.is_empty() || has_channel(provider))
         {
             if !members.contains_key(&provider) {
                 self.update(provider, |_| {}).await?;
@@ -172,7 +172,7 @@ impl Vault {
     }
 
     async fn offer_of(&self, provider: &Provider) -> Option<Candidate> {
-        let endpoint = self.parts.market.holder_of(provider).await.ok()??;
+        let endpoint = self.parts.market.service_of(provider, STORAGE).await.ok()??;
         let offer = Holder::new(&self.parts.dialer, endpoint.clone(), self.id).ok()?.offer().await.ok()?;
         let is_usable = offer.provider == provider.id
             && offer.prices.is_within(self.descriptor().ceiling)

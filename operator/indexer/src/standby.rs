@@ -6,7 +6,7 @@ use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, Holder, Refusal};
+use iono_storage_api::{Code, FundView, Holder, Refusal, STORAGE};
 use iono_vault::DAY;
 
 use crate::channels::fullest_channel;
@@ -68,13 +68,16 @@ impl Vault {
     /// Asks for rent on the chain if most holders miss theirs, although the fund has money.
     async fn watch_rent(&self, view: &FundView) -> Result<(), Refusal> {
         let is_waiting = async |provider: u32| {
-            let holder =
-                Holder::new(&self.parts.dialer, self.parts.market.find_holder(provider).await.ok()?, self.id)
-                    .ok()?;
+            let holder = Holder::new(
+                &self.parts.dialer,
+                self.parts.market.find_service(provider, STORAGE).await.ok()?,
+                self.id,
+            )
+            .ok()?;
             let state = holder.state().await.ok()?;
             Some(state.paid_at.saturating_add(MARGIN) < view.now && !view.units(state.debt).is_zero())
         };
-        let answers = join_all(view.holders().into_iter().map(is_waiting)).await;
+        let answers = join_all(view.providers().into_iter().map(is_waiting)).await;
         let waiting = answers.iter().filter(|answer| **answer == Some(true)).count();
         // The contract takes a request every three days. One just before a takeover would put that off.
         let may_ask = view.now >= self.requested_rent_at.load(SeqCst) + 4 * DAY;

@@ -12,7 +12,7 @@ use iono_operator_node::Daemon;
 use iono_operator_node::check::{Connected, Findings};
 use iono_operator_node::settings::Settings as _;
 use iono_primitives::money::format_decimal;
-use iono_storage_api::{Dialer, Market, server};
+use iono_storage_api::{Dialer, Market, STORAGE, server};
 use iono_telemetry::Check;
 use iono_vault::{Endpoint, Prices, SigningKey};
 use serde::Serialize;
@@ -61,7 +61,8 @@ pub(crate) async fn check(config: &Config, findings: &mut Findings) {
     findings.check_gas_money(&rpc, key.address(), config.chain().sender.low_balance_gwei).await;
     let named = async {
         let (own, dialer) = (endpoint(config, &key)?, Dialer::new(&SigningKey::of_daemon(&key), true)?);
-        let named = Market::for_daemon(config.chain(), &dialer)?.find_holder(config.storage.provider).await;
+        let named =
+            Market::for_daemon(config.chain(), &dialer)?.find_service(config.storage.provider, STORAGE).await;
         let advice = format!("the provider needs `services.storage = \"{own}\"`");
         ensure!(named.context(advice.clone())? == own, advice);
         Ok(own)

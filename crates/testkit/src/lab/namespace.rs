@@ -16,7 +16,11 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    pub(super) fn create(suffix: &str) -> Result<Self> {
+    /// It is connected to nothing. No other one of this process may have the suffix.
+    ///
+    /// # Errors
+    /// Without root, or without `ip`.
+    pub fn create(suffix: &str) -> Result<Self> {
         let name = format!("{PREFIX}-{}-{suffix}", std::process::id());
         tool("ip", &["netns", "add", &name])?;
         let namespace = Self { name };
@@ -25,7 +29,10 @@ impl Namespace {
     }
 
     /// Removes namespaces of processes that have ended without removing them.
-    pub(super) fn sweep() -> Result<()> {
+    ///
+    /// # Errors
+    /// Without `ip`.
+    pub fn sweep() -> Result<()> {
         let listed = tool("ip", &["netns", "list"])?;
         for line in String::from_utf8_lossy(&listed.stdout).lines() {
             let name = line.split_whitespace().next().unwrap_or_default();
@@ -45,7 +52,10 @@ impl Namespace {
     }
 
     /// Runs `ip` in this namespace.
-    pub(super) fn ip(&self, args: &[&str]) -> Result<()> {
+    ///
+    /// # Errors
+    /// With its message.
+    pub fn ip(&self, args: &[&str]) -> Result<()> {
         tool("ip", &[&["-n", &self.name], args].concat()).map(|_| ())
     }
 

@@ -8,6 +8,7 @@ use iono_e2e::eras::EraFigures;
 use iono_e2e::functions::scenario::FunctionFigures;
 use iono_e2e::storage_recovery::StorageFigures;
 use iono_e2e::timeline::Row;
+use iono_e2e::vpn::scenario::VpnFigures;
 use serde::Serialize;
 
 use crate::stage::Stage;
@@ -39,6 +40,8 @@ pub(crate) struct Figures {
     pub(crate) storage: Option<StorageFigures>,
     #[serde(flatten)]
     pub(crate) functions: Option<FunctionFigures>,
+    #[serde(flatten)]
+    pub(crate) vpn: Option<VpnFigures>,
     /// Sum over all payment tokens of the difference between the escrow's balance and its accounts.
     pub(crate) wei_unaccounted: u128,
     pub(crate) timeline: Vec<Row>,
@@ -273,6 +276,20 @@ fn storage_checks(figures: &StorageFigures) -> Vec<Check> {
     ]
 }
 
+fn vpn_checks(figures: &VpnFigures) -> Vec<Check> {
+    let unaccounted = u64::try_from(figures.vpn_wei_unaccounted).unwrap_or(u64::MAX);
+    vec![
+        Check::exactly("vpn_protocols", figures.vpn_protocols, 4.0),
+        Check {
+            name: "vpn_bill_lowest_percent",
+            value: figures.vpn_bill_lowest_percent,
+            allowed: 98.0..=f64::INFINITY,
+        },
+        Check::at_most("vpn_bill_highest_percent", figures.vpn_bill_highest_percent, 100.0),
+        Check::exactly("vpn_wei_unaccounted", unaccounted, 0.0),
+    ]
+}
+
 fn function_checks(figures: &FunctionFigures) -> Vec<Check> {
     let unaccounted = u64::try_from(figures.function_wei_unaccounted).unwrap_or(u64::MAX);
     vec![
@@ -311,6 +328,7 @@ impl Figures {
         checks.extend(self.eras.iter().flat_map(era_checks));
         checks.extend(self.storage.iter().flat_map(storage_checks));
         checks.extend(self.functions.iter().flat_map(function_checks));
+        checks.extend(self.vpn.iter().flat_map(vpn_checks));
         checks
     }
 

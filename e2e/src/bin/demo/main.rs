@@ -12,6 +12,7 @@ mod stage;
 mod storage;
 mod story;
 mod update;
+mod vpn;
 
 use anyhow::{Context as _, Result};
 use iono_e2e::timeline::print;

@@ -27,12 +27,14 @@ pub(crate) enum Stage {
     Storage,
     /// A contract gets prices from four nodes, one of which lies. It runs only when it is named.
     Functions,
+    /// Four clients download through an exit. It runs only when it is named.
+    Vpn,
     /// Three eras close: rewards, a penalty, a promotion, a claim.
     Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 11] = [
+    const ALL: [(&str, Self); 12] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
@@ -44,10 +46,11 @@ impl Stage {
         ("eras", Self::Eras),
         ("storage", Self::Storage),
         ("functions", Self::Functions),
+        ("vpn", Self::Vpn),
     ];
 
     /// Stages that run only when they are named.
-    const OPTIONAL: [&str; 5] = ["functions", "jobs", "portal", "slark", "storage"];
+    const OPTIONAL: [&str; 6] = ["functions", "jobs", "portal", "slark", "storage", "vpn"];
 
     /// The stages of a list such as `rent,quorum`, in the demo's order; for an empty one all that are not optional.
     pub(crate) fn chosen(list: &str) -> Result<Vec<Self>> {
@@ -72,7 +75,7 @@ mod tests {
     fn stages_are_chosen_by_name() {
         assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
-        assert_eq!(Stage::chosen("all").unwrap().len(), 11);
+        assert_eq!(Stage::chosen("all").unwrap().len(), 12);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));
     }

@@ -7,8 +7,9 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::{Channel, Fund, IUsageBook};
 use iono_e2e::Network;
+use iono_e2e::ServiceDaemon;
 use iono_e2e::s3::S3Server;
-use iono_e2e::storage::{StorageDaemon, StorageNetwork};
+use iono_e2e::storage::StorageNetwork;
 use iono_e2e::storage_recovery::bytes_lost;
 use iono_testkit::eventually;
 use serde_json::Value;
@@ -160,12 +161,15 @@ pub(crate) fn dollars(units: U256) -> f64 {
 }
 
 /// Runs a statement in a holder's database, and returns the first column of its rows.
-pub(crate) fn sql(holder: &StorageDaemon, statement: &str) -> Vec<Value> {
+pub(crate) fn sql(holder: &ServiceDaemon, statement: &str) -> Vec<Value> {
+    sql_in(&holder.data().join("vaults.db"), statement)
+}
+
+pub(crate) fn sql_in(database: &Path, statement: &str) -> Vec<Value> {
     let script = "import json, sqlite3, sys\nwith sqlite3.connect(sys.argv[1], 30) as db:\n \
                   print(json.dumps([row[0] for row in db.execute(sys.argv[2])]))";
     let mut python = std::process::Command::new("python3");
-    let output =
-        python.args(["-c", script]).arg(holder.data().join("vaults.db")).arg(statement).output().unwrap();
+    let output = python.args(["-c", script]).arg(database).arg(statement).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     serde_json::from_slice(&output.stdout).unwrap()
 }

@@ -4,12 +4,13 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolCall;
 use iono_bindings::IUsageBook;
-use iono_e2e::storage::{StorageDaemon, StorageNetwork};
+use iono_e2e::ServiceDaemon;
+use iono_e2e::storage::StorageNetwork;
 
 use super::accounts::*;
 
 /// A vault with a megabyte, whose indexer has paid a day's rent and is killed. Returns the fund and the standby.
-async fn abandoned_vault(storage: &mut StorageNetwork) -> (B256, StorageDaemon) {
+async fn abandoned_vault(storage: &mut StorageNetwork) -> (B256, ServiceDaemon) {
     let standby = storage.standby().await.unwrap();
     let fund = create_vault(storage, "50", &["--standby", &standby.endpoint]).await;
     put(storage, "file", MEGABYTE).await;
@@ -26,7 +27,7 @@ async fn send(storage: &StorageNetwork, from: Address, call: impl SolCall) {
 }
 
 /// The manager pings each day, and pays nothing.
-async fn ping_until_takeover(storage: &StorageNetwork, fund: B256, standby: &StorageDaemon) {
+async fn ping_until_takeover(storage: &StorageNetwork, fund: B256, standby: &ServiceDaemon) {
     let settings = fund_of(storage, fund).await.settings;
     let log = || standby.daemon.as_ref().unwrap().logs();
     for day in 1..=6 {

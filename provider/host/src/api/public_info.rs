@@ -48,11 +48,9 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
             sandbox: config.runtime.sandbox().cloned(),
             keeps_volumes_seconds: config.leases.keep_volumes.0.as_secs(),
         },
-        services: config
-            .services
-            .storage
-            .iter()
-            .map(|holder| ("storage".to_owned(), holder.clone()))
+        services: [("storage", &config.services.storage), ("vpn", &config.services.vpn)]
+            .into_iter()
+            .filter_map(|(name, endpoint)| Some((name.to_owned(), endpoint.clone()?)))
             .collect(),
     }
 }

@@ -116,6 +116,8 @@ pub struct Keys {
 pub struct Services {
     /// Its `storage-node`, as `KEY@HOST:PORT`; `storage-node check` compares it.
     pub storage: Option<String>,
+    /// Its `vpn-node`, in the same form.
+    pub vpn: Option<String>,
 }
 
 /// Listening addresses.

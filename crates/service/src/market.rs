@@ -1,4 +1,4 @@
-//! What storage reads from the chain: funds, channels, and the holders that providers name.
+//! What services read from the chain: funds, channels, and the daemons that providers name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,8 +17,6 @@ use tokio::sync::OnceCell;
 
 use crate::peer::Dialer;
 
-/// The key of a holder in the `services` of a provider.
-const STORAGE_SERVICE: &str = "storage";
 /// Ten dollars, for a market without `NominalPrice`.
 const FIRST_PRICE: Price = Price(1_000_000_000);
 
@@ -77,11 +75,11 @@ impl Market {
         UsageBook::of(self.client().await?)
     }
 
-    /// Reads a vault's fund.
-    pub async fn fund(&self, vault: B256) -> Result<FundView> {
+    /// Reads a fund.
+    pub async fn fund(&self, id: B256) -> Result<FundView> {
         let (client, usage) = (self.client().await?, self.usage().await?);
         let (fund, channels, head) =
-            tokio::try_join!(usage.fund(vault), usage.channels(vault), client.chain().head())?;
+            tokio::try_join!(usage.fund(id), usage.channels(id), client.chain().head())?;
         Ok(FundView { token: usage.token_of(&fund).await?, fund, channels, now: head.1 })
     }
 
@@ -96,19 +94,20 @@ impl Market {
         Ok(Prices { storage: price_of(0).await?, traffic: price_of(1).await? })
     }
 
-    /// Asks a provider, whose key is in the registry, where its holder is; `None` if it has none.
-    pub async fn holder_of(&self, provider: &Provider) -> Result<Option<Endpoint>> {
+    /// Asks a provider, whose key is in the registry, for a daemon of its `services`; `None` if it has none.
+    pub async fn service_of(&self, provider: &Provider, service: &str) -> Result<Option<Endpoint>> {
         let services = self.client().await?.services_of(provider).await?;
-        let named = services.get(STORAGE_SERVICE).map(|endpoint| endpoint.parse());
-        named
-            .transpose()
-            .or_fail(ErrorKind::Provider, format_args!("provider {} names no usable holder", provider.id))
+        let named = services.get(service).map(|endpoint| endpoint.parse()).transpose();
+        named.or_fail(ErrorKind::Provider, format_args!("provider {} names no usable {service}", provider.id))
     }
 
-    /// As [`Market::holder_of`], for a provider that has to have one.
-    pub async fn find_holder(&self, provider: u32) -> Result<Endpoint> {
-        let found = self.holder_of(&Provider::load(self.client().await?.chain(), provider).await?).await?;
-        found.ok_or_else(|| Error::new(ErrorKind::Provider, format!("provider {provider} offers no storage")))
+    /// As [`Market::service_of`], for a provider that has to have it.
+    pub async fn find_service(&self, provider: u32, service: &str) -> Result<Endpoint> {
+        let record = Provider::load(self.client().await?.chain(), provider).await?;
+        let found = self.service_of(&record, service).await?;
+        found.ok_or_else(|| {
+            Error::new(ErrorKind::Provider, format!("provider {provider} offers no {service}"))
+        })
     }
 }
 
@@ -118,17 +117,17 @@ impl FundView {
         self.channels.iter().filter(move |channel| channel.key.payee == U160::from(provider))
     }
 
-    /// The vault's holders: providers with a channel that has no end. If the fund was closed, all that ever had one.
+    /// The providers with a channel that has no end. If the fund was closed, all that ever had one.
     #[must_use]
-    pub fn holders(&self) -> BTreeSet<u32> {
+    pub fn providers(&self) -> BTreeSet<u32> {
         let present: BTreeSet<_> =
             self.channels.iter().filter(|channel| is_lasting(channel)).filter_map(provider_of).collect();
-        if present.is_empty() { self.all_holders() } else { present }
+        if present.is_empty() { self.all_providers() } else { present }
     }
 
     /// All providers that ever had a channel.
     #[must_use]
-    pub fn all_holders(&self) -> BTreeSet<u32> {
+    pub fn all_providers(&self) -> BTreeSet<u32> {
         self.channels.iter().filter_map(provider_of).collect()
     }
 
@@ -150,16 +149,22 @@ impl FundView {
         units.saturating_mul(self.scale())
     }
 
-    /// The token's smallest units that are worth these cents; at least one.
+    /// See [`cents`].
     #[must_use]
     pub fn cents(&self, cents: u64) -> U256 {
-        let precise = U256::from(cents) * U256::from(10_u128.pow(24)) / U256::from(self.token.price.max(1));
-        self.units(precise).max(U256::ONE)
+        self::cents(&self.token, cents)
     }
 
     fn scale(&self) -> U256 {
         U256::from(10_u64.pow(18_u32.saturating_sub(self.token.decimals.into())))
     }
+}
+
+/// The token's smallest units that are worth these cents; at least one.
+#[must_use]
+pub fn cents(token: &Token, cents: u64) -> U256 {
+    let whole = U256::from(10).pow(U256::from(token.decimals));
+    (U256::from(cents) * U256::from(1_000_000) * whole / U256::from(token.price.max(1))).max(U256::ONE)
 }
 
 /// Whether a channel is open and has no notice.

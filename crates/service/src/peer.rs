@@ -1,11 +1,11 @@
-//! Connections to holders and indexers, which are not trusted: answers are limited in size and time.
+//! Connections to holders, indexers and exits, which are not trusted: answers are limited in size and time.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use iono_identity::{Pin, ServerIdentity, peer_client_config};
-use iono_vault::{Endpoint, PublicKey, SigningKey, decode, encode};
+use iono_vault::{Commit, Endpoint, PublicKey, SigningKey, decode, encode};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Method, RequestBuilder, redirect};
 use serde::Serialize;
@@ -13,12 +13,15 @@ use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use crate::refusal::{Code, Refusal};
-use crate::types::MAX_BODY_BYTES;
 
+/// Of a body that is no piece: a commit, and two pages of a list.
+pub const MAX_BODY_BYTES: usize = Commit::MAX_BYTES + (2 << 20);
+/// Of an answer in JSON.
+const MAX_JSON_BYTES: usize = 256 << 10;
 /// Shorter than the server's, so that no request meets a connection that is being closed.
 const POOL_TIMEOUT: Duration = Duration::from_secs(15);
-/// A request may take this time, and a second more for each [`MIN_SPEED`] bytes that have been sent or received.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
+/// A request may take this time, and a second more for each 16 KiB that have been sent or received.
+pub const PATIENCE: Duration = Duration::from_secs(15);
 const MIN_SPEED: usize = 16 << 10;
 const MAX_MESSAGE_CHARS: usize = 400;
 
@@ -26,7 +29,8 @@ const MAX_MESSAGE_CHARS: usize = 400;
 #[derive(Clone)]
 pub struct Dialer {
     pub(crate) identity: ServerIdentity,
-    pub(crate) key: Arc<SigningKey>,
+    /// The secret of [`Dialer::key`].
+    pub secret: Arc<SigningKey>,
     pub(crate) allows_private: bool,
 }
 
@@ -35,16 +39,17 @@ impl Dialer {
     pub fn new(key: &SigningKey, allows_private: bool) -> Result<Self, Refusal> {
         let identity =
             ServerIdentity::from_ed25519(key.seed()).map_err(|error| Code::Invalid.because(error))?;
-        Ok(Self { identity, key: Arc::new(key.clone()), allows_private })
+        Ok(Self { identity, secret: Arc::new(key.clone()), allows_private })
     }
 
     /// What others know it by.
     #[must_use]
     pub fn key(&self) -> PublicKey {
-        self.key.public()
+        self.secret.public()
     }
 
-    pub(crate) fn peer(&self, endpoint: &Endpoint) -> Result<Peer, Refusal> {
+    /// Accepts only the endpoint's key. It connects at the first request.
+    pub fn peer(&self, endpoint: &Endpoint) -> Result<Peer, Refusal> {
         let unusable = |error: &dyn std::fmt::Display| {
             Code::Invalid.because(format_args!("{}: {error}", endpoint.address()))
         };
@@ -82,28 +87,42 @@ impl Resolve for PublicResolver {
     }
 }
 
+/// One server. Paths are below `/v1/`.
 #[derive(Clone)]
-pub(crate) struct Peer {
+pub struct Peer {
     http: reqwest::Client,
     base: Arc<str>,
 }
 
 impl Peer {
-    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+    /// A request without a time limit.
+    pub fn request(&self, method: Method, path: &str) -> RequestBuilder {
         self.http.request(method, format!("{}{path}", self.base))
     }
 
-    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
+    /// Reads a record.
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
         Ok(decode(&self.get_bytes(path, MAX_BODY_BYTES).await?)?)
     }
 
-    pub(crate) async fn get_bytes(&self, path: &str, limit: usize) -> Result<Bytes, Refusal> {
+    /// Reads at most `limit` bytes.
+    pub async fn get_bytes(&self, path: &str, limit: usize) -> Result<Bytes, Refusal> {
         let response = timeout(PATIENCE, self.request(Method::GET, path).send()).await;
         read_answer(response.map_err(|_| too_slow())?, limit).await
     }
 
-    /// `patience` is for the server's work.
-    pub(crate) async fn post<T: DeserializeOwned>(
+    /// Sends a request, and reads an answer in JSON. `patience` is for the server's work.
+    pub async fn json<T: DeserializeOwned>(
+        request: RequestBuilder,
+        patience: Duration,
+    ) -> Result<T, Refusal> {
+        let response = timeout(patience, request.send()).await.map_err(|_| too_slow())?;
+        serde_json::from_slice(&read_answer(response, MAX_JSON_BYTES).await?)
+            .map_err(|error| Code::Invalid.because(printable(&format!("the answer cannot be read: {error}"))))
+    }
+
+    /// Sends a record, and reads one. `patience` is for the server's work.
+    pub async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
         body: &impl Serialize,
@@ -116,7 +135,8 @@ impl Peer {
     }
 }
 
-pub(crate) async fn read_answer(
+/// The body of a success, or the refusal.
+pub async fn read_answer(
     response: reqwest::Result<reqwest::Response>,
     limit: usize,
 ) -> Result<Bytes, Refusal> {
@@ -141,7 +161,8 @@ pub(crate) async fn read_answer(
 }
 
 /// A stranger's text, for a terminal or a log.
-pub(crate) fn printable(text: &str) -> String {
+#[must_use]
+pub fn printable(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(MAX_MESSAGE_CHARS).collect()
 }
 
@@ -149,7 +170,9 @@ pub(crate) fn transfer_time(bytes: usize) -> Duration {
     Duration::from_secs((bytes / MIN_SPEED) as u64)
 }
 
-pub(crate) fn too_slow() -> Refusal {
+/// For a server that has exceeded its time.
+#[must_use]
+pub fn too_slow() -> Refusal {
     Code::Unavailable.because("it does not answer in time")
 }
 

@@ -1,4 +1,4 @@
-//! SQLite for holders and clients. Unlike a daemon's store, which is a cache, it syncs every commit.
+//! SQLite for holders, exits and clients. Unlike a daemon's store, which is a cache, it syncs every commit.
 
 use std::path::Path;
 use std::time::Duration;

@@ -21,6 +21,8 @@ pub enum Code {
     UnknownVault,
     /// The holder does not have the piece.
     UnknownPiece,
+    /// The exit does not have the pass.
+    UnknownPass,
     /// A part of the holder's piece is damaged.
     Damaged,
     /// The holder sends more only after a receipt.
@@ -29,7 +31,7 @@ pub enum Code {
     Behind,
     /// The journal has another commit with this number.
     Conflict,
-    /// The vault owes rent, or its fund has no money.
+    /// The vault owes rent, or a fund or channel has no money.
     Unpaid,
     /// There is no room.
     Full,
@@ -66,7 +68,9 @@ impl IntoResponse for Refusal {
         let status = match self.code {
             Code::Invalid => StatusCode::BAD_REQUEST,
             Code::Forbidden => StatusCode::FORBIDDEN,
-            Code::UnknownVault | Code::UnknownPiece | Code::Damaged => StatusCode::NOT_FOUND,
+            Code::UnknownVault | Code::UnknownPiece | Code::UnknownPass | Code::Damaged => {
+                StatusCode::NOT_FOUND
+            }
             Code::Behind | Code::Conflict => StatusCode::CONFLICT,
             Code::Unpaid | Code::ReceiptNeeded => StatusCode::PAYMENT_REQUIRED,
             Code::Full => StatusCode::INSUFFICIENT_STORAGE,

@@ -1,0 +1,109 @@
+//! The files of a pass: `pass.json`, a file for each device, and what `socks` has counted. Only their owner can read them.
+
+use std::fs::{DirBuilder, File};
+use std::io::ErrorKind::NotFound;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+
+use alloy::primitives::{Address, B256};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_vault::Endpoint;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::terms::Terms;
+
+/// Of all files in a pass's folder.
+pub(crate) const VERSION: u32 = 1;
+pub(crate) const RECORD: &str = "pass.json";
+
+/// Written once, before the pass is paid.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Record {
+    pub(crate) version: u32,
+    /// The chain's id and the address of `UsageBook`.
+    pub(crate) book: (u64, Address),
+    pub(crate) fund: B256,
+    pub(crate) owner: Address,
+    pub(crate) token: u16,
+    pub(crate) provider: u32,
+    pub(crate) endpoint: Endpoint,
+    pub(crate) terms: Terms,
+    /// Signs the vouchers of a verified pass. The key in the terms follows from it.
+    pub(crate) secret: B256,
+    /// Unix seconds.
+    pub(crate) bought_at: u64,
+}
+
+#[derive(Clone)]
+pub(crate) struct Folder(pub(crate) PathBuf);
+
+impl Folder {
+    /// Those in `root` that have a record.
+    pub(crate) fn all(root: &Path) -> Result<Vec<(Self, Record)>> {
+        let mut found = Vec::new();
+        for name in Self(root.to_owned()).names()?.into_iter().filter(|name| name.parse::<B256>().is_ok()) {
+            let folder = Self(root.join(name));
+            let Some(head) = folder.read::<serde_json::Value>(RECORD)? else { continue };
+            if head["version"] != VERSION {
+                let why = format!("{} has the format {}", folder.0.display(), head["version"]);
+                return Err(Error::new(ErrorKind::Setup, why).hint("upgrade iono"));
+            }
+            found.extend(folder.read(RECORD)?.map(|record| (folder, record)));
+        }
+        Ok(found)
+    }
+
+    pub(crate) fn names(&self) -> Result<Vec<String>> {
+        match std::fs::read_dir(&self.0) {
+            Err(error) if error.kind() == NotFound => Ok(Vec::new()),
+            entries => {
+                let entries =
+                    entries.or_fail(ErrorKind::Setup, format_args!("cannot read {}", self.0.display()))?;
+                Ok(entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok()).collect())
+            }
+        }
+    }
+
+    pub(crate) fn read<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
+        let path = self.0.join(name);
+        let bytes = match std::fs::read(&path) {
+            Err(error) if error.kind() == NotFound => return Ok(None),
+            bytes => bytes.or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?,
+        };
+        // The parser's message could quote a secret.
+        serde_json::from_slice(&bytes).map(Some).map_err(|error| {
+            Error::new(ErrorKind::Setup, format!("{} is damaged in line {}", path.display(), error.line()))
+                .hint("restore or delete it; `iono usage close` returns a pass's money without it")
+        })
+    }
+
+    pub(crate) fn write(&self, name: &str, value: &impl Serialize) -> Result<()> {
+        let path = self.0.join(name);
+        let written = DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(&self.0)
+            .and_then(|()| iono_files::replace(&path, 0o600, &serde_json::to_vec_pretty(value)?));
+        written.or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))
+    }
+
+    pub(crate) fn remove(&self, name: &str) -> Result<()> {
+        let path = self.0.join(name);
+        match std::fs::remove_file(&path) {
+            Err(error) if error.kind() == NotFound => Ok(()),
+            removed => removed.or_fail(ErrorKind::Setup, format_args!("cannot delete {}", path.display())),
+        }
+    }
+
+    pub(crate) fn remove_all(&self) -> Result<()> {
+        std::fs::remove_dir_all(&self.0)
+            .or_fail(ErrorKind::Setup, format_args!("cannot delete {}", self.0.display()))
+    }
+
+    /// Held until the file is dropped; `None` if another process has it.
+    pub(crate) fn lock(&self) -> Result<Option<File>> {
+        let file = File::open(self.0.join(RECORD)).or_fail(ErrorKind::Setup, "cannot lock the pass")?;
+        Ok(file.try_lock().is_ok().then_some(file))
+    }
+}

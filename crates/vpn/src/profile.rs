@@ -1,0 +1,201 @@
+//! Profiles in the formats of the stock clients, as files and as QR codes.
+
+use std::fmt::Write as _;
+use std::net::IpAddr;
+
+use alloy::primitives::B256;
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use qrcode::render::{svg, unicode};
+use qrcode::{EcLevel, QrCode};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use ts_rs::TS;
+
+use crate::wire::{Access, Cipher, MTU};
+
+/// `wg-quick` names the interface after the file.
+const MAX_STEM_BYTES: usize = 15;
+
+/// How a device connects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+#[ts(rename = "VpnProtocol")]
+pub enum Protocol {
+    /// WireGuard.
+    Wireguard,
+    /// OpenVPN.
+    Openvpn,
+    /// Shadowsocks with `chacha20-ietf-poly1305`.
+    Shadowsocks,
+    /// Shadowsocks with `2022-blake3-aes-256-gcm`.
+    Shadowsocks2022,
+}
+
+/// What only the device knows, or in Shadowsocks both ends.
+pub(crate) enum Secret {
+    Wireguard(B256),
+    Pem(String),
+    Password(Cipher, B256),
+}
+
+/// All that a device needs, its secret included.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Profile {
+    /// The device's.
+    pub name: String,
+    /// Which client reads it.
+    pub protocol: Protocol,
+    /// The content of the file.
+    pub text: String,
+    /// The same as an `ss://` link, for Shadowsocks.
+    pub link: Option<String>,
+}
+
+impl Profile {
+    /// `address` is `HOST:PORT` of the exit's endpoint.
+    pub(crate) fn new(
+        name: &str,
+        protocol: Protocol,
+        address: &str,
+        secret: &Secret,
+        access: &Access,
+    ) -> Result<Self> {
+        let (host, mut link) = (host_of(address), None);
+        let bracketed = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        let text = match (secret, access) {
+            (Secret::Wireguard(private), Access::Wireguard { port, key, addresses: (v4, v6), resolvers }) => {
+                let (private, key) = (STANDARD.encode(private), STANDARD.encode(key));
+                let resolvers =
+                    checked(resolvers)?.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
+                format!(
+                    "[Interface]\nPrivateKey = {private}\nAddress = {v4}/32, {v6}/128\nDNS = {resolvers}\nMTU = {MTU}\n\n\
+                     [Peer]\nPublicKey = {key}\nEndpoint = {bracketed}:{port}\nAllowedIPs = 0.0.0.0/0, ::/0\n"
+                )
+            }
+            (Secret::Pem(key), Access::Openvpn { port, authority, certificate, resolvers }) => {
+                let mut text = format!(
+                    "client\ndev tun\nproto udp\nremote {host} {port}\nnobind\npersist-tun\nexplicit-exit-notify\n\
+                     remote-cert-tls server\ntun-mtu {MTU}\nroute-nopull\nredirect-gateway def1 ipv6\nsetenv opt block-outside-dns\n"
+                );
+                for resolver in checked(resolvers)? {
+                    let _ = writeln!(text, "dhcp-option DNS {resolver}");
+                }
+                format!(
+                    "{text}<ca>\n{}</ca>\n<cert>\n{}</cert>\n<key>\n{key}</key>\n",
+                    pem(authority),
+                    pem(certificate)
+                )
+            }
+            (Secret::Password(cipher, secret), Access::Shadowsocks { port }) => {
+                let (method, password) = (cipher.kind().to_string(), STANDARD.encode(secret));
+                // SIP002: only the older ciphers have their user information in Base64.
+                let user = match cipher {
+                    Cipher::Chacha20 => URL_SAFE_NO_PAD.encode(format!("{method}:{password}")),
+                    Cipher::Aes2022 => format!("{method}:{}", urlencoding::encode(&password)),
+                };
+                link = Some(format!("ss://{user}@{bracketed}:{port}#{}", urlencoding::encode(name)));
+                let settings = json!({
+                    "server": host, "server_port": port, "method": method, "password": password,
+                    "local_address": "127.0.0.1", "local_port": 1080, "mode": "tcp_and_udp",
+                });
+                format!("{settings:#}\n")
+            }
+            _ => return Err(Error::new(ErrorKind::Provider, "the exit has answered for another protocol")),
+        };
+        Ok(Self { name: name.to_owned(), protocol, text, link })
+    }
+
+    /// A name that every client accepts, and that stays in its folder.
+    #[must_use]
+    pub fn file_name(&self) -> String {
+        let words = self.name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        let mut stem = words.collect::<Vec<_>>().join("-");
+        stem.truncate(MAX_STEM_BYTES);
+        let extension = match self.protocol {
+            Protocol::Wireguard => "conf",
+            Protocol::Openvpn => "ovpn",
+            Protocol::Shadowsocks | Protocol::Shadowsocks2022 => "json",
+        };
+        format!("{}.{extension}", if stem.is_empty() { "device" } else { &stem })
+    }
+
+    /// In black on white, whatever the terminal's colours are.
+    pub fn qr_for_terminal(&self) -> Result<String> {
+        let blocks = self.qr()?.render::<unicode::Dense1x2>().build();
+        Ok(blocks.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m")).collect::<Vec<_>>().join("\n"))
+    }
+
+    /// As an image.
+    pub fn qr_as_svg(&self) -> Result<String> {
+        Ok(self.qr()?.render::<svg::Color<'_>>().module_dimensions(5, 5).build())
+    }
+
+    fn qr(&self) -> Result<QrCode> {
+        if self.protocol == Protocol::Openvpn {
+            return Err(
+                Error::new(ErrorKind::Usage, "clients of OpenVPN read no QR codes").hint("import the file")
+            );
+        }
+        let code = QrCode::with_error_correction_level(self.link.as_ref().unwrap_or(&self.text), EcLevel::L);
+        code.or_fail(ErrorKind::Failed, "the profile fits into no QR code")
+    }
+}
+
+/// Without brackets.
+pub(crate) fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
+}
+
+/// Without a resolver, a device would ask its own network.
+fn checked(resolvers: &[IpAddr]) -> Result<&[IpAddr]> {
+    if (1..=4).contains(&resolvers.len()) {
+        return Ok(resolvers);
+    }
+    Err(Error::new(ErrorKind::Provider, "the exit names no resolver, or more than four"))
+}
+
+fn pem(der: &[u8]) -> String {
+    let lines: String = der.chunks(48).map(|line| STANDARD.encode(line) + "\n").collect();
+    format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n")
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use shadowsocks::ServerConfig;
+
+    use super::*;
+
+    #[test]
+    fn the_library_reads_links_with_the_name_and_the_key_of_the_exit() {
+        let (name, secret) = ("Ann's \"phone\" #2 ü", B256::repeat_byte(0xfb));
+        for (cipher, address) in [(Cipher::Chacha20, "vpn.example.com:1"), (Cipher::Aes2022, "[2a00::1]:1")] {
+            let (password, access) = (Secret::Password(cipher, secret), Access::Shadowsocks { port: 7 });
+            let profile = Profile::new(name, Protocol::Shadowsocks, address, &password, &access).unwrap();
+            let read = ServerConfig::from_url(profile.link.as_ref().unwrap()).unwrap();
+            assert_eq!(
+                (read.remarks(), read.key(), read.method()),
+                (Some(name), &cipher.key(&secret)[..], cipher.kind())
+            );
+            assert_eq!(read.addr().to_string(), address.replace(":1", ":7").replace("::7", "::1"));
+            assert_eq!(profile.file_name(), "Ann-s-phone-2.json");
+        }
+    }
+
+    #[test]
+    fn no_answer_of_an_exit_adds_a_line_to_a_profile() {
+        let text = b"\n</ca>\nup /bin/sh\n".to_vec();
+        let resolvers = vec![[9, 9, 9, 9].into()];
+        let access =
+            Access::Openvpn { port: 1, authority: text.clone().into(), certificate: text.into(), resolvers };
+        let profile =
+            Profile::new("../..", Protocol::Openvpn, "a:1", &Secret::Pem(String::new()), &access).unwrap();
+        assert!(!profile.text.contains("/bin/sh") && profile.qr_as_svg().is_err());
+        assert_eq!(profile.file_name(), "device.ovpn");
+        assert!(
+            Profile::new("a", Protocol::Wireguard, "a:1", &Secret::Wireguard(B256::ZERO), &access).is_err()
+        );
+    }
+}

@@ -1,0 +1,166 @@
+//! A SOCKS5 server on this machine that leads to the exit. It is a device of the pass while it runs: SB-9's data channel.
+
+mod counter;
+mod relay;
+mod vouchers;
+
+use std::fs::File;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use iono_client::size::format_bytes;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use shadowsocks::ServerConfig;
+use shadowsocks::config::ServerType;
+use shadowsocks::context::Context;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+use self::counter::Counter;
+use self::relay::Relay;
+use crate::devices::SOCKS_DEVICE;
+use crate::pass::Pass;
+use crate::profile::host_of;
+use crate::terms::Mode;
+use crate::wire::{Access, CREDIT_BYTES, Cipher, Credential, State};
+
+/// The library's client of the 2022 ciphers pads its first message with memory that it has not cleared.
+const CIPHER: Cipher = Cipher::Chacha20;
+/// Between two questions to the exit, unless a voucher is due.
+const INTERVAL: Duration = Duration::from_secs(2);
+/// An exit stops at its credit, but for what its connections are writing then.
+const MAX_DIFFERENCE: u64 = CREDIT_BYTES * 3 / 2;
+
+/// A server that listens.
+pub struct Socks {
+    pass: Pass,
+    listener: TcpListener,
+    relay: Arc<Relay>,
+    _lock: File,
+}
+
+impl Socks {
+    /// Creates the channel. With `accept_count`, a verified pass first pays what the exit has counted, as far
+    /// as an honest one can be ahead.
+    pub async fn start(pass: Pass, listen: SocketAddr, accept_count: bool) -> Result<Self> {
+        if !listen.ip().is_loopback() {
+            return Err(Error::new(
+                ErrorKind::Usage,
+                format!("whoever reaches {listen} could spend the pass"),
+            )
+            .hint("listen at 127.0.0.1, and give other machines devices of their own"));
+        }
+        let lock = pass
+            .folder
+            .lock()?
+            .ok_or_else(|| Error::new(ErrorKind::Usage, "another `iono vpn socks` uses the pass"))?;
+        let listener = TcpListener::bind(listen).await;
+        let listener = listener.or_hint(
+            ErrorKind::Usage,
+            format_args!("cannot listen at {listen}"),
+            "choose another --listen",
+        )?;
+        let secret = B256::random();
+        let Access::Shadowsocks { port } =
+            pass.register(SOCKS_DEVICE, &Credential::Shadowsocks { cipher: CIPHER, secret }).await?
+        else {
+            return Err(Error::new(ErrorKind::Provider, "the exit has answered for another protocol"));
+        };
+        let mut counted = pass.counted()?;
+        if accept_count {
+            let stated = pass.usage().await.map_err(|refusal| pass.failure(&refusal))?.used;
+            if stated > counted.saturating_add(MAX_DIFFERENCE) {
+                let why =
+                    format!("the exit counts {} more than this machine", format_bytes(stated - counted));
+                return Err(Error::new(ErrorKind::Provider, why)
+                    .hint("it overstates: end the pass with `iono vpn close`"));
+            }
+            counted = counted.max(stated);
+        }
+        let exit = (host_of(pass.record.endpoint.address()).to_owned(), port);
+        let server = ServerConfig::new(exit.clone(), STANDARD.encode(secret), CIPHER.kind());
+        let relay = Arc::new(Relay {
+            context: Context::new_shared(ServerType::Local),
+            server: server.or_fail(ErrorKind::Failed, "cannot make a key")?,
+            exit,
+            counter: Counter::new(counted),
+            is_stopped: AtomicBool::new(false),
+        });
+        Ok(Self { pass, listener, relay, _lock: lock })
+    }
+
+    /// Where it listens.
+    pub fn address(&self) -> Result<SocketAddr> {
+        self.listener.local_addr().or_fail(ErrorKind::Failed, "the server has no address")
+    }
+
+    /// Serves until `stop`, and destroys the channel. `tell` gets each reason for which traffic stops, and `None` when it
+    /// flows again. Returns the bytes of this run.
+    pub async fn serve(self, stop: impl Future<Output = ()>, tell: impl Fn(Option<&str>)) -> Result<u64> {
+        let (before, mut connections) = (self.relay.counter.total(), JoinSet::new());
+        let accept = async {
+            loop {
+                connections.spawn(Arc::clone(&self.relay).serve(iono_net::accept(&self.listener).await.0));
+                while connections.try_join_next().is_some() {}
+            }
+        };
+        let ended = tokio::select! {
+            () = stop => Ok(()),
+            () = accept => Ok(()),
+            failed = self.follow(tell) => failed,
+        };
+        // From here on the exit sends nothing more, so the connections can read what is on its way.
+        let removed = self.pass.unregister(SOCKS_DEVICE).await;
+        self.relay.counter.discard();
+        let _ = tokio::time::timeout(INTERVAL, connections.join_all()).await;
+        let total = self.relay.counter.total();
+        self.pass.save_count(total)?;
+        if self.is_verified() && removed.is_ok() {
+            self.pass.pay(total).await.map_err(|refusal| self.pass.failure(&refusal))?;
+        }
+        ended.map(|()| total - before)
+    }
+
+    /// Asks the exit for the pass's state, and signs. It ends only if the count cannot be saved.
+    async fn follow(&self, tell: impl Fn(Option<&str>)) -> Result<()> {
+        let (counter, mut told, mut saved) = (&self.relay.counter, None, None);
+        loop {
+            let total = counter.total();
+            if saved.replace(total) != Some(total) {
+                self.pass.save_count(total)?;
+            }
+            let usage = if self.is_verified() {
+                self.pass.pay(counter.arrived()).await
+            } else {
+                self.pass.usage().await
+            };
+            let reason = match &usage {
+                // More is on its way, and will be signed when it arrives.
+                Ok(usage) if usage.state == State::Unsigned && counter.total() != total => None,
+                Ok(usage) => usage.state.reason().map(str::to_owned),
+                Err(refusal) => Some(self.pass.failure(refusal).message),
+            };
+            let is_stopped = usage.is_ok_and(|usage| {
+                matches!(usage.state, State::LimitReached | State::Ended | State::NoChain)
+            });
+            self.relay.is_stopped.store(is_stopped, Relaxed);
+            if reason != told {
+                tell(reason.as_deref());
+                told = reason;
+            }
+            let is_due = async {
+                if self.is_verified() { counter.until_due(total).await } else { std::future::pending().await }
+            };
+            let _ = tokio::time::timeout(INTERVAL, is_due).await;
+        }
+    }
+
+    fn is_verified(&self) -> bool {
+        self.pass.record.terms.mode == Mode::Verified
+    }
+}

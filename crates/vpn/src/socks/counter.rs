@@ -1,0 +1,74 @@
+//! What this machine has sent to the exit and received from it.
+
+use std::collections::HashMap;
+use std::os::fd::{AsFd as _, OwnedFd};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use parking_lot::Mutex;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+
+use crate::wire::VOUCHER_BYTES;
+
+/// Of bytes that wait in a socket, this part is taken as payload. The rest may be Shadowsocks' own.
+const PAYLOAD_PERCENT: u64 = 90;
+
+pub(super) struct Counter {
+    total: watch::Sender<u64>,
+    /// The connections to the exit.
+    sockets: Mutex<HashMap<u64, OwnedFd>>,
+    next: AtomicU64,
+    is_discarding: watch::Sender<bool>,
+}
+
+/// Keeps a socket in its counter.
+pub(super) struct Watched<'a>(&'a Counter, u64);
+
+impl Counter {
+    pub(super) fn new(total: u64) -> Self {
+        let (total, is_discarding) = (watch::Sender::new(total), watch::Sender::new(false));
+        Self { total, sockets: Mutex::default(), next: AtomicU64::new(0), is_discarding }
+    }
+
+    pub(super) fn add(&self, bytes: usize) {
+        self.total.send_modify(|total| *total = total.saturating_add(bytes as u64));
+    }
+
+    pub(super) fn total(&self) -> u64 {
+        *self.total.borrow()
+    }
+
+    /// The total, and what programs have not read yet. Paused downloads would otherwise use up the exit's credit.
+    pub(super) fn arrived(&self) -> u64 {
+        let total = self.total();
+        let waiting: u64 =
+            self.sockets.lock().values().filter_map(|fd| rustix::io::ioctl_fionread(fd).ok()).sum();
+        total.saturating_add(waiting * PAYLOAD_PERCENT / 100)
+    }
+
+    pub(super) async fn until_due(&self, signed: u64) {
+        // The sender is in `self`.
+        let _ = self.total.subscribe().wait_for(|total| *total >= signed.saturating_add(VOUCHER_BYTES)).await;
+    }
+
+    pub(super) fn watch(&self, stream: &TcpStream) -> std::io::Result<Watched<'_>> {
+        let id = self.next.fetch_add(1, Relaxed);
+        self.sockets.lock().insert(id, stream.as_fd().try_clone_to_owned()?);
+        Ok(Watched(self, id))
+    }
+
+    /// From now on, what arrives is counted and not passed on.
+    pub(super) fn discard(&self) {
+        self.is_discarding.send_replace(true);
+    }
+
+    pub(super) async fn until_discarding(&self) {
+        let _ = self.is_discarding.subscribe().wait_for(|is_it| *is_it).await;
+    }
+}
+
+impl Drop for Watched<'_> {
+    fn drop(&mut self) {
+        self.0.sockets.lock().remove(&self.1);
+    }
+}

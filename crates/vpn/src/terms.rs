@@ -1,0 +1,115 @@
+//! What a pass costs. The hash of its terms is the salt of its fund, so neither side can change them.
+
+use alloy::primitives::aliases::{U96, U160};
+use alloy::primitives::{Address, B256, U256, keccak256};
+use alloy::sol_types::SolValue as _;
+use iono_client::token::Token;
+use iono_usage::ChannelKey;
+use iono_vault::PublicKey;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+const GIGABYTE: u64 = 1_000_000_000;
+
+/// Who signs the bill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+#[ts(rename = "PassMode")]
+pub enum Mode {
+    /// The exit, by its own count. For stock clients.
+    Metered = 0,
+    /// The user, for what both ends have counted. Only for `iono vpn socks`.
+    Verified = 1,
+}
+
+/// An exit's price of a gigabyte, in 1e-8 dollars.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct DollarPrice(pub u64);
+
+impl DollarPrice {
+    /// Decimals of a dollar.
+    pub const DECIMALS: u8 = 8;
+
+    /// In the token's smallest unit, rounded up; at least one.
+    #[must_use]
+    pub fn in_token(self, token: &Token) -> U256 {
+        let whole = U256::from(10).saturating_pow(U256::from(token.decimals));
+        U256::from(self.0).saturating_mul(whole).div_ceil(U256::from(token.price.max(1))).max(U256::ONE)
+    }
+}
+
+/// What user and exit have agreed on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms {
+    /// The exit's account, which is the channel's payee.
+    pub exit: Address,
+    /// The only key that may manage the pass at the exit.
+    pub key: PublicKey,
+    /// Of a gigabyte in either direction, in the token's smallest unit.
+    pub price: U256,
+    /// Who signs.
+    pub mode: Mode,
+}
+
+impl Terms {
+    /// The salt of the pass's fund.
+    #[must_use]
+    pub fn salt(&self) -> B256 {
+        let fields =
+            (keccak256("ionosphere vpn pass 1"), self.exit, self.key.0, self.price, self.mode as u16);
+        keccak256(fields.abi_encode())
+    }
+
+    /// The only channel of that fund.
+    #[must_use]
+    pub fn channel(&self, fund: B256) -> ChannelKey {
+        ChannelKey { fund, payee: U160::from_be_bytes(self.exit.0.0), salt: U96::ZERO }
+    }
+
+    /// Rounded down.
+    #[must_use]
+    pub fn cost(&self, bytes: u64) -> U256 {
+        self.price.saturating_mul(U256::from(bytes)) / U256::from(GIGABYTE)
+    }
+
+    /// What an amount buys, rounded down.
+    #[must_use]
+    pub fn bytes_for(&self, amount: U256) -> u64 {
+        (amount.saturating_mul(U256::from(GIGABYTE)) / self.price.max(U256::ONE)).saturating_to()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn terms(price: u128) -> Terms {
+        Terms {
+            exit: Address::ZERO,
+            key: PublicKey(B256::ZERO),
+            price: U256::from(price),
+            mode: Mode::Metered,
+        }
+    }
+
+    #[test]
+    fn every_term_is_in_the_salt() {
+        let changed = [
+            terms(2),
+            Terms { exit: Address::with_last_byte(1), ..terms(1) },
+            Terms { key: PublicKey(B256::with_last_byte(1)), ..terms(1) },
+            Terms { mode: Mode::Verified, ..terms(1) },
+        ];
+        assert!(changed.iter().all(|other| other.salt() != terms(1).salt()));
+    }
+
+    proptest! {
+        #[test]
+        fn what_an_amount_buys_never_costs_more(price in 1..1_u128 << 70, amount in 0..1_u128 << 96) {
+            let (terms, amount) = (terms(price), U256::from(amount));
+            prop_assert!(terms.cost(terms.bytes_for(amount)) <= amount);
+        }
+    }
+}

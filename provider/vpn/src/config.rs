@@ -1,0 +1,125 @@
+//! The configuration; deploy/vpn-node.toml explains each setting.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::num::{NonZeroU32, NonZeroU64};
+
+use alloy::primitives::Address;
+use anyhow::{Context as _, Result, ensure};
+use iono_vpn::DollarPrice;
+use serde::Deserialize;
+
+iono_operator_node::daemon_settings! {
+    name: "vpn-node",
+    variables: "IONO_VPN_NODE",
+    pub(crate) struct Config {
+        pub(crate) exit: ExitSettings,
+    }
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct ExitSettings {
+    enabled: bool,
+    /// Unspecified until it is set.
+    pub(crate) outgoing_ipv4: Ipv4Addr,
+    pub(crate) outgoing_ipv6: Option<Ipv6Addr>,
+    pub(crate) abuse_contact: String,
+    pub(crate) payout: Address,
+    pub(crate) provider: u32,
+    pub(crate) listen: SocketAddr,
+    pub(crate) endpoint: String,
+    pub(crate) wireguard_port: u16,
+    pub(crate) openvpn_port: u16,
+    pub(crate) shadowsocks_ports: (u16, u16),
+    pub(crate) resolvers: Vec<IpAddr>,
+    price: f64,
+    pub(crate) min_limit_cents: u64,
+    pub(crate) min_redeem_cents: u64,
+    pub(crate) round_seconds: NonZeroU64,
+    pub(crate) idle_days: u32,
+    pub(crate) ports: Vec<(u16, u16)>,
+    pub(crate) blocked: Vec<String>,
+    pub(crate) connections_per_second: NonZeroU32,
+    pub(crate) max_passes: u16,
+    pub(crate) max_devices: usize,
+}
+
+impl Default for ExitSettings {
+    fn default() -> Self {
+        Self {
+            enabled: false,
+            outgoing_ipv4: Ipv4Addr::UNSPECIFIED,
+            outgoing_ipv6: None,
+            abuse_contact: String::new(),
+            payout: Address::ZERO,
+            provider: 0,
+            listen: (Ipv4Addr::UNSPECIFIED, 7_420).into(),
+            endpoint: String::new(),
+            wireguard_port: 51_820,
+            openvpn_port: 1_194,
+            shadowsocks_ports: (20_000, 29_999),
+            resolvers: Vec::new(),
+            price: 0.0,
+            min_limit_cents: 100,
+            min_redeem_cents: 100,
+            round_seconds: NonZeroU64::new(600).expect("not zero"),
+            idle_days: 30,
+            ports: vec![(1, u16::MAX)],
+            blocked: Vec::new(),
+            connections_per_second: NonZeroU32::new(50).expect("not zero"),
+            max_passes: 10_000,
+            max_devices: 250,
+        }
+    }
+}
+
+impl ExitSettings {
+    /// Fails unless its owner has chosen to be an exit.
+    pub(crate) fn require_enabled(&self) -> Result<()> {
+        ensure!(
+            self.enabled,
+            "the exit is off: read \"What you risk\" in docs/vpn-exit.md, then set exit.enabled"
+        );
+        ensure!(
+            !self.outgoing_ipv4.is_unspecified(),
+            "set exit.outgoing_ipv4 to the address from which traffic leaves"
+        );
+        ensure!(
+            !self.abuse_contact.trim().is_empty(),
+            "set exit.abuse_contact: people will want to reach you"
+        );
+        ensure!(!self.payout.is_zero(), "set exit.payout to the account that gets the earnings");
+        ensure!(self.provider != 0, "set exit.provider");
+        ensure!((1e-8..=1e6).contains(&self.price), "exit.price is in dollars, from 0.00000001 to 1,000,000");
+        let are_public = self.resolvers.iter().all(|resolver| iono_net::is_public(*resolver));
+        ensure!(
+            are_public && (1..=4).contains(&self.resolvers.len()),
+            "exit.resolvers has one to four public addresses"
+        );
+        let mut ranges = self.ports.iter().chain([&self.shadowsocks_ports]);
+        ensure!(
+            ranges.all(|(first, last)| (1..=*last).contains(first)),
+            "a range of ports is [FIRST, LAST], from 1 on"
+        );
+        self.blocked_networks().map(drop)
+    }
+
+    pub(crate) fn blocked_networks(&self) -> Result<Vec<ipnet::IpNet>> {
+        let read = |text: &String| {
+            let network = text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(Into::into));
+            network.with_context(|| {
+                format!("exit.blocked: {text:?} is no address, and no network such as 45.0.0.0/24")
+            })
+        };
+        self.blocked.iter().map(read).collect()
+    }
+
+    pub(crate) fn price(&self) -> DollarPrice {
+        DollarPrice((self.price * 10_f64.powi(DollarPrice::DECIMALS.into())).round() as u64)
+    }
+
+    /// The address from which traffic to `target` leaves.
+    pub(crate) fn outgoing_for(&self, target: IpAddr) -> Option<IpAddr> {
+        if target.is_ipv4() { Some(self.outgoing_ipv4.into()) } else { self.outgoing_ipv6.map(Into::into) }
+    }
+}

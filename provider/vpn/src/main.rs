@@ -1,0 +1,79 @@
+//! `vpn-node`: an exit. It passes the traffic of users' devices to the internet, and bills it by the byte. See
+//! docs/vpn-exit.md.
+
+mod api;
+mod billing;
+mod commands;
+mod config;
+mod earnings;
+mod exit;
+mod keys;
+mod pass;
+mod payout;
+mod policy;
+mod proxy;
+mod store;
+mod tunnels;
+
+use std::process::ExitCode;
+
+use alloy::primitives::B256;
+use anyhow::Result;
+use clap::{CommandFactory as _, Parser, Subcommand};
+use iono_operator_node::program::{self, Options};
+
+use crate::config::Config;
+
+/// Sells traffic to users of the VPN.
+#[derive(Debug, Parser)]
+#[command(name = "vpn-node", version)]
+struct Cli {
+    #[command(flatten)]
+    options: Options<Config>,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Creates its key, and prints the line for the provider's configuration.
+    Init,
+    /// Says what is missing before it can run; exits 1 when something is.
+    Check,
+    /// Serves passes until it is asked to end.
+    Run,
+    /// Shows each pass with its bytes and devices.
+    Status,
+    /// Shows what passes have paid, with fees and gas.
+    Earnings,
+    /// Has the daemon stop a pass, bill it, and return the rest to its user.
+    End {
+        /// Its id, from `status`.
+        pass: B256,
+    },
+    /// Prints the completions for a shell.
+    Completions {
+        /// Which shell.
+        shell: clap_complete::Shell,
+    },
+}
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    program::run(dispatch(Cli::parse())).await
+}
+
+async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
+    match command {
+        Command::Init => options.print(&commands::init(&options.settings()?).await?)?,
+        Command::Check => return options.check(commands::check).await,
+        Command::Run => commands::run(options.settings()?).await?,
+        Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
+        Command::Earnings => options.print(&earnings::read(&options.settings()?).await?)?,
+        Command::End { pass } => options.print(&commands::end(&options.settings()?, pass).await?)?,
+        Command::Completions { shell } => {
+            clap_complete::generate(shell, &mut Cli::command(), "vpn-node", &mut std::io::stdout());
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}

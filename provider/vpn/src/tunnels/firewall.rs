@@ -1,0 +1,180 @@
+//! The rules of nftables, on the host and in the namespace. Their number does not grow with the passes.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::addresses::{LINK, OPENVPN, WIREGUARD};
+use super::namespace::Namespace;
+use crate::config::ExitSettings;
+use crate::pass::{BURST_SECONDS, MAX_CONNECTIONS};
+use crate::policy::Policy;
+
+/// Its name in both places.
+pub(super) const TABLE: &str = "inet iono_vpn";
+/// The kernel forgets the counter of a pass that is idle for so long. So idle passes cost no time.
+pub(super) const COUNTED_FOR: Duration = Duration::from_secs(300);
+
+/// Rules as they were loaded.
+pub(super) struct Table(String);
+
+impl Table {
+    /// Replaces the table in one step.
+    async fn load(place: &Namespace, body: &str) -> Result<Self> {
+        nft(place, &format!("table {TABLE}\ndelete table {TABLE}\ntable {TABLE} {{\n{body}}}\n")).await?;
+        chains(place).await.map(Self)
+    }
+
+    pub(super) async fn is_intact(&self, place: &Namespace) -> bool {
+        chains(place).await.is_ok_and(|chains| chains == self.0)
+    }
+}
+
+/// They are listed after the quotas and sets, which change.
+async fn chains(place: &Namespace) -> Result<String> {
+    let listed = place.run("nft", &["--stateless", "--terse", &format!("list table {TABLE}")], "").await?;
+    Ok(listed.split_once("\tchain ").unwrap_or_default().1.to_owned())
+}
+
+pub(super) async fn nft(place: &Namespace, script: &str) -> Result<()> {
+    place.run("nft", &["--file", "-"], script).await.map(drop)
+}
+
+/// The host accepts nothing from the namespace, and gives its packets the outgoing address.
+pub(super) async fn load_outer(host: &Namespace, settings: &ExitSettings) -> Result<Table> {
+    let (link, v4) = (LINK.interface, settings.outgoing_ipv4);
+    let v6 = settings.outgoing_ipv6.map(|v6| format!("iifname {link} snat ip6 to {v6}")).unwrap_or_default();
+    let body = format!(
+        "chain input {{
+            type filter hook input priority filter
+            iifname {link} icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept
+            iifname {link} drop
+        }}
+        chain forward {{
+            type filter hook forward priority filter
+            iifname {link} ct status dnat drop
+            iifname {link} ct state invalid drop
+            oifname {link} ct state != {{ established, related }} drop
+        }}
+        chain postrouting {{
+            type nat hook postrouting priority srcnat - 1
+            iifname {link} snat ip to {v4}
+            {v6}
+        }}\n"
+    );
+    Table::load(host, &body).await
+}
+
+pub(super) async fn remove_outer(host: &Namespace) -> Result<()> {
+    host.ip(&format!("link delete {}\n", LINK.interface)).await?;
+    nft(host, &format!("delete table {TABLE}\n")).await
+}
+
+/// Docker and UFW drop what is forwarded, and no other table can overrule that. The rules name only the link.
+pub(super) async fn allow_in_iptables(host: &Namespace) -> Result<()> {
+    for program in ["iptables", "ip6tables"] {
+        let Ok(rules) = host.run(program, &["--wait", "--list-rules", "FORWARD"], "").await else { continue };
+        for side in ["-i", "-o"].into_iter().filter(|_| rules.contains("-P FORWARD DROP")) {
+            if !rules.contains(&format!("-A FORWARD {side} {} -j ACCEPT", LINK.interface)) {
+                host.run(
+                    program,
+                    &["--wait", "--insert", "FORWARD", side, LINK.interface, "-j", "ACCEPT"],
+                    "",
+                )
+                .await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A packet gets the mark of its device's pass, by which it is limited and counted. The maps are empty at first.
+pub(super) async fn load_inner(
+    inside: &Namespace,
+    settings: &ExitSettings,
+    policy: &Policy,
+) -> Result<Table> {
+    let tunnels = format!("{{ {}, {} }}", WIREGUARD.interface, OPENVPN.interface);
+    let (link, rate, counted_for) =
+        (LINK.interface, settings.connections_per_second.get(), COUNTED_FOR.as_secs());
+    let burst = rate.saturating_mul(BURST_SECONDS);
+    let ports = elements(policy.ports.iter().map(|(first, last)| format!("{first}-{last}")));
+    let [mut sets, mut marks, mut out, mut back] = [const { String::new() }; 4];
+    for (ip, kind, is_v4) in [("ip", "ipv4_addr", true), ("ip6", "ipv6_addr", false)] {
+        let blocked = elements(policy.blocked.iter().filter(|network| network.addr().is_ipv4() == is_v4));
+        let resolvers = elements(settings.resolvers.iter().filter(|address| address.is_ipv4() == is_v4));
+        sets += &format!(
+            "map devices_{ip} {{ type {kind} : mark; }}
+            set blocked_{ip} {{ type {kind}; flags interval; {blocked} }}
+            set resolvers_{ip} {{ type {kind}; {resolvers} }}
+            set awake_{ip} {{ type {kind}; flags dynamic, timeout; timeout 2m; size 65535; }}\n"
+        );
+        marks += &format!("iifname {tunnels} meta mark set {ip} saddr map @devices_{ip}\n");
+        out += &format!(
+            "{ip} daddr @blocked_{ip} goto refuse
+            update @awake_{ip} {{ {ip} saddr }}
+            {ip} daddr @resolvers_{ip} meta l4proto {{ tcp, udp }} th dport 53 goto bill\n"
+        );
+        back += &format!(
+            "meta mark set {ip} daddr map @devices_{ip}
+            {ip} daddr @awake_{ip} goto bill\n"
+        );
+    }
+    // What is sent to a device that has been silent may never arrive, so it is slow and free.
+    let body = format!(
+        "{sets}
+        set ports {{ type inet_service; flags interval; auto-merge; {ports} }}
+        map quotas {{ type mark : quota; }}
+        set traffic {{ type mark; flags dynamic, timeout; timeout {counted_for}s; size 131072; }}
+        set openings {{ type mark; flags dynamic, timeout; timeout 1m; size 131072; }}
+        set connections {{ type mark; flags dynamic; size 131072; }}
+        set unbilled {{ type mark; flags dynamic, timeout; timeout 1m; size 131072; }}
+        chain prerouting {{
+            type filter hook prerouting priority mangle
+            {marks}
+        }}
+        chain input {{
+            type filter hook input priority filter; policy drop
+            iifname {link} icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept
+        }}
+        chain forward {{
+            type filter hook forward priority filter; policy drop
+            ct state invalid drop
+            iifname {tunnels} oifname {link} goto outgoing
+            iifname {link} oifname {tunnels} ct state established,related goto incoming
+        }}
+        chain outgoing {{
+            ct state new update @openings {{ meta mark limit rate over {rate}/second burst {burst} packets }} drop
+            ct state new add @connections {{ meta mark ct count over {MAX_CONNECTIONS} }} goto refuse
+            {out}
+            meta l4proto {{ tcp, udp }} th dport @ports goto bill
+            icmp type echo-request goto bill
+            icmpv6 type echo-request goto bill
+            ct state related goto bill
+            goto refuse
+        }}
+        chain incoming {{
+            {back}
+            meta mark @quotas update @unbilled {{ meta mark limit rate 2 kbytes/second }} accept
+        }}
+        chain bill {{
+            meta mark != @quotas drop
+            quota name meta mark map @quotas drop
+            update @traffic {{ meta mark counter }} accept
+        }}
+        chain refuse {{
+            reject with icmpx type admin-prohibited
+        }}
+        chain postrouting {{
+            type nat hook postrouting priority srcnat
+            oifname {link} masquerade
+        }}\n"
+    );
+    Table::load(inside, &body).await
+}
+
+/// nftables refuses an empty list.
+fn elements(items: impl Iterator<Item = impl ToString>) -> String {
+    let items: Vec<String> = items.map(|item| item.to_string()).collect();
+    if items.is_empty() { String::new() } else { format!("elements = {{ {} }};", items.join(", ")) }
+}

@@ -1,0 +1,125 @@
+//! Starts programs in a network namespace. A thread is in it, and starts them; when it ends, so do its servers.
+
+use std::io;
+use std::process::Stdio;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use nix::sched::{CloneFlags, unshare};
+use nix::unistd::{Pid, gettid};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::process::{Child, Command};
+use tokio::sync::oneshot;
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// A server dies with the thread, and cannot enter or make namespaces.
+const SETPRIV: &str = "--pdeathsig KILL --no-new-privs --inh-caps -sys_admin --ambient-caps -sys_admin";
+
+pub(super) struct Namespace {
+    /// `ip` takes it for the namespace.
+    pub(super) thread: Pid,
+    commands: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
+}
+
+/// A server that runs until this is dropped.
+pub(super) struct Server(Child);
+
+impl Namespace {
+    pub(super) async fn current() -> Result<Self> {
+        Self::start(|| Ok(())).await
+    }
+
+    /// It has no name, and forwards packets.
+    pub(super) async fn create() -> Result<Self> {
+        let made = Self::start(|| {
+            unshare(CloneFlags::CLONE_NEWNET)?;
+            std::fs::write("/proc/sys/net/ipv4/ip_forward", "1")?;
+            std::fs::write("/proc/sys/net/ipv6/conf/all/forwarding", "1")?;
+            // Nobody else is on its links, and the check would delay IPv6 by seconds.
+            std::fs::write("/proc/sys/net/ipv6/conf/default/accept_dad", "0")
+        });
+        made.await.context("cannot make a network namespace, which takes CAP_SYS_ADMIN and CAP_NET_ADMIN")
+    }
+
+    async fn start(enter: fn() -> io::Result<()>) -> Result<Self> {
+        let (commands, queue) = mpsc::channel::<(Command, oneshot::Sender<_>)>();
+        let (runtime, (started, thread)) = (tokio::runtime::Handle::current(), oneshot::channel());
+        std::thread::Builder::new().name("namespace".to_owned()).spawn(move || {
+            let _runtime = runtime.enter();
+            let _ = started.send(enter().map(|()| gettid()));
+            for (mut command, spawned) in queue {
+                let _ = spawned.send(command.spawn());
+            }
+        })?;
+        Ok(Self { thread: thread.await??, commands })
+    }
+
+    /// Runs a program to its end, and returns its output.
+    pub(super) async fn run(&self, program: &str, args: &[&str], input: &str) -> Result<String> {
+        let mut child = self.spawn(program, args).await?;
+        let mut stdin = child.stdin.take().context("no input")?;
+        // A program that fails may not read all of it.
+        let write = async move { _ = stdin.write_all(input.as_bytes()).await };
+        let ended = tokio::time::timeout(TIMEOUT, async { tokio::join!(write, child.wait_with_output()).1 });
+        let output = ended.await.with_context(|| format!("{program} takes too long"))??;
+        let message = String::from_utf8_lossy(&output.stderr);
+        ensure!(
+            output.status.success(),
+            "{program}: {}",
+            message.lines().take(2).collect::<Vec<_>>().join("; ")
+        );
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Runs lines of `ip`.
+    pub(super) async fn ip(&self, lines: &str) -> Result<()> {
+        self.run("ip", &["-batch", "-"], lines).await.map(drop)
+    }
+
+    /// Starts a server, and waits for `ready`. What it prints after that is discarded: it may name users.
+    pub(super) async fn serve<T>(
+        &self,
+        command: &[&str],
+        input: &str,
+        ready: impl Future<Output = Result<T>>,
+    ) -> Result<(Server, T)> {
+        let args: Vec<&str> = SETPRIV.split(' ').chain(command.iter().copied()).collect();
+        let mut child = self.spawn("setpriv", &args).await?;
+        let _ = child.stdin.take().context("no input")?.write_all(input.as_bytes()).await;
+        let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).context("no output")?;
+        let ready = tokio::select! {
+            status = child.wait() => {
+                let mut printed = String::new();
+                stdout.chain(stderr).read_to_string(&mut printed).await?;
+                let last: Vec<_> = printed.lines().rev().take(2).collect();
+                bail!("{}: {}", status?, last.into_iter().rev().collect::<Vec<_>>().join("; "));
+            }
+            ready = tokio::time::timeout(TIMEOUT, ready) => ready.context("it takes too long")??,
+        };
+        tokio::spawn(async move {
+            let (mut stdout, mut stderr, mut sinks) =
+                (stdout, stderr, (tokio::io::sink(), tokio::io::sink()));
+            tokio::join!(
+                tokio::io::copy(&mut stdout, &mut sinks.0),
+                tokio::io::copy(&mut stderr, &mut sinks.1)
+            )
+        });
+        Ok((Server(child), ready))
+    }
+
+    async fn spawn(&self, program: &str, args: &[&str]) -> Result<Child> {
+        let (mut command, (spawned, child)) = (Command::new(program), oneshot::channel());
+        command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        // Ctrl-C is for the daemon, which counts once more before it ends them.
+        command.process_group(0).kill_on_drop(true);
+        self.commands.send((command, spawned)).ok().context("the namespace is gone")?;
+        child.await?.with_context(|| format!("cannot run {program}"))
+    }
+}
+
+impl Server {
+    pub(super) fn require_running(&mut self, name: &str) -> Result<()> {
+        self.0.try_wait()?.map_or(Ok(()), |status| bail!("{name} has ended: {status}"))
+    }
+}

@@ -1,0 +1,74 @@
+//! The kernel's WireGuard, or else `wireguard-go`. `wg` configures both.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use anyhow::{Context as _, Result};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use iono_vpn::wire::Credential;
+
+use super::addresses::WIREGUARD;
+use super::namespace::{Namespace, Server};
+use super::quotas::missing;
+use crate::exit::Exit;
+use crate::pass::Pass;
+
+const INTERFACE: &str = WIREGUARD.interface;
+/// In one command.
+const PEERS: usize = 500;
+
+pub(super) struct Wireguard {
+    server: Option<Server>,
+    /// The numbers of devices.
+    peers: BTreeMap<B256, u16>,
+}
+
+impl Wireguard {
+    /// The interface is down until it is in the namespace. Its socket stays on the host.
+    pub(super) async fn start(host: &Namespace, exit: &Exit) -> Result<Self> {
+        let (port, mut server) = (exit.settings.wireguard_port, None);
+        // `wireguard-go` would run on without it.
+        std::net::UdpSocket::bind(("::", port)).with_context(|| format!("UDP port {port}"))?;
+        if host.ip(&format!("link add {INTERFACE} type wireguard\n")).await.is_err() {
+            let answers = async {
+                while host.run("wg", &["show", INTERFACE, "listen-port"], "").await.is_err() {
+                    tokio::time::sleep(Duration::from_millis(50)).await;
+                }
+                Ok(())
+            };
+            server = Some(host.serve(&["wireguard-go", "--foreground", INTERFACE], "", answers).await?.0);
+        }
+        let args = ["set", INTERFACE, "listen-port", &port.to_string(), "private-key", "/dev/stdin"];
+        host.run("wg", &args, &STANDARD.encode(exit.keys.wireguard_secret)).await?;
+        Ok(Self { server, peers: BTreeMap::new() })
+    }
+
+    pub(super) fn require_running(&mut self) -> Result<()> {
+        self.server.as_mut().map_or(Ok(()), |server| server.require_running("wireguard-go"))
+    }
+
+    pub(super) async fn update(&mut self, inside: &Namespace, passes: &[Arc<Pass>]) -> Result<()> {
+        let mut peers = BTreeMap::new();
+        for pass in passes {
+            peers.extend(pass.record().devices.iter().filter_map(|device| match device.credential {
+                Credential::Wireguard { key } => Some((key, device.number)),
+                _ => None,
+            }));
+        }
+        let removed =
+            missing(&self.peers, &peers).map(|(key, _)| format!("peer {} remove", STANDARD.encode(key)));
+        let added = missing(&peers, &self.peers).map(|(key, number)| {
+            let (v4, v6) = WIREGUARD.addresses(*number);
+            format!("peer {} allowed-ips {v4}/32,{v6}/128", STANDARD.encode(key))
+        });
+        for changes in removed.chain(added).collect::<Vec<_>>().chunks(PEERS) {
+            let line = format!("set {INTERFACE} {}", changes.join(" "));
+            inside.run("wg", &line.split(' ').collect::<Vec<_>>(), "").await?;
+        }
+        self.peers = peers;
+        Ok(())
+    }
+}
