@@ -35,8 +35,9 @@ pub(crate) async fn run(context: &Context, args: &Send) -> Result<Report> {
             "the zero address belongs to nobody: what is sent there is lost",
         ));
     }
-    // Tokens that are sent to a contract of the market are lost.
-    if let Some(name) = chain.book.name_of(args.to) {
+    // Tokens that are sent to a contract of the market are lost, but for SPON that funds the distributor.
+    let is_funding = token.spon && chain.book.class_rewards == Some(args.to);
+    if let Some(name) = chain.book.name_of(args.to).filter(|_| !is_funding) {
         let why = format!("{} is the contract of {name}: what is sent there is lost", args.to);
         return Err(Error::new(ErrorKind::Usage, why)
             .hint("`iono deposit` pays into escrow, `iono stake add` stakes SPON"));
