@@ -41,7 +41,8 @@ async fn traffic_stops_at_the_limit_also_while_the_daemon_hangs_and_goes_on_afte
     }
     net.exit.daemon.as_ref().unwrap().signal(Signal::SIGCONT).unwrap();
     came += use_up(&net, &pass, &tunnel).await;
-    assert!(came <= DOLLAR_BYTES && !proxy.is_online().await, "{came}");
+    // A quota has room for one merged packet more.
+    assert!(came <= DOLLAR_BYTES + 65_536 && !proxy.is_online().await, "{came}");
     assert!(text(&net.status(&pass).await.unwrap(), "/reason").unwrap().contains("top-up"));
 
     // A download that has reached the limit waits.

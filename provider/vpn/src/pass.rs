@@ -9,7 +9,7 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use iono_service::is_lasting;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vault::DAY;
-use iono_vpn::wire::{CREDIT_BYTES, Credential, MTU, State, Usage};
+use iono_vpn::wire::{CREDIT_BYTES, Credential, State, Usage};
 use iono_vpn::{Mode, Terms};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
@@ -88,11 +88,6 @@ pub(crate) fn now() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
 }
 
-/// A quota stops at the first packet that does not fit, so the last bytes are not sold.
-fn is_used_up(used: u64, limit: u64) -> bool {
-    used.saturating_add(MTU.into()) >= limit
-}
-
 impl Record {
     /// Before its channel is read.
     pub(crate) fn new(terms: Terms, owner: Address, token: u16) -> Self {
@@ -131,7 +126,7 @@ impl Record {
         let limit = self.terms.bytes_for(self.limit);
         let state = match self.stop() {
             Some(state) => state,
-            None if is_used_up(used, limit) => State::LimitReached,
+            None if used >= limit => State::LimitReached,
             None if used >= self.allowed() => State::Unsigned,
             None => State::Active,
         };
@@ -250,12 +245,7 @@ impl Pass {
     }
 
     pub(crate) fn remaining(&self) -> u64 {
-        let used = self.used();
-        if is_used_up(used, self.limit.load(Relaxed)) {
-            0
-        } else {
-            self.allowed.load(Relaxed).saturating_sub(used)
-        }
+        self.allowed.load(Relaxed).saturating_sub(self.used())
     }
 
     pub(crate) async fn until_allowed(&self) {

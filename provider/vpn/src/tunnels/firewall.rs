@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use iono_vpn::wire::MTU;
 
 use super::addresses::{LINK, OPENVPN, WIREGUARD};
 use super::namespace::Namespace;
@@ -14,6 +15,10 @@ use crate::policy::Policy;
 pub(super) const TABLE: &str = "inet iono_vpn";
 /// The kernel forgets the counter of a pass that is idle for so long. So idle passes cost no time.
 pub(super) const COUNTED_FOR: Duration = Duration::from_secs(300);
+
+/// The kernel forwards segments of TCP as one large packet, and splits it after the count. Such packets are counted
+/// apart: their family, the bit that their mark gets, and the least bytes of headers in each segment.
+pub(super) const MERGED: [(&str, u32, u64); 2] = [("ipv4", 1 << 30, 40), ("ipv6", 1 << 29, 60)];
 
 /// Rules as they were loaded.
 pub(super) struct Table(String);
@@ -120,6 +125,12 @@ pub(super) async fn load_inner(
             {ip} daddr @awake_{ip} goto bill\n"
         );
     }
+    let merged = MERGED.map(|(family, bit, _)| {
+        format!(
+            "meta length > {MTU} meta nfproto {family} meta l4proto tcp meta mark set meta mark | {bit}\n"
+        )
+    });
+    let merged = merged.concat();
     // What is sent to a device that has been silent may never arrive, so it is slow and free.
     let body = format!(
         "{sets}
@@ -160,6 +171,7 @@ pub(super) async fn load_inner(
         chain bill {{
             meta mark != @quotas drop
             quota name meta mark map @quotas drop
+            {merged}
             update @traffic {{ meta mark counter }} accept
         }}
         chain refuse {{

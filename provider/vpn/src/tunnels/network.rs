@@ -69,9 +69,8 @@ pub(super) async fn remove_leftovers(host: &Namespace) {
 /// Moves the servers' interfaces into the namespace, and links it to the host.
 pub(super) async fn connect(host: &Namespace, inside: &Namespace, settings: &ExitSettings) -> Result<()> {
     let (link, thread, tunnels) = (LINK.interface, inside.thread, [WIREGUARD, OPENVPN]);
-    // The host splits what it has merged, so that the firewall counts the packets that a device gets.
-    let mut outer = format!("link add {link} gso_max_segs 1 type veth peer name {link} netns {thread}\n")
-        + &LINK.setup(GATEWAY);
+    let mut outer =
+        format!("link add {link} type veth peer name {link} netns {thread}\n") + &LINK.setup(GATEWAY);
     let (mut inner, (v4, v6)) = (LINK.setup(INSIDE), LINK.addresses(GATEWAY));
     let mut rules = format!("rule add preference 10 fwmark {MARKED}/{MARKED} lookup main\n");
     for tunnel in &tunnels {

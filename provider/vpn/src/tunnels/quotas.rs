@@ -7,18 +7,20 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
-use iono_vpn::wire::Credential;
+use iono_vpn::wire::{Credential, MTU};
 use serde_json::Value;
 
 use super::addresses::{OPENVPN, WIREGUARD};
-use super::firewall::{COUNTED_FOR, TABLE, nft};
+use super::firewall::{COUNTED_FOR, MERGED, TABLE, nft};
 use super::namespace::Namespace;
 use crate::pass::Pass;
 
 /// The bit that the marks of all passes have.
 pub(super) const MARKED: u32 = 1 << 31;
 /// The kernel's quotas have a sign.
-const MAX_QUOTA: u64 = i64::MAX as u64;
+const MAX_QUOTA: u64 = 1 << 62;
+/// A quota drops the packet that does not fit. With this much more, a pass has reached its limit by then.
+const LARGEST_PACKET: u64 = 1 << 16;
 
 /// The kernel's state, by the marks of passes.
 #[derive(Default)]
@@ -39,9 +41,15 @@ impl Quotas {
             self.left.values_mut().for_each(|left| *left = None);
         }
         for pass in passes {
-            let Some(&now) = counters.get(&mark(pass)) else { continue };
-            let increase =
-                now.checked_sub(self.counters.get(&mark(pass)).copied().unwrap_or(0)).unwrap_or(now);
+            let increase_of = |bit: u32| {
+                let (now, before) =
+                    (*counters.get(&(mark(pass) | bit))?, self.counters.get(&(mark(pass) | bit)));
+                Some(now.checked_sub(before.copied().unwrap_or(0)).unwrap_or(now))
+            };
+            let increase: u64 = [0, MERGED[0].1, MERGED[1].1].into_iter().filter_map(increase_of).sum();
+            if increase == 0 {
+                continue;
+            }
             pass.add(increase);
             metrics::counter!("iono_vpn_bytes_total", "way" => "tunnel").increment(increase);
             if let Some(Some(left)) = self.left.get_mut(&mark(pass)) {
@@ -74,7 +82,11 @@ impl Quotas {
             writeln!(script, "delete element {TABLE} quotas {{ {mark} }}\ndelete quota {TABLE} pass{mark}")?;
         }
         for (mark, bytes) in missing(&left, &self.left) {
-            writeln!(script, "add quota {TABLE} pass{mark} {{ over {} bytes }}", bytes.unwrap_or(0))?;
+            writeln!(
+                script,
+                "add quota {TABLE} pass{mark} {{ over {} bytes }}",
+                bytes.unwrap_or(0) + LARGEST_PACKET
+            )?;
             writeln!(script, "add element {TABLE} quotas {{ {mark} : \"pass{mark}\" }}")?;
         }
         for (address, _) in missing(&self.devices, &devices) {
@@ -113,7 +125,32 @@ fn counters_in(listed: &str) -> Result<HashMap<u32, u64>> {
         listed["nftables"].as_array().and_then(|objects| objects.iter().find_map(|object| object.get("set")));
     let elements = set.context("nft lists no set")?["elem"].as_array().into_iter().flatten();
     let read = |element: &Value| {
-        Some((u32::try_from(element["val"].as_u64()?).ok()?, element["counter"]["bytes"].as_u64()?))
+        let (mark, counter) = (u32::try_from(element["val"].as_u64()?).ok()?, &element["counter"]);
+        let header = MERGED.iter().find(|(_, bit, _)| mark & bit != 0).map_or(0, |(_, _, header)| *header);
+        Some((mark, with_headers(counter["bytes"].as_u64()?, counter["packets"].as_u64()?, header)))
     };
     elements.map(|element| read(&element["elem"]).context("nft lists an element without a counter")).collect()
+}
+
+/// The least that packets have after they are split into segments, each with `header` bytes.
+fn with_headers(bytes: u64, packets: u64, header: u64) -> u64 {
+    let segments = bytes.saturating_sub(packets * header) / (u64::from(MTU) - header);
+    bytes + segments.saturating_sub(packets) * header
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn merged_packets_count_at_most_one_percent_less_than_their_segments() {
+        // With timestamps, as Linux sends them.
+        for (header, least) in [(52, 40), (72, 60)] {
+            for segments in 2..=45 {
+                let (merged, split) = (header + segments * (1_420 - header), segments * 1_420);
+                let counted = with_headers(100 * merged, 100, least);
+                assert!((99 * split..=100 * split).contains(&counted), "{segments}");
+            }
+        }
+    }
 }
