@@ -1,11 +1,14 @@
 //! Reads leases from the chain: their words, their close reason, and how often an event was emitted.
 
+use std::time::Duration;
+
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::Filter;
 use alloy::sol_types::SolEvent;
 use iono_bindings::{ILeaseBook, IOrderBook, LeaseWords};
 use iono_primitives::{CloseReason, LeaseId};
+use iono_testkit::eventually;
 
 use super::Market;
 
@@ -22,11 +25,12 @@ impl Market {
     pub(crate) async fn assert_once(&self, lease: LeaseId) {
         let book = &self.devnet.book;
         assert_eq!(self.count::<IOrderBook::BidPlaced>(book.order_book, lease).await, 1, "bids of {lease}");
-        assert_eq!(
-            self.count::<ILeaseBook::LeaseConfirmed>(book.lease_book, lease).await,
-            1,
-            "confirmations of {lease}"
-        );
+        // Anvil shows the state of a block before its logs.
+        let confirmations = async || {
+            Some(self.count::<ILeaseBook::LeaseConfirmed>(book.lease_book, lease).await).filter(|n| *n != 0)
+        };
+        let confirmed = eventually("a confirmation", Duration::from_secs(30), confirmations).await;
+        assert_eq!(confirmed.ok(), Some(1), "confirmations of {lease}");
     }
 
     /// How often an event of a lease, an order or a provider was emitted.
