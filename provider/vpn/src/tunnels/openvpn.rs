@@ -45,7 +45,8 @@ impl Openvpn {
             (OPENVPN.interface, exit.settings.openvpn_port, OPENVPN.addresses(GATEWAY), NUMBERS.end());
         // The kernel's offload is off, since its interface cannot leave the server's namespace.
         let settings = format!(
-            "mode server\ntls-server\nproto udp6\nport {port}\nmultihome\ndev {interface}\ndev-type tun\ndisable-dco\n\
+            "mode server\ntls-server\nproto udp6\nport {port}\nmultihome\nfast-io\n\
+             dev {interface}\ndev-type tun\ndisable-dco\n\
              tun-mtu {MTU}\ntopology subnet\nifconfig {v4} 255.255.0.0\nifconfig-ipv6 {v6}/64 {v6}\nifconfig-noexec\n\
              route-noexec\npush \"topology subnet\"\npush \"route-gateway {v4}\"\nkeepalive 10 30\nmax-clients {most}\n\
              dh none\nremote-cert-tls client\nauth-user-pass-optional\nmanagement-client-auth\nverb 0\n{}",
