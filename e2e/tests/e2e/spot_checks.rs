@@ -36,7 +36,9 @@ async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill
 
     node.run(network).await.unwrap();
     market.until_state(1, LeaseState::Closed).await.unwrap();
-    market.until_state(2, LeaseState::Active).await.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
+    let has_manifest = async || market.provider.log().contains("manifest received lease=2").then_some(());
+    let sent = eventually("the second manifest", TEST_TIMEOUT, has_manifest).await;
+    sent.unwrap_or_else(|error| panic!("{}\n{error}", node.log()));
     // On a busy machine the check could be over before Docker has answered.
     node.running().unwrap().signal(Signal::SIGSTOP).unwrap();
     let second = eventually("the second container", TEST_TIMEOUT, || container(2)).await.unwrap();
