@@ -144,7 +144,11 @@ impl Engine {
     /// When the engine fails.
     pub async fn containers(self, owner: &str, lease: u64) -> Result<Vec<String>> {
         match self {
-            Self::Docker => docker::containers(&[owner, &self.lease_selector(lease)]).await,
+            // The provider also creates a container for a moment, to read an image's files.
+            Self::Docker => {
+                docker::containers(&[owner, &self.lease_selector(lease), "network.ionosphere.kind=replica"])
+                    .await
+            }
             Self::Kubernetes => kubernetes::pods(&[owner, &self.lease_selector(lease)]).await,
         }
     }
