@@ -19,7 +19,7 @@ abstract contract AddressBook is Deployer, Parameters {
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
         vm.serializeAddress(book, "deployer", _deployer);
-        string[42] memory names = [
+        string[58] memory names = [
             "AccessManager",
             "Spon",
             "PaymentTokens",
@@ -61,7 +61,23 @@ abstract contract AddressBook is Deployer, Parameters {
             "NominalPrice",
             "FunctionBook",
             "FunctionJudge",
-            "ClassRewards"
+            "ClassRewards",
+            "CallFees",
+            "Stb",
+            "SwapReserve",
+            "LimitOrders",
+            "Committees",
+            "Complaints",
+            "FunctionFlags",
+            "InsuranceFund",
+            "SupportFund",
+            "AppMining",
+            "Amendments",
+            "Council",
+            "DepositsLock",
+            "EcosystemLock",
+            "TeamLock",
+            "InvestorsLock"
         ];
         for (uint256 i; i < names.length; ++i) {
             // Programs use a name in the address book to detect what the market supports.

@@ -33,9 +33,9 @@ import {DevDollar} from "../src/token/DevDollar.sol";
 import {SPON} from "../src/token/SPON.sol";
 import {BlsVerifier} from "../src/verify/BlsVerifier.sol";
 import {AddressBook} from "./AddressBook.sol";
+import {DeployEconomy} from "./DeployEconomy.sol";
 import {DeployEras} from "./DeployEras.sol";
 import {DeployFunctions} from "./DeployFunctions.sol";
-import {DeployLaunch} from "./DeployLaunch.sol";
 import {DeploySlark} from "./DeploySlark.sol";
 import {DeployUsage} from "./DeployUsage.sol";
 
@@ -44,7 +44,7 @@ import {DeployUsage} from "./DeployUsage.sol";
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
-contract Deploy is DeploySlark, DeployLaunch, DeployEras, DeployUsage, DeployFunctions, AddressBook {
+contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFunctions, AddressBook {
     function run() external {
         vm.startBroadcast();
         _setUpDeployer();
@@ -59,7 +59,9 @@ contract Deploy is DeploySlark, DeployLaunch, DeployEras, DeployUsage, DeployFun
             _launch();
             _deployRewards();
             _deployClassRewards();
+            _scheduleEmission();
             _deployGovernance();
+            _deployEconomy();
         }
         _transferRoles();
         vm.stopBroadcast();

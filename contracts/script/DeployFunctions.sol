@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
-
+import {CallFees} from "../src/exchange/CallFees.sol";
 import {FunctionBook} from "../src/functions/FunctionBook.sol";
 import {FunctionJudge} from "../src/functions/FunctionJudge.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
-import {Deployer} from "./Deployer.sol";
+import {DeployRoles} from "./DeployRoles.sol";
 
 /// @title  DeployFunctions: the contracts of trusted functions
-abstract contract DeployFunctions is Deployer {
+abstract contract DeployFunctions is DeployRoles {
     /// @dev The judge is appointed only when it is deployed, so that a repetition does not undo a dismissal. Where the
     ///      deployer has given its role away, governance appoints it.
     function _deployFunctions() internal {
         if (_addr("UsageBook").code.length == 0) return;
         (address registry, address judge) = (_addr("ProviderRegistry"), _addr("FunctionJudge"));
-        _deployOnce("FunctionBook", type(FunctionBook).name, abi.encode(_addr("Escrow"), _addr("LeaseBook"), registry));
-        if (judge.code.length != 0) return;
         (address authority, address arbiter) = (_addr("AccessManager"), _addr("Arbiter"));
-        (bool mayAppoint,) = IAccessManager(authority).canCall(_deployer, arbiter, Arbiter.appoint.selector);
-        if (mayAppoint) Arbiter(arbiter).appoint(judge);
+        // Also without a split: the deployer's key could put any code at an address that has none.
+        _deployOnce("CallFees", type(CallFees).name, abi.encode(authority));
+        bytes memory market = abi.encode(_addr("Escrow"), _addr("LeaseBook"), registry, _addr("CallFees"));
+        _deployOnce("FunctionBook", type(FunctionBook).name, market);
+        if (judge.code.length != 0) return;
+        if (_governs()) Arbiter(arbiter).appoint(judge);
         bytes memory wiring = abi.encode(
             authority, _addr("FunctionBook"), arbiter, _addr("StakingManager"), registry, _addr("Penalties")
         );

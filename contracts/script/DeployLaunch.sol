@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {EmissionStep, IRewardRules, SplitStep} from "../src/interfaces/IRewardRules.sol";
 import {ISlarkLicense} from "../src/interfaces/ISlarkLicense.sol";
 import {PaymentTokens} from "../src/payment/PaymentTokens.sol";
+import {EraClock} from "../src/staking/EraClock.sol";
 import {Faucet} from "../src/token/Faucet.sol";
 import {FirstBalances} from "../src/token/FirstBalances.sol";
 import {SPON} from "../src/token/SPON.sol";
 import {TestDollar} from "../src/token/TestDollar.sol";
+import {VestingLock} from "../src/token/VestingLock.sol";
 import {DeployRoles} from "./DeployRoles.sol";
 
-/// @title  DeployLaunch: what a new market begins with: balances, a faucet, payment tokens and the sale of licenses
+/// @title  DeployLaunch: what a new market begins with: balances, a faucet, payment tokens, licenses, locks and emission
 /// @notice `iono admin deploy` passes them from the plan as LAUNCH, the ABI encoding of a `Launch`. Each step can be
 ///         repeated.
 abstract contract DeployLaunch is DeployRoles {
@@ -24,6 +27,16 @@ abstract contract DeployLaunch is DeployRoles {
         uint256 testDollars; // supply
         uint256[] tiers;
         ISlarkLicense.Sale[] sales;
+        Lock[] locks; // whose SPON are among the balances
+        EmissionStep[] emission; // eras count from the next one, which is 0
+        SplitStep[] splits;
+    }
+
+    struct Lock {
+        string name;
+        address beneficiary;
+        uint64 cliff; // seconds
+        uint64 duration;
     }
 
     /// @dev Before the last contract of a new market, so that a later run undoes nothing that governance has decided.
@@ -39,7 +52,37 @@ abstract contract DeployLaunch is DeployRoles {
         );
     }
 
+    /// @dev After the contracts of rewards, and before the last one. An era may end before the transactions are mined; the
+    ///      next run then counts anew.
+    function _scheduleEmission() internal {
+        bytes memory encoded = vm.envOr("LAUNCH", bytes(""));
+        if (_addr("Guardian").code.length != 0 || encoded.length == 0) return;
+        (Launch memory launch, IRewardRules rules) = (abi.decode(encoded, (Launch)), IRewardRules(_addr("RewardRules")));
+        if (launch.emission.length == 0) return;
+        require(address(rules).code.length != 0, "[supply] needs an ERA_LENGTH that 24 divides");
+        if (rules.emission().length != 1) return;
+        uint32 first = uint32(EraClock(_addr("EraClock")).current() + 1);
+        for (uint256 i; i < launch.splits.length; ++i) {
+            launch.splits[i].fromEra += first;
+        }
+        for (uint256 i; i < launch.emission.length; ++i) {
+            launch.emission[i].fromEra += first;
+        }
+        rules.setSplits(launch.splits);
+        rules.setEmission(launch.emission);
+    }
+
     function _follow(Launch memory launch) private {
+        // Before the balances, so that no SPON lie at an address without code.
+        for (uint256 i; i < launch.locks.length; ++i) {
+            Lock memory lock = launch.locks[i];
+            _deployOnce(lock.name, type(VestingLock).name, abi.encode(lock.beneficiary, lock.cliff, lock.duration));
+            require(
+                VestingLock(payable(_addr(lock.name))).owner() == lock.beneficiary
+                    || _addr("FirstBalances").code.length != 0,
+                "an earlier run has made a lock for another account; nothing is minted yet, so deploy with another key"
+            );
+        }
         _mintFirstBalances(launch);
         _deployFaucet(launch);
         for (uint256 i; i < launch.tokens.length; ++i) {
@@ -73,7 +116,7 @@ abstract contract DeployLaunch is DeployRoles {
         _enable(_addr("TestDollar"), 1e8);
     }
 
-    function _enable(address asset, uint256 price) private {
+    function _enable(address asset, uint256 price) internal {
         PaymentTokens tokens = PaymentTokens(_addr("PaymentTokens"));
         for (uint256 token; token < tokens.tokenCount(); ++token) {
             if (tokens.assetOf(token) == asset) return;

@@ -36,7 +36,7 @@ abstract contract DeployRoles is Deployer, Parameters {
     ///      deployment can be repeated. A deployer that gave up only that role earlier gives up the others now.
     function _transferRoles() internal {
         address successor = admin(_deployer);
-        bool governs = _has(ADMINISTRATOR, _deployer);
+        bool governs = _governs();
         if (governs && _guardian() == _deployer && guardian(_deployer) != _deployer) {
             IGuardian(_addr("Guardian")).setGuardian(guardian(_deployer));
         }
@@ -53,7 +53,7 @@ abstract contract DeployRoles is Deployer, Parameters {
     /// @dev `iono admin deploy` shows the lines that begin with "role". The AccessManager cannot list its members, so
     ///      accounts that governance added are missing.
     function _printRoles() internal view {
-        string[4] memory contracts = ["Timelock", "Arbiter", "EraManager", "Guardian"];
+        string[5] memory contracts = ["Timelock", "Amendments", "Arbiter", "EraManager", "Guardian"];
         for (uint64 role; role <= PAUSER; ++role) {
             string memory line = string.concat("role ", _nameOf(role), ":");
             if (_has(role, _deployer)) line = string.concat(line, " ", _describe(_deployer));
@@ -75,6 +75,10 @@ abstract contract DeployRoles is Deployer, Parameters {
     function _guardian() private view returns (address) {
         address deployed = _addr("Guardian");
         return deployed.code.length == 0 ? address(0) : IGuardian(deployed).guardian();
+    }
+
+    function _governs() internal view returns (bool) {
+        return _has(ADMINISTRATOR, _deployer);
     }
 
     function _has(uint64 role, address account) internal view returns (bool held) {

@@ -244,6 +244,57 @@ abstract contract Parameters is CommonBase {
         return vm.envOr("GUARDIAN", admin(deployer));
     }
 
+    /// @notice Uniswap V2's router, for the swap reserve, the split of call fees and limit orders; zero for none of them.
+    function swapRouter() internal view returns (address) {
+        return vm.envOr("SWAP_ROUTER", address(0));
+    }
+
+    /// @notice The dollar of that pool, and the one that STB wraps.
+    function stablecoin() internal view returns (address) {
+        return vm.envOr("STABLECOIN", address(0));
+    }
+
+    function hasStb() internal view returns (bool) {
+        return vm.envOr("STB", false);
+    }
+
+    function hasCommittees() internal view returns (bool) {
+        return vm.envOr("COMMITTEES", false);
+    }
+
+    /// @notice Wei that filing a case with a committee takes.
+    function caseDeposit() internal view returns (uint256) {
+        return vm.envOr("CASE_DEPOSIT", uint256(100e18));
+    }
+
+    /// @notice Wei that a committee can pay out of its pool in 30 days.
+    function poolLimit() internal view returns (uint256) {
+        return vm.envOr("POOL_LIMIT", uint256(100_000e18));
+    }
+
+    /// @notice Seconds for which a verdict on a complaint or a flag waits. What it takes is then held for longer.
+    function verdictDelay() internal view returns (uint32) {
+        return uint32(vm.envOr("VERDICT_DELAY", uint256(1 days)));
+    }
+
+    /// @notice Seconds for which a committee's payment and a motion of the council wait; longer than a vote of the network.
+    function paymentDelay() internal view returns (uint32) {
+        return uint32(vm.envOr("PAYMENT_DELAY", Math.min(Math.max(unbonding(), 7 days), 30 days)));
+    }
+
+    function hasAmendments() internal view returns (bool) {
+        return vm.envOr("AMENDMENTS", false);
+    }
+
+    /// @notice Seconds between two steps of an amendment.
+    function amendmentPeriod() internal view returns (uint256) {
+        return vm.envOr("AMENDMENT_PERIOD", uint256(90 days));
+    }
+
+    function hasCouncil() internal view returns (bool) {
+        return vm.envOr("COUNCIL", false);
+    }
+
     function sponPrice() internal view returns (uint256) {
         return vm.envOr("SPON_PRICE", uint256(1e8));
     }

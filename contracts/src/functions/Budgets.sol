@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 
+import {ICallFees} from "../interfaces/ICallFees.sol";
 import {BUDGET_NOTICE, BudgetKey, CallBudget, CallKind, IFunctionBook} from "../interfaces/IFunctionBook.sol";
 import {USAGE_FEE} from "../interfaces/IUsageBook.sol";
 import {BP} from "../lib/Bill.sol";
@@ -17,9 +18,16 @@ abstract contract Budgets is Versions {
         uint40 closesAt;
         uint24 epoch;
         uint96 priceLimit;
+        bytes32 reservedFor;
     }
 
+    ICallFees private immutable FEES;
+
     mapping(bytes32 budget => BudgetRecord) internal _budgets;
+
+    constructor(ICallFees fees) {
+        FEES = fees;
+    }
 
     /// @inheritdoc IFunctionBook
     function deposit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) external {
@@ -63,7 +71,9 @@ abstract contract Budgets is Versions {
         NodeRecord storage n = _versions[version].nodes[node];
         uint256 amount = n.earned;
         n.earned = 0;
-        _payOut(_versions[version].id, n.provider, amount);
+        VersionRecord storage v = _versions[version];
+        (address reserve, uint256 share) = FEES.reserveAt(v.publishedIn, _functions[v.id].token);
+        _payOut(v.id, n.provider, amount, reserve, share);
     }
 
     /// @inheritdoc IFunctionBook
@@ -71,13 +81,20 @@ abstract contract Budgets is Versions {
         FunctionRecord storage f = _functions[id];
         uint256 amount = f.earned;
         f.earned = 0;
-        _payOut(id, uint160(f.owner), amount);
+        _payOut(id, uint160(f.owner), amount, address(0), 0);
     }
 
     /// @inheritdoc IFunctionBook
     function budgetOf(BudgetKey calldata key) external view returns (CallBudget memory) {
         BudgetRecord storage b = _budget(key);
-        return CallBudget(b.balance, b.reserved, b.priceLimit, b.closesAt, b.epoch);
+        return CallBudget(b.balance, b.reserved, b.priceLimit, b.closesAt, b.epoch, _reservedFor(b));
+    }
+
+    /// @return version whose nodes alone can settle from the reserve; zero when any can
+    function _reservedFor(BudgetRecord storage b) internal view returns (bytes32 version) {
+        version = b.reservedFor;
+        uint256 end = _endOf(version);
+        if (b.reserved == 0 || (end != 0 && block.timestamp > end + BUDGET_NOTICE)) return 0;
     }
 
     function _take(BudgetRecord storage b, uint96 amount) internal {
@@ -99,11 +116,17 @@ abstract contract Budgets is Versions {
         if (msg.sender == key.payer) b.priceLimit = priceLimit;
     }
 
-    function _payOut(bytes32 id, uint256 payee, uint256 amount) private {
+    /// @dev The reserve's share replaces the foundation's fee.
+    function _payOut(bytes32 id, uint256 payee, uint256 amount, address reserve, uint256 share) private {
         if (amount == 0) return;
         emit EarningsClaimed(id, payee, amount);
-        uint256 net = amount * (BP - USAGE_FEE) / BP;
-        ESCROW.charge(wallet, _functions[id].token, payee, net, amount - net);
+        uint256 net = amount * (BP - (share == 0 ? USAGE_FEE : share)) / BP;
+        if (share != 0) _charge(id, uint160(reserve), amount - net, 0);
+        _charge(id, payee, net, share == 0 ? amount - net : 0);
+    }
+
+    function _charge(bytes32 id, uint256 payee, uint256 net, uint256 fee) private {
+        ESCROW.charge(wallet, _functions[id].token, payee, net, fee);
     }
 
     function _ownBudget(BudgetKey calldata key) private returns (BudgetRecord storage) {

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
+import {ICallFees} from "../interfaces/ICallFees.sol";
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {BUDGET_NOTICE, CallKind, FunctionCall, IFunctionBook, NodeSignatures} from "../interfaces/IFunctionBook.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
@@ -12,6 +13,7 @@ import {BP} from "../lib/Bill.sol";
 import {Lease0, Lease1} from "../lib/LeaseWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {LeaseState, Profile} from "../lib/Types.sol";
+import {Budgets} from "./Budgets.sol";
 import {Calls} from "./Calls.sol";
 import {FunctionSignatures} from "./FunctionSignatures.sol";
 import {Versions} from "./Versions.sol";
@@ -26,13 +28,19 @@ contract FunctionBook is Calls {
         keccak256("Total(bytes32 version,bytes32 budget,uint32 epoch,uint8 node,uint128 total)");
     bytes32 private constant SPEND_TYPE = keccak256("Spend(bytes32 call,uint128 cap)");
 
+    /// @dev A settlement reserves this many times its amount for each node.
+    uint256 private constant RESERVE_FACTOR = 8;
+
     ILeaseBook private immutable LEASES;
     IProviderRegistry private immutable REGISTRY;
 
     /// @dev By the hash that a quorum signs for a total of 0.
     mapping(bytes32 => uint128) private _settled;
 
-    constructor(IEscrow escrow, ILeaseBook leases, IProviderRegistry registry) Versions(escrow) {
+    constructor(IEscrow escrow, ILeaseBook leases, IProviderRegistry registry, ICallFees fees)
+        Versions(escrow)
+        Budgets(fees)
+    {
         (LEASES, REGISTRY) = (leases, registry);
     }
 
@@ -86,20 +94,40 @@ contract FunctionBook is Calls {
         }
 
         bytes32 account = _totalHash(call, node, 0);
-        uint256 affordable = uint256(b.balance) * BP / (BP + v.terms.ownerFee);
-        uint96 amount = Math.min(Math.saturatingSub(total, _settled[account]), affordable).toUint96();
+        uint96 amount = _payFrom(b, call.version, Math.saturatingSub(total, _settled[account]));
         // It stays at most `total`.
         unchecked {
             _settled[account] += amount;
         }
         v.nodes[node].earned += amount;
-        _take(b, _addOwnerFee(v, amount));
         emit CallsSettled(v.id, call.version, budget, node, amount);
     }
 
     /// @inheritdoc IFunctionBook
     function settledOf(FunctionCall memory call, uint8 node) external view returns (uint128) {
         return _settled[_totalHash(call, node, 0)];
+    }
+
+    /// @dev Pays as much as the budget has for this version, from the reserve last. The current version then reserves up
+    ///      to half of the rest, so that the owner cannot take what its nodes are owed through another version.
+    function _payFrom(BudgetRecord storage b, bytes32 version, uint256 due) private returns (uint96 amount) {
+        (VersionRecord storage v, bytes32 holder) = (_versions[version], _reservedFor(b));
+        uint256 reserved = b.reserved;
+        bool isForOther = holder != 0 && holder != version;
+        // Balance and reserve have 96 bits each, and the fee has 32.
+        unchecked {
+            uint256 left = b.balance + (isForOther ? 0 : reserved);
+            amount = Math.min(due, left * BP / (BP + v.terms.ownerFee)).toUint96();
+            left -= _addOwnerFee(v, amount);
+            if (!isForOther) {
+                bool isCurrent = v.startsAt <= block.timestamp && _endOf(version) == 0;
+                uint256 wanted = isCurrent ? Math.min(left / 2, RESERVE_FACTOR * v.size * amount) : 0;
+                reserved = Math.max(holder == 0 ? 0 : Math.min(reserved, left), wanted);
+                (b.reserved, b.reservedFor) = (reserved.toUint96(), version);
+                left -= reserved;
+            }
+            b.balance = left.toUint96();
+        }
     }
 
     function _totalHash(FunctionCall memory call, uint8 node, uint128 total) private view returns (bytes32) {

@@ -84,10 +84,11 @@ struct BudgetKey {
 
 struct CallBudget {
     uint128 balance;
-    uint128 reserved; // for open requests
+    uint128 reserved; // for open requests; in other budgets, for the settlements of one version
     uint128 priceLimit; // calls of a version with a higher `maxPrice` are refused
     uint64 closesAt; // unix seconds at which its notice ends; 0 without one
     uint32 epoch; // counts withdrawals
+    bytes32 reservedFor; // that version, until an hour after its end; zero if any version can settle from the reserve
 }
 
 /// @notice A call. Its id is `keccak256(abi.encode(call))`, so a re-org cannot give it another input.
@@ -203,6 +204,7 @@ interface IFunctionBook {
     /// @notice As `fulfil`, for a request after its deadline. Only gas is paid.
     function expire(FunctionCall calldata call) external;
     /// @notice Pays a node for the calls without a transaction, as far as the budget lasts. Anyone may call.
+    ///         For the current version it then reserves eight times the amount for each node, up to half of the budget.
     /// @param call any that names the version and the budget
     /// @param total all that the node has earned of them, signed as `Total(bytes32 version,bytes32 budget,uint32
     ///        epoch,uint8 node,uint128 total)`
@@ -216,10 +218,10 @@ interface IFunctionBook {
         uint128 cap,
         bytes calldata capSignature
     ) external;
-    /// @notice Moves a node's earnings to its provider's ledger in Escrow, less the fee of billing by use. Anyone may
-    ///         call.
+    /// @notice Moves a node's earnings to its provider's ledger in Escrow, less the swap reserve's share by CallFees,
+    ///         or else the fee of billing by use. Anyone may call.
     function claim(bytes32 version, uint256 node) external;
-    /// @notice The same for the fees of a function's owner.
+    /// @notice The same for the fees of a function's owner, of which the swap reserve gets nothing.
     function claimFees(bytes32 id) external;
 
     /// @notice Reverts unless a quorum signed the report, for a call in the time of its version. The user of a signed

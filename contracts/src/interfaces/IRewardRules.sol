@@ -30,11 +30,18 @@ struct EmissionStep {
     uint96 perEra;
 }
 
+/// @notice Replaces `EraRules.split` until the next step. With all parts zero, that of the rules counts again.
+struct SplitStep {
+    uint32 fromEra;
+    uint16[4] split;
+}
+
 /// @title  RewardRules: tables of tiers, parameters of rewards, and the emission schedule (SP-5, SP-6, SP-46, SP-49)
 /// @notice Governance changes them from the next era on, so the rules of an era are known when it begins.
 interface IRewardRules {
     event RulesSet(uint256 indexed fromEra, EraRules rules);
     event EmissionSet(EmissionStep[] steps);
+    event SplitsSet(SplitStep[] steps);
     event Attested(uint256 indexed provider, uint256 attributes);
     event MinVersionSet(uint256 indexed fromEra, uint32 version);
 
@@ -44,6 +51,8 @@ interface IRewardRules {
     function setRules(EraRules calldata rules) external;
     /// @notice Governance only: replaces the steps that have not begun. At most 64, sorted, all in later eras.
     function setEmission(EmissionStep[] calldata steps) external;
+    /// @notice Governance only: the same for the split of the emission (ST-10).
+    function setSplits(SplitStep[] calldata steps) external;
     /// @notice Governance only: attribute tiers that an audit has shown and Slark nodes cannot measure (layout in
     ///         Types.sol). Trust tier 1 needs an attested standard of compliance.
     function attest(uint256 provider, uint16 attributes) external;
@@ -59,5 +68,8 @@ interface IRewardRules {
     /// @return wei
     function emissionAt(uint256 era) external view returns (uint256);
     function emission() external view returns (EmissionStep[] memory);
+    /// @return bp of the emission: liveness, bonus, Slark licenses, foundation
+    function splitAt(uint256 era) external view returns (uint16[4] memory);
+    function splits() external view returns (SplitStep[] memory);
     function attested(uint256 provider) external view returns (uint16 attributes);
 }

@@ -188,7 +188,7 @@ contract ClassRewards is IClassRewards, Eras, AccessManaged, Multicall {
     function _rentCountsSince(uint256 countedIn) private view returns (bool) {
         if (countedIn == 0 || countedIn + MAX_UNCOUNTED_ERAS <= _era()) return false;
         for (uint256 era = countedIn - 1; era <= _era(); ++era) {
-            uint16[4] memory split = RULES.rulesAt(era).split;
+            uint16[4] memory split = RULES.splitAt(era);
             if (RULES.emissionAt(era) != 0 && split[0] + split[1] != 0) return false;
         }
         return true;

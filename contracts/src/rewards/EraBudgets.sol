@@ -128,7 +128,7 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     /// @dev Near SPON's cap or mint limit the tips and then the classes get what can be minted, in their order.
     function _fund(EraSummary calldata summary) private returns (uint256 minted, uint256 foundation) {
         uint256 emission = RULES.emissionAt(summary.era);
-        uint16[4] memory split = RULES.rulesAt(summary.era).split;
+        uint16[4] memory split = RULES.splitAt(summary.era);
         uint256 room = TOKEN.mintable();
         uint256 tips = minted = _fundTips(summary.records, Math.min(emission * split[LICENSES] / BP, room));
         for (uint256 class; class < FOUNDATION_CLASS; ++class) {

@@ -6,7 +6,7 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {Checkpoints} from "@openzeppelin/contracts/utils/structs/Checkpoints.sol";
 
 import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
-import {EmissionStep, EraRules, IRewardRules} from "../interfaces/IRewardRules.sol";
+import {EmissionStep, EraRules, IRewardRules, SplitStep} from "../interfaces/IRewardRules.sol";
 import {BP} from "../lib/Bill.sol";
 import {EventBlocks} from "../lib/EventBlocks.sol";
 import {EraClock} from "../staking/EraClock.sol";
@@ -35,6 +35,7 @@ contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
     /// By era.
     Checkpoints.Trace208 private _minVersions;
     EventBlocks.Index private _eventBlocks;
+    SplitStep[] private _splits;
 
     /// @param perEra wei of emission until governance sets a schedule
     constructor(address authority, EraClock clock, uint96 perEra) Eras(clock) AccessManaged(authority) {
@@ -66,12 +67,10 @@ contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
         _require(r.maxPenaltyBp <= MAX_PENALTY_BP, "maxPenaltyBp");
         // Otherwise a provider would earn by renting from itself.
         _require(r.bonusBp + STANDARDS * r.complianceBp < BP, "bonusBp");
-        uint256 split;
         for (uint256 i; i < 4; ++i) {
-            split += r.split[i];
             _require(r.streaks[i] != 0, "streaks");
         }
-        _require(split <= BP, "split");
+        _require(_sum(r.split) <= BP, "split");
         _store(_era() + 1, r);
     }
 
@@ -86,6 +85,20 @@ contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
             _emission.push(steps[i]);
         }
         emit EmissionSet(steps);
+    }
+
+    /// @inheritdoc IRewardRules
+    function setSplits(SplitStep[] calldata steps) external restricted {
+        _require(steps.length <= MAX_STEPS, "steps");
+        uint256 era = _era();
+        while (_splits.length != 0 && _splits[_splits.length - 1].fromEra > era) _splits.pop();
+        for (uint256 i; i < steps.length; ++i) {
+            _require(steps[i].fromEra > era, "fromEra");
+            _require(_sum(steps[i].split) <= BP, "split");
+            era = steps[i].fromEra;
+            _splits.push(steps[i]);
+        }
+        emit SplitsSet(steps);
     }
 
     /// @inheritdoc IRewardRules
@@ -125,6 +138,19 @@ contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
         return _emission;
     }
 
+    /// @inheritdoc IRewardRules
+    function splitAt(uint256 era) external view returns (uint16[4] memory) {
+        uint256 count = _splits.length;
+        while (count != 0 && _splits[count - 1].fromEra > era) --count;
+        if (count != 0 && _sum(_splits[count - 1].split) != 0) return _splits[count - 1].split;
+        return _rules[_versions.upperLookup(era.toUint48())].split;
+    }
+
+    /// @inheritdoc IRewardRules
+    function splits() external view returns (SplitStep[] memory) {
+        return _splits;
+    }
+
     /// @inheritdoc IEventBlocks
     function eventBlocks(uint256 subject, uint256 from) external view returns (uint256[] memory) {
         return EventBlocks.page(_eventBlocks, subject, from);
@@ -135,6 +161,10 @@ contract RewardRules is IRewardRules, IEventBlocks, Eras, AccessManaged {
         _rules[fromEra] = rules;
         emit RulesSet(fromEra, rules);
         EventBlocks.add(_eventBlocks, 0);
+    }
+
+    function _sum(uint16[4] memory split) private pure returns (uint256) {
+        return uint256(split[0]) + split[1] + split[2] + split[3];
     }
 
     function _require(bool holds, string memory what) private pure {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {ICallFees} from "../../src/interfaces/ICallFees.sol";
 import {
     BudgetKey,
     CallKind,
@@ -31,6 +32,7 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
     address internal payer = makeAddr("payer");
     address internal user = vm.addr(CALLER_KEY);
 
+    ICallFees internal fees;
     /// For the next `_publish`.
     FunctionTerms internal terms;
     bytes32 internal version;
@@ -40,7 +42,8 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
         super.setUp();
         vm.prank(tenant);
         escrow.deposit(wallet, DOLLAR, 100_000e6);
-        book = IFunctionBook(Built.make("FunctionBook", abi.encode(escrow, leases, registry)));
+        fees = ICallFees(Built.make("CallFees", abi.encode(manager)));
+        book = IFunctionBook(Built.make("FunctionBook", abi.encode(escrow, leases, registry, fees)));
         (terms.maxBill, terms.validationShare, terms.validators, terms.ownerFee) = (1000, 100, 2, 1000);
         (terms.gasCap, terms.gasRate, terms.callbackGas) = (GAS_CAP, 3000e6, 300_000);
         (terms.timeout, terms.minStake, terms.trustTier) = (TIMEOUT, 1000, 7);
@@ -124,8 +127,9 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
         vm.stopPrank();
     }
 
+    /// @dev With what is reserved for settlements.
     function _balance(BudgetKey memory key) internal view returns (uint256) {
-        return book.budgetOf(key).balance;
+        return book.budgetOf(key).balance + (key.kind == CallKind.Request ? 0 : book.budgetOf(key).reserved);
     }
 
     // ---------------------------------------------------------------- calls

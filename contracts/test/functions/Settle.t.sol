@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
-import {FunctionCall, IFunctionBook as Book} from "../../src/interfaces/IFunctionBook.sol";
+import {BudgetKey, FunctionCall, IFunctionBook as Book} from "../../src/interfaces/IFunctionBook.sol";
 import {FunctionBase} from "./FunctionBase.sol";
 
 /// @title  Settle: payment for calls without a transaction
@@ -122,13 +122,64 @@ contract FunctionSettleTest is FunctionBase {
         _settle(call, 0, 9, 0);
     }
 
-    /// Nothing is reserved for these calls, so what a node has not settled is at risk.
-    function test_anOwnerWithANodeEmptiesItsBudgetWithoutNotice() public {
+    function test_aSettlementReservesEightTimesItsAmountForEachNode() public {
+        _settle(call, 0, 1000, FUNDS);
+        _assertReserved(_signedCalls(), 32_000, version);
+        _settle(call, 1, 1, FUNDS);
+        _assertReserved(_signedCalls(), 32_000, version);
+        _settle(call, 2, 10e6, FUNDS);
+        _assertReserved(_signedCalls(), _balance(_signedCalls()) / 2, version);
+        _settle(call, 3, FUNDS, FUNDS);
+        assertLe(_balance(_signedCalls()), 1);
+    }
+
+    function test_anOwnerWithANodeCannotTakeTheReserveByAFee() public {
         call = _call(_triggers(), 0);
-        terms.joinFee = FUNDS;
-        _join(_publish(nodeLeases), 0, 1);
-        _settle(call, 1, 9, 0);
-        assertEq(_earned(1), 0);
+        _settle(call, 0, 1000, 0);
+        terms.joinFee = uint96(book.budgetOf(_triggers()).balance);
+        bytes32 own = _publish(nodeLeases);
+        _join(own, 0, 1);
+        _expect(Book.FunctionBook_Insufficient.selector);
+        vm.prank(_node(1));
+        book.join(own, 1);
+        _settle(call, 1, 7000, 0);
+        assertEq(_earned(1), 7000);
+    }
+
+    function test_neitherAnEarlierNorALaterVersionTakesTheReserve() public {
+        FunctionCall memory earlier = call;
+        _start(4);
+        call.version = version;
+        _settle(call, 0, 1000, FUNDS);
+        FunctionCall memory later = call;
+        later.version = _publish(nodeLeases);
+        _join(later.version, 0, 4);
+        _settle(earlier, 0, FUNDS, FUNDS);
+        _settle(later, 0, FUNDS, FUNDS);
+        vm.warp(book.versionOf(later.version).startsAt + 1 hours);
+        _settle(later, 1, FUNDS, FUNDS);
+        _assertReserved(_signedCalls(), 32_000, version);
+        _settle(call, 1, 7000, FUNDS);
+        assertEq(_earned(1), 7000);
+    }
+
+    function test_theReservePassesOnAnHourAfterItsVersion() public {
+        _settle(call, 0, 1000, FUNDS);
+        _start(4);
+        skip(1 hours + 1);
+        _assertReserved(_signedCalls(), 32_000, 0);
+        _settle(call, 1, 5, FUNDS);
+        _assertReserved(_signedCalls(), 0, 0);
+        call.version = version;
+        _settle(call, 0, 10, FUNDS);
+        _assertReserved(_signedCalls(), 320, version);
+        _empty(_signedCalls());
+        _assertReserved(_signedCalls(), 0, 0);
+    }
+
+    function _assertReserved(BudgetKey memory key, uint256 amount, bytes32 holder) private view {
+        assertEq(book.budgetOf(key).reserved, amount);
+        assertEq(book.budgetOf(key).reservedFor, holder);
     }
 
     function _assertNotOpen(uint8 node) private {

@@ -75,7 +75,7 @@ contract FunctionGas is FunctionBase {
         _send(_request(client));
         vm.prank(_node(0));
         book.claim(version, 0);
-        assertLe(vm.snapshotGasLastCall("functions", "claim"), 65_000);
+        assertLe(vm.snapshotGasLastCall("functions", "claim"), 75_000);
     }
 
     function test_fulfilIsRepaid() public {

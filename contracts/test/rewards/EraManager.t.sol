@@ -5,7 +5,7 @@ import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 
 import {EraSummary, IEraManager, LicenseEra, ProviderEra} from "../../src/interfaces/IEraManager.sol";
 import {IOperatorSets, Quorum} from "../../src/interfaces/IOperatorSets.sol";
-import {EmissionStep, EraRules, IRewardRules} from "../../src/interfaces/IRewardRules.sol";
+import {EmissionStep, EraRules, IRewardRules, SplitStep} from "../../src/interfaces/IRewardRules.sol";
 import {EraBase} from "./EraBase.sol";
 
 contract EraManagerTest is EraBase {
@@ -198,6 +198,28 @@ contract EraManagerTest is EraBase {
         rules.setEmission(new EmissionStep[](65));
         rules.setEmission(new EmissionStep[](0));
         assertEq(rules.emissionAt(era + 3), 5);
+    }
+
+    function test_ST10_theSplitFollowsItsStepsAndThenTheRules() public {
+        uint32 era = uint32(clock.current());
+        SplitStep[] memory steps = new SplitStep[](2);
+        (steps[0].fromEra, steps[0].split[3], steps[1].fromEra) = (era + 1, 10_001, era + 3);
+        vm.startPrank(governor);
+        _expectOutOfBounds("split");
+        rules.setSplits(steps);
+        steps[0].split[3] = 1875;
+        rules.setSplits(steps);
+        assertEq(
+            abi.encode(rules.splitAt(era)[3], rules.splitAt(era + 2)[3], rules.splitAt(era + 3)[3]),
+            abi.encode(1000, 1875, 1000)
+        );
+        _nextEra();
+        _expectOutOfBounds("fromEra");
+        rules.setSplits(steps);
+        _expectOutOfBounds("steps");
+        rules.setSplits(new SplitStep[](65));
+        rules.setSplits(new SplitStep[](0));
+        assertEq(rules.splitAt(era + 3)[3], 1875);
     }
 
     function _expectOutOfBounds(string memory what) private {

@@ -126,6 +126,54 @@ pub struct AddressBook {
     /// The optional distributor by classes of work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub class_rewards: Option<Address>,
+    /// The split of call fees.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call_fees: Option<Address>,
+    /// The wrapped stablecoin; it and those below are optional.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stb: Option<Address>,
+    /// Buys SPON with call fees, and burns it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub swap_reserve: Option<Address>,
+    /// Fills signed orders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_orders: Option<Address>,
+    /// Delegations to committees, and their motions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub committees: Option<Address>,
+    /// Complaints about providers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub complaints: Option<Address>,
+    /// Flags, bonds and ratings of functions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function_flags: Option<Address>,
+    /// Pays for damage and reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub insurance_fund: Option<Address>,
+    /// Pays for development and bounties.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub support_fund: Option<Address>,
+    /// Shares a pool among functions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub app_mining: Option<Address>,
+    /// Calls that need four votes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amendments: Option<Address>,
+    /// Elections and motions of the council.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub council: Option<Address>,
+    /// Releases the allocation for deposits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deposits_lock: Option<Address>,
+    /// Releases that of the ecosystem.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ecosystem_lock: Option<Address>,
+    /// Releases that of the team.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub team_lock: Option<Address>,
+    /// Releases that of the investors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub investors_lock: Option<Address>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,
@@ -268,6 +316,22 @@ impl AddressBook {
             ("functionBook", self.function_book),
             ("functionJudge", self.function_judge),
             ("classRewards", self.class_rewards),
+            ("callFees", self.call_fees),
+            ("stb", self.stb),
+            ("swapReserve", self.swap_reserve),
+            ("limitOrders", self.limit_orders),
+            ("committees", self.committees),
+            ("complaints", self.complaints),
+            ("functionFlags", self.function_flags),
+            ("insuranceFund", self.insurance_fund),
+            ("supportFund", self.support_fund),
+            ("appMining", self.app_mining),
+            ("amendments", self.amendments),
+            ("council", self.council),
+            ("depositsLock", self.deposits_lock),
+            ("ecosystemLock", self.ecosystem_lock),
+            ("teamLock", self.team_lock),
+            ("investorsLock", self.investors_lock),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

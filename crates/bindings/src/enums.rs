@@ -1,11 +1,36 @@
 // Made from contracts/src/interfaces by `make bindings`; do not edit.
 
+pub mod case_kind {
+    pub const COMPLAINT: u8 = 0;
+    pub const FLAG: u8 = 1;
+    pub const UNFLAG: u8 = 2;
+    pub const SOURCE: u8 = 3;
+    pub const BAN: u8 = 4;
+    pub const UNBAN: u8 = 5;
+    pub const PAYMENT: u8 = 6;
+}
 pub mod outcome {
     pub const NONE: u8 = 0;
     pub const PASSED: u8 = 1;
     pub const VERIFIED: u8 = 2;
     pub const FAILED: u8 = 3;
     pub const DOWN: u8 = 4;
+}
+pub mod motion_state {
+    pub const OPEN: u8 = 0;
+    pub const WAITING: u8 = 1;
+    pub const PASSED: u8 = 2;
+    pub const REJECTED: u8 = 3;
+    pub const LAPSED: u8 = 4;
+    pub const CANCELLED: u8 = 5;
+}
+pub mod council_motion_state {
+    pub const OPEN: u8 = 0;
+    pub const WAITING: u8 = 1;
+    pub const READY: u8 = 2;
+    pub const EXECUTED: u8 = 3;
+    pub const CANCELLED: u8 = 4;
+    pub const EXPIRED: u8 = 5;
 }
 pub mod fizz_state {
     pub const NONE: u8 = 0;

@@ -1,5 +1,6 @@
 //! Decodes reverts of contracts into messages for people: what failed, why, and what to do about it.
 
+mod economy;
 mod eras;
 mod functions;
 mod market;
@@ -16,14 +17,15 @@ use alloy::primitives::{Bytes, hex};
 use alloy::sol_types::{Panic, Revert, SolError, SolInterface};
 use alloy::transports::{RpcError, TransportErrorKind};
 
-use crate::governance::{IAccessManager, INetworkGovernor};
+use crate::governance::{IAccessManager, INetworkGovernor, ITimelock};
 use crate::interfaces::{
-    IArbiter, IBlsVerifier, IChallengeManager, IChallengeRules, IClassRewards, IDrandRandomness, IEraManager,
-    IEscrow, IFaucet, IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionJudge, IGuardian,
-    ILeaseAccess, ILeaseBook, ILicenseRewards, IMatchPolicy, IMatchTaskManager, IMeasurements, IMintLimit,
-    INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IProviderAccount,
-    IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry, IStakeRewards,
-    IStakingManager, ISubnetGovernor, ITrafficPool, IUsageBook,
+    IAmendments, IAppMining, IArbiter, IBlsVerifier, ICallFees, ICases, IChallengeManager, IChallengeRules,
+    IClassRewards, ICommittees, IComplaints, ICouncil, IDrandRandomness, IEraManager, IEscrow, IFaucet,
+    IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionFlags, IFunctionJudge, IGuardian,
+    ILeaseAccess, ILeaseBook, ILicenseRewards, ILimitOrders, IMatchPolicy, IMatchTaskManager, IMeasurements,
+    IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IPool,
+    IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry,
+    IStakeRewards, IStakingManager, ISubnetGovernor, ISwapReserve, ITrafficPool, IUsageBook,
 };
 use crate::tokens::{IERC20, IERC721, IMintable};
 
@@ -147,6 +149,18 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         INominalPrice::INominalPriceErrors => |_| None,
         IFunctionBook::IFunctionBookErrors => functions::book,
         IFunctionJudge::IFunctionJudgeErrors => |_| None,
+        ICallFees::ICallFeesErrors => economy::fees,
+        ISwapReserve::ISwapReserveErrors => economy::reserve,
+        ILimitOrders::ILimitOrdersErrors => economy::orders,
+        ICommittees::ICommitteesErrors => economy::committees,
+        ICases::ICasesErrors => economy::cases,
+        IComplaints::IComplaintsErrors => economy::complaints,
+        IFunctionFlags::IFunctionFlagsErrors => economy::flags,
+        IPool::IPoolErrors => |_| None,
+        IAppMining::IAppMiningErrors => economy::mining,
+        IAmendments::IAmendmentsErrors => economy::amendments,
+        ICouncil::ICouncilErrors => economy::council,
+        ITimelock::ITimelockErrors => economy::timelock,
         IEraManager::IEraManagerErrors => eras::manager,
         IClassRewards::IClassRewardsErrors => eras::classes,
         IRewardRules::IRewardRulesErrors => eras::rules,

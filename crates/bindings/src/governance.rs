@@ -40,6 +40,16 @@ alloy::sol! {
         function quorum(uint256 timepoint) external view returns (uint256);
     }
 
+    /// The roles of `TimelockController`.
+    #[sol(rpc)]
+    interface ITimelock {
+        error AccessControlUnauthorizedAccount(address account, bytes32 role);
+
+        function grantRole(bytes32 role, address account) external;
+        function revokeRole(bytes32 role, address account) external;
+        function hasRole(bytes32 role, address account) external view returns (bool);
+    }
+
     /// Roles that may call the functions of governance.
     #[sol(rpc)]
     interface IAccessManager {

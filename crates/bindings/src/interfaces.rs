@@ -32,6 +32,7 @@ alloy::sol! {
         uint128 priceLimit;
         uint64 closesAt;
         uint32 epoch;
+        bytes32 reservedFor;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct CallReport {
@@ -41,6 +42,19 @@ alloy::sol! {
         uint16 paid;
         bytes32 transcript;
         bytes output;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Case {
+        address filer;
+        uint96 deposit;
+        uint8 kind;
+        uint96 amount;
+        uint96 result;
+        uint96 fee;
+        uint96 votes;
+        bytes32 subject;
+        bytes32 detail;
+        string evidence;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct Channel {
@@ -70,6 +84,33 @@ alloy::sol! {
         uint8 classes;
         uint112 vpnCredit;
         uint112 rentCredit;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Committee {
+        bytes32 name;
+        uint256 tokens;
+        bool isActive;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct CouncilMotion {
+        uint32 term;
+        uint8 needed;
+        uint8 approvals;
+        uint8 state;
+        uint40 until;
+        string title;
+        address[] targets;
+        bytes[] calls;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Election {
+        uint40 votingFrom;
+        uint40 endsAt;
+        bool isFinished;
+        uint96 turnout;
+        uint96 quorum;
+        address[] nominees;
+        address[] preElected;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct EmissionStep {
@@ -105,6 +146,22 @@ alloy::sol! {
         uint32 records;
         bytes32 root;
         uint128[3] totals;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct FeeSplit {
+        uint16 stableMargin;
+        uint16 stableNode;
+        uint16 stableReserve;
+        uint16 sponMargin;
+        uint16 sponNode;
+        uint16 sponBurn;
+        uint16 sponSupport;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct FeeTerms {
+        address reserve;
+        uint48 tokens;
+        FeeSplit split;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct Fizz {
@@ -161,6 +218,15 @@ alloy::sol! {
         uint32 provider;
         address key;
         uint128 earned;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct FunctionStanding {
+        bytes32 flag;
+        uint40 flaggedAt;
+        uint40 unbondsAt;
+        uint96 bond;
+        uint32 ratings;
+        uint32 stars;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct FunctionTerms {
@@ -240,10 +306,40 @@ alloy::sol! {
         uint64 work;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct LimitOrder {
+        address maker;
+        address sell;
+        address buy;
+        uint128 sellAmount;
+        uint128 buyAmount;
+        uint64 expiry;
+        bytes32 salt;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Match {
         uint256 order;
         uint256 bid;
         bytes32[] proof;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct MiningRound {
+        uint96 tokens;
+        uint96 votes;
+        bytes32[] functions;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Motion {
+        address power;
+        uint32 committee;
+        uint32 grant;
+        bool isBallot;
+        bool isClosed;
+        uint8 state;
+        uint40 endsAt;
+        uint40 readyAt;
+        uint96 total;
+        uint96 yes;
+        uint96 no;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct Network {
@@ -275,6 +371,12 @@ alloy::sol! {
         uint256 payerFee;
         uint256 matchFee;
         uint256 bids;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Power {
+        uint32 committee;
+        uint32 delay;
+        uint32 grant;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
     struct PriceInputs {
@@ -429,6 +531,11 @@ alloy::sol! {
         bytes groups;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct SplitStep {
+        uint32 fromEra;
+        uint16[4] split;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct SubnetProposal {
         uint32 provider;
         uint32 snapshot;
@@ -462,6 +569,34 @@ alloy::sol! {
         uint8 tier;
         uint16 above;
         uint16 below;
+    }
+    #[sol(rpc)]
+    interface IAmendments {
+        error Amendments_BadCalls();
+        error Amendments_NotTimelock(address caller);
+        error Amendments_TooEarly(uint256 from);
+        error Amendments_WrongStep(uint256 next);
+        event AmendmentApproved(bytes32 indexed amendment, uint256 step);
+        function approve(uint8 step, address[] memory targets, bytes[] memory calls) external;
+        function nextOf(address[] memory targets, bytes[] memory calls) external view returns (uint8 step, uint256 from);
+        function period() external view returns (uint256);
+    }
+    #[sol(rpc)]
+    interface IAppMining {
+        error AppMining_NothingToPay(bytes32 id);
+        error AppMining_TooEarly(uint256 from);
+        error AppMining_UnknownFunction(bytes32 id);
+        event AppPaid(uint256 indexed round, bytes32 indexed id, address owner, uint256 tokens);
+        event MiningVoted(uint256 indexed round, bytes32 indexed id, address indexed voter, uint256 votes);
+        event RoundClosed(uint256 indexed round, uint256 tokens);
+        function close(uint256 round) external;
+        function dueOf(uint256 round, bytes32 id) external view returns (uint256);
+        function nextAt() external view returns (uint256);
+        function open() external returns (uint256 round);
+        function pay(uint256 round, bytes32 id) external returns (uint256 tokens);
+        function roundOf(uint256 round) external view returns (MiningRound memory);
+        function vote(uint256 round, bytes32 id) external;
+        function votesFor(uint256 round, bytes32 id) external view returns (uint256);
     }
     #[sol(rpc)]
     interface IArbiter {
@@ -507,6 +642,31 @@ alloy::sol! {
         function hashToG1(bytes memory message, bytes memory domain) external view returns (bytes memory point);
         function verify(bytes memory publicKey, bytes memory message, bytes memory signature) external view returns (bool);
         function verifyPossession(bytes memory publicKey, bytes32 digest, bytes memory proof) external view returns (bool);
+    }
+    #[sol(rpc)]
+    interface ICallFees {
+        error CallFees_BadTerms();
+        event FeeTermsSet(FeeTerms terms);
+        function reserveAt(uint256 blockNumber, uint256 token) external view returns (address reserve, uint256 share);
+        function setTerms(FeeTerms memory terms) external;
+        function termsAt(uint256 blockNumber) external view returns (FeeTerms memory);
+    }
+    #[sol(rpc)]
+    interface ICases {
+        error Cases_BadEvidence();
+        error Cases_NothingToCollect(address voter);
+        error Cases_UnknownSubject(bytes32 subject);
+        event CaseClosed(uint256 indexed motion, uint8 state, uint256 result);
+        event CaseFiled(uint256 indexed motion, address indexed filer, bytes32 indexed subject, uint8 kind);
+        event DepositSet(uint256 tokens);
+        event FeeCollected(uint256 indexed motion, address indexed voter, uint256 tokens);
+        function caseOf(uint256 motion) external view returns (Case memory);
+        function close(uint256 motion) external;
+        function collect(uint256 motion, address voter) external returns (uint256 tokens);
+        function deposit() external view returns (uint96);
+        function feeOf(uint256 motion, address voter) external view returns (uint256);
+        function held() external view returns (uint256);
+        function setDeposit(uint96 tokens) external;
     }
     #[sol(rpc)]
     interface IChallengeManager {
@@ -589,6 +749,86 @@ alloy::sol! {
         function setBudget(uint96 perEra) external;
         function standingOf(uint256 provider) external view returns (ClassStanding memory);
         function withdraw(address to, uint256 tokens) external;
+    }
+    #[sol(rpc)]
+    interface ICommittees {
+        error Committees_BadDelay(uint256 delay);
+        error Committees_Closed(uint256 motion);
+        error Committees_Inactive(uint256 committee);
+        error Committees_Locked(uint256 until);
+        error Committees_NoVotes(address voter);
+        error Committees_NotGuardian(address caller);
+        error Committees_NotPower(address caller);
+        error Committees_TooMuch(uint256 delegated);
+        error Committees_Undecided(uint256 motion);
+        error Committees_Unknown(uint256 committee);
+        error Committees_VoteEnded(uint256 motion);
+        event CommitteeFounded(uint256 indexed committee, bytes32 name);
+        event DelegationChanged(uint256 indexed committee, address indexed account, uint256 tokens);
+        event MotionCancelled(uint256 indexed motion);
+        event MotionClosed(uint256 indexed motion, uint8 state);
+        event MotionOpened(uint256 indexed motion, address indexed power, uint256 indexed committee);
+        event MotionVoted(uint256 indexed motion, address indexed voter, bool support, uint256 votes);
+        event PowerSet(address indexed power, uint256 indexed committee, uint256 delay);
+        function cancel(uint256 motion) external;
+        function close(uint256 motion) external returns (uint8 state, uint256 votes);
+        function committeeCount() external view returns (uint256);
+        function committeeOf(uint256 committee) external view returns (Committee memory);
+        function delegate(uint256 committee, uint256 tokens) external;
+        function delegationOf(uint256 committee, address account) external view returns (uint256 tokens, uint256 lockedUntil);
+        function found(bytes32 name) external returns (uint256 committee);
+        function motionCount() external view returns (uint256);
+        function motionOf(uint256 motion) external view returns (Motion memory);
+        function open(bool isBallot) external returns (uint256 motion);
+        function powerOf(address power) external view returns (Power memory);
+        function setPower(address power, uint32 committee, uint32 delay) external;
+        function vote(uint256 motion, bool support) external;
+        function voteFor(uint256 motion, address voter) external returns (uint256 votes);
+        function votesOf(uint256 motion, address voter) external view returns (uint256);
+        function withdraw(uint256 committee, uint256 tokens) external;
+    }
+    #[sol(rpc)]
+    interface IComplaints {
+        error Complaints_NotSlashable();
+        function complain(uint256 provider, bytes32 version, bytes memory definition, uint16 bp, string memory evidence) external returns (uint256 motion);
+        function marksOf(uint256 provider) external view returns (uint256);
+    }
+    #[sol(rpc)]
+    interface ICouncil {
+        error Council_AlreadyApproved(address member);
+        error Council_BadCalls();
+        error Council_BadCandidate(address candidate);
+        error Council_NotMember(address caller);
+        error Council_NotNominator(address caller);
+        error Council_TooEarly(uint256 from);
+        error Council_TooManyNames();
+        error Council_WrongPhase();
+        error Council_WrongState(uint8 state);
+        event CandidateVoted(uint256 indexed election, address indexed voter, address indexed candidate, uint256 tokens, bool isPreElection);
+        event CouncilMotionChanged(uint256 indexed motion, uint8 state, uint256 approvals);
+        event ElectionFinished(uint256 indexed election, address[] members);
+        event ElectionOpened(uint256 indexed election);
+        event Nominated(uint256 indexed election, address indexed nominator, address candidate);
+        event NominatorSet(address indexed nominator, uint256 names);
+        function approve(uint256 motion) external;
+        function ballotOf(uint256 election, address voter) external view returns (uint96 locked, uint96 supported, uint96 voted);
+        function cancel(uint256 motion) external;
+        function electionCount() external view returns (uint256);
+        function electionOf(uint256 election) external view returns (Election memory);
+        function execute(uint256 motion) external;
+        function finish() external;
+        function members() external view returns (address[] memory);
+        function motionCount() external view returns (uint256);
+        function motionOf(uint256 motion) external view returns (CouncilMotion memory);
+        function namesOf(address nominator) external view returns (uint8);
+        function nextElectionAt() external view returns (uint256);
+        function nominate(address candidate) external;
+        function openElection() external returns (uint256 election);
+        function propose(string memory title, address[] memory targets, bytes[] memory calls) external returns (uint256 motion);
+        function setNominator(address nominator, uint8 names) external;
+        function tallyOf(uint256 election, address candidate) external view returns (uint96 support, uint96 votes);
+        function vote(address candidate, uint96 tokens) external;
+        function withdraw(uint256 election) external;
     }
     #[sol(rpc)]
     interface IDrandRandomness {
@@ -834,6 +1074,33 @@ alloy::sol! {
         function withdraw(BudgetKey memory key, address to) external;
     }
     #[sol(rpc)]
+    interface IFunctionFlags {
+        error FunctionFlags_BadStars(uint256 stars);
+        error FunctionFlags_Flagged(bytes32 activity);
+        error FunctionFlags_NotBanned(bytes32 activity);
+        error FunctionFlags_NotNode(address caller);
+        error FunctionFlags_NotOwner(address caller);
+        error FunctionFlags_TooEarly(uint256 from);
+        event BanSet(bytes32 indexed activity, bool banned);
+        event BondChanged(bytes32 indexed id, uint256 bond, uint256 unbondsAt);
+        event BondForfeited(bytes32 indexed id, uint256 tokens);
+        event FlagSet(bytes32 indexed id, bytes32 activity);
+        event FunctionRated(bytes32 indexed id, uint256 indexed provider, uint256 stars);
+        event SourceAttested(bytes32 indexed definition);
+        function bannedActivities() external view returns (bytes32[] memory);
+        function bond(bytes32 id, uint96 tokens) external;
+        function claimSource(bytes32 version, string memory evidence) external returns (uint256 motion);
+        function forfeit(bytes32 id) external;
+        function isOpenSource(bytes32 definition) external view returns (bool);
+        function lift(bytes32 id) external;
+        function proposeBan(bytes32 activity, bool banned, string memory evidence) external returns (uint256 motion);
+        function rate(bytes32 version, uint256 node, uint8 stars) external;
+        function report(bytes32 id, bytes32 activity, string memory evidence) external returns (uint256 motion);
+        function standingOf(bytes32 id) external view returns (FunctionStanding memory);
+        function unbond(bytes32 id) external;
+        function withdrawBond(bytes32 id) external;
+    }
+    #[sol(rpc)]
     interface IFunctionJudge {
         error FunctionJudge_BadSignature();
         error FunctionJudge_DoesNotCount();
@@ -856,6 +1123,10 @@ alloy::sol! {
     interface IFunctionReceiver {
         function handleResult(bytes32 call, uint8 status, bytes memory output) external;
         function handleTrigger(bytes32 id, bytes32 call, uint8 status, bytes memory output) external;
+    }
+    #[sol(rpc)]
+    interface IFund {
+        function claim(address payee, uint96 tokens, bytes32 purpose, string memory evidence) external returns (uint256 motion);
     }
     #[sol(rpc)]
     interface IGuardian {
@@ -972,6 +1243,19 @@ alloy::sol! {
         function claim(address owner) external;
         function credit(address owner, uint256 tokens) external;
         function earningsOf(address owner) external view returns (uint112 liquid, uint112 toDelegate, uint32 provider);
+    }
+    #[sol(rpc)]
+    interface ILimitOrders {
+        error LimitOrders_BadAmount(uint256 left);
+        error LimitOrders_BadSignature();
+        error LimitOrders_Expired(uint256 expiry);
+        error LimitOrders_NotMaker(address caller);
+        event Filled(bytes32 indexed order, address indexed maker, address indexed taker, uint256 sold, uint256 paid);
+        event OrderCancelled(bytes32 indexed order, address indexed maker);
+        function cancel(LimitOrder memory order) external;
+        function digestOf(LimitOrder memory order) external view returns (bytes32);
+        function fill(LimitOrder memory order, bytes memory signature, uint256 amount) external returns (uint256 paid);
+        function leftOf(LimitOrder memory order) external view returns (uint256);
     }
     #[sol(rpc)]
     interface IMarketLens {
@@ -1259,6 +1543,16 @@ alloy::sol! {
         function settleEra(uint256 provider, uint256 penalty, uint256 seized, Harm[] memory harms) external returns (uint256 taken, uint256 share);
     }
     #[sol(rpc)]
+    interface IPool {
+        error Pool_TooMuch(uint256 free);
+        event LimitSet(uint256 tokens);
+        function available() external view returns (uint256);
+        function free() external view returns (uint256);
+        function limit() external view returns (uint96);
+        function setLimit(uint96 tokens) external;
+        function withdraw(address to, uint256 tokens) external;
+    }
+    #[sol(rpc)]
     interface IProviderAccount {
         error ProviderAccount_NotOffered(address caller);
         error ProviderAccount_NotOwner(address caller);
@@ -1360,6 +1654,7 @@ alloy::sol! {
         event EmissionSet(EmissionStep[] steps);
         event MinVersionSet(uint256 indexed fromEra, uint32 version);
         event RulesSet(uint256 indexed fromEra, EraRules rules);
+        event SplitsSet(SplitStep[] steps);
         function attest(uint256 provider, uint16 attributes) external;
         function attested(uint256 provider) external view returns (uint16 attributes);
         function emission() external view returns (EmissionStep[] memory);
@@ -1369,6 +1664,9 @@ alloy::sol! {
         function setEmission(EmissionStep[] memory steps) external;
         function setMinVersion(uint32 version) external;
         function setRules(EraRules memory rules) external;
+        function setSplits(SplitStep[] memory steps) external;
+        function splitAt(uint256 era) external view returns (uint16[4] memory);
+        function splits() external view returns (SplitStep[] memory);
     }
     #[sol(rpc)]
     interface ISlarkLicense {
@@ -1609,6 +1907,33 @@ alloy::sol! {
         function vote(uint256 proposal, bool support) external;
     }
     #[sol(rpc)]
+    interface ISwapReserve {
+        #[derive(serde::Serialize, serde::Deserialize)]
+        struct Wiring {
+            address escrow;
+            address fees;
+            address spon;
+            address dollar;
+            address stb;
+            address router;
+        }
+        error SwapReserve_EmptyPool();
+        error SwapReserve_PoolJustChanged();
+        error SwapReserve_PriceMoved(uint256 spon, uint256 least);
+        error SwapReserve_TooEarly(uint256 from);
+        event Bought(uint256 dollars, uint256 spon, uint256 burnt, uint256 supported);
+        event SupportSet(address support);
+        function buy() external;
+        function observedAt() external view returns (uint40);
+        function pair() external view returns (address);
+        function resetPrice() external;
+        function setSupport(address support) external;
+        function support() external view returns (address);
+        function sweep(uint256 token, address to) external;
+        function tokens() external view returns (uint48);
+        function wiring() external view returns (Wiring memory);
+    }
+    #[sol(rpc)]
     interface ITrafficPool {
         error TrafficPool_BadCycle(uint256 cycle);
         error TrafficPool_BoardEmpty(uint256 token);
@@ -1629,6 +1954,23 @@ alloy::sol! {
         function poolOf(uint256 token) external view returns (uint256 amount);
         function setCycle(uint256 cycle_) external;
         function standingOf(uint256 token, uint256 provider) external view returns (uint256 traffic, uint256 credit, uint256 unclaimed);
+    }
+    #[sol(rpc)]
+    interface IUniswapFactory {
+        function createPair(address tokenA, address tokenB) external returns (address pair);
+        function getPair(address tokenA, address tokenB) external view returns (address pair);
+    }
+    #[sol(rpc)]
+    interface IUniswapPair {
+        function getReserves() external view returns (uint112 reserve0, uint112 reserve1, uint32 changedAt);
+        function price0CumulativeLast() external view returns (uint256);
+        function price1CumulativeLast() external view returns (uint256);
+    }
+    #[sol(rpc)]
+    interface IUniswapRouter {
+        function factory() external view returns (address);
+        function getAmountsOut(uint256 amountIn, address[] memory path) external view returns (uint256[] memory amounts);
+        function swapExactTokensForTokens(uint256 amountIn, uint256 amountOutMin, address[] memory path, address to, uint256 deadline) external returns (uint256[] memory amounts);
     }
     #[sol(rpc)]
     interface IUsageBook {

@@ -16,7 +16,7 @@ pub use errors::{DecodedRevert, explain, revert_from_call, revert_from_rpc};
 #[allow(deprecated)]
 pub use errors::{Explained, revert_in, revert_of};
 pub use event_blocks::{LIST_PAGE, event_blocks};
-pub use governance::{IAccessManager, INetworkGovernor};
+pub use governance::{IAccessManager, INetworkGovernor, ITimelock};
 pub use light_nodes::light_nodes;
 pub use view_many::view_many;
 pub use view_range::view_range;

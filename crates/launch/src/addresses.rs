@@ -24,7 +24,8 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     OperatorStaking MatchTaskManager FizzRegistry SubnetGovernor Arbiter MarketLens SlarkLicense SlarkRegistry \
     ChallengeManager ChallengeRules Measurements RewardRules StakeRewards LicenseRewards Penalties EraManager Timelock \
     NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
-    ClassRewards";
+    ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
+    AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 const NOT_IN_BOOK: [&str; 4] = ["FirstBalances", "TestDollar", "DevDollar", "RestakingSource"];
 const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -40,6 +40,9 @@ impl Artifact {
             "OperatorStaking" => vec!["StakingManager"],
             "Timelock" => vec!["TimelockController"],
             "RestakingSource" => vec!["EigenLayerSource"],
+            "Stb" => vec!["STB"],
+            "InsuranceFund" | "SupportFund" => vec!["Fund"],
+            name if name.ends_with("Lock") => vec!["VestingLock"],
             name => vec![name],
         };
         let read = |contract: &str| {

@@ -90,7 +90,7 @@ impl<'a> Deployment<'a> {
             }
         } else if options.plan.is_some() {
             notes.push(
-                "the market is launched: of the plan only `roles.admin` and `roles.guardian` still count"
+                "the market is launched: of the plan only `roles.admin`, `roles.guardian` and optional parts that it lacks still count"
                     .to_owned(),
             );
         }

@@ -1,5 +1,7 @@
 //! What a new market begins with, as `contracts/script/DeployLaunch.sol` reads it.
 
+mod supply;
+
 use std::collections::BTreeSet;
 
 use alloy::primitives::aliases::U96;
@@ -28,6 +30,23 @@ alloy::sol! {
         uint32 left;
     }
 
+    struct Lock {
+        string name;
+        address beneficiary;
+        uint64 cliff;
+        uint64 duration;
+    }
+
+    struct Emission {
+        uint32 fromEra;
+        uint96 perEra;
+    }
+
+    struct Split {
+        uint32 fromEra;
+        uint16[4] split;
+    }
+
     #[derive(Default)]
     struct Launch {
         address[] accounts;
@@ -39,12 +58,16 @@ alloy::sol! {
         uint256 testDollars;
         uint256[] tiers;
         Sale[] sales;
+        Lock[] locks;
+        Emission[] emission;
+        Split[] splits;
     }
 }
 
 /// The value of `LAUNCH`.
 pub(crate) async fn encode(plan: &Plan, chain: &Chain, deployer: Address) -> Result<Bytes> {
     let mut launch = balances(plan, deployer)?;
+    supply::add(plan, deployer, &mut launch)?;
     for token in &plan.tokens {
         let asset = address(&token.address, "tokens.address")?;
         decimals_of(chain, asset, "tokens.address").await?;

@@ -6,17 +6,21 @@ use alloy::primitives::Address;
 use iono_client::Result;
 use toml::Value;
 
-use crate::plan::{Plan, account, wrong};
+use crate::plan::{Plan, account, address, wrong};
 
 /// In seconds.
-const DELAYS: &str = "challenge_window confirm_window drand_delay era_length fault_delay foundation_term holdback \
-    judge_delay max_pause objection_period rating_seconds slark_lock subnet_grace subnet_voting timelock_delay unbonding \
-    voting_delay voting_grace voting_period";
-const OTHERS: &str = "bid_blocks bracket commission drand drand_genesis drand_key drand_period eigenlayer \
-    eigenlayer_strategies eigenlayer_tokens emission foundation_threshold home_token match_fee min_deposit \
-    min_operator_weight miss_penalty operator_capacity payer_fee proposal_threshold rating_cents receiver_fee repeat_bp \
-    response_eras slark_capacity slark_min_operators slark_min_weight slash_bp slash_limit spon_price spon_supply \
-    subnet_quorum subnet_threshold tier1_rebate voting_quorum weights";
+const DELAYS: &str = "amendment_period challenge_window confirm_window drand_delay era_length fault_delay foundation_term holdback \
+    judge_delay max_pause objection_period payment_delay rating_seconds slark_lock subnet_grace subnet_voting \
+    timelock_delay unbonding verdict_delay voting_delay voting_grace voting_period";
+const OTHERS: &str = "amendments bid_blocks bracket case_deposit commission committees council drand \
+    drand_genesis drand_key drand_period eigenlayer eigenlayer_strategies eigenlayer_tokens emission \
+    foundation_threshold home_token match_fee min_deposit min_operator_weight miss_penalty operator_capacity \
+    payer_fee pool_limit proposal_threshold rating_cents receiver_fee repeat_bp response_eras slark_capacity \
+    slark_min_operators slark_min_weight slash_bp slash_limit spon_price spon_supply stablecoin stb subnet_quorum \
+    subnet_threshold swap_router tier1_rebate voting_quorum weights";
+/// Those of them for which forge would take its default in place of any other kind of value.
+const ADDRESSES: [&str; 2] = ["stablecoin", "swap_router"];
+const FLAGS: [&str; 4] = ["amendments", "committees", "council", "stb"];
 /// Those that a plan has elsewhere, or not at all.
 const REST: &str = "address_book admin devnet foundation guardian launch";
 
@@ -51,6 +55,11 @@ pub(crate) fn from_plan(plan: &Plan, deployer: Address) -> Result<Parameters> {
     for (name, value) in &plan.parameters {
         let key = known("parameters", name, OTHERS)?;
         let why = "it is a whole number, true, false, hex with 0x, or a list of these";
+        if ADDRESSES.contains(&name.as_str()) {
+            address(value.as_str().unwrap_or_default(), &key)?;
+        } else if FLAGS.contains(&name.as_str()) && !value.is_bool() {
+            return Err(wrong(&key, "it is true or false"));
+        }
         parameters.insert(name.to_uppercase(), text(value).ok_or_else(|| wrong(&key, why))?);
     }
     Ok(parameters)
@@ -66,7 +75,7 @@ fn known(table: &str, name: &str, names: &str) -> Result<String> {
     }
 }
 
-fn seconds(value: &Value) -> Option<u32> {
+pub(crate) fn seconds(value: &Value) -> Option<u32> {
     match value {
         Value::Integer(seconds) => (*seconds).try_into().ok(),
         Value::String(text) => {
@@ -124,12 +133,14 @@ mod tests {
     #[test]
     fn a_wrong_value_is_named() {
         for (plan, why) in [
-            ("delays.unbond = '7d'", "none of challenge_window, "),
-            ("parameters.unbonding = 5", "none of bid_blocks, "),
+            ("delays.unbond = '7d'", "none of amendment_period, "),
+            ("parameters.unbonding = 5", "none of amendments, "),
             ("delays.holdback = '500ms'", "number of seconds"),
             ("delays.holdback = -1", "number of seconds"),
             ("parameters.commission = '20%'", "whole number"),
             ("parameters.commission = 0.2", "whole number"),
+            ("parameters.council = 1", "true or false"),
+            ("parameters.swap_router = '0x12'", "address"),
             ("roles.guardian = '0x0000000000000000000000000000000000000000'", "zero address"),
         ] {
             let message = read(plan).unwrap_err().message;

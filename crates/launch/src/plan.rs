@@ -22,6 +22,7 @@ pub struct Plan {
     pub(crate) tokens: Vec<Token>,
     pub(crate) faucet: Option<Faucet>,
     pub(crate) licenses: Vec<Sale>,
+    pub(crate) supply: Option<Supply>,
     pub(crate) delays: BTreeMap<String, toml::Value>,
     pub(crate) parameters: BTreeMap<String, toml::Value>,
 }
@@ -62,6 +63,33 @@ pub(crate) struct Sale {
     pub(crate) price: Amount,
     /// `SPON`, `TESTUSD` or an address.
     pub(crate) token: String,
+}
+
+/// One of the papers' schedules of emission.
+#[derive(Debug, Deserialize)]
+#[serde(tag = "preset", rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum Supply {
+    /// Of the first balances.
+    Inflation {},
+    Staspace {},
+    Spacebook(Box<Allocations>),
+}
+
+/// Who gets the allocations of the Spacebook paper.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Allocations {
+    pub(crate) deposits: String,
+    pub(crate) liquidity: String,
+    pub(crate) ecosystem: String,
+    pub(crate) team: String,
+    pub(crate) investors: String,
+    /// A time, over which the investors' SPON are released.
+    pub(crate) investors_over: toml::Value,
+    /// Of all SPON, up to 20; deposits get the rest of that.
+    pub(crate) liquidity_percent: u8,
+    /// Of the emission, up to 35, for the foundation.
+    pub(crate) scheduling_percent: u8,
 }
 
 /// Whole tokens.

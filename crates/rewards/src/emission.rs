@@ -1,9 +1,9 @@
-//! The emission schedules of the papers, as steps by era (ST-10, ST-12, SB-5).
+//! The emission schedules of the papers, as steps by era (ST-10, ST-12, SB-5, SS-15).
 
 use std::collections::BTreeSet;
 
 use alloy::primitives::aliases::U96;
-use iono_bindings::EmissionStep;
+use iono_bindings::{EmissionStep, SplitStep};
 
 use crate::math::{SPON, mul_div};
 
@@ -11,20 +11,23 @@ const WEEK: u64 = 7 * 86_400;
 const YEAR: u64 = 365 * 86_400;
 /// Seconds of one of STASpace's blocks.
 const BLOCK: u64 = 15;
-/// STASpace's periods: thousands of blocks, and hundredths of a token for each block.
-const STASPACE: [(u64, u64); 11] = [
-    (650, 800),
-    (350, 800),
-    (500, 750),
-    (500, 700),
-    (500, 650),
-    (500, 600),
-    (1_000, 500),
-    (2_000, 400),
-    (2_000, 250),
-    (2_000, 225),
-    (2_000, 200),
+/// STASpace's periods: thousands of blocks, and hundredths of a token for each block's miner, stakers and developers.
+const STASPACE: [(u64, [u64; 3]); 11] = [
+    (650, [650, 0, 150]),
+    (350, [500, 150, 150]),
+    (500, [400, 200, 150]),
+    (500, [350, 250, 100]),
+    (500, [300, 300, 50]),
+    (500, [280, 280, 40]),
+    (1_000, [230, 230, 40]),
+    (2_000, [185, 175, 40]),
+    (2_000, [120, 100, 30]),
+    (2_000, [110, 85, 30]),
+    (2_000, [100, 70, 30]),
 ];
+const CAP: u128 = 1_000_000_000 * SPON;
+/// Each year can take two of a schedule's 64 steps.
+const INFLATION_YEARS: u32 = 30;
 /// 45% of SPON's cap.
 const SPACEBOOK_POOL: u128 = 450_000_000 * SPON;
 
@@ -37,6 +40,8 @@ pub enum Preset {
     Staspace,
     /// 450 million SPON in ten years; each year has a tenth of the first less than the one before.
     Spacebook,
+    /// Year y has 11% ÷ (1 + ln y) of the supply that the years before would have made of these wei, up to SPON's cap.
+    Inflation(u128),
 }
 
 impl Preset {
@@ -49,9 +54,12 @@ impl Preset {
                 return vec![step(first_era, mul_div(60_480 * SPON, era_length.into(), WEEK.into()))];
             }
             Self::Staspace => STASPACE
-                .map(|(blocks, each)| (blocks * 1_000 * BLOCK, u128::from(blocks * each) * 10 * SPON))
+                .map(|(blocks, parts)| {
+                    (blocks * 1_000 * BLOCK, u128::from(blocks * parts.iter().sum::<u64>()) * 10 * SPON)
+                })
                 .into(),
             Self::Spacebook => (1..=10).rev().map(|weight| (YEAR, SPACEBOOK_POOL * weight / 55)).collect(),
+            Self::Inflation(supply) => inflation(supply).map(|emission| (YEAR, emission)).collect(),
         };
         let (mut changes, mut end) = (BTreeSet::from([0]), 0);
         for (length, _) in &periods {
@@ -66,6 +74,35 @@ impl Preset {
         steps.dedup_by_key(|step| step.perEra);
         steps
     }
+
+    /// The split in each of its periods; none if that of the rules counts. The miner's part goes to liveness, bonus and
+    /// licenses as 6 : 2 : 1, the stakers' to liveness, and the developers' to the foundation.
+    #[must_use]
+    pub fn splits(self, first_era: u32, era_length: u64) -> Vec<SplitStep> {
+        let (mut steps, mut start) = (Vec::<SplitStep>::new(), 0_u64);
+        for (blocks, [miner, staking, development]) in STASPACE.into_iter().filter(|_| self == Self::Staspace)
+        {
+            let bp = |ninths: u64| (ninths * 10_000 / 9 / (miner + staking + development)) as u16;
+            let [bonus, licenses, foundation] = [2 * miner, miner, 9 * development].map(bp);
+            let era = first_era.saturating_add(start.div_ceil(era_length) as u32);
+            steps.pop_if(|last| last.fromEra == era);
+            steps.push(SplitStep {
+                fromEra: era,
+                split: [10_000 - bonus - licenses - foundation, bonus, licenses, foundation],
+            });
+            start += blocks * 1_000 * BLOCK;
+        }
+        steps
+    }
+}
+
+fn inflation(mut supply: u128) -> impl Iterator<Item = u128> {
+    (1..=INFLATION_YEARS).map(move |year| {
+        let millionths = (110_000.0 / (1.0 + f64::from(year).ln())).round() as u128;
+        let emission = mul_div(supply, millionths, 1_000_000).min(CAP.saturating_sub(supply));
+        supply += emission;
+        emission
+    })
 }
 
 fn between(periods: &[(u64, u128)], from: u64, until: u64) -> u128 {
@@ -98,12 +135,11 @@ mod tests {
             .sum()
     }
 
-    /// The paper's first period begins with block 1, which would make the sum 8 short of its 48 million. Ionosphere
-    /// has no miners, so the schedule has the sum of the three parts.
+    /// The paper's first period begins with block 1, which would make the sum 8 short of its 48 million.
     #[test]
     fn st10_eleven_periods_sum_to_48_million() {
         let by_block = Preset::Staspace.steps(0, BLOCK);
-        let mut before = 8 * SPON;
+        let (mut before, splits) = (8 * SPON, Preset::Staspace.splits(0, BLOCK));
         for (block, miner, staking, development) in [
             (1, 650, 0, 150),
             (650_000, 500, 150, 150),
@@ -121,10 +157,27 @@ mod tests {
             let each = (miner + staking + development) * SPON / 100;
             assert_eq!([at(&by_block, block - 1), at(&by_block, block)], [before, each], "block {block}");
             before = each;
+            let split = splits.iter().rfind(|step| step.fromEra <= block).unwrap().split.map(u128::from);
+            let sum = miner + staking + development;
+            assert!(
+                sum == 0 || (split[3], split[2]) == (development * 10_000 / sum, miner * 10_000 / 9 / sum),
+                "block {block}"
+            );
+            assert_eq!(split.iter().sum::<u128>(), 10_000);
         }
         for length in [BLOCK, 1_440, 86_400, WEEK] {
             assert_eq!(total(&Preset::Staspace.steps(9, length)), 48_000_000 * SPON, "{length}");
         }
+    }
+
+    /// The paper names only the first rate, and calls the curve logarithmic.
+    #[test]
+    fn ss15_inflation_begins_at_11_percent_and_falls() {
+        let first: Vec<u128> = inflation(100_000_000 * SPON).take(3).map(|wei| wei / SPON).collect();
+        assert_eq!(first, [11_000_000, 7_211_448, 6_196_171]);
+        assert_eq!(inflation(950_000_000 * SPON).sum::<u128>(), 50_000_000 * SPON);
+        let all: u128 = inflation(SPON).sum();
+        assert!(all - total(&Preset::Inflation(SPON).steps(1, WEEK)) < 2_000, "each era is rounded down");
     }
 
     #[test]

@@ -47,6 +47,16 @@ impl Seizures {
         }
     }
 
+    /// The seizures of a judge that releases them itself, and can at a unix time.
+    pub fn due_of(&self, judge: Address, time: u64) -> impl Iterator<Item = U256> {
+        let is_due =
+            move |held: &Held| held.judge == judge && held.claims.is_none() && time >= held.release_at;
+        self.held
+            .iter()
+            .filter(move |(_, held)| is_due(held) && !self.frozen.contains(&judge))
+            .map(|(seizure, _)| *seizure)
+    }
+
     /// The calls of `Penalties` that are possible at a unix time. `window` is the arbiter's, in seconds.
     pub fn due(&self, time: u64, window: u64) -> impl Iterator<Item = releaseCall> {
         let open = self.held.iter().filter(|(_, held)| !self.frozen.contains(&held.judge));
