@@ -36,7 +36,7 @@ pub struct BudgetSummary {
     pub caller: Address,
     /// What is free. Calls over HTTP are taken from it later.
     pub balance: Amount,
-    /// For open requests.
+    /// For open requests, or for what the nodes of a version have not collected.
     pub reserved: Amount,
     /// The highest price of a call that it accepts.
     pub price_limit: Amount,

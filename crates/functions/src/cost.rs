@@ -43,7 +43,7 @@ impl Functions {
     ) -> Result<Cost> {
         let (tokens, gas_price) = (self.client.tokens().await?, self.gas_price().await?);
         let token = token.map_or_else(|| tokens.default(), |token| tokens.find(token))?;
-        let plan = project.plan(token, gas_price).await?;
+        let plan = project.plan(token, gas_price, self.split(token.id, None).await?).await?;
         let (terms, nodes) = (&plan.terms, plan.secrets.len());
         let price =
             Price { token: Some(token.id.to_string()), max_rate: Some(plan.rent.clone()), duration: None };
@@ -90,7 +90,8 @@ impl PaperCost {
 
 #[cfg(test)]
 mod tests {
-    /// SS-16. The paper's $52.20 and $522 for 10 and 100 years of storage are errors.
+    /// SS-16. The paper's $52.20 and $522 for 10 and 100 years of storage are errors. So are its saving of 766,283
+    /// times in a year, and its prices for 100 and 1,000 calls, which are ten times too high.
     #[test]
     fn ten_nodes_have_the_papers_costs() {
         let cost = super::PaperCost::of(10);
@@ -98,9 +99,14 @@ mod tests {
             (cost.storage, "0.46"),
             (cost.storage * 12.0, "5.52"),
             (cost.storage * 120.0, "55.20"),
+            (cost.storage * 1_200.0, "552.00"),
+            (4e6 / (cost.storage * 12.0), "724637.7"),
             (cost.database, "2.30"),
+            (cost.database * 12.0, "27.60"),
             (cost.database * 1_200.0, "2760.00"),
             (cost.call, "0.000033"),
+            (cost.call * 100.0, "0.0033"),
+            (cost.call * 1_000.0, "0.033"),
         ];
         for (value, printed) in table {
             let decimals = printed.len() - printed.find('.').unwrap() - 1;

@@ -101,7 +101,7 @@ impl Definition {
         definition.check().map(|()| definition)
     }
 
-    /// The bytes to publish.
+    /// The bytes to publish. `Complaints.sol` looks for `"code":{"wasm":` and `"hosts":[],"secrets":[]` in them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("plain data always becomes JSON")

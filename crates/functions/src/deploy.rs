@@ -11,12 +11,14 @@ use alloy::providers::Provider as _;
 use iono_bindings::{FunctionTerms, IFunctionBook};
 use iono_client::tx::StepReceipt;
 use iono_client::{Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
+use iono_rounds::Kind;
 use serde::Serialize;
 
 use crate::budget::Spender;
 use crate::definition::Code;
 use crate::function::{Function, Functions, Version, id_of, name_word};
 use crate::project::{Plan, Project, join_fee};
+use crate::split::Split;
 
 /// What a deployment sets beside the project.
 pub struct DeployOptions<'a> {
@@ -67,7 +69,7 @@ impl Functions {
             (None, Some(token)) => tokens.find(token)?,
             (None, None) => tokens.default()?,
         };
-        let plan = project.plan(token, self.gas_price().await?).await?;
+        let plan = project.plan(token, self.gas_price().await?, self.split(token.id, None).await?).await?;
         let mut sent = Vec::new();
         if known.is_none() {
             let call = IFunctionBook::createCall {
@@ -89,6 +91,16 @@ impl Functions {
         function.roll_out(plan, options, sent).await
     }
 
+    /// For the version of a block, or for a new one.
+    pub(crate) async fn split(&self, token: u16, block: Option<u64>) -> Result<Split> {
+        let chain = self.client.chain();
+        let block = match block {
+            Some(block) => block,
+            None => chain.block_number().await? + 1,
+        };
+        Split::read(&chain.rpc, &chain.book, block, token).await
+    }
+
     pub(crate) async fn gas_price(&self) -> Result<u128> {
         self.client.chain().rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, "cannot read the gas price")
     }
@@ -105,7 +117,13 @@ impl Function {
         }
         let version = self.version(self.info.latest).await?;
         let (secrets, rent) = self.secrets_and_rent(&version).await?;
-        let terms = version.record.terms.clone();
+        let mut terms = version.record.terms.clone();
+        let before = self.functions.split(self.token.id, Some(version.record.publishedIn)).await?;
+        let now = self.functions.split(self.token.id, None).await?;
+        // Nodes keep as much for their gas as they did.
+        for amount in [&mut terms.gasRate, &mut terms.gasCap].into_iter().filter(|_| now != before) {
+            *amount = now.gross(before.net(U256::from(*amount))).saturating_to();
+        }
         let join_fee = join_fee(terms.gasRate.to(), self.functions.gas_price().await?);
         let plan = Plan {
             definition: version.definition,
@@ -184,10 +202,13 @@ impl Function {
         let mut sent = Vec::new();
         for (key, amount) in wanted {
             let (budget, is_triggers) = (self.budget(&key).await?, key == self.key(owner, Spender::Triggers));
-            let missing = (amount + if is_triggers { fees } else { U256::ZERO })
-                .saturating_sub(U256::from(budget.balance));
+            // What is reserved for settlements still pays for calls, but not for joining.
+            let reserved = if key.kind == Kind::Request as u8 { 0 } else { budget.reserved };
+            let missing = (amount.saturating_sub(U256::from(reserved))
+                + if is_triggers { fees } else { U256::ZERO })
+            .saturating_sub(U256::from(budget.balance));
             if !missing.is_zero()
-                || (!is_triggers && budget.balance != 0 && budget.priceLimit < record.maxPrice)
+                || (!is_triggers && budget.balance + reserved != 0 && budget.priceLimit < record.maxPrice)
             {
                 sent.extend(self.deposit(key, missing, record.maxPrice).await?);
             }

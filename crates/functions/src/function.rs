@@ -106,6 +106,18 @@ impl Function {
         Ok(self.record(self.info.latest).await?.nodes.iter().map(|node| node.lease).collect())
     }
 
+    /// Its current version, or else its latest, with the published definition and the providers of the nodes.
+    pub async fn published(&self) -> Result<(B256, Vec<u8>, Vec<u32>)> {
+        let (id, book) = (self.shown_version(), *self.functions.book.address());
+        let record = self.version(id).await?.record;
+        let definition = contract::published(&self.client().chain().logs, book, id, &record).await?;
+        Ok((id, definition, record.nodes.iter().map(|node| node.provider).collect()))
+    }
+
+    pub(crate) fn shown_version(&self) -> B256 {
+        if self.info.current.is_zero() { self.info.latest } else { self.info.current }
+    }
+
     pub(crate) fn client(&self) -> &Client {
         &self.functions.client
     }

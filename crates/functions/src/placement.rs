@@ -1,4 +1,4 @@
-//! Chooses the providers of nodes: verified ones first, each with a chance by its stake, and one of each owner.
+//! Chooses the providers of nodes: verified ones first, each with a chance by its stake and reputation, and one of each owner.
 
 use std::collections::BTreeSet;
 
@@ -38,9 +38,12 @@ impl Function {
         all.retain(|provider| {
             provider.state() == "open" && (named.is_empty() || named.contains(&provider.id))
         });
+        let reputations =
+            self.functions.reputations(&Vec::from_iter(all.iter().map(|provider| provider.id))).await?;
         all.sort_by_cached_key(|provider| {
-            // The first of exponential times with the stakes as rates.
-            let time = -rand::random::<f64>().ln() / f64::from(provider.profile.stake.max(1));
+            // The first of exponential times with the chances as rates.
+            let chance = f64::from(provider.profile.stake.max(1)) * reputations[&provider.id].weight();
+            let time = -rand::random::<f64>().ln() / chance;
             let is_unverified = provider.profile.attributes >> VERIFIED_SHIFT == 0;
             (named.iter().position(|id| *id == provider.id), is_unverified, time.to_bits())
         });

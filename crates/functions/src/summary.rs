@@ -1,5 +1,7 @@
 //! A function's state for people: its calls, and how often each node agreed (SS-10).
 
+mod function_reputation;
+
 use alloy::primitives::{Address, B256, U256};
 use futures::future::join_all;
 use iono_bindings::IFunctionBook;
@@ -9,10 +11,12 @@ use iono_rounds::{NodeSet, Status};
 use serde::Serialize;
 use ts_rs::TS;
 
+pub use self::function_reputation::FunctionReputation;
 use crate::budget::{BudgetSummary, kind_name};
 use crate::definition::Code;
 use crate::function::{Function, Version};
 use crate::nodes::Node;
+use crate::reputation::NodeReputation;
 use crate::wire::NodeStatus;
 
 /// Calls that are listed.
@@ -60,6 +64,8 @@ pub struct FunctionSummary {
     pub spent: Amount,
     /// The owner's fees that are not claimed.
     pub fees: Amount,
+    /// What the chain says about it.
+    pub reputation: FunctionReputation,
     /// Its nodes.
     pub nodes: Vec<NodeSummary>,
     /// Its latest calls, newest first.
@@ -89,6 +95,8 @@ pub struct NodeSummary {
     pub minority: u32,
     /// It revealed nothing valid.
     pub absent: u32,
+    /// Its provider in all functions.
+    pub reputation: NodeReputation,
 }
 
 /// A call that has ended.
@@ -134,9 +142,7 @@ impl Function {
 
     /// Reads the chain and asks the nodes.
     pub async fn summary(&self) -> Result<FunctionSummary> {
-        let version = self
-            .version(if self.info.current.is_zero() { self.info.latest } else { self.info.current })
-            .await?;
+        let version = self.version(self.shown_version()).await?;
         let (nodes, from) = (self.nodes(&version).await?, version.record.publishedIn);
         let statuses: Vec<_> =
             join_all(nodes.iter().map(Node::status)).await.into_iter().map(Result::ok).collect();
@@ -187,7 +193,15 @@ impl Function {
         for (node, status) in statuses.iter().enumerate() {
             summaries.push(self.node_summary(&version, node, status.as_ref(), &reports).await?);
         }
+        let mut reputations =
+            self.functions.reputations(&Vec::from_iter(summaries.iter().map(|node| node.provider))).await?;
+        for node in &mut summaries {
+            node.reputation = reputations.remove(&node.provider).unwrap_or_default();
+        }
+        let statuses =
+            ended.iter().map(|(event, _)| status_of(event)).chain(recent.iter().map(|call| call.status));
         Ok(FunctionSummary {
+            reputation: self.reputation(&version, statuses.collect()).await?,
             row: self.row(),
             version: version.id,
             number: version.record.number,
@@ -236,6 +250,7 @@ impl Function {
             agreed: count(true, true),
             minority: count(true, false),
             absent: count(false, false),
+            reputation: NodeReputation::default(),
         })
     }
 }

@@ -73,9 +73,15 @@ async fn a_node_gets_what_the_reports_add_up_to_despite_replays_and_a_restart() 
     let second = signed(unix_now() + 26, 3 * share);
     let owed = pay(&first, &outcome) + pay(&second, &send(&second).await.unwrap());
 
+    // Without a reserve it does not wait for a day.
+    net.until(TEST_TIMEOUT, |_: &CallsSettled| true).await.unwrap();
+    assert_ne!(net.run(&["fn", "show", "hello"]).await.unwrap()["budgets"][0]["reserved"], "0");
     net.run(&["fn", "close", "hello"]).await.unwrap();
-    let (settled, _) = net.until(TEST_TIMEOUT, |_: &CallsSettled| true).await.unwrap();
+    let has_all = || async {
+        let sum: U256 = net.events::<CallsSettled>().await.ok()?.iter().map(|(one, _)| one.amount).sum();
+        (sum >= owed).then_some(sum)
+    };
     assert!(!owed.is_zero());
-    assert_eq!(settled.amount, owed);
+    assert_eq!(eventually("the settlements", TEST_TIMEOUT, has_all).await.unwrap(), owed);
     assert_eq!(scenario::unaccounted(&net, function).await.unwrap(), 0);
 }

@@ -15,12 +15,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, U256};
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_bindings::{FunctionInfo, FunctionVersion};
 use iono_functions::contract;
 use iono_functions::definition::Definition;
+use iono_functions::split::Split;
+use iono_functions::standing::Standing;
 use iono_functions::wire::{EndedCall, NodeStatus};
 use iono_primitives::{LeaseId, LeaseState};
 use iono_rounds::{Ecdsa, Kind, Packet, Setup, Signed};
@@ -59,6 +61,9 @@ pub(crate) struct Member {
     /// Unix seconds. Earlier signed calls may have run before a restart.
     started_at: u64,
     state: RwLock<Arc<State>>,
+    split: Split,
+    /// With the unix seconds at which it was read.
+    standing: Mutex<Option<(u64, Standing)>>,
     /// Set while the lease has this version's manifest.
     workload: RwLock<Option<Arc<Workload>>>,
     status: Mutex<NodeStatus>,
@@ -84,7 +89,16 @@ impl Member {
         let bytes =
             contract::published(context.rpc.logs(), *context.book.address(), version, &record).await?;
         let info = context.book.functionOf(record.id).block(block).call().await?;
+        let split = Split::read(
+            context.rpc.provider(),
+            context.host.reader.address_book(),
+            record.publishedIn,
+            info.token,
+        )
+        .await?;
         let member = Self {
+            split,
+            standing: Mutex::default(),
             version,
             function: record.id,
             lease,
@@ -133,6 +147,11 @@ impl Member {
     /// Whether its definition names this file.
     pub(crate) fn has_file(&self, file: &iono_runner_api::File) -> bool {
         self.definition.as_ref().is_ok_and(|definition| definition.files().contains(file))
+    }
+
+    /// What this node has to earn to pay for gas now.
+    async fn gas_cost(&self, gas: u64) -> Result<U256> {
+        Ok(self.split.gross(self.context.gas_cost(gas, self.state().info.token).await?))
     }
 
     fn setup(&self, kind: Kind) -> Option<Arc<Setup>> {
@@ -197,6 +216,10 @@ impl Member {
             is_stale |= events.iter().fold(false, |changed, (_, event)| self.note(event) || changed);
             let has_unreachable = self.state().peers.unreachable().count() != 0;
             let is_old = read_at.elapsed() > if has_unreachable { REFRESH.1 } else { REFRESH.0 };
+            if is_old {
+                // The reserve of an earlier version ends without an event.
+                self.accounts.forget_budgets(|_| true);
+            }
             if is_stale || is_old {
                 match self.refresh(is_old).await.and(self.next_start().await) {
                     Ok(time) => {

@@ -13,6 +13,7 @@ use crate::contract::{JOIN_GAS, report_gas};
 use crate::definition::{Code, Definition};
 use crate::manifest::Secrets;
 use crate::settings::Text;
+use crate::split::Split;
 
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
 /// Seconds for the report's transaction, and for each confirmation.
@@ -47,8 +48,8 @@ pub(crate) fn join_fee(native: U256, gas_price: u128) -> U96 {
 }
 
 impl Project {
-    /// For a token, and the chain's present gas price in wei.
-    pub(crate) async fn plan(&self, token: &Token, gas_price: u128) -> Result<Plan> {
+    /// For a token, and the chain's present gas price in wei. The prices of work are costs, to which a split adds its margins.
+    pub(crate) async fn plan(&self, token: &Token, gas_price: u128, split: Split) -> Result<Plan> {
         let (mut definition, secrets) = (self.definition()?, self.secrets()?);
         if let Code::Container { image, .. } = &mut definition.code {
             self.pin(image).await?;
@@ -58,12 +59,16 @@ impl Project {
             Some(text) => text.decimal(key, token.decimals),
             None => Ok(in_units(token, microdollars)),
         };
-        definition.second_price = amount(&s.prices.second, "second", 20).map_err(invalid)?;
-        definition.request_price = amount(&s.prices.request, "request", 10).map_err(invalid)?;
+        let price = |value: &Option<Text>, key: &str, microdollars| {
+            amount(value, key, microdollars).map(|cost| split.price(cost))
+        };
+        definition.second_price = price(&s.prices.second, "second", 20).map_err(invalid)?;
+        definition.request_price = price(&s.prices.request, "request", 10).map_err(invalid)?;
         let prices = [
-            amount(&s.prices.validation, "validation", 2 * secrets.len() as u128),
-            amount(&s.prices.validation_floor, "validation_floor", 1),
-            amount(&s.prices.native, "native", 4_000_000_000),
+            price(&s.prices.validation, "validation", 2 * secrets.len() as u128),
+            price(&s.prices.validation_floor, "validation_floor", 1),
+            amount(&s.prices.native, "native", 4_000_000_000)
+                .map(|native| split.gross(U256::from(native)).saturating_to()),
         ];
         let terms = self.terms(&definition, secrets.len(), prices, gas_price).map_err(invalid)?;
         let callers = s.callers.iter().flatten().map(|caller| caller.address("callers"));

@@ -33,6 +33,20 @@ pub(super) struct Budget {
     pub(super) settled: Vec<U256>,
 }
 
+impl Budget {
+    /// What a version can settle from.
+    pub(super) fn funds_for(&self, version: B256) -> U256 {
+        let CallBudget { balance, reserved, reservedFor, .. } = self.record;
+        U256::from(balance)
+            + U256::from(if reservedFor.is_zero() || reservedFor == version { reserved } else { 0 })
+    }
+
+    /// The part of that which no other version can take.
+    pub(super) fn reserve_of(&self, version: B256) -> U256 {
+        U256::from(if self.record.reservedFor == version { self.record.reserved } else { 0 })
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Accounts {
     /// By account with epoch 0.
@@ -147,8 +161,11 @@ impl Member {
             || key.kind == Kind::Trigger
             || book.isAllowed(self.function, key.caller).block(block).call().await?;
         let named = contract::to_call(&Call { account: Account { epoch: record.epoch, ..key }, ..*call });
-        let nodes =
-            if record.balance == 0 && record.priceLimit == 0 { 0 } else { state.record.nodes.len() as u8 };
+        let nodes = if record.balance + record.reserved == 0 && record.priceLimit == 0 {
+            0
+        } else {
+            state.record.nodes.len() as u8
+        };
         let reads: Vec<_> = (0..nodes).map(|node| book.settledOf(named.clone(), node).block(block)).collect();
         let settled =
             try_join_all(reads.iter().map(|read| read.call().into_future()).collect::<Vec<_>>()).await?;
@@ -197,8 +214,10 @@ impl Member {
         let owed: U256 =
             totals.iter().zip(&budget.settled).map(|(total, paid)| total.saturating_sub(*paid)).sum();
         let gas = if signed.is_some() { U256::from(version.terms.gasCap) } else { U256::ZERO };
-        if with_owner_fee(version, owed) + (U256::from(version.maxPrice) - gas) * open
-            > U256::from(record.balance)
+        let prices = (U256::from(version.maxPrice) - gas) * open;
+        // A trigger's transaction is paid from the balance alone.
+        if with_owner_fee(version, owed) + prices > budget.funds_for(self.version)
+            || (signed.is_none() && prices > U256::from(record.balance))
         {
             return no_budget("the budget is used up");
         }

@@ -85,8 +85,7 @@ impl Member {
     ) -> Result<bool> {
         let (context, state) = (&self.context, self.state());
         let gas = report_gas(state.record.terms.callbackGas, state.record.nodes.len(), output_bytes);
-        let is_repaid =
-            context.gas_cost(gas, state.info.token).await? <= U256::from(state.record.terms.gasCap);
+        let is_repaid = self.gas_cost(gas).await? <= U256::from(state.record.terms.gasCap);
         anyhow::ensure!(is_repaid, "gas costs more than the function repays");
         match context.send(key, *context.book.address(), call).await {
             Err(error) if error.revert_code() != Some("FunctionBook_NotOpen") => Err(error.into()),

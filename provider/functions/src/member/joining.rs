@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::IFunctionBook;
-use iono_functions::contract::{JOIN_GAS, report_gas};
+use iono_functions::contract::{JOIN_GAS, is_current, report_gas};
 use iono_functions::definition::{Code, Definition};
 use iono_functions::manifest::secrets_if_equal;
+use iono_functions::standing::Standing;
 use iono_rounds::Call;
 
 use super::Member;
@@ -17,6 +18,8 @@ use crate::workload::Workload;
 const POLL: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
 /// After a refusal, or a failed transaction. It grows up to twelve times while they last.
 const RETRY: Duration = Duration::from_secs(5);
+/// Seconds for which flags, bond and source are not read again.
+const STANDING_LIFE: u64 = 300;
 
 /// Why a node does not serve.
 enum Obstacle {
@@ -88,7 +91,7 @@ impl Member {
 
     async fn prepare_runner(&self) -> Result<&Definition, Obstacle> {
         let definition = self.definition.as_ref().map_err(|why| Obstacle::Refusal(why.clone()))?;
-        let workload = self.open_workload(definition).await;
+        let workload = self.allowed_workload(definition).await;
         *self.workload.write() = workload.as_ref().ok().cloned();
         let workload = workload?;
         let status = workload.runner.status().await;
@@ -106,6 +109,33 @@ impl Member {
             }
         }
         if status.is_ready { Ok(definition) } else { Err(Obstacle::Waiting("prepares the code".to_owned())) }
+    }
+
+    /// SS-11.
+    async fn allowed_workload(&self, definition: &Definition) -> Result<Arc<Workload>, Obstacle> {
+        let (standing, state, now) = (self.standing().await?, self.state(), self.context.now());
+        if let Some(activity) = standing.flag() {
+            return Err(Obstacle::Refusal(format!("the function is flagged for {activity}")));
+        }
+        let (host, workload) = (&self.context.host, self.open_workload(definition).await?);
+        let spon_price = host.view().tokens.first().map_or(0, |word| word.price);
+        let is_trusted = standing.is_trusted(now.saturating_sub(state.info.createdAt), spon_price);
+        workload.relay(definition, &host.config().functions, is_trusted, is_current(&state.record, now));
+        Ok(workload)
+    }
+
+    /// While the chain cannot be read, the last one counts.
+    async fn standing(&self) -> Result<Standing, Obstacle> {
+        let (context, now, known) = (&self.context, self.context.now(), self.standing.lock().clone());
+        if let Some((_, standing)) = known.clone().filter(|(at, _)| now < at + STANDING_LIFE) {
+            return Ok(standing);
+        }
+        match Standing::read(context.rpc.provider(), context.host.reader.address_book(), &self.state().record)
+            .await
+        {
+            Ok(standing) => Ok(self.standing.lock().insert((now, standing)).1.clone()),
+            Err(error) => known.map(|(_, standing)| standing).ok_or(Obstacle::Failure(error.message)),
+        }
     }
 
     async fn open_workload(&self, definition: &Definition) -> Result<Arc<Workload>, Obstacle> {
@@ -131,15 +161,7 @@ impl Member {
         let mut all = context.workloads.lock();
         all.retain(|_, workload| workload.strong_count() != 0);
         Ok(all.get(&self.lease).and_then(std::sync::Weak::upgrade).unwrap_or_else(|| {
-            let age = context.now().saturating_sub(self.state().info.createdAt);
-            let new = Workload::new(
-                Arc::clone(&host.runtime),
-                self.lease,
-                definition,
-                &host.config().functions,
-                age,
-            );
-            let new = Arc::new(new);
+            let new = Arc::new(Workload::new(Arc::clone(&host.runtime), self.lease));
             all.insert(self.lease, Arc::downgrade(&new));
             new
         }))
@@ -157,17 +179,15 @@ impl Member {
         if u64::from(terms.timeout) < definition.round_time().as_secs() {
             return refuse("the deadline leaves no time for a round".to_owned());
         }
-        let rate = context.value_of(U256::from(10_u64.pow(18)), token).map_err(unknown)?;
+        let rate = self.split.gross(context.value_of(U256::from(10_u64.pow(18)), token).map_err(unknown)?);
         if U256::from(terms.gasRate) < rate {
             return refuse(format!("it needs {rate} units for a native token; raise `prices.native`"));
         }
         let report = report_gas(terms.callbackGas, state.record.nodes.len(), 0);
-        if U256::from(terms.gasCap) < context.gas_cost(report, token).await.map_err(unknown)? {
+        if U256::from(terms.gasCap) < self.gas_cost(report).await.map_err(unknown)? {
             return refuse("`max_gas_price` is below the present gas price".to_owned());
         }
-        if U256::from(terms.joinFee)
-            < context.gas_cost(JOIN_GAS, token).await.map_err(unknown)? / U256::from(2)
-        {
+        if U256::from(terms.joinFee) < self.gas_cost(JOIN_GAS).await.map_err(unknown)? / U256::from(2) {
             return refuse("the fee for joining is below its gas".to_owned());
         }
         Ok(())

@@ -21,9 +21,11 @@ const RETRY: u64 = 20;
 /// Seconds for which a mined settlement counts although the chain does not show it.
 const TRUSTED: u64 = 600;
 /// Gas to settle, and to claim.
-const GAS: (u64, u64) = (150_000, 90_000);
+const GAS: (u64, u64) = (150_000, 120_000);
 /// A sum is collected daily from this many times its gas on, and at once from this many.
 const WORTH: (u64, u64) = (10, 50);
+/// The same for one that outgrows the budget's reserve, and that another version could take.
+const UNRESERVED: u64 = 3;
 /// Seconds for which a member stays to sign for its peers: after its version has ended, and after its lease has.
 const STAY: (u64, u64) = (3 * 3_600, 30 * DAY);
 
@@ -107,7 +109,7 @@ impl Member {
         if now < times.mined.0 + TRUSTED {
             paid = paid.max(times.mined.1);
         }
-        let affordable = contract::without_owner_fee(&state.record, U256::from(budget.record.balance));
+        let affordable = contract::without_owner_fee(&state.record, budget.funds_for(self.version));
         let due_of = |total: U256| total.min(cap).saturating_sub(paid).min(affordable);
         let due = due_of(ledger.totals()[self.me]);
         // Once for each version that waits: it may wait for days, and each settlement costs gas.
@@ -116,15 +118,19 @@ impl Member {
         if due.is_zero() || budget.record.epoch != call.account.epoch || now < times.settled + RETRY / 2 {
             return Ok(false);
         }
+        let reserved =
+            contract::without_owner_fee(&state.record, budget.reserve_of(self.version)) / U256::from(nodes);
         let (times_gas, least) = match () {
             () if is_ending || is_announced || budget.record.closesAt != 0 => (1, U256::ZERO),
+            // A settlement makes the reserve larger.
+            () if due > reserved / U256::from(2) => (UNRESERVED, U256::ZERO),
             () if now >= times.settled + DAY => (WORTH.0, U256::ZERO),
             () => (WORTH.1, self.context.in_token(U256::from(10_u64.pow(18)), state.info.token)?),
         };
         if due <= least || (times.too_small.0 == (due, times_gas) && now < times.too_small.1 + PERIOD / 2) {
             return Ok(false);
         }
-        let gas = self.context.gas_cost(GAS.0, state.info.token).await?;
+        let gas = self.gas_cost(GAS.0).await?;
         if due <= gas * U256::from(times_gas) {
             (times.too_small, times.announced) = (((due, times_gas), now), next);
             return Ok(false);
@@ -216,10 +222,10 @@ impl Member {
     }
 
     async fn claim(&self, is_ending: bool) -> Result<()> {
-        let (context, state) = (&self.context, self.state());
+        let context = &self.context;
         let record = context.book.versionOf(self.version).call().await?;
         let earned = U256::from(record.nodes.get(self.me).map_or(0, |node| node.earned));
-        if earned > context.gas_cost(GAS.1 * if is_ending { 1 } else { WORTH.0 }, state.info.token).await? {
+        if earned > self.gas_cost(GAS.1 * if is_ending { 1 } else { WORTH.0 }).await? {
             let claim = IFunctionBook::claimCall { version: self.version, node: U256::from(self.me) };
             context
                 .send(&format!("claim:{}:{}", self.version, context.now()), *context.book.address(), claim)

@@ -1,0 +1,67 @@
+//! What the split of call fees means for a version's prices (SS-8).
+
+use alloy::primitives::U256;
+use alloy::providers::DynProvider;
+use iono_bindings::{AddressBook, ICallFees};
+use iono_client::Result;
+use iono_client::chain::CallContext as _;
+
+const BP: u16 = 10_000;
+
+/// Parts of a payment in bp; both are 0 without a split.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Split {
+    /// All but the node's cost.
+    margins: u16,
+    /// What the node does not get.
+    reserve: u16,
+}
+
+impl Split {
+    /// Of the versions in a token that this block has published.
+    pub async fn read(rpc: &DynProvider, book: &AddressBook, block: u64, token: u16) -> Result<Self> {
+        let Some(at) = book.call_fees else { return Ok(Self::default()) };
+        let terms = ICallFees::new(at, rpc)
+            .termsAt(U256::from(block))
+            .call()
+            .await
+            .or_call("cannot read the split of call fees")?;
+        let split = if terms.tokens.bit(token.into()) { terms.split } else { return Ok(Self::default()) };
+        let sum = |parts: &[u16]| parts.iter().fold(0_u16, |sum, part| sum.saturating_add(*part)).min(BP - 1);
+        Ok(Self {
+            margins: sum(&[split.stableMargin, split.sponMargin]),
+            reserve: sum(&[split.stableReserve, split.sponBurn, split.sponSupport]),
+        })
+    }
+
+    /// The price of work with this cost.
+    #[must_use]
+    pub fn price(self, cost: u128) -> u128 {
+        cost.saturating_mul(BP.into()).div_ceil((BP - self.margins).into())
+    }
+
+    /// What a node has to earn to keep this amount.
+    #[must_use]
+    pub fn gross(self, net: U256) -> U256 {
+        net.saturating_mul(U256::from(BP)).div_ceil(U256::from(BP - self.reserve))
+    }
+
+    /// What a node keeps of its earnings.
+    #[must_use]
+    pub fn net(self, gross: U256) -> U256 {
+        gross.saturating_mul(U256::from(BP - self.reserve)) / U256::from(BP)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ss8_a_cost_of_100_has_a_price_of_200_and_gas_is_repaid_whole() {
+        let paper = Split { margins: 5_000, reserve: 2_500 };
+        assert_eq!((paper.price(100), paper.net(U256::from(200))), (200, U256::from(150)));
+        assert!((0..50).map(U256::from).all(|gas| paper.net(paper.gross(gas)) == gas));
+        assert_eq!(Split::default().price(100), 100);
+    }
+}
