@@ -9,7 +9,7 @@ use std::time::Duration;
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::sol_types::SolCall;
 use anyhow::Result;
-use iono_bindings::{IArbiter, IChallengeManager, ISlarkRegistry};
+use iono_bindings::{IArbiter, IChallengeManager, IFunctionJudge, ISlarkRegistry};
 use iono_challenge::{ProviderResult, keep_alive_digest};
 use iono_slots::now;
 use tokio_util::sync::CancellationToken;
@@ -154,7 +154,15 @@ impl Upkeep {
         self.window = Some(window);
         let seizures = &self.node.state.borrow().ledger.seizures;
         let due = seizures.due(time, window).take(MAX_RELEASES);
-        Ok(due.map(|call| Job::shared(format!("release:{}", call.seizure), penalties, &call)).collect())
+        // Only this judge pays insurance its part.
+        let insured = book.function_judge.into_iter().flat_map(|judge| {
+            let call = |seizure| IFunctionJudge::releaseCall { seizure };
+            seizures
+                .due_of(judge, time)
+                .map(move |seizure| Job::shared(format!("insure:{seizure}"), judge, &call(seizure)))
+        });
+        let others = due.map(|call| Job::shared(format!("release:{}", call.seizure), penalties, &call));
+        Ok(insured.take(MAX_RELEASES).chain(others).collect())
     }
 }
 
