@@ -2,10 +2,14 @@
 
 pub(crate) mod access;
 pub(crate) mod admin;
+pub(crate) mod committees;
 pub(crate) mod fizz;
+#[cfg(feature = "functions")]
+pub(crate) mod function_cases;
 #[cfg(feature = "functions")]
 pub(crate) mod functions;
 pub(crate) mod gov;
+mod groups;
 pub(crate) mod job;
 pub(crate) mod lease;
 pub(crate) mod market;
@@ -22,6 +26,7 @@ pub(crate) mod sharing;
 pub(crate) mod slark;
 #[cfg(feature = "storage")]
 pub(crate) mod storage;
+pub(crate) mod swap;
 pub(crate) mod usage;
 #[cfg(feature = "vpn")]
 pub(crate) mod vpn;
@@ -31,7 +36,7 @@ use std::time::Duration;
 
 use clap::builder::styling;
 use clap::error::{ContextKind, ContextValue};
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use url::Url;
 
 const STYLES: styling::Styles = styling::Styles::styled()
@@ -40,7 +45,7 @@ const STYLES: styling::Styles = styling::Styles::styled()
     .literal(styling::AnsiColor::Cyan.on_default())
     .placeholder(styling::AnsiColor::Cyan.on_default());
 
-/// Rent containers and GPUs from an open market, paid by the second out of escrow.
+/// Rent, run, store, call and connect on an open market of providers, paid out of escrow.
 #[derive(Debug, Parser)]
 #[command(
     name = "iono",
@@ -154,7 +159,11 @@ const SAFE_SUGGESTIONS: [&str; 35] = [
 impl Cli {
     /// Parses the command line; on errors it prints them and exits.
     pub(crate) fn read() -> Self {
-        Self::try_parse().unwrap_or_else(|error| with_safe_suggestions(error).exit())
+        Self::try_parse().unwrap_or_else(|error| {
+            // Only help needs the groups, which take time to lay out.
+            let grouped = groups::with_groups(Self::command()).try_get_matches().err();
+            with_safe_suggestions(grouped.unwrap_or(error)).exit()
+        })
     }
 }
 
@@ -194,6 +203,8 @@ pub(crate) enum Command {
     CashOut(money::CashOut),
     #[command(subcommand)]
     Usage(usage::Usage),
+    #[command(subcommand)]
+    Swap(swap::Swap),
     // Looking around
     Market(market::Market),
     Quote(market::Quote),
@@ -280,8 +291,6 @@ pub(crate) fn seconds(text: &str) -> Result<u32, String> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     fn walk(command: &clap::Command, path: &str, seen: &mut Vec<String>) {

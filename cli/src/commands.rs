@@ -4,6 +4,8 @@ mod admin;
 mod admin_challenges;
 mod admin_check;
 mod admin_deploy;
+mod admin_economy;
+mod admin_emission;
 mod admin_foundation;
 mod admin_governance;
 mod admin_judge;
@@ -14,8 +16,10 @@ mod admin_terms;
 mod bids;
 mod cash_out;
 mod check;
+mod committees;
 mod completions;
 mod copy;
+mod council;
 #[cfg(feature = "functions")]
 mod database;
 mod delegate;
@@ -24,6 +28,8 @@ mod escrow;
 mod explain;
 mod faucet;
 mod fizz;
+#[cfg(feature = "functions")]
+mod function_cases;
 #[cfg(feature = "functions")]
 mod function_cost;
 #[cfg(feature = "functions")]
@@ -74,6 +80,7 @@ mod storage_common;
 #[cfg(feature = "storage")]
 mod storage_serve;
 mod subnet;
+mod swap;
 mod template;
 mod tier;
 mod update;
@@ -102,6 +109,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Send(args) => send::run(context, &args).await,
         Command::CashOut(args) => cash_out::account(context, &args).await,
         Command::Usage(args) => usage::run(context, args).await,
+        Command::Swap(args) => swap::run(context, args).await,
         Command::Run(args) => run::run(context, *args).await,
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]

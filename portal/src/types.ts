@@ -8,6 +8,8 @@ export type AnnouncedOffer = { cpu_millicores: number, memory_mib: number, stora
 
 export type AnnouncedPrices = { core: string, memory_gib: string, storage_gib: string, gpu: string };
 
+export type App = { function: string, votes: Spon, due: Spon };
+
 export type AutoClaim = "off" | "pay" | "restake";
 
 export type Balances = { address: string, ether: string, wei: string, tokens: Array<TokenBalance> };
@@ -16,7 +18,19 @@ export type BudgetSummary = { kind: string, caller: string, balance: Amount, res
 
 export type CallSummary = { call: string, kind: string, time: number, status: "ok" | "failed" | "disagreed" | "expired", paid: number, price: Amount, callback_failed: boolean };
 
+export type Candidate = { candidate: string, is_nominee: boolean, support: Spon, votes: Spon };
+
 export type CommissionChange = { from_era: number, bp: number };
+
+export type Committee = { committee: number, name: string, tokens: Spon, is_active: boolean, own: Spon, locked_until: number | null };
+
+export type Committees = { committees: Array<Committee>, powers: Array<PowerSummary>, banned: Array<string> };
+
+export type CommitteesAndCouncil = { committees: Committees | null, motions: Array<Motion>, council: Council | null };
+
+export type Council = { members: string[], has_power: boolean, phase: "none" | "due" | "nomination" | "vote" | "counting", status: string, candidates: Array<Candidate>, turnout: Spon, quorum: Spon, locked: Spon, motions: Array<CouncilMotion> };
+
+export type CouncilMotion = { motion: number, title: string, changes: Array<string>, state: "open" | "waiting" | "ready" | "executed" | "cancelled" | "expired", status: string, approvals: number, needed: number };
 
 export type CpuSpeed = { tasks_per_second: number, percent: number };
 
@@ -40,6 +54,8 @@ export type EscrowWallet = { wallet: number, owner: string, balances: Array<Escr
 
 export type Example = { name: string, text: string };
 
+export type Exchange = { dollar: string, pool: string, pool_dollars: Amount, pool_spon: Spon, price: Amount | null, split: string | null, reserve: Array<string>, buys_from: number };
+
 export type ExitRow = { provider: number, region: string, trust_tier: number, price: string, min_limit: string, has_room: boolean, ipv6: boolean, ports: Array<[number, number]>, abuse_contact: string };
 
 export type Failure = { code: ErrorKind, message: string, hint?: string };
@@ -52,9 +68,11 @@ export type FreeGpus = { model: string, region: string, free: number };
 
 export type FunctionDetails = { function: FunctionSummary, terminal_budgets: Array<BudgetSummary> };
 
+export type FunctionReputation = { is_open_source: boolean, bond: Spon, unbonds_at: number | null, flag: string | null, created_at: number, calls: number, uptime: number | null, requests_a_minute: number | null, rating: number | null, ratings: number };
+
 export type FunctionRow = { name: string, id: string, owner: string, state: string, token: string, requests: number };
 
-export type FunctionSummary = { version: string, number: number, code: string, hosts: Array<string>, delay: number, max_price: Amount, spent: Amount, fees: Amount, nodes: Array<NodeSummary>, calls: Array<CallSummary>, budgets: Array<BudgetSummary>, name: string, id: string, owner: string, state: string, token: string, requests: number };
+export type FunctionSummary = { version: string, number: number, code: string, hosts: Array<string>, delay: number, max_price: Amount, spent: Amount, fees: Amount, reputation: FunctionReputation, nodes: Array<NodeSummary>, calls: Array<CallSummary>, budgets: Array<BudgetSummary>, name: string, id: string, owner: string, state: string, token: string, requests: number };
 
 export type Funds = { account: Balances, wallets: Array<EscrowWallet> };
 
@@ -116,6 +134,8 @@ export type ListedRange = { low: number, median: number, high: number };
 
 export type Listing = { offer: OfferSummary | null, offer_error: string | null, verified: boolean, cpu_speed: CpuSpeed | null, gpu_check: GpuCheck | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
 
+export type Lock = { name: string, address: string, owner: string, held: Spon, releasable: Spon, start: number, end: number };
+
 export type LogLine = { at_ms: number, service: string, replica: number, output: OutputKind, text: string };
 
 export type ManifestCheck = { file: string, ok: boolean, dialect: string | null, errors: Array<Diagnostic>, unavailable: Array<Diagnostic>, warnings: Array<Diagnostic> };
@@ -130,11 +150,15 @@ export type Message = { kind: Level, text: string };
 
 export type MoneyWarning = { hours: number, message: string };
 
+export type Motion = { motion: number, committee: number, power: Power | null, effect: string, filer: string | null, evidence: string | null, state: "open" | "waiting" | "passed" | "rejected" | "lapsed" | "cancelled", status: string, takes_votes: boolean, is_closed: boolean, yes: Spon, no: Spon, total: Spon, result: Spon, fee: Spon, apps: Array<App> };
+
 export type NetworkProposal = { proposal: number, id: string, title: string, proposer: string, changes: Array<string>, state: ProposalState, until: number | null, status: string, yes: Spon, no: Spon, abstain: Spon, quorum: Spon | null };
 
 export type NextEra = { reward: Spon, proven_units: string, rewarded_units: string, trust_multiplier: string, attribute_multiplier: string, attributes: unknown };
 
-export type NodeSummary = { provider: number, lease: number, ends_at: number, state: string, stake: number, slashes: number, agreed: number, minority: number, absent: number };
+export type NodeReputation = { functions: number, owners: number, minority: number, uptime: number | null, marks: number };
+
+export type NodeSummary = { provider: number, lease: number, ends_at: number, state: string, stake: number, slashes: number, agreed: number, minority: number, absent: number, reputation: NodeReputation };
 
 export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null, sandbox: string | null, keeps_volumes_seconds: number, features: Array<string> };
 
@@ -153,6 +177,10 @@ export type PassState = "active" | "limit_reached" | "unsigned" | "no_chain" | "
 export type PassStatus = { pass: string, owner: string, provider: number, mode: PassMode, state: PassState, reason: string | null, token: string, price: Amount, limit: Amount, cost: Amount, paid: Amount, used_bytes: number | null, limit_bytes: number, devices: Array<DeviceRow> };
 
 export type PortStatus = { container_port: number, protocol: string, host: string, port: number };
+
+export type Power = "support" | "flags" | "insurance" | "complaints" | "app-mining";
+
+export type PowerSummary = { power: Power, committee: number | null, delay: number, deposit: Spon | null, pool: Spon | null, available: Spon | null };
 
 export type PriceLists = { asked: number, silent: number, with_room: number, dollars_per_hour: ListedRange | null };
 
@@ -204,6 +232,8 @@ export type SiteState = "served" | "missing" | "removed";
 
 export type Spon = string;
 
+export type SponMarket = { exchange: Exchange | null, has_stb: boolean, supply: Supply };
+
 export type Stake = { provider: number, tokens: Spon, shares: string };
 
 export type Stakes = { account: string, stakes: Array<Stake>, unbonding: Array<UnbondingRequest> };
@@ -213,6 +243,8 @@ export type Status = OrderDetails | LeaseDetails;
 export type StoredFile = { name: string, size: number, modified: number, hash: string, etag: string };
 
 export type SubnetProposal = { proposal: number, provider: number, change: string, state: string, yes: string, no: string, quorum: string, total: string };
+
+export type Supply = { total: Spon, locks: Array<Lock> };
 
 export type TaskResult = { task: number, provider: number, exit_code: number | null, error: string | null, digest: string | null, has_result: boolean };
 

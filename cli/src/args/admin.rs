@@ -4,11 +4,14 @@ use std::path::PathBuf;
 
 use alloy::primitives::Address;
 use clap::{Args, Subcommand};
+use iono_client::governance::ROLES;
 use iono_primitives::parse_address;
 
+use super::committees::{AdminCommittee, AdminCouncil};
 use super::gov::Guardian;
 use super::rewards::{Attest, Emission, Punish, Rules, percent};
 use super::slark::AdminSlark;
+use super::swap::AdminReserve;
 
 /// Deploy the contracts and govern them
 #[derive(Debug, Subcommand)]
@@ -92,6 +95,44 @@ Examples:
     /// Version of the rules by which Slark nodes check providers
     #[command(subcommand)]
     ChallengeRules(ChallengeRules),
+    /// The split of call fees, for new versions of functions
+    ///
+    /// Seven percentages of a payment: the stablecoin's margin with its parts for the node and the reserve, and SPON's margin with
+    /// its parts for the node, the burn and network support. Seven zeros end the split.
+    #[command(after_help = "Examples:\n  iono admin split\n  iono admin split 10 5 5 40 20 10 10")]
+    Split {
+        /// Shows the split if left out
+        #[arg(num_args = 7, value_name = "PERCENT", value_parser = percent)]
+        parts: Vec<u16>,
+    },
+    /// All SPON, and the allocations that are locked
+    #[command(after_help = "Examples:\n  iono admin supply\n  iono admin supply --release")]
+    Supply {
+        /// Pay their owners what is released (anyone)
+        #[arg(long)]
+        release: bool,
+    },
+    #[command(subcommand)]
+    Reserve(AdminReserve),
+    #[command(subcommand)]
+    Committee(AdminCommittee),
+    #[command(subcommand)]
+    Council(AdminCouncil),
+    /// Give a role to an account, or take it away
+    #[command(
+        after_help = "Examples:\n  iono admin role minter 0x70997970C51812dc3A010C7d01b50e0d17dc79C8\n  iono admin role administrator 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --revoke"
+    )]
+    Role {
+        /// The role
+        #[arg(value_parser = ROLES, ignore_case = true)]
+        role: String,
+        /// The account or contract
+        #[arg(value_parser = parse_address)]
+        account: Address,
+        /// Take it away
+        #[arg(long)]
+        revoke: bool,
+    },
     /// Give the votes of staked SPON all rights of the administrator
     #[command(after_help = "Examples:\n  iono admin hand-over\n  iono admin hand-over --renounce")]
     HandOver {

@@ -129,6 +129,8 @@ pub(crate) enum Function {
         #[command(flatten)]
         function: Name,
     },
+    #[command(flatten)]
+    Case(super::function_cases::FunctionCase),
 }
 
 /// SQLite databases that several providers keep; `iono fn` shows, repairs and closes them

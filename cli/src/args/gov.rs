@@ -5,7 +5,9 @@ use clap::{Subcommand, ValueEnum};
 use iono_client::governance;
 use iono_primitives::parse_address;
 
-/// Govern the network by the votes of staked SPON
+use super::committees::{Committee, Council, Motion};
+
+/// Votes of staked SPON, committees, and the council
 #[derive(Debug, Subcommand)]
 pub(crate) enum Gov {
     /// Propose that governance runs commands
@@ -18,6 +20,9 @@ pub(crate) enum Gov {
         /// What it is about, and why
         #[arg(long)]
         title: String,
+        /// As the next of an amendment's four votes; give the same commands each time
+        #[arg(long)]
+        amendment: bool,
         /// A command of `admin`, or `provider approve` or `provider reject`, in quotes
         #[arg(required = true, value_name = "COMMAND")]
         commands: Vec<String>,
@@ -51,6 +56,12 @@ pub(crate) enum Gov {
     /// All proposals, the newest first, with their changes in words and their votes
     #[command(after_help = "Examples:\n  iono gov list\n  iono gov list --json")]
     List,
+    #[command(subcommand)]
+    Committee(Committee),
+    #[command(subcommand)]
+    Motion(Motion),
+    #[command(subcommand)]
+    Council(Council),
 }
 
 /// A vote.

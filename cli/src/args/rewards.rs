@@ -135,7 +135,7 @@ pub(crate) enum Emission {
         after_help = "Examples:\n  iono admin emission set 5000 --from-era 40\n  iono admin emission set staspace --from-era 40"
     )]
     Set {
-        /// SPON for each era, or a preset: weekly, staspace, spacebook
+        /// SPON for each era, or a preset: weekly, staspace, spacebook, inflation
         schedule: String,
         /// The first era; for a proposal one that begins after its execution
         #[arg(long)]

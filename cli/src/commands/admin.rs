@@ -16,8 +16,8 @@ use serde::Serialize;
 
 use super::sent::send_only;
 use super::{
-    admin_challenges, admin_check, admin_foundation, admin_governance, admin_judge, admin_limits,
-    admin_rewards, admin_slark, admin_terms, cash_out,
+    admin_challenges, admin_check, admin_economy, admin_emission, admin_foundation, admin_governance,
+    admin_judge, admin_limits, admin_rewards, admin_slark, admin_terms, cash_out,
 };
 use crate::args::admin::{Admin, Policy, Provider, Terms, Token as Args, Weights as WeightArgs};
 use crate::context::Context;
@@ -43,11 +43,17 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Provider(Provider::Attest(args)) => admin_rewards::attest(context, args).await,
         Admin::Provider(Provider::Punish(args)) => admin_rewards::punish(context, args).await,
         Admin::Rules(args) => admin_rewards::rules(context, args).await,
-        Admin::Emission(args) => admin_rewards::emission(context, args).await,
+        Admin::Emission(args) => admin_emission::run(context, args).await,
         Admin::Guardian(args) => admin_governance::guardian(context, args).await,
         Admin::MintLimit { amount } => admin_limits::mint_limit(context, amount.as_deref()).await,
         Admin::MinVersion { minimum } => admin_limits::min_version(context, minimum).await,
         Admin::ChallengeRules(args) => admin_challenges::run(context, args).await,
+        Admin::Split { parts } => admin_economy::split(context, &parts).await,
+        Admin::Supply { release } => admin_economy::supply(context, release).await,
+        Admin::Reserve(args) => admin_economy::reserve(context, args).await,
+        Admin::Committee(args) => admin_economy::committee(context, args).await,
+        Admin::Council(args) => admin_economy::council(context, args).await,
+        Admin::Role { role, account, revoke } => admin_economy::role(context, &role, account, revoke).await,
         Admin::HandOver { renounce, keep_proposals } => {
             admin_governance::hand_over(context, renounce, keep_proposals).await
         }

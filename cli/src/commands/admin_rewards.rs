@@ -1,11 +1,10 @@
-//! `iono admin rules`, `emission`, `provider attest` and `provider punish` (SP-5, SP-51, SP-52).
+//! `iono admin rules`, `provider attest` and `provider punish` (SP-5, SP-51, SP-52).
 
 use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
-use alloy::primitives::aliases::U96;
-use iono_bindings::{EmissionStep, IEraClock, IPenalties, IRewardRules};
-use iono_client::chain::{CallContext, Chain};
+use iono_bindings::{IPenalties, IRewardRules};
+use iono_client::chain::CallContext;
 use iono_client::eras::{Eras, deployed, hundredths};
 use iono_client::governance::era_rules;
 use iono_client::leases::lease_words;
@@ -14,12 +13,10 @@ use iono_client::spon::Spon;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Error, ErrorKind, Result};
 use iono_primitives::Attributes;
-use iono_primitives::money::parse_decimal;
-use iono_rewards::emission::Preset;
 use serde::Serialize;
 
 use super::sent::send_only;
-use crate::args::rewards::{Attest, Emission, Punish, Rules};
+use crate::args::rewards::{Attest, Punish, Rules};
 use crate::context::Context;
 use crate::output::{Report, table};
 
@@ -40,6 +37,10 @@ pub(super) async fn rules(context: &Context, args: Rules) -> Result<Report> {
     if differences.is_empty() {
         return Ok(Report::new(&by_name(&rules), "the rules have these values already"));
     }
+    let scheduled = eras.rules.splits().call().await.unwrap_or_default();
+    if rules.split != before.split && scheduled.last().is_some_and(|step| step.split != [0; 4]) {
+        context.output.warn("the emission's schedule has splits of its own, which count until `iono admin emission set` replaces it");
+    }
     let text = format!("from era {} on: {}", eras.era + 1, differences.join(", "));
     let step = Step::new(
         "set_rules",
@@ -48,67 +49,6 @@ pub(super) async fn rules(context: &Context, args: Rules) -> Result<Report> {
         &IRewardRules::setRulesCall { rules: rules.clone() },
     );
     send_only(context, step, by_name(&rules), text).await
-}
-
-#[derive(Serialize)]
-struct ScheduleStep {
-    from_era: u32,
-    per_era: Spon,
-}
-
-#[derive(Serialize)]
-struct Schedule {
-    era: u32,
-    steps: Vec<ScheduleStep>,
-}
-
-pub(super) async fn emission(context: &Context, args: Emission) -> Result<Report> {
-    let eras = Eras::of(context.chain().await?).await?;
-    let steps = match &args {
-        Emission::Show => eras.rules.emission().call().await.or_call("cannot read the emission")?,
-        Emission::Set { schedule, from_era } => steps_of(&eras.chain, schedule, *from_era).await?,
-    };
-    let pairs = steps.iter().map(|step| (step.fromEra.max(1), Spon(step.perEra.to())));
-    let list = pairs.clone().map(|(era, spon)| ScheduleStep { from_era: era, per_era: spon }).collect();
-    let result = Schedule { era: eras.era, steps: list };
-    let text = table(
-        &["FROM ERA", "SPON PER ERA"],
-        pairs.map(|(era, spon)| vec![era.to_string(), spon.to_string()]),
-    );
-    context.output.note(&format!("this is era {}", eras.era));
-    if matches!(args, Emission::Show) {
-        return Ok(Report::new(&result, text));
-    }
-    let step = Step::new(
-        "set_emission",
-        "set the emission",
-        *eras.rules.address(),
-        &IRewardRules::setEmissionCall { steps },
-    );
-    send_only(context, step, result, text).await
-}
-
-async fn steps_of(chain: &Chain, schedule: &str, from_era: u32) -> Result<Vec<EmissionStep>> {
-    let preset = match schedule.to_lowercase().as_str() {
-        "weekly" => Preset::Weekly,
-        "staspace" => Preset::Staspace,
-        "spacebook" => Preset::Spacebook,
-        amount => {
-            let wei = parse_decimal(amount, 18)
-                .ok()
-                .and_then(|wei| U96::try_from(wei.saturating_to::<u128>()).ok());
-            let message = format!(
-                "`{schedule}` is neither a possible amount of SPON nor weekly, staspace or spacebook"
-            );
-            return Ok(vec![EmissionStep {
-                fromEra: from_era,
-                perEra: wei.ok_or_else(|| Error::new(ErrorKind::Usage, message))?,
-            }]);
-        }
-    };
-    let length = IEraClock::new(chain.book.era_clock, &chain.rpc).LENGTH().call().await;
-    Ok(preset
-        .steps(from_era, length.or_call("cannot read the length of an era")?.saturating_to::<u64>().max(1)))
 }
 
 #[derive(Serialize)]

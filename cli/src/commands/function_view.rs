@@ -4,7 +4,7 @@ use alloy::primitives::Bytes;
 use iono_client::time::format_timestamp;
 use iono_client::{ErrorKind, Result};
 use iono_functions::local::Trial;
-use iono_functions::summary::FunctionSummary;
+use iono_functions::summary::{FunctionReputation, FunctionSummary};
 use iono_functions::{BudgetSummary, CallResult, Function, Functions};
 
 use crate::context::Context;
@@ -38,12 +38,19 @@ pub(super) fn one(function: &FunctionSummary) -> Report {
         ("highest price", function.max_price.to_string()),
         ("paid on chain", function.spent.to_string()),
         ("owner's fees", function.fees.to_string()),
+        ("reputation", reputation(&function.reputation)),
     ]);
     let nodes = function.nodes.iter().map(|node| {
         let numbers = [node.provider.into(), node.lease, node.stake.into(), node.slashes.into()];
         let counts = [node.agreed, node.minority, node.absent].map(u64::from);
         let cells = numbers.into_iter().chain(counts).map(|number: u64| number.to_string());
         cells.chain([date(node.ends_at), node.state.clone()]).collect()
+    });
+    let reputations = function.nodes.iter().map(|node| {
+        let all = &node.reputation;
+        let [provider, functions, marks] =
+            [node.provider, all.functions, all.marks].map(|number| number.to_string());
+        vec![provider, functions, percent(all.uptime.and(Some(all.minority))), percent(all.uptime), marks]
     });
     let calls = function.calls.iter().take(SHOWN_CALLS).map(|call| {
         let status =
@@ -63,11 +70,34 @@ pub(super) fn one(function: &FunctionSummary) -> Report {
             &["PROVIDER", "LEASE", "STAKE", "SLASHES", "AGREED", "MINORITY", "ABSENT", "PAID UNTIL", "STATE"],
             nodes,
         )),
+        Some(table(&["PROVIDER", "RECENT FUNCTIONS", "MINORITY", "UPTIME", "COMPLAINTS"], reputations)),
         (!function.calls.is_empty())
             .then(|| table(&["CALL", "TIME", "BY", "STATUS", "PAID NODES", "PRICE"], calls)),
         (!function.budgets.is_empty()).then(|| budgets(&function.budgets)),
     ];
     Report::new(function, parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n"))
+}
+
+fn reputation(all: &FunctionReputation) -> String {
+    let notice = all.unbonds_at.map_or_else(String::new, |time| format!(" until {}", date(time)));
+    let lines = [
+        all.flag.as_ref().map(|activity| format!("FLAGGED for {activity}")),
+        all.is_open_source.then(|| "open source".to_owned()),
+        (all.bond.0 != 0).then(|| format!("a bond of {} SPON{notice}", all.bond)),
+        all.uptime.map(|_| format!("a result in {} of {} calls", percent(all.uptime), all.calls)),
+        all.rating.map(|stars| format!("{stars:.1} stars by {} providers", all.ratings)),
+        Some(match all.requests_a_minute {
+            Some(0) => "no outbound requests".to_owned(),
+            Some(rate) => format!("{rate} outbound requests a minute"),
+            None => "as many outbound requests as providers allow".to_owned(),
+        }),
+        Some(format!("created {}", date(all.created_at))),
+    ];
+    lines.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}
+
+fn percent(share: Option<f64>) -> String {
+    share.map_or("-".to_owned(), |share| format!("{:.1}%", share * 100.0))
 }
 
 pub(super) fn budgets(budgets: &[BudgetSummary]) -> String {

@@ -13,7 +13,7 @@ use iono_functions::{CallResult, Caller, DeployOptions, Deployed, Function, Func
 use iono_lease_api::LogQuery;
 use serde_json::json;
 
-use super::{function_cost, function_view};
+use super::{function_cases, function_cost, function_view};
 use crate::args::functions::{Folder, Function as Command, Input, Language, Name, Rollout};
 use crate::context::Context;
 use crate::output::{Report, write_out};
@@ -75,6 +75,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Serve { function, port, payer } => {
             serve(context, caller(context, find(context, &function).await?, payer).await?, port).await
         }
+        Command::Case(args) => function_cases::run(context, args).await,
         Command::Close { function } => {
             let progress = context.output.progress();
             let closed = find(context, &function).await?.close(&|text| progress.wait(text)).await?;

@@ -1,9 +1,11 @@
 //! `iono gov`: proposals and votes of the network (SP-52).
 
 use iono_client::Result;
+use iono_client::eras::deployed;
 use iono_client::governance::{NetworkProposal, Title};
+use iono_economy::{Economy, part};
 
-use super::gov_commands;
+use super::{committees, council, gov_commands};
 use crate::args::gov::Gov;
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
@@ -13,9 +15,18 @@ pub(crate) async fn run(context: &Context, args: Gov) -> Result<Report> {
     let governance = client.governance().await?;
     let changed = match args {
         Gov::List => return Ok(list(context, &governance.proposals().await?)),
-        Gov::Propose { title, commands } => {
-            let title = Title::new(title)?;
-            governance.propose(title, gov_commands::calls(context, client.chain(), &commands).await?).await?
+        Gov::Committee(args) => return committees::committee(context, args).await,
+        Gov::Motion(args) => return committees::motion(context, args).await,
+        Gov::Council(args) => return council::run(context, args).await,
+        Gov::Propose { title, amendment, commands } => {
+            let (title, book) = (Title::new(title)?, &client.chain().book);
+            let executor =
+                if amendment { part(book.amendments, "amendments")? } else { deployed(book.timelock)? };
+            let mut calls = gov_commands::calls(context, client.chain(), executor, &commands).await?;
+            if amendment {
+                calls = vec![Economy::of(client).amendment_step(calls).await?];
+            }
+            governance.propose(title, calls).await?
         }
         Gov::Vote { proposal, choice } => governance.vote(proposal, choice.into()).await?,
         Gov::Queue { proposal } => governance.queue(proposal).await?,

@@ -1,4 +1,4 @@
-//! Turns the commands of a proposal into calls: each runs as the timelock would run it with `--dry-run`.
+//! Turns the commands of a proposal into calls: each runs as its executor would run it with `--dry-run`.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use clap::Parser as _;
 use iono_bindings::IAccessManager;
 use iono_client::account::{Account, SentTransaction};
 use iono_client::chain::{CallContext, Chain};
-use iono_client::eras::deployed;
 use iono_client::governance::Call;
 use iono_client::tx::{PlannedStep, Step};
 use iono_client::{Error, ErrorKind, Result};
@@ -25,15 +24,23 @@ use crate::output::Output;
 /// Steps that replace a whole set of values, so that a second one would undo the first.
 const REPLACING_STEPS: [&str; 3] = ["set_terms", "set_rules", "set_emission"];
 
-pub(super) async fn calls(context: &Context, chain: &Chain, commands: &[String]) -> Result<Vec<Call>> {
-    let timelock = deployed(chain.book.timelock)?;
-    let role = IAccessManager::new(chain.book.access_manager, &chain.rpc).hasRole(0, timelock).call().await;
-    if !role.or_call("cannot read the roles")?.isMember {
+/// `executor` is the timelock, or the contract of amendments.
+pub(super) async fn calls(
+    context: &Context,
+    chain: &Chain,
+    executor: Address,
+    commands: &[String],
+) -> Result<Vec<Call>> {
+    let (manager, mut governs) = (IAccessManager::new(chain.book.access_manager, &chain.rpc), false);
+    for account in [chain.book.timelock, chain.book.amendments].into_iter().flatten() {
+        governs |= manager.hasRole(0, account).call().await.or_call("cannot read the roles")?.isMember;
+    }
+    if !governs {
         return Err(Error::new(ErrorKind::Refused, "votes do not govern this market yet")
             .hint("its administrator allows them with `iono admin hand-over`"));
     }
     let global = Global { dry_run: true, ..context.global.clone() };
-    let context = Context::for_account(global, Arc::new(Timelock(timelock)), Output::new(false, true))?;
+    let context = Context::for_account(global, Arc::new(Executor(executor)), Output::new(false, true))?;
     let mut planned = Vec::new();
     for command in commands {
         let steps = plan(&context, command).await;
@@ -82,11 +89,11 @@ fn not_by_vote() -> Error {
     Error::new(ErrorKind::Usage, "a vote cannot do this").hint("docs/governance.md lists what it can")
 }
 
-/// The timelock has no key, so it can only be simulated.
-struct Timelock(Address);
+/// A contract has no key, so it can only be simulated.
+struct Executor(Address);
 
 #[async_trait]
-impl Account for Timelock {
+impl Account for Executor {
     fn address(&self) -> Address {
         self.0
     }

@@ -35,8 +35,11 @@ pub(crate) async fn run(context: &Context, args: &Send) -> Result<Report> {
             "the zero address belongs to nobody: what is sent there is lost",
         ));
     }
-    // Tokens that are sent to a contract of the market are lost, but for SPON that funds the distributor.
-    let is_funding = token.spon && chain.book.class_rewards == Some(args.to);
+    // Tokens that are sent to a contract of the market are lost, but for SPON that fills the distributor or a pool.
+    let book = &chain.book;
+    let is_funding = token.spon
+        && [book.class_rewards, book.insurance_fund, book.support_fund, book.app_mining]
+            .contains(&Some(args.to));
     if let Some(name) = chain.book.name_of(args.to).filter(|_| !is_funding) {
         let why = format!("{} is the contract of {name}: what is sent there is lost", args.to);
         return Err(Error::new(ErrorKind::Usage, why)

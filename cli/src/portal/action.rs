@@ -11,6 +11,7 @@ use iono_primitives::Region;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::economy::EconomyAction;
 use super::job::Job;
 use super::manifest_input::ManifestInput;
 use super::network::NetworkAction;
@@ -23,6 +24,7 @@ const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
 pub(super) enum Action {
     Tenant(TenantAction),
     Network(NetworkAction),
+    Economy(EconomyAction),
 }
 
 /// A tenant's action with its choices. Amounts are whole tokens.
@@ -107,13 +109,24 @@ pub(super) enum TenantAction {
 impl Action {
     /// Reads a request. Wrong input is refused here, before a job exists.
     pub(super) fn parse(request: &Value) -> Result<Self> {
-        let action = match TenantAction::deserialize(request) {
-            // An untagged enum would hide what is wrong with a known action.
-            Err(error) if error.to_string().starts_with("unknown variant") => {
-                NetworkAction::deserialize(request).map(Self::Network)
-            }
-            known => known.map(Self::Tenant),
-        };
+        // An untagged enum would hide what is wrong with a known action.
+        let is_unknown = |error: &serde_json::Error| error.to_string().starts_with("unknown variant");
+        let action = TenantAction::deserialize(request)
+            .map(Self::Tenant)
+            .or_else(|error| {
+                if is_unknown(&error) {
+                    NetworkAction::deserialize(request).map(Self::Network)
+                } else {
+                    Err(error)
+                }
+            })
+            .or_else(|error| {
+                if is_unknown(&error) {
+                    EconomyAction::deserialize(request).map(Self::Economy)
+                } else {
+                    Err(error)
+                }
+            });
         let action = action.or_fail(ErrorKind::Usage, "this cannot be done")?;
         if let Self::Tenant(TenantAction::Deploy { manifest, .. } | TenantAction::Update { manifest, .. }) =
             &action
@@ -128,6 +141,7 @@ impl Action {
         let result = match self {
             Self::Tenant(action) => action.run(portal, client, job).await,
             Self::Network(action) => action.run(client).await,
+            Self::Economy(action) => action.run(client).await,
         };
         match result {
             Err(Error { plan: Some(plan), message, .. }) => {

@@ -4,6 +4,7 @@
 mod action;
 mod browser_account;
 mod browser_link;
+mod economy;
 #[cfg(feature = "functions")]
 mod functions;
 mod job;

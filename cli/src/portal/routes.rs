@@ -24,7 +24,7 @@ use super::action::{Action, TenantAction};
 use super::job::{Answer, Job, JobView, Jobs};
 use super::manifest_input::ManifestInput;
 use super::server::{Answered, Portal, Reader, connected};
-use super::{logs, network, runs, shell, templates};
+use super::{economy, logs, network, runs, shell, templates};
 use crate::args::Global;
 
 /// How long a request waits for a job's next change.
@@ -59,6 +59,7 @@ pub(super) fn api(global: Global) -> Router {
         .route("/api/leases/{lease}/events", get(logs::events))
         .route("/api/leases/{lease}/shell", get(shell::open))
         .merge(network::routes())
+        .merge(economy::routes())
         .merge(runs::routes())
         .merge(templates::routes())
         .route("/api/manifest/check", post(check))

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{functions, job, routes, runs, storage, vpn};
+use super::{economy, functions, job, routes, runs, storage, vpn};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../portal/src/types.ts");
 const HEADER: &str =
@@ -63,6 +63,8 @@ fn generate() -> String {
     all.visit::<rewards::RewardStatement>();
     all.visit::<rewards::TierStanding>();
     all.visit::<governance::NetworkProposal>();
+    all.visit::<economy::SponMarket>();
+    all.visit::<economy::CommitteesAndCouncil>();
     all.visit::<light_nodes::LightNode>();
     all.visit::<light_nodes::LightNodeStatus>();
     all.visit::<licenses::License>();

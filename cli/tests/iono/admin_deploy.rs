@@ -64,6 +64,53 @@ async fn a_devnet_is_deployed_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
+    let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
+    let team = anvil.key(1).address();
+    let plan = format!(
+        "parameters.committees = true\n[supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\n\
+         ecosystem = 'deployer'\nteam = '{team}'\ninvestors = 'deployer'\ninvestors_over = '730d'\n\
+         liquidity_percent = 10\nscheduling_percent = 35"
+    );
+    succeeds(
+        deploy(&anvil, &deployer, &["--plan", &deployer.write("plan.toml", &plan).display().to_string()])
+            .await,
+    );
+    let devnet =
+        Devnet::with_book(anvil, AddressBook::load(deployer.path("book.json")).unwrap()).await.unwrap();
+    let user = Person::unconfigured();
+    user.json(&[
+        "init",
+        "--rpc",
+        &devnet.anvil.url(),
+        "--address-book",
+        &devnet.book_path().display().to_string(),
+    ]);
+    user.json(&[
+        "wallet",
+        "import",
+        "--private-key-file",
+        &deployer.path("deployer.key").display().to_string(),
+    ]);
+    assert_eq!(
+        user.json(&["admin", "emission", "show"])["splits"],
+        json!([{"from_era": 2, "split": [4_800, 1_600, 100, 3_500]}])
+    );
+    assert_eq!(user.json(&["gov", "committee", "list"])["powers"][2]["committee"], 3);
+
+    devnet.anvil.advance(180 * 86_400).await.unwrap();
+    let supply = user.json(&["admin", "supply", "--release"]);
+    let millions = |lock: &Value| (lock["held"].as_str().unwrap().parse::<f64>().unwrap() / 1e6).round();
+    assert_eq!(supply["total"], "550000000");
+    assert!(
+        supply["locks"].as_array().unwrap().iter().map(millions).eq([100.0, 135.0, 138.0, 50.0]),
+        "{supply}"
+    );
+    let paid = IERC20::new(devnet.book.spon, devnet.anvil.provider()).balanceOf(team).call().await.unwrap();
+    assert_eq!(paid.to::<u128>() / SPON / 1_000_000, 12);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
     let [first, admin, guardian, holder] = [0, 1, 2, 3].map(|index| anvil.key(index).address());

@@ -13,7 +13,7 @@ use crate::tokens::DAI;
 pub(crate) const DAY: u64 = 86_400;
 
 /// Ann has 3% of all SPON in the pools of two providers; Bob owns the first, with 1%.
-async fn voters(devnet: &Devnet) -> (Person, Person) {
+pub(crate) async fn voters(devnet: &Devnet) -> (Person, Person) {
     let key = |index| devnet.anvil.key(index);
     for owner in [1, 3] {
         let provider = devnet.provider(&ProviderSetup::new(key(owner), key(owner + 1))).await.unwrap();
@@ -41,7 +41,7 @@ async fn propose_a_transfer(devnet: &Devnet, description: &str) {
     devnet.send(&ann, devnet.book.network_governor.unwrap(), call).await.unwrap();
 }
 
-async fn pass(devnet: &Devnet, voter: &Person, proposal: &str) {
+pub(crate) async fn pass(devnet: &Devnet, voter: &Person, proposal: &str) {
     devnet.anvil.advance(DAY + 1).await.unwrap();
     assert_eq!(voter.json(&["gov", "vote", proposal, "yes"])["votes"], "3000000");
     devnet.anvil.advance(3 * DAY).await.unwrap();
@@ -126,9 +126,14 @@ async fn voters_read_what_would_be_executed() {
         ("admin challenge-rules require-speed --from-era 9001", "without a speed from era 9001"),
     ];
     let proposal = ann.json(&propose("All at once", &table.map(|row| row.0)));
-    for (index, (_, words)) in table.into_iter().enumerate() {
-        assert!(proposal["changes"][index].as_str().unwrap().contains(words), "{words}: {proposal}");
+    let mut changes = proposal["changes"].as_array().unwrap().iter();
+    for (_, words) in table {
+        assert!(changes.any(|change| change.as_str().unwrap().contains(words)), "{words}: {proposal}");
     }
+    assert!(
+        proposal["changes"][2].as_str().unwrap().contains("[5418, 1805, 902, 1875] bp from era 9000"),
+        "{proposal}"
+    );
     pass(&devnet, &ann, "1").await;
     assert_eq!(
         ann.json(&["admin", "challenge-rules", "show"]),

@@ -2,10 +2,10 @@
 
 use crate::person::Person;
 
-/// Names under `Commands:` in a help text.
+/// Names under `Commands:` in a help text, or in the groups of the overview.
 fn commands(help: &str) -> Vec<String> {
-    let list =
-        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    let start = help.lines().skip_while(|line| !["Commands:", "Set up:"].contains(line));
+    let list = start.take_while(|line| !["Options:", "Arguments:", "Global options:"].contains(line));
     // Continuation lines are indented further.
     list.filter(|line| line.starts_with("  ") && !line.starts_with("   "))
         .filter_map(|line| line.split_whitespace().next().map(str::to_owned))

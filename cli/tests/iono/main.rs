@@ -7,6 +7,7 @@ mod bills;
 mod chain;
 mod copied_orders;
 mod docs;
+mod economy;
 mod eras;
 mod errors;
 mod fizz;

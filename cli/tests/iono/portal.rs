@@ -115,3 +115,22 @@ async fn owners_earn_rewards_and_vote() {
     assert_eq!(rewards["licenses"], json!({ "liquid": "0", "to_delegate": "0", "provider": 1 }));
     assert_eq!(ann.json(&["admin", "terms", "show"])["commission"], 1_500);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn holders_swap_and_vote_in_committees() {
+    let devnet = quick_market().await.with_economy().await.unwrap();
+    let holder = Person::admin(&devnet);
+    holder.json(&["faucet"]);
+    holder.json(&["gov", "committee", "delegate", "flags", "2000000"]);
+    devnet.anvil.advance(2).await.unwrap();
+    holder.json(&["gov", "motion", "ban", "spam", "--evidence", "<b>why</b>"]);
+    let account = devnet.admin().address().to_string();
+    assert_eq!(
+        Portal::start(&holder).browse("economy.mjs", &[&devnet.anvil.url(), &account])["problems"],
+        json!([])
+    );
+    assert_eq!(holder.json(&["swap", "show"])["pool_dollars"], "1000010");
+    assert_eq!(holder.json(&["gov", "motion", "list"])[0]["state"], "waiting");
+    assert_eq!(holder.json(&["gov", "committee", "list"])["committees"][0]["own"], "5");
+    assert_eq!(holder.json(&["gov", "council", "show"])["locked"], "2");
+}

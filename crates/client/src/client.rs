@@ -230,7 +230,8 @@ impl Client {
         self.settings.receipt_timeout
     }
 
-    pub(crate) fn emit(&self, event: Event) {
+    /// Passes an event to the handler.
+    pub fn emit(&self, event: Event) {
         (self.settings.on_event)(event);
     }
 

@@ -1,6 +1,7 @@
 //! Proposals and votes of the network (SP-52).
 
 mod changes;
+mod economy_changes;
 pub mod era_rules;
 mod proposals;
 pub mod terms;
@@ -11,7 +12,9 @@ use iono_bindings::INetworkGovernor::{self, ProposalCreated};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use self::changes::{Changes, PRESENT, one_line};
+pub use self::changes::one_line;
+use self::changes::{Changes, PRESENT};
+pub use self::economy_changes::{COUNCIL_ROLES, describe_split};
 pub use self::proposals::{Call, State};
 use self::proposals::{Proposal, Standing, governor};
 use crate::chain::Chain;
@@ -178,9 +181,14 @@ impl Governance {
         self.changed(proposal, self.client.send(step).await?).await
     }
 
+    /// What calls would change now, in a line for each.
+    pub async fn describe(&self, calls: &[Call]) -> Result<Vec<String>> {
+        Ok(Changes::load(self.client.chain(), calls).await?.describe(calls, PRESENT))
+    }
+
     /// Reports the changes before anything is signed.
-    async fn announce(&self, calls: &[Call]) -> Result<()> {
-        for change in Changes::load(self.client.chain(), calls).await?.describe(calls, PRESENT) {
+    pub async fn announce(&self, calls: &[Call]) -> Result<()> {
+        for change in self.describe(calls).await? {
             self.client.emit(Event::ProposedChange { change });
         }
         Ok(())

@@ -11,6 +11,7 @@ mod deployment;
 pub mod devnet;
 mod disk;
 pub mod docker;
+mod economy;
 pub mod events;
 pub mod faults;
 pub mod guide;

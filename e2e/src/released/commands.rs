@@ -63,7 +63,7 @@ struct HelpPage {
 impl HelpPage {
     fn parse(text: &str) -> Self {
         let mut page = Self::default();
-        let mut section = "";
+        let (mut section, mut is_in_groups) = ("", false);
         let mut blocks: Vec<(&str, String, String)> = Vec::new();
         for line in text.lines() {
             let trimmed = line.trim_start();
@@ -71,6 +71,9 @@ impl HelpPage {
                 page.usage = usage.to_owned();
             } else if !line.starts_with(' ') && !line.is_empty() {
                 section = line.strip_suffix(':').unwrap_or("");
+                // The overview of `iono` has its commands in groups.
+                is_in_groups = section == "Set up" || (is_in_groups && section != "Options");
+                section = if is_in_groups { "Commands" } else { section };
             } else if !["Commands", "Arguments"].contains(&section) && !section.ends_with("ptions") {
                 // Skips descriptions and examples.
             } else if line.len() - trimmed.len() <= 6 && !trimmed.is_empty() && starts_entry(section, trimmed)

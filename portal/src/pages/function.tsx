@@ -1,5 +1,5 @@
 // One function: what it runs, how often each node agreed, its calls and its costs (SS-10).
-import { amount, date, fileName, short, span } from "../format";
+import { amount, date, fileName, short, span, spon } from "../format";
 import { useLoaded } from "../load";
 import type { CallSummary, FunctionDetails, FunctionSummary, Info, NodeSummary } from "../types";
 import { Copyable, Problem, Table } from "../ui";
@@ -40,7 +40,8 @@ export function FunctionPage({ name, info }: { name: string; info: Info }) {
 }
 
 function Facts({ summary, info }: { summary: FunctionSummary; info: Info }) {
-  const { state, number, id, owner, code, hosts, delay } = summary;
+  const { state, number, id, owner, code, hosts, delay, reputation } = summary;
+  const { flag, is_open_source, bond, rating } = reputation;
   return (
     <dl>
       <dt>State</dt>
@@ -57,6 +58,12 @@ function Facts({ summary, info }: { summary: FunctionSummary; info: Info }) {
       <dd>{fileName(code)}</dd>
       <dt>Hosts</dt>
       <dd>{fileName(hosts.join(", ")) || "none"}</dd>
+      <dt>Reputation</dt>
+      <dd>
+        {flag && <strong>Flagged for {flag}: providers refuse it. </strong>}
+        Its source is {is_open_source ? "" : "not "}attested, and it has a bond of {spon(bond)} SPON.
+        {rating !== null && ` Its nodes give it ${rating.toFixed(1)} stars.`}
+      </dd>
       <dt>Changes</dt>
       <dd>A new version can start {delay ? `${span(delay)} after it is published` : "at once"}.</dd>
     </dl>

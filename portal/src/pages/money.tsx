@@ -6,6 +6,7 @@ import { start } from "../jobs";
 import { useLoaded } from "../load";
 import type { Funds, Info } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
+import { ExchangeSections } from "./exchange";
 
 const MONTH = 2_592_000;
 
@@ -65,6 +66,7 @@ export function Money({ info }: { info: Info }) {
         <Field label="Deposit" value={deposit} onInput={setDeposit} />
         <ActionButton label="Deposit" disabled={!deposit} run={() => run("deposit", { amount: deposit })} />
       </div>
+      <ExchangeSections info={info} onChange={reload} />
       {terminal && terminal !== account.value && data.wallets[0] && (
         <>
           <h2>Terminal</h2>

@@ -4,6 +4,7 @@ import { start } from "../jobs";
 import { useLoaded } from "../load";
 import type { Info, NetworkProposal } from "../types";
 import { ActionButton, Problem } from "../ui";
+import { CommitteeSections } from "./committees";
 
 export function VotesPage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<NetworkProposal[]>("proposals", 60_000);
@@ -54,6 +55,7 @@ export function VotesPage({ info }: { info: Info }) {
           </div>
         </section>
       ))}
+      <CommitteeSections info={info} />
     </>
   );
 }

@@ -21,7 +21,7 @@ use iono_bindings::{
 use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
 
-use super::{Call, PRICE_DECIMALS, ROLES, WEIGHT_NAMES, era_rules, terms};
+use super::{Call, PRICE_DECIMALS, ROLES, WEIGHT_NAMES, economy_changes, era_rules, terms};
 use crate::Result;
 use crate::chain::Chain;
 use crate::spon::Spon;
@@ -44,6 +44,10 @@ impl Changes {
     /// Reads what these calls refer to.
     pub(super) async fn load(chain: &Chain, calls: &[Call]) -> Result<Self> {
         let book = chain.book.clone();
+        let amended = calls.iter().filter(|call| Some(call.to) == book.amendments);
+        let amended =
+            amended.filter_map(|call| economy_changes::amendment(&call.data)).flat_map(|(_, calls)| calls);
+        let calls: &Vec<Call> = &amended.chain(calls.iter().cloned()).collect();
         let data_for = |to: Address| calls.iter().filter(move |call| call.to == to).map(|call| &call.data);
         let subject_if =
             |to, selector: [u8; 4]| data_for(to).any(|data| data.starts_with(&selector)).then_some(0);
@@ -151,7 +155,15 @@ impl Changes {
                 }
                 _ => return None,
             },
-            _ => return None,
+            "amendments" => {
+                let (step, calls) = economy_changes::amendment(data)?;
+                // Amendments cannot call itself.
+                calls
+                    .iter()
+                    .all(|call| call.to != to)
+                    .then(|| format!("{step}: {}", self.describe(&calls, block).join("; ")))?
+            }
+            name => economy_changes::describe(&self.book, &self.tokens, name, data)?,
         })
     }
 
@@ -193,16 +205,31 @@ impl Changes {
 
     fn rules(&self, call: Rules, block: u64) -> Option<String> {
         Some(match call {
-            Rules::setRules(c) => format!(
-                "change the rules of eras: {}",
-                list(era_rules::differences(&at_block(&self.rules, block)?.rules, &c.rules))
-            ),
+            Rules::setRules(c) => {
+                let before = &at_block(&self.rules, block)?.rules;
+                let note = if before.split == c.rules.split {
+                    ""
+                } else {
+                    " (a split in the emission's schedule goes first)"
+                };
+                format!("change the rules of eras: {}{note}", list(era_rules::differences(before, &c.rules)))
+            }
             Rules::setEmission(c) => {
                 let steps = c
                     .steps
                     .iter()
                     .map(|step| format!("{} SPON an era from era {}", Spon(step.perEra.to()), step.fromEra));
                 format!("replace the future steps of the emission by: {}", list(steps))
+            }
+            Rules::setSplits(c) => {
+                let steps = c.steps.iter().map(|step| match step.split {
+                    [0, 0, 0, 0] => format!("that of the rules from era {}", step.fromEra),
+                    parts => format!("{parts:?} bp from era {}", step.fromEra),
+                });
+                format!(
+                    "split the future emission among liveness, bonus, licenses and foundation by: {}",
+                    list(steps)
+                )
             }
             Rules::setMinVersion(c) => {
                 format!("penalise providers with software older than version {}", c.version)
@@ -272,6 +299,7 @@ fn list(items: impl IntoIterator<Item = String>) -> String {
 }
 
 /// Escapes what is not printable, so that a proposer's text cannot add or hide lines.
-pub(super) fn one_line(text: &str) -> String {
+#[must_use]
+pub fn one_line(text: &str) -> String {
     text.escape_debug().to_string().replace("\\'", "'").replace("\\\"", "\"")
 }

@@ -1,0 +1,88 @@
+//! `iono swap`: the pool, limit orders, STB and the swap reserve.
+
+use iono_client::time::format_timestamp;
+use iono_client::{Error, ErrorKind, Result};
+use iono_economy::Economy;
+use iono_economy::exchange::{Buyback, DEFAULT_SLIPPAGE, Exchange, Side};
+use iono_economy::limit_orders::SignedOrder;
+
+use crate::args::swap::{self, Swap};
+use crate::context::Context;
+use crate::output::{Report, format_pairs};
+
+pub(super) async fn run(context: &Context, args: Swap) -> Result<Report> {
+    let economy = Economy::of(context.client().await?);
+    let traded = match args {
+        Swap::Show => return Ok(show(&economy.exchange().await?)),
+        Swap::Buy { dollars, slippage } => {
+            economy.swap(Side::Buy, &dollars, slippage.unwrap_or(DEFAULT_SLIPPAGE)).await?
+        }
+        Swap::Sell { spon, slippage } => {
+            economy.swap(Side::Sell, &spon, slippage.unwrap_or(DEFAULT_SLIPPAGE)).await?
+        }
+        Swap::Wrap { amount } => economy.wrap(&amount, false).await?,
+        Swap::Unwrap { amount } => economy.wrap(&amount, true).await?,
+        Swap::Fill { file, pay, take } => {
+            economy.fill_order(&SignedOrder::read(&file)?, take.as_deref(), &pay).await?
+        }
+        Swap::Order { out, .. } if out.exists() => {
+            return Err(Error::new(ErrorKind::Usage, format!("{} exists", out.display()))
+                .hint("an order needs its file to be cancelled; name another"));
+        }
+        Swap::Order { side, spon, price, valid_for, out } => {
+            let side = match side {
+                swap::Side::Buy => Side::Buy,
+                swap::Side::Sell => Side::Sell,
+            };
+            let made = economy.make_order(side, &spon, &price, valid_for.into()).await?;
+            let (offer, until) = (&made.result, format_timestamp(made.result.order.expiry * 1_000));
+            offer.order.write(&out)?;
+            let text = format!(
+                "whoever has {} can take {} for {} until {until}",
+                out.display(),
+                offer.sells,
+                offer.buys
+            );
+            return Ok(Report::new(&made, text));
+        }
+        Swap::Cancel { file } => {
+            return Ok(Report::new(
+                &economy.cancel_order(SignedOrder::read(&file)?).await?,
+                "the order is cancelled",
+            ));
+        }
+        Swap::Buyback => {
+            let bought = economy.buyback().await?;
+            let Buyback { dollars, spon, burnt, supported } = &bought.result;
+            let purchase = if spon.0 == 0 {
+                "only noted the price".to_owned()
+            } else {
+                format!("bought {spon} SPON for {dollars}")
+            };
+            return Ok(Report::new(
+                &bought,
+                format!(
+                    "the reserve has {purchase}; {burnt} SPON are burnt, and network support got {supported}"
+                ),
+            ));
+        }
+    };
+    Ok(Report::new(&traded, format!("paid {}, and got {}", traded.result.paid, traded.result.received)))
+}
+
+fn show(exchange: &Exchange) -> Report {
+    let Exchange { pool, pool_dollars, pool_spon, price, split, reserve, buys_from, .. } = exchange;
+    let text = format_pairs(&[
+        (
+            "price",
+            price
+                .as_ref()
+                .map_or("none; the pool is empty".to_owned(), |price| format!("{price} for a SPON")),
+        ),
+        ("pool", format!("{pool_spon} SPON and {pool_dollars}, at {pool}")),
+        ("call fees", split.clone().unwrap_or("not split".to_owned())),
+        ("reserve", reserve.join(", ")),
+        ("buys from", format_timestamp(buys_from * 1_000)),
+    ]);
+    Report::new(exchange, text)
+}

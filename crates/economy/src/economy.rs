@@ -1,0 +1,75 @@
+//! What all operations share.
+
+use alloy::primitives::aliases::U96;
+use alloy::primitives::{Address, U256};
+use iono_client::chain::Chain;
+use iono_client::token::Token;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Client, Error, ErrorKind, Result, allowance};
+use iono_primitives::money::parse_decimal;
+use serde::Serialize;
+
+/// The optional parts of a market, for a client's account.
+#[derive(Clone)]
+pub struct Economy {
+    pub(crate) client: Client,
+}
+
+/// A result with the transactions that led to it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Sent<T> {
+    /// The result.
+    #[serde(flatten)]
+    pub result: T,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A contract of the address book. `parameter` is the one of a plan that deploys it.
+pub fn part(address: Option<Address>, parameter: &str) -> Result<Address> {
+    address.ok_or_else(|| {
+        Error::new(ErrorKind::Setup, format!("this market was deployed without `{parameter}`")).hint(
+            "its deployer adds that to the plan and runs `iono admin deploy`; then get the address book anew",
+        )
+    })
+}
+
+impl Economy {
+    /// Makes no request.
+    #[must_use]
+    pub fn of(client: &Client) -> Self {
+        Self { client: client.clone() }
+    }
+
+    /// Whole SPON in wei.
+    pub fn spon(amount: &str) -> Result<U96> {
+        let wei = parse_decimal(amount.trim(), 18).map_err(|error| Error::new(ErrorKind::Usage, error))?;
+        U96::checked_from_limbs_slice(wei.as_limbs())
+            .ok_or_else(|| Error::new(ErrorKind::Usage, format!("{amount} SPON are more than there are")))
+    }
+
+    pub(crate) fn chain(&self) -> &Chain {
+        self.client.chain()
+    }
+
+    /// Zero for a reader without a key.
+    pub(crate) async fn reader(&self) -> Address {
+        self.client.address().await.unwrap_or_default()
+    }
+
+    pub(crate) async fn token(&self, asset: Address) -> Result<Token> {
+        self.client.tokens().await?.0.into_iter().find(|token| token.asset == asset).ok_or_else(|| {
+            Error::new(ErrorKind::NotFound, format!("{asset} is no payment token of this market"))
+                .hint("`iono admin token list` shows those that are")
+        })
+    }
+
+    /// Sends a step whose contract takes this amount of the account's tokens.
+    pub(crate) async fn pay(&self, asset: Address, amount: U256, step: Step) -> Result<Vec<StepReceipt>> {
+        let (token, sender, mut sent) = (self.token(asset).await?, self.client.sender().await?, Vec::new());
+        token.require_balance(self.chain(), sender.address(), amount).await?;
+        allowance::approve(self.chain(), &sender, &token, step.to, amount, &mut sent).await?;
+        sent.push(sender.send_last(step).await?);
+        Ok(sent)
+    }
+}

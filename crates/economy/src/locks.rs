@@ -1,0 +1,95 @@
+//! Allocations of SPON that are released over time (SB-5).
+
+use alloy::primitives::Address;
+use iono_bindings::IERC20;
+use iono_client::Result;
+use iono_client::chain::CallContext as _;
+use iono_client::spon::Spon;
+use iono_client::tx::Step;
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::{Economy, Sent};
+
+const UNREAD: &str = "cannot read the supply";
+
+alloy::sol! {
+    #[sol(rpc)]
+    interface IVestingLock {
+        function release(address token) external;
+        function owner() external view returns (address);
+        function start() external view returns (uint256);
+        function end() external view returns (uint256);
+        function releasable(address token) external view returns (uint256);
+    }
+}
+
+/// All SPON, and those that are locked.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Supply {
+    /// All that exist.
+    pub total: Spon,
+    /// None in a market without allocations.
+    pub locks: Vec<Lock>,
+}
+
+/// One allocation.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct Lock {
+    /// Such as `team`.
+    pub name: &'static str,
+    /// Its contract.
+    #[ts(type = "string")]
+    pub address: Address,
+    /// Who gets what is released.
+    #[ts(type = "string")]
+    pub owner: Address,
+    /// What it holds.
+    pub held: Spon,
+    /// The part of that which can be released now.
+    pub releasable: Spon,
+    /// Unix seconds at which the release begins.
+    pub start: u64,
+    /// And ends.
+    pub end: u64,
+}
+
+impl Economy {
+    /// All SPON, and those that are locked.
+    pub async fn supply(&self) -> Result<Supply> {
+        let (book, rpc, mut locks) = (&self.chain().book, &self.chain().rpc, Vec::new());
+        let all = [
+            ("deposits", book.deposits_lock),
+            ("ecosystem", book.ecosystem_lock),
+            ("team", book.team_lock),
+            ("investors", book.investors_lock),
+        ];
+        let spon = IERC20::new(book.spon, rpc);
+        for (name, address) in all.into_iter().filter_map(|(name, address)| Some((name, address?))) {
+            let lock = IVestingLock::new(address, rpc);
+            locks.push(Lock {
+                name,
+                address,
+                owner: lock.owner().call().await.or_call(UNREAD)?,
+                held: spon.balanceOf(address).call().await.or_call(UNREAD)?.into(),
+                releasable: lock.releasable(book.spon).call().await.or_call(UNREAD)?.into(),
+                start: lock.start().call().await.or_call(UNREAD)?.saturating_to(),
+                end: lock.end().call().await.or_call(UNREAD)?.saturating_to(),
+            });
+        }
+        Ok(Supply { total: spon.totalSupply().call().await.or_call(UNREAD)?.into(), locks })
+    }
+
+    /// Pays the owners of all locks what is released.
+    pub async fn release(&self) -> Result<Sent<Supply>> {
+        let (call, sender) =
+            (IVestingLock::releaseCall { token: self.chain().book.spon }, self.client.sender().await?);
+        let due = self.supply().await?.locks.into_iter().filter(|lock| lock.releasable.0 != 0);
+        let steps = due.map(|lock| {
+            Step::new("release", format!("release the SPON of {}", lock.name), lock.address, &call)
+        });
+        let transactions = sender.send_each(steps.collect()).await?;
+        sender.finish()?;
+        Ok(Sent { result: self.supply().await?, transactions })
+    }
+}
