@@ -4,6 +4,7 @@
 pub mod bill;
 pub mod cast;
 pub mod cli;
+pub mod economy;
 pub mod engine;
 pub mod eras;
 pub mod examples;

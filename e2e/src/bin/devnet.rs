@@ -8,19 +8,20 @@ use iono_e2e::functions::FunctionNetwork;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
 use iono_e2e::vpn::{SITE_NAME, VpnNetwork};
-use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, hello};
-use iono_testkit::binary;
+use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, economy, hello};
+use iono_testkit::{Devnet, binary};
 use tokio::signal::unix::{SignalKind, signal};
 
 const HELP: &str = "\
 Starts a chain with the contracts, a matchmaker, a provider and a tenant with test dollars, prints the commands to use
 them, and runs until Ctrl-C. `make devnet` builds what it needs.
 
-Usage: [SERVICES=storage|functions|vpn] devnet
+Usage: [SERVICES=storage|functions|vpn|economy] devnet
 
   SERVICES=storage    starts five providers with a holder each, and an indexer
   SERVICES=functions  starts five providers that run functions
-  SERVICES=vpn        starts a provider with an exit, in an internet of network namespaces";
+  SERVICES=vpn        starts a provider with an exit, in an internet of network namespaces
+  SERVICES=economy    is `functions` with the exchange, committees and council";
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Seconds after which a holder is replaced; short enough to watch.
@@ -35,16 +36,24 @@ async fn main() -> Result<()> {
     }
     let services = std::env::var("SERVICES").unwrap_or_default();
     anyhow::ensure!(
-        ["", "storage", "functions", "vpn"].contains(&&*services),
-        "SERVICES is `{services}`; it can be storage, functions, vpn, or empty"
+        ["", "storage", "functions", "vpn", "economy"].contains(&&*services),
+        "SERVICES is `{services}`; it can be storage, functions, vpn, economy, or empty"
     );
     let engine = Engine::from_environment()?;
     hello::build(engine).await?;
-    let mut network = Network::with_default_terms().await?;
+    let mut network = match &*services {
+        "economy" => economy::network(Devnet::start().await?).await?,
+        _ => Network::with_default_terms().await?,
+    };
     network.engine = engine;
-    if services == "functions" {
+    if services == "functions" || services == "economy" {
         let mut net = FunctionNetwork::start(network, 5).await?;
         print_function_usage(&net.owner)?;
+        if services == "economy" {
+            print(
+                "Then `iono swap show` and `iono gov committee list` show the exchange and the committees.",
+            );
+        }
         serve(&net.network, &net.owner, &mut net.providers).await?;
         return net.matchmaker.daemon.terminate(STOP_TIMEOUT).await.map(drop);
     }

@@ -12,6 +12,7 @@ mod completion;
 mod copies;
 mod deploy_guide;
 mod diagnostics;
+mod economy;
 mod eras;
 mod examples;
 mod faults;

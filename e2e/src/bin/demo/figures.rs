@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::Result;
+use iono_e2e::economy::EconomyFigures;
 use iono_e2e::eras::EraFigures;
 use iono_e2e::functions::scenario::FunctionFigures;
 use iono_e2e::storage_recovery::StorageFigures;
@@ -42,6 +43,8 @@ pub(crate) struct Figures {
     pub(crate) functions: Option<FunctionFigures>,
     #[serde(flatten)]
     pub(crate) vpn: Option<VpnFigures>,
+    #[serde(flatten)]
+    pub(crate) economy: Option<EconomyFigures>,
     /// Sum over all payment tokens of the difference between the escrow's balance and its accounts.
     pub(crate) wei_unaccounted: u128,
     pub(crate) timeline: Vec<Row>,
@@ -302,6 +305,20 @@ fn function_checks(figures: &FunctionFigures) -> Vec<Check> {
     ]
 }
 
+fn economy_checks(figures: &EconomyFigures) -> Vec<Check> {
+    let unaccounted = u64::try_from(figures.economy_wei_unaccounted).unwrap_or(u64::MAX);
+    let within = |name, value, allowed| Check { name, value, allowed };
+    vec![
+        within("economy_node_dollars", figures.economy_node_dollars, 150.0..=150.0),
+        within("economy_reserve_dollars", figures.economy_reserve_dollars, 50.0..=50.0),
+        within("economy_spon_burnt", figures.economy_spon_burnt, 29.4..=f64::INFINITY),
+        within("economy_spon_supported", figures.economy_spon_supported, 19.6..=f64::INFINITY),
+        Check::exactly("economy_complaints_upheld", figures.economy_complaints_upheld, 1.0),
+        within("economy_deposit_returned", figures.economy_deposit_returned, 80.0..=80.0),
+        Check::exactly("economy_wei_unaccounted", unaccounted, 0.0),
+    ]
+}
+
 fn era_checks(eras: &EraFigures) -> Vec<Check> {
     let claimed = eras.delegator_claimed.parse().unwrap_or(0.0);
     vec![
@@ -329,6 +346,7 @@ impl Figures {
         checks.extend(self.storage.iter().flat_map(storage_checks));
         checks.extend(self.functions.iter().flat_map(function_checks));
         checks.extend(self.vpn.iter().flat_map(vpn_checks));
+        checks.extend(self.economy.iter().flat_map(economy_checks));
         checks
     }
 

@@ -2,6 +2,7 @@
 //! `target/demo.json` and succeeds only if every figure in it is within its bound. `STAGES` chooses the stages, and
 //! `KEEP=1` leaves the network running.
 
+mod economy;
 mod figures;
 mod functions;
 mod market;

@@ -29,12 +29,14 @@ pub(crate) enum Stage {
     Functions,
     /// Four clients download through an exit. It runs only when it is named.
     Vpn,
+    /// Call fees are split, and committees decide cases. It runs only when it is named.
+    Economy,
     /// Three eras close: rewards, a penalty, a promotion, a claim.
     Eras,
 }
 
 impl Stage {
-    const ALL: [(&str, Self); 12] = [
+    const ALL: [(&str, Self); 13] = [
         ("rent", Self::Rent),
         ("update", Self::Update),
         ("market", Self::Market),
@@ -47,10 +49,11 @@ impl Stage {
         ("storage", Self::Storage),
         ("functions", Self::Functions),
         ("vpn", Self::Vpn),
+        ("economy", Self::Economy),
     ];
 
     /// Stages that run only when they are named.
-    const OPTIONAL: [&str; 6] = ["functions", "jobs", "portal", "slark", "storage", "vpn"];
+    const OPTIONAL: [&str; 7] = ["economy", "functions", "jobs", "portal", "slark", "storage", "vpn"];
 
     /// The stages of a list such as `rent,quorum`, in the demo's order; for an empty one all that are not optional.
     pub(crate) fn chosen(list: &str) -> Result<Vec<Self>> {
@@ -75,7 +78,7 @@ mod tests {
     fn stages_are_chosen_by_name() {
         assert_eq!(Stage::chosen("").unwrap().len(), 6);
         assert_eq!(Stage::chosen("quorum, rent").unwrap(), [Stage::Rent, Stage::Quorum]);
-        assert_eq!(Stage::chosen("all").unwrap().len(), 12);
+        assert_eq!(Stage::chosen("all").unwrap().len(), 13);
         assert_eq!(Stage::chosen("slark").unwrap(), [Stage::Slark]);
         assert!(Stage::chosen("rent,portl").unwrap_err().to_string().contains("portl"));
     }

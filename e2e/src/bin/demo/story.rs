@@ -118,6 +118,7 @@ impl Story {
                 Stage::Slark => self.figures.slark = Some(self.slark().await?),
                 Stage::Storage => self.figures.storage = Some(self.storage().await?),
                 Stage::Functions => self.figures.functions = Some(self.functions().await?),
+                Stage::Economy => self.figures.economy = Some(self.economy().await?),
                 Stage::Vpn => self.figures.vpn = Some(self.vpn().await?),
                 Stage::Eras => self.figures.eras = Some(self.eras().await?),
             }
