@@ -76,7 +76,9 @@ impl HelpPage {
                 section = if is_in_groups { "Commands" } else { section };
             } else if !["Commands", "Arguments"].contains(&section) && !section.ends_with("ptions") {
                 // Skips descriptions and examples.
-            } else if line.len() - trimmed.len() <= 6 && !trimmed.is_empty() && starts_entry(section, trimmed)
+            } else if line.len() - trimmed.len() <= if section == "Commands" { 2 } else { 6 }
+                && !trimmed.is_empty()
+                && starts_entry(section, trimmed)
             {
                 let (usage, rest) = trimmed.split_once("  ").unwrap_or((trimmed, ""));
                 blocks.push((section, usage.to_owned(), rest.to_owned()));
