@@ -46,9 +46,11 @@ fn describe(council: &Council) -> String {
                 .to_owned(),
         ),
         ("election", council.status.clone()),
-        ("votes", format!("{} SPON; the quorum is {}", council.turnout, council.quorum)),
         ("yours", format!("{} SPON", council.locked)),
     ]);
+    if council.quorum.0 != 0 {
+        lines.push(("votes", format!("{} SPON; the quorum is {}", council.turnout, council.quorum)));
+    }
     let candidates = council.candidates.iter().map(|one| {
         let origin = if one.is_nominee { "a nominator" } else { "holders" };
         vec![one.candidate.to_string(), origin.to_owned(), one.support.to_string(), one.votes.to_string()]

@@ -19,7 +19,7 @@ contract AppMining is IAppMining, Pool {
 
     uint256 private constant PERIOD = 30 days;
     /// A payment counts for up to a seventh longer, which is still less than a period.
-    uint256 private constant WINDOW = 26 days;
+    uint256 private constant LIMIT_WINDOW = 26 days;
     /// Votes for further functions count, but `roundOf` does not list them.
     uint256 private constant MAX_LISTED = 200;
 
@@ -37,7 +37,7 @@ contract AppMining is IAppMining, Pool {
 
     constructor(address authority, SPON token, ICommittees committees, IFunctionBook book, uint96 limit_)
         AccessManaged(authority)
-        Pool(token, limit_, WINDOW)
+        Pool(token, limit_, LIMIT_WINDOW)
     {
         (TOKEN, COMMITTEES, BOOK) = (token, committees, book);
     }

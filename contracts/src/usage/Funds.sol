@@ -44,6 +44,7 @@ abstract contract Funds is IUsageBook, ReentrancyGuardTransient {
     }
 
     /// @inheritdoc IUsageBook
+    // slither-disable-next-line reentrancy-no-eth
     function create(uint256 token, bytes32 salt, FundSettings calldata settings) external returns (bytes32 fund) {
         if (ESCROW.assetOf(token) == address(0)) revert UsageBook_UnknownToken(token);
         fund = keccak256(abi.encode(msg.sender, token, salt));

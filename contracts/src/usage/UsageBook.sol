@@ -50,6 +50,7 @@ contract UsageBook is Funds, EIP712, Multicall, AccessManaged {
     uint16 public poolShare = 450;
     mapping(bytes32 channel => ChannelRecord) private _channels;
     mapping(bytes32 fund => mapping(uint256 number => Listed)) private _listed;
+    // slither-disable-next-line uninitialized-state
     mapping(uint256 token => mapping(uint256 provider => Traffic)) private _traffic;
 
     constructor(address authority, IEscrow escrow, IProviderRegistry registry, address pool)

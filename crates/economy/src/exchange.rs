@@ -1,5 +1,7 @@
 //! The pool of SPON and dollars, STB, and the swap reserve (SS-7 to SS-9).
 
+use std::time::Duration;
+
 use alloy::primitives::{Address, U256};
 use iono_bindings::{ICallFees, IERC20, ISwapReserve, IUniswapRouter};
 use iono_client::chain::CallContext as _;
@@ -17,6 +19,8 @@ const UNREAD: &str = "cannot read the exchange";
 const BP: u64 = 10_000;
 /// Seconds between two purchases of the reserve, and for which a market order is valid.
 const TIMES: (u64, u64) = (3_600, 1_200);
+/// Of a purchase, while the latest block has changed the pool.
+const RETRIES: (u32, Duration) = (15, Duration::from_secs(2));
 /// The most that a market order loses against the pool's price unless its maker says so, in bp.
 pub const DEFAULT_SLIPPAGE: u16 = 200;
 
@@ -118,7 +122,7 @@ impl Economy {
                 .map(|price| market.dollar.amount(price)),
             split: self.split().await?,
             reserve: waiting,
-            buys_from: observed + TIMES.0,
+            buys_from: (observed + TIMES.0).max(chain.head().await?.1),
         })
     }
 
@@ -205,7 +209,15 @@ impl Economy {
     pub async fn buyback(&self) -> Result<Sent<Buyback>> {
         let market = self.market().await?;
         let step = Step::new("buyback", "have the reserve buy", market.reserve, &ISwapReserve::buyCall {});
-        let sent = self.client.send(step).await?;
+        let mut sent = self.client.send(step.clone()).await;
+        for _ in 0..RETRIES.0 {
+            if !sent.as_ref().is_err_and(|error| error.message.contains("SwapReserve_PoolJustChanged")) {
+                break;
+            }
+            tokio::time::sleep(RETRIES.1).await;
+            sent = self.client.send(step.clone()).await;
+        }
+        let sent = sent?;
         let ISwapReserve::Bought { dollars, spon, burnt, supported } = sent.event().unwrap_or_default();
         let result = Buyback {
             dollars: market.dollar.amount(dollars),

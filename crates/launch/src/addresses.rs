@@ -26,6 +26,9 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
     ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
     AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
+/// Those of them that a market has only if its plan says so.
+pub(crate) const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
+    SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 const NOT_IN_BOOK: [&str; 4] = ["FirstBalances", "TestDollar", "DevDollar", "RestakingSource"];
 const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);

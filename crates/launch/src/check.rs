@@ -11,7 +11,7 @@ use iono_client::token::Tokens;
 use serde::Serialize;
 
 use self::challenges::{judges, licenses, speeds};
-use crate::addresses::{address_of, deployed, key_of, names_in_book};
+use crate::addresses::{OPTIONAL, address_of, deployed, key_of, names_in_book};
 use crate::preflight;
 use crate::roles::{self, Holder, Role};
 
@@ -88,7 +88,8 @@ async fn contracts(chain: &Chain) -> Result<Finding> {
     };
     let gone = those(&|name| is_in_book(name) && !present.contains(name));
     let unlisted = those(&|name| !is_in_book(name) && present.contains(name));
-    let missing = those(&|name| *name != "Faucet" && !present.contains(name));
+    let missing =
+        those(&|name| !OPTIONAL.split_whitespace().any(|one| one == *name) && !present.contains(name));
     if !gone.is_empty() {
         found(
             State::Lacks,

@@ -30,8 +30,8 @@ export function ExchangeSections({ info, onChange }: { info: Info; onChange: () 
               {exchange.price
                 ? `A SPON costs ${amount(exchange.price)} ${exchange.dollar}.`
                 : "The pool is empty."}{" "}
-              The pool has {spon(exchange.pool_spon)} SPON and {amount(exchange.pool_dollars)}{" "}
-              {exchange.dollar}. A swap loses at most 2% against this price.
+              The pool has {spon(exchange.pool_spon)} SPON and {spon(exchange.pool_dollars)} {exchange.dollar}
+              . A swap loses at most 2% against this price.
             </p>
           )}
           <div class="row">
