@@ -80,8 +80,17 @@ async fn the_record_is_compared_updated_and_used_for_bids() {
     let owner = ["--owner-key", &key, "--owner-passphrase-file", &passphrase];
     let (done, answer, error) = market.command(&[&TIERS[..], &["set-record"], &owner].concat()).await;
     assert!(done && answer["changed"] == true, "{answer} {error}");
-    let after = checks(&market).await;
-    for name in ["endpoint", "region", "tokens", "tiers", "capacity"] {
+    // Other programs change the free space of the disk, which is a part of the capacity.
+    let is_current = || async {
+        let after = checks(&market).await;
+        if check(&after, "record: capacity").0 {
+            return Some(after);
+        }
+        market.command(&[&TIERS[..], &["set-record"], &owner].concat()).await;
+        None
+    };
+    let after = eventually("the capacity in the record", 2 * TEST_TIMEOUT, is_current).await.unwrap();
+    for name in ["endpoint", "region", "tokens", "tiers"] {
         let found = check(&after, &format!("record: {name}"));
         assert!(found.0, "{name}: {found:?}");
     }

@@ -208,6 +208,8 @@ impl Quorum {
 
     pub(crate) async fn mine_until_ejected(&self, operator: u32) {
         self.market.mine_until("it is slashed", FAST_BLOCKS, async || self.is_ejected(operator).await).await;
+        // While Anvil stores a block, one call can see its state and the next one that of the block before.
+        self.mine(1).await;
     }
 
     pub(crate) async fn nobody_is_punished(&self, operators: RangeInclusive<u32>) {
