@@ -88,12 +88,11 @@ fn filter_rules(members: &Members) -> Vec<String> {
     rules
 }
 
-/// Filter rules for packets that leave the lease's bridge. They come first in its chain.
-fn sealing_rules(bridge: &str, members: &Members) -> Vec<String> {
+/// Rules for packets that leave the lease's bridge. They are in the mangle table, for the reason that
+/// `private_networks` gives.
+fn sealing_rules(members: &Members) -> Vec<String> {
     let sealed = address_blocks(members, |member| member.is_sealed);
-    let dropped =
-        sealed.iter().map(|from| format!("-s {from} ! -o {bridge} -m conntrack --ctdir ORIGINAL -j DROP"));
-    dropped.chain([format!("! -o {bridge} -j RETURN")]).collect()
+    sealed.iter().map(|from| format!("-s {from} -m conntrack --ctdir ORIGINAL -j DROP")).collect()
 }
 
 /// All different ports of a lease.
@@ -113,68 +112,78 @@ fn exposed_ports(members: &Members) -> impl Iterator<Item = &Port> {
 pub(crate) struct JumpRules {
     nat: Vec<String>,
     filter: Vec<String>,
+    mangle: Vec<String>,
 }
 
 /// A lease's jumps: in the nat table for packets before routing, in the filter table for packets between its
-/// containers, and for those that leave a sealed lease.
+/// containers, and in the mangle table for those that leave a sealed lease.
 fn jump_rules(bridge: &str) -> [String; 3] {
     [
         format!("PREROUTING -i {bridge} -j {bridge}"),
         format!("{EGRESS_CHAIN} -i {bridge} -o {bridge} -j {bridge}"),
-        format!("{EGRESS_CHAIN} -i {bridge} ! -o {bridge} -j {bridge}"),
+        format!("FORWARD -i {bridge} ! -o {bridge} -j {bridge}"),
     ]
 }
 
 impl JumpRules {
     /// Reads the existing rules.
     pub(crate) async fn read() -> Self {
-        let (nat, filter) = tokio::join!(list_rules("nat", "PREROUTING"), list_rules("filter", EGRESS_CHAIN));
-        Self { nat, filter }
+        let (nat, filter, mangle) = tokio::join!(
+            list_rules("nat", "PREROUTING"),
+            list_rules("filter", EGRESS_CHAIN),
+            list_rules("mangle", "FORWARD")
+        );
+        Self { nat, filter, mangle }
     }
 
     /// Whether one of them leads into this lease's chains.
     pub(crate) fn contains(&self, bridge: &str) -> bool {
-        let [nat, filter, _] = jump_rules(bridge).map(|jump| format!("-A {jump}"));
-        self.nat.contains(&nat) || self.filter.contains(&filter)
+        let [nat, filter, mangle] = jump_rules(bridge).map(|jump| format!("-A {jump}"));
+        self.nat.contains(&nat) || self.filter.contains(&filter) || self.mangle.contains(&mangle)
     }
 
     /// Rewrites the chains of these leases, and adds jumps into them where they are missing.
     pub(crate) async fn write(&self, leases: &HashMap<String, Members>) -> Result<(), RuntimeError> {
-        let (mut nat, mut filter) = (Vec::new(), Vec::new());
+        let (mut nat, mut filter, mut mangle) = (String::new(), String::new(), String::new());
         for (bridge, members) in leases {
-            let add = |table: &mut Vec<String>, existing: &[String], jump: &String, rules: Vec<String>| {
-                table.extend(rules.iter().map(|rule| format!("-A {bridge} {rule}")));
+            let add = |table: &mut String, existing: &[String], jump: &String, rules: Vec<String>| {
+                *table += &format!(":{bridge} - [0:0]\n");
+                table.extend(rules.iter().map(|rule| format!("-A {bridge} {rule}\n")));
                 if !existing.contains(&format!("-A {jump}")) {
-                    table.push(format!("-I {jump}"));
+                    *table += &format!("-I {jump}\n");
                 }
             };
             let [incoming, inside, outgoing] = jump_rules(bridge);
+            let sealing = sealing_rules(members);
             // A lease that was sealed keeps that jump.
-            if members.values().any(|member| member.is_sealed)
-                || self.filter.contains(&format!("-A {outgoing}"))
-            {
-                add(&mut filter, &self.filter, &outgoing, sealing_rules(bridge, members));
+            if !sealing.is_empty() || self.mangle.contains(&format!("-A {outgoing}")) {
+                add(&mut mangle, &self.mangle, &outgoing, sealing);
             }
             add(&mut nat, &self.nat, &incoming, dnat_rules(members));
             add(&mut filter, &self.filter, &inside, filter_rules(members));
         }
-        let chains: String = leases.keys().map(|bridge| format!(":{bridge} - [0:0]\n")).collect();
-        let table =
-            |name: &str, rules: Vec<String>| format!("*{name}\n{chains}{}\nCOMMIT\n", rules.join("\n"));
-        restore(&(table("nat", nat) + &table("filter", filter))).await
+        restore(&(table("mangle", &mangle) + &table("nat", &nat) + &table("filter", &filter))).await
     }
 
     /// Removes a lease's chains. A crash may have left a duplicate of a jump.
     pub(crate) async fn remove(&self, bridge: &str) -> Result<(), RuntimeError> {
-        let table = |name: &str, existing: &[String], own: &[String]| {
-            let jumps =
-                existing.iter().filter_map(|rule| own.iter().find(|jump| *rule == format!("-A {jump}")));
-            let jumps: String = jumps.map(|jump| format!("-D {jump}\n")).collect();
-            format!("*{name}\n:{bridge} - [0:0]\n{jumps}-X {bridge}\nCOMMIT\n")
+        let without = |name: &str, existing: &[String], jump: &str| {
+            let count = existing.iter().filter(|rule| **rule == format!("-A {jump}")).count();
+            let jumps = format!("-D {jump}\n").repeat(count);
+            table(name, &format!(":{bridge} - [0:0]\n{jumps}-X {bridge}\n"))
         };
-        let own = jump_rules(bridge);
-        restore(&(table("nat", &self.nat, &own) + &table("filter", &self.filter, &own))).await
+        let [incoming, inside, outgoing] = jump_rules(bridge);
+        let mut rules = without("nat", &self.nat, &incoming) + &without("filter", &self.filter, &inside);
+        if self.mangle.contains(&format!("-A {outgoing}")) {
+            rules += &without("mangle", &self.mangle, &outgoing);
+        }
+        restore(&rules).await
     }
+}
+
+/// The changes of one table for `iptables-restore`.
+fn table(name: &str, lines: &str) -> String {
+    if lines.is_empty() { String::new() } else { format!("*{name}\n{lines}COMMIT\n") }
 }
 
 #[cfg(test)]

@@ -94,6 +94,19 @@ async fn code(runtime: &dyn Runtime, lease: LeaseId, host: &str) -> i64 {
     }
 }
 
+/// Runs a request as while the engine creates a network: packets are accepted before they reach the filter table's
+/// rules.
+async fn without_filter_rules<T>(request: impl Future<Output = T>) -> T {
+    let bypass = |action| {
+        let rule = ["-w", action, "DOCKER-USER", "-o", VETH, "-j", "ACCEPT"];
+        assert!(Command::new("iptables").args(rule).status().unwrap().success());
+    };
+    bypass("-I");
+    let result = request.await;
+    bypass("-D");
+    result
+}
+
 fn sleeping(lease: LeaseId) -> Workload {
     let mut service = Service::new("app", IMAGE);
     service.command = ["/bin/sleep", "1000"].map(str::to_owned).to_vec();
@@ -116,14 +129,7 @@ async fn the_internet_is_reached_and_private_networks_are_not() {
         // The host's own address on that network is the host.
         assert_ne!(code("203.0.113.1").await, 0);
 
-        // As while the engine creates a network, packets are accepted before they reach the filter table's rules.
-        let bypass = |action| {
-            let rule = ["-w", action, "DOCKER-USER", "-o", VETH, "-j", "ACCEPT"];
-            assert!(Command::new("iptables").args(rule).status().unwrap().success());
-        };
-        bypass("-I");
-        let bypassed = code(FORBIDDEN[0]).await;
-        bypass("-D");
+        let bypassed = without_filter_rules(code(FORBIDDEN[0])).await;
         assert_ne!(bypassed, 0, "reached while the engine rewrites its rules");
     })
     .await;
@@ -142,6 +148,7 @@ async fn a_sealed_lease_reaches_no_public_address() {
         (workload.services[0].sealed, workload.manifest_hash) = (true, "2".to_owned());
         runtime.apply(&workload, &NoEndpointUpdater).await.unwrap();
         assert!(!reaches().await);
+        assert!(!without_filter_rules(reaches()).await, "reached while the engine rewrites its rules");
     })
     .await;
     drop(outside);
