@@ -13,6 +13,7 @@ use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::signers::local::PrivateKeySigner;
 use alloy::transports::http::reqwest::Url;
 use anyhow::{Result, ensure};
+use tempfile::TempDir;
 
 use crate::{Daemon, eventually, hardhat, http, paths};
 
@@ -53,7 +54,8 @@ pub struct Anvil {
 
 #[expect(dead_code, reason = "a process ends when it is dropped")]
 enum Process {
-    Anvil(AnvilInstance),
+    /// With the folder of its older states, which can take gigabytes. Anvil leaves them behind when it is killed.
+    Anvil(AnvilInstance, TempDir),
     Hardhat(Daemon),
 }
 
@@ -137,9 +139,11 @@ impl Anvil {
         let builder = builder.chain_id(chain_id).args(["--accounts".to_owned(), KEY_COUNT.to_string()]);
         // Loading a saved state is a large request.
         let builder = builder.arg("--no-request-size-limit").args(args.iter().copied());
+        let states = tempfile::Builder::new().prefix(&format!("ionosphere-chain-{chain_id}.")).tempdir()?;
+        let builder = builder.arg("--cache-path").arg(states.path());
         let instance = tokio::task::spawn_blocking(move || builder.try_spawn()).await??;
         let (port, keys) = (instance.port(), instance.keys().iter().cloned().map(Into::into).collect());
-        Self::new(Process::Anvil(instance), port, keys, claim)
+        Self::new(Process::Anvil(instance, states), port, keys, claim)
     }
 
     fn new(process: Process, port: u16, keys: Vec<PrivateKeySigner>, claim: File) -> Result<Self> {

@@ -23,7 +23,7 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn mine_every(&self, seconds: u64) -> Result<()> {
-        if let Process::Anvil(_) = self.process {
+        if let Process::Anvil(..) = self.process {
             return Ok(self.provider.anvil_set_interval_mining(seconds).await?);
         }
         self.request("evm_setAutomine", json!([false])).await?;
@@ -68,7 +68,7 @@ impl Anvil {
     /// When Anvil does not answer.
     pub async fn mine(&self, blocks: u64) -> Result<()> {
         match self.process {
-            Process::Anvil(_) => Ok(self.provider.anvil_mine(Some(blocks), None).await?),
+            Process::Anvil(..) => Ok(self.provider.anvil_mine(Some(blocks), None).await?),
             Process::Hardhat(_) => self.mine_spaced(blocks, 0).await,
         }
     }
@@ -88,7 +88,9 @@ impl Anvil {
     pub async fn send_unsigned(&self, from: Address, to: Address, data: impl Into<Bytes>) -> Result<()> {
         let request = [json!({ "from": from, "to": to, "data": data.into(), "gas": U64::from(MAX_GAS) })];
         let receipt: Value = match self.process {
-            Process::Anvil(_) => self.provider.raw_request("eth_sendTransactionSync".into(), request).await?,
+            Process::Anvil(..) => {
+                self.provider.raw_request("eth_sendTransactionSync".into(), request).await?
+            }
             Process::Hardhat(_) => {
                 let hash: B256 = self.provider.raw_request("eth_sendTransaction".into(), request).await?;
                 self.provider.raw_request("eth_getTransactionReceipt".into(), [hash]).await?
