@@ -75,6 +75,7 @@ pub async fn run(network: Network, report: Report<'_>) -> Result<EconomyFigures>
     report("owner", "call ten times, at a cost of 10 dollars each", "the price is twice that");
     net.run(&["swap", "buy", "400"]).await?;
     complain(&net, &voter, &mut figures, report).await?;
+    attest_and_rate(&net, &voter, report).await?;
     flag(&net, &voter, report).await?;
     split(&net, function, &mut figures, report).await?;
     buy_back(&net, &mut figures, report).await?;
@@ -122,6 +123,18 @@ async fn complain(
         "uphold it; after a day 5% of the stake is seized",
         "80 SPON return, and voters get 20",
     );
+    Ok(())
+}
+
+async fn attest_and_rate(net: &FunctionNetwork, voter: &Iono, report: Report<'_>) -> Result<()> {
+    uphold(net, voter, &net.run(&["fn", "source", "hello", "--evidence", "a build"]).await?, DAY).await?;
+    let (node, function) = (&net.providers[1], format!("{}/hello", net.key.address()));
+    let rater = net.network.user("rater", Some(&node.owner_key)).await?;
+    rater.json(&["fn", "rate", &function, "4", "--provider", &node.id.to_string()]).await?;
+    let shown = net.run(&["fn", "show", "hello"]).await?;
+    let reputation = field(&shown, "/reputation")?;
+    ensure!(reputation["is_open_source"] == true && reputation["rating"] == 4.0, "{reputation}");
+    report("committee", "attest the function's source", "a node gives it four stars");
     Ok(())
 }
 

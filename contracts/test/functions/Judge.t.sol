@@ -29,6 +29,7 @@ contract FunctionJudgeTest is FunctionBase {
     }
 
     /// Each row has the days since the last fault, the rate, and what Arbiter takes, both in percent.
+    /// The paper's sixth slash would take 160% of the stake, so the rate stops at 80%.
     function test_SS12_theRateDoublesAndHalves() public {
         uint16[3][12] memory rows = [
             [uint16(9), 5, 5],

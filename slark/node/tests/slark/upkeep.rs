@@ -1,9 +1,14 @@
 //! A node continues a large report, releases seized stake, and removes a silent operator.
 
-use alloy::primitives::U256;
+use alloy::consensus::Transaction as _;
+use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
+use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
-use iono_bindings::{IArbiter, IChallengeManager, ILeaseBook, IPenalties, ISlarkLicense, ISlarkRegistry};
+use alloy::sol_types::SolCall as _;
+use iono_bindings::{
+    IArbiter, IChallengeManager, ILeaseBook, IPenalties, ISlarkLicense, ISlarkRegistry, IStakingManager,
+};
 use iono_bls::SecretKey;
 use iono_challenge::Outcome;
 use iono_testkit::slark_quorum::result;
@@ -66,4 +71,35 @@ async fn a_node_finishes_what_anybody_may_send() {
         events::all::<ISlarkRegistry::OperatorLeft>(chain, registry).await.ok()?.pop()
     };
     assert_eq!(market.until("the lapse", &daemons, left).await.event.operator, U256::from(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_seizure_of_the_function_judge_is_released_by_that_judge() {
+    let market = Market::new().await;
+    let (net, node) = (&market.net, market.node(1).await);
+    let (book, chain) = (&net.book, net.anvil.provider());
+    let (arbiter, judge) = (book.arbiter.unwrap(), book.function_judge.unwrap());
+    let provider =
+        net.provider(&ProviderSetup::new(net.anvil.key(1), net.anvil.key(2))).await.unwrap().into();
+    // As the judge does for a false reveal.
+    let seize =
+        IStakingManager::seizeCall { provider, tokens: U256::from(1_000), reason: B256::ZERO, marked: false };
+    chain.anvil_set_balance(judge, U256::from(u64::MAX)).await.unwrap();
+    chain.anvil_impersonate_account(judge).await.unwrap();
+    let arbiter = IArbiter::new(arbiter, chain);
+    let execute = arbiter.execute(book.staking_manager, seize.abi_encode().into()).from(judge);
+    assert!(execute.send().await.unwrap().get_receipt().await.unwrap().status());
+    let seized = events::last::<IArbiter::Seized>(chain, *arbiter.address(), |_| true).await.unwrap().event;
+    let held = seized.releaseAt.to::<u64>() - net.anvil.now().await.unwrap();
+    net.anvil.advance(held).await.unwrap();
+    market.next_slot().await;
+
+    let daemons = [node.start(None)];
+    let released = async || {
+        market.clock.set(market.clock.now().unwrap() + 60).unwrap();
+        events::all::<IArbiter::SeizureReleased>(chain, *arbiter.address()).await.ok()?.pop()
+    };
+    let release = market.until("the release", &daemons, released).await;
+    assert_eq!(release.event.seizure, seized.seizure);
+    assert_eq!(chain.get_transaction_by_hash(release.transaction).await.unwrap().unwrap().to(), Some(judge));
 }
