@@ -140,6 +140,8 @@ async fn attest_and_rate(net: &FunctionNetwork, voter: &Iono, report: Report<'_>
 
 async fn flag(net: &FunctionNetwork, voter: &Iono, report: Report<'_>) -> Result<()> {
     uphold(net, voter, &net.run(&["fn", "flag", "hello", "ddos", "--evidence", "a log"]).await?, DAY).await?;
+    // Providers read the flags every five minutes.
+    net.network.anvil.advance(300).await?;
     let is_refused = || async {
         let shown = net.run(&["fn", "show", "hello"]).await.ok()?;
         let is_flagged = |node: &Value| node["state"] == "the function is flagged for ddos";

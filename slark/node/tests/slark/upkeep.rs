@@ -92,7 +92,7 @@ async fn a_seizure_of_the_function_judge_is_released_by_that_judge() {
     let seized = events::last::<IArbiter::Seized>(chain, *arbiter.address(), |_| true).await.unwrap().event;
     let held = seized.releaseAt.to::<u64>() - net.anvil.now().await.unwrap();
     net.anvil.advance(held).await.unwrap();
-    market.next_slot().await;
+    market.clock.set(net.anvil.now().await.unwrap()).unwrap();
 
     let daemons = [node.start(None)];
     let released = async || {
