@@ -12,7 +12,7 @@ async function expectAnswer(context, url, text) {
 }
 
 await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) => {
-  await page.getByText("1 of 1 providers take orders").waitFor();
+  await page.getByText(/([1-9]) of \1 providers take orders/).waitFor();
   await portal.connect();
   await portal.open("Money");
   await portal.click("Get test money");
@@ -23,7 +23,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await page.getByRole("link", { name: "write a manifest" }).click();
   await page.getByLabel("or open a file").setInputFiles(manifest);
   const before = wallet.confirmed.length;
-  await page.getByText("1 of 1 can take it").waitFor();
+  await page.getByText(/([1-9]) of \1 can take it/).waitFor();
   await portal.inspect("editor");
   const started = Date.now();
   await portal.click("Deploy");
@@ -48,7 +48,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await page.getByRole("link", { name: "Change its manifest" }).click();
   await page.getByRole("textbox", { name: "Manifest" }).getByText("from-the-browser").waitFor();
   await page.getByLabel("or open a file").setInputFiles(changed);
-  await page.getByText("1 of 1 can take it").waitFor();
+  await page.getByText(/([1-9]) of \1 can take it/).waitFor();
   await portal.click("Update");
   await portal.finish("update");
   await expectAnswer(context, url, "<b>changed");

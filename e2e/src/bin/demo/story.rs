@@ -245,12 +245,15 @@ impl Story {
         events::last(chain, book, of_provider).await.map(|out| (out.block, out.gas))
     }
 
-    /// Waits until the fair provider's engine has removed everything of the lease.
+    /// Waits until no provider's engine has anything of the lease.
     pub(crate) async fn until_removed(&mut self, lease: u64) -> Result<()> {
-        let (engine, owner) = (self.network.engine, &self.providers[0].label);
-        let removed = || async { engine.objects(owner, Some(lease)).await.ok()?.is_empty().then_some(()) };
-        iono_testkit::eventually("the removal of the lease", Duration::from_secs(90), removed).await?;
-        self.timeline.step("fair", "remove containers, network and volumes", None, "");
+        let engine = self.network.engine;
+        for owner in self.providers.iter().map(|provider| &provider.label) {
+            let removed =
+                || async { engine.objects(owner, Some(lease)).await.ok()?.is_empty().then_some(()) };
+            iono_testkit::eventually("the removal of the lease", Duration::from_secs(90), removed).await?;
+        }
+        self.timeline.step("provider", "remove containers, network and volumes", None, "");
         Ok(())
     }
 }
