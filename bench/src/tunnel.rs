@@ -10,7 +10,7 @@ mod rows;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use iono_testkit::lab::{GATEWAY, Lab, Link};
@@ -24,6 +24,10 @@ pub(crate) use peers::run_if_child;
 
 /// Number of runs of each tunnel.
 const RUNS: usize = 7;
+/// Throughput varies by a third between runs, so the interval of [`RUNS`] runs is too wide to tell a ratio of 1.2
+/// from 1. Its rows get up to this many runs, until they have taken [`ROW_TIME`]. The results do not decide that.
+const MAX_TRANSFER_RUNS: usize = 25;
+const ROW_TIME: Duration = Duration::from_secs(75);
 /// Both tunnels, in the order of the table's columns.
 const TUNNELS: [TunnelKind; 2] = [TunnelKind::Ours, TunnelKind::Rathole];
 /// Duration of a throughput run after its ramp-up, without [`TRANSFER_ROUND_TRIPS`] further round trips, in which
@@ -147,7 +151,8 @@ async fn measure_line(lab: &Lab, dir: &Path, millis: u64, loss: f64) -> Result<V
             let name = format!("{word}_{streams}_streams_{millis}ms_{percent}pct");
             let what = format!("{word}, {streams} streams, {millis} ms, {percent}% loss");
             let mut row = Row::new(name, what, "Mbit/s", Better::Higher);
-            for run in 0..RUNS {
+            let start = Instant::now();
+            for run in (0..MAX_TRANSFER_RUNS).take_while(|run| *run < RUNS || start.elapsed() < ROW_TIME) {
                 for turn in 0..2 {
                     let side = (run + turn) % 2;
                     let [arrival, megabits] =
@@ -178,7 +183,7 @@ async fn measure_requests(sides: &[Side; 2], millis: u64, percent: f64) -> Resul
     for run in 0..RUNS {
         for turn in 0..2 {
             let side = (run + turn) % 2;
-            let start = std::time::Instant::now();
+            let start = Instant::now();
             let mut latencies = sides[side].visitors.requests(VISITORS, REQUESTS_TIME).await?;
             let seconds = start.elapsed().as_secs_f64();
             latencies.sort_by(f64::total_cmp);
