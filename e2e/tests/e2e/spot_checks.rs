@@ -26,7 +26,6 @@ async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill
     assert!(too_dear.message.contains("lower its price"), "{too_dear}");
     let settings = format!("manifest = '{manifest}'\ntoken = 'SPON'\nper_day = 2\npercent = 90\n");
     node.configure_spot_checks(network, &key, &format!("{settings}daily_budget = '10'\n")).await.unwrap();
-    let container = async |lease| market.containers(lease).await.ok()?.pop();
 
     node.run(network).await.unwrap();
     market.until_state(1, LeaseState::Active).await.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
@@ -41,8 +40,13 @@ async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill
     sent.unwrap_or_else(|error| panic!("{}\n{error}", node.log()));
     // On a busy machine the check could be over before Docker has answered.
     node.running().unwrap().signal(Signal::SIGSTOP).unwrap();
-    let second = eventually("the second container", TEST_TIMEOUT, || container(2)).await.unwrap();
-    docker::run(&["update", "--cpus", "0.1", &second]).await.unwrap();
+    // Docker lists a container that it is creating before it accepts commands for it.
+    let limit = async || {
+        let second = market.containers(2).await.ok()?.pop()?;
+        docker::run(&["update", "--cpus", "0.1", &second]).await.ok()
+    };
+    let limited = eventually("a limit for the second container", TEST_TIMEOUT, limit).await;
+    limited.unwrap_or_else(|error| panic!("{}\n{}\n{error}", node.log(), market.provider.log()));
     node.running().unwrap().signal(Signal::SIGCONT).unwrap();
     node.running().unwrap().logged("asked for an early challenge", 3 * TEST_TIMEOUT).await.unwrap();
     let rules = network.book.challenge_rules.unwrap();
