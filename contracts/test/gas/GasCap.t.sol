@@ -16,15 +16,17 @@ contract GasCapTest is EraBase {
     uint256 private providers;
     uint256 private largest;
 
-    /// Each in a call of its own, which frees the memory.
-    function addProvider(uint256 n) external {
-        _providerWith(n, _record(_hotKey(n)), 50e18);
+    /// A call frees its memory, but forge copies the whole state for each. So one call adds a hundred.
+    function addProviders(uint256 first) external {
+        for (uint256 n = first; n < first + 100 && n <= providers; ++n) {
+            _providerWith(n, _record(_hotKey(n)), 50e18);
+        }
     }
 
     function test_reportsAboutAllProviders() public {
         providers = vm.envOr("GAS_CAP_PROVIDERS", uint256(330));
-        for (uint256 n = 2; n <= providers; ++n) {
-            this.addProvider(n);
+        for (uint256 n = 2; n <= providers; n += 100) {
+            this.addProviders(n);
         }
         _reportAll(Outcome.Verified);
         _reportAll(Outcome.Passed);
