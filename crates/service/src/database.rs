@@ -20,9 +20,11 @@ pub async fn open(path: &Path, schema: &'static str) -> Result<SqlitePool, Refus
         .journal_mode(SqliteJournalMode::Wal)
         .synchronous(SqliteSynchronous::Full)
         .busy_timeout(BUSY_TIMEOUT);
-    // On a full disk SQLite rolls back by itself, and the driver would refuse every later transaction.
     let pool = SqlitePoolOptions::new()
         .max_connections(4)
+        // A ping costs two switches of threads, and the pool has sent one when the connection came back.
+        .test_before_acquire(false)
+        // On a full disk SQLite rolls back by itself, and the driver would refuse every later transaction.
         .before_acquire(|connection, _| Box::pin(async { Ok(!connection.is_in_transaction()) }));
     let pool = pool.connect_with(options).await?;
     let mut writing = write(&pool).await?;

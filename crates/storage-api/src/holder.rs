@@ -27,6 +27,8 @@ pub const GRANT_HEADER: &str = "iono-grant";
 /// For an upload without progress. Longer than a holder waits for the next one in the pipeline.
 const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
+/// Hashing a shorter proof takes less time than a switch of threads.
+const LONG_PROOF_BYTES: usize = 128 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
 pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
@@ -181,7 +183,9 @@ impl Holder {
         let path =
             self.path(&format!("/pieces/{}?start={}&end={}{more}", piece.root, range.start, range.end));
         let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
-        Ok(tokio::task::spawn_blocking(move || piece.verify(&proof, &range)).await??.into())
+        let is_long = proof.len() >= LONG_PROOF_BYTES;
+        let verify = move || piece.verify(&proof, &range);
+        Ok(if is_long { tokio::task::spawn_blocking(verify).await? } else { verify() }?.into())
     }
 
     fn path(&self, rest: &str) -> String {
