@@ -1,27 +1,41 @@
 //! The journal, replayed into SQLite. Several processes can share it.
 
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{Commit, Endpoint, Head, Object, ObjectName, Signed, Slice, VaultKeys, decode};
+use lru::LruCache;
 use parking_lot::Mutex;
 use sqlx::{SqliteExecutor, SqlitePool};
 
 use crate::database;
 use crate::draft::Draft;
 
+const CACHED_SLICES: NonZeroUsize = NonZeroUsize::new(1_024).unwrap();
+
+/// Commits and the records of slices are never changed or removed, so what is cached of them stays true.
 pub(crate) struct Index {
     pub(crate) pool: SqlitePool,
     keys: Arc<VaultKeys>,
     /// The heads before and after the commit that this process sends, or has sent last.
     sent: Mutex<[Head; 2]>,
+    /// The last head that [`Index::knows`] has found in the database.
+    found: Mutex<Head>,
+    slices: Mutex<LruCache<B256, Slice>>,
 }
 
 impl Index {
     pub(crate) async fn open(folder: &Path, keys: Arc<VaultKeys>) -> Result<Self, Refusal> {
-        Ok(Self { pool: database::open(&folder.join("index.db")).await?, keys, sent: Mutex::default() })
+        Ok(Self {
+            pool: database::open(&folder.join("index.db")).await?,
+            keys,
+            sent: Mutex::default(),
+            found: Mutex::default(),
+            slices: Mutex::new(LruCache::new(CACHED_SLICES)),
+        })
     }
 
     pub(crate) async fn head(&self) -> Result<Head, Refusal> {
@@ -35,8 +49,14 @@ impl Index {
 
     /// Whether a journal that ends here has nothing to fetch: the commit is applied, or this process is sending it.
     pub(crate) async fn knows(&self, head: Head) -> Result<bool, Refusal> {
-        let is_own = self.sent.lock().contains(&head);
-        Ok(is_own || self.has(head).await?)
+        if self.sent.lock().contains(&head) || *self.found.lock() == head {
+            return Ok(true);
+        }
+        let is_applied = self.has(head).await?;
+        if is_applied {
+            *self.found.lock() = head;
+        }
+        Ok(is_applied)
     }
 
     pub(crate) fn note_sent(&self, heads: [Head; 2]) {
@@ -82,9 +102,15 @@ impl Index {
     }
 
     pub(crate) async fn slice(&self, root: B256) -> Result<Slice, Refusal> {
+        if let Some(slice) = self.slices.lock().get(&root) {
+            return Ok(slice.clone());
+        }
         let record = sqlx::query_scalar("SELECT record FROM slices WHERE root = ?").bind(&root[..]);
         let record: Option<Vec<u8>> = record.fetch_optional(&self.pool).await?;
-        Ok(decode(&record.ok_or_else(|| Code::Invalid.because("the journal lacks a slice of the object"))?)?)
+        let slice: Slice =
+            decode(&record.ok_or_else(|| Code::Invalid.because("the journal lacks a slice of the object"))?)?;
+        self.slices.lock().put(root, slice.clone());
+        Ok(slice)
     }
 
     /// The number of objects in buckets, and their bytes.

@@ -141,7 +141,7 @@ async fn read(
     Path((id, root)): Path<(B256, B256)>,
     Query(Wanted { start, end, audit }): Query<Wanted>,
 ) -> Result<Vec<u8>, Refusal> {
-    node.read((caller, &node.vault_for(caller, id).await?), root, start..end, audit).await
+    node.read((caller, id), root, start..end, audit).await
 }
 
 async fn receipts(

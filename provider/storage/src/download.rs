@@ -7,7 +7,7 @@ use iono_identity::unix_now;
 use iono_storage_api::database::{self, integer};
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
-use iono_vault::{GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Receipt, Session, Signed, decode, encode};
+use iono_vault::{GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Receipt, Session, Signed, decode, encode};
 
 use crate::node::{Node, Vault};
 use crate::unreceipted::Reader;
@@ -44,28 +44,25 @@ impl Node {
     /// A range with its proof. Audits go on while the vault is in arrears, since rent is paid only after them.
     pub(crate) async fn read(
         &self,
-        (caller, vault): (Caller, &Vault),
+        (caller, id): (Caller, B256),
         root: B256,
         range: Range<u32>,
         is_audit: bool,
     ) -> Result<Vec<u8>, Refusal> {
-        let size = sqlx::query_scalar("SELECT size FROM pieces WHERE vault = ? AND root = ?");
-        let size = size.bind(&vault.id[..]).bind(&root[..]).fetch_optional(&self.database).await?;
-        let piece = Piece {
-            root,
-            size: size.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?,
-        };
+        let (vault, piece) = Vault::load_with_piece(&self.database, id, root).await?;
+        vault.require_access(caller)?;
+        let piece = piece.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?;
         if !piece.contains(&range) {
             return Err(Code::Invalid.because("the range is outside the piece"));
         }
-        let (reader, bytes) = match reader(caller, vault) {
+        let (reader, bytes) = match reader(caller, &vault) {
             Reader::Indexer if is_audit && range.len() == 1 => (Reader::Audit, PROOF_BLOCK_BYTES.into()),
             _ if vault.account.is_in_arrears => {
                 return Err(Code::Unpaid.because("the vault owes the holder money"));
             }
             reader => (reader, piece.sent_bytes(&range)),
         };
-        let (_turn, files, id) = (self.reads.acquire().await, self.files.clone(), vault.id);
+        let (_turn, files) = (self.reads.acquire().await, self.files.clone());
         self.unreceipted.add((id, reader), bytes)?;
         let proof = tokio::task::spawn_blocking(move || files.prove(id, piece, &range)).await?;
         if let Ok(Some(proof)) = proof {

@@ -10,7 +10,7 @@ use iono_chain::Sender;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Attach, Code, Dialer, HolderState, Market, Offer, Refusal, database, is_lasting};
 use iono_vault::{
-    Descriptor, Head, MAX_PIECE_BYTES, Prices, PublicKey, SignedDescriptor, SigningKey, decode, encode,
+    Descriptor, Head, MAX_PIECE_BYTES, Piece, Prices, PublicKey, SignedDescriptor, SigningKey, decode, encode,
 };
 use sqlx::{SqliteExecutor, SqlitePool};
 use tokio::sync::{Mutex, Semaphore};
@@ -74,11 +74,21 @@ impl Vault {
     }
 
     pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, Refusal> {
+        Ok(Self::load_with_piece(database, id, B256::ZERO).await?.0)
+    }
+
+    /// Also the piece with this root, if the holder has it. One query, since a query is much of a small read's work.
+    pub(crate) async fn load_with_piece(
+        database: impl SqliteExecutor<'_>,
+        id: B256,
+        root: B256,
+    ) -> Result<(Self, Option<Piece>), Refusal> {
         let row = sqlx::query_as(
-            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent FROM vaults WHERE vault = ?",
+            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent,
+             (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2) FROM vaults WHERE vault = ?1",
         );
-        let row = row.bind(&id[..]).fetch_optional(database).await?;
-        let (signed, prices, manager, account, bytes, live_pieces, sent): (
+        let row = row.bind(&id[..]).bind(&root[..]).fetch_optional(database).await?;
+        let (signed, prices, manager, account, bytes, live_pieces, sent, size): (
             Vec<u8>,
             Vec<u8>,
             Vec<u8>,
@@ -86,10 +96,17 @@ impl Vault {
             _,
             _,
             _,
+            Option<u32>,
         ) = row.ok_or_else(|| Code::UnknownVault.because("the holder has no such vault"))?;
         let (signed, prices, manager, account) =
             (decode(&signed)?, decode(&prices)?, decode(&manager)?, decode(&account)?);
-        Ok(Self { id, signed, prices, manager, bytes, live_pieces, sent, account })
+        let vault = Self { id, signed, prices, manager, bytes, live_pieces, sent, account };
+        Ok((vault, size.map(|size| Piece { root, size })))
+    }
+
+    /// Refuses all but the vault itself and its indexer.
+    pub(crate) fn require_access(&self, caller: Caller) -> Result<(), Refusal> {
+        caller.require(&[self.descriptor().key, self.indexer_key()])
     }
 
     pub(crate) fn indexer_key(&self) -> PublicKey {
@@ -113,7 +130,7 @@ impl Node {
     /// For the vault itself and its indexer.
     pub(crate) async fn vault_for(&self, caller: Caller, id: B256) -> Result<Vault, Refusal> {
         let vault = Vault::load(&self.database, id).await?;
-        caller.require(&[vault.descriptor().key, vault.indexer_key()])?;
+        vault.require_access(caller)?;
         Ok(vault)
     }
 
