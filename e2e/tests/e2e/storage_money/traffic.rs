@@ -94,6 +94,26 @@ async fn read_without_receipt(
     tokio::task::spawn_blocking(read).await?
 }
 
+/// Of the first holder.
+fn first_piece(storage: &StorageNetwork) -> Piece {
+    let first = |column: &str| sql(&storage.holders[0], &format!("SELECT {column} FROM pieces")).remove(0);
+    let root = first("HEX(root)").as_str().unwrap().parse().unwrap();
+    Piece { root, size: first("size").as_u64().unwrap() as u32 }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stranger_gets_no_piece_and_cannot_tell_whether_it_exists() {
+    let storage = network(3, 3_600, &[]).await;
+    let fund = create_vault(&storage, "50", &[]).await;
+    put(&storage, "file", MEGABYTE / 8).await;
+
+    let stranger = (SigningKey::random(), storage.holders[0].endpoint.parse().unwrap(), fund);
+    for piece in [first_piece(&storage), Piece::of(b"never stored")] {
+        let refusal = read_without_receipt(stranger.clone(), piece, 0..1).await.unwrap_err();
+        assert_eq!(refusal.code, Code::Forbidden, "{refusal}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a part of `make soak`"]
 async fn a_reader_that_signs_no_receipts_is_stopped() {
@@ -110,10 +130,8 @@ async fn a_reader_that_signs_no_receipts_is_stopped() {
     let (book, salt) =
         ((storage.network.book.chain_id, book_address(&storage)), fund_of(&storage, fund).await.salt);
     let key = VaultKeys::derive(&wallet, book, fund, salt).signing;
-    let first = |column: &str| sql(&storage.holders[0], &format!("SELECT {column} FROM pieces")).remove(0);
-    let (root, size) =
-        (first("HEX(root)").as_str().unwrap().parse().unwrap(), first("size").as_u64().unwrap());
-    let piece = Piece { root, size: size as u32 };
+    let piece = first_piece(&storage);
+    let size = u64::from(piece.size);
     let reader = (key, storage.holders[0].endpoint.parse().unwrap(), fund);
     let mut read = 0;
     let refusal = loop {
