@@ -83,21 +83,14 @@ impl Vault {
         id: B256,
         root: B256,
     ) -> Result<(Self, Option<Piece>), Refusal> {
+        type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<u32>);
         let row = sqlx::query_as(
             "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent,
              (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2) FROM vaults WHERE vault = ?1",
         );
-        let row = row.bind(&id[..]).bind(&root[..]).fetch_optional(database).await?;
-        let (signed, prices, manager, account, bytes, live_pieces, sent, size): (
-            Vec<u8>,
-            Vec<u8>,
-            Vec<u8>,
-            Vec<u8>,
-            _,
-            _,
-            _,
-            Option<u32>,
-        ) = row.ok_or_else(|| Code::UnknownVault.because("the holder has no such vault"))?;
+        let row: Option<Row> = row.bind(&id[..]).bind(&root[..]).fetch_optional(database).await?;
+        let (signed, prices, manager, account, bytes, live_pieces, sent, size) =
+            row.ok_or_else(|| Code::UnknownVault.because("the holder has no such vault"))?;
         let (signed, prices, manager, account) =
             (decode(&signed)?, decode(&prices)?, decode(&manager)?, decode(&account)?);
         let vault = Self { id, signed, prices, manager, bytes, live_pieces, sent, account };
