@@ -21,6 +21,7 @@ pub mod operators;
 pub mod portal;
 pub mod provider;
 pub mod quorum;
+#[cfg(feature = "released")]
 pub mod released;
 pub mod s3;
 mod service_daemon;

@@ -1,4 +1,4 @@
-//! The public interfaces of each release, as lines of text, and a market that its programs made. The binary
+//! The public interfaces of each release, as lines of text, and the markets that its programs made. The binary
 //! `record` writes both for a release, and tests check that later versions stay compatible with them. The same
 //! code reads the recorded interfaces and the present ones. docs/compatibility.md has the promises.
 
@@ -7,17 +7,33 @@ pub mod contracts;
 pub mod documents;
 pub mod interface;
 pub mod manifests;
+pub mod public_items;
 pub mod requests;
 pub mod saved_market;
+pub mod services;
 pub mod settings;
 pub mod upgrade;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
 pub use interface::Interface;
 pub use saved_market::SavedMarket;
+pub use upgrade::ObservedInterface;
+
+/// Continues the saved markets in the folder of a release with the present programs.
+///
+/// # Errors
+/// With the daemons' logs when a step fails.
+pub async fn replay(release: &Path) -> Result<ObservedInterface> {
+    let mut observed = upgrade::run(&release.join(saved_market::FILE)).await?;
+    let services = release.join(services::FILE);
+    if services.exists() {
+        observed.documents = observed.documents.merged_with(services::replay(&services).await?);
+    }
+    Ok(observed)
+}
 
 /// Folders of all recorded releases, named by their commits.
 ///

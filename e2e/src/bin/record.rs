@@ -1,10 +1,10 @@
-//! Records the present programs' interfaces and a market that they made. `tools/record NAME` runs this for a
+//! Records the present programs' interfaces and the markets that they made. `tools/record NAME` runs this for a
 //! release.
 #![allow(clippy::print_stderr)]
 
 use anyhow::{Context, Result, ensure};
 use iono_e2e::released::{
-    self, SavedMarket, commands, contracts, manifests, requests, saved_market, settings, upgrade,
+    self, commands, contracts, manifests, public_items, saved_market, services, settings,
 };
 
 #[tokio::main]
@@ -13,17 +13,20 @@ async fn main() -> Result<()> {
     ensure!(name.chars().all(|c| c.is_ascii_alphanumeric() || c == '.'), "`{name}` is no name of a release");
     let folder = released::folder()?.join(&name);
     std::fs::create_dir_all(&folder)?;
-    eprintln!("manifests, commands, settings and contracts");
+    eprintln!("manifests, commands, settings, contracts and public items");
     manifests::record(&folder.join("manifests"))?;
     commands::read()?.save(&folder.join("commands.txt"))?;
     settings::read()?.save(&folder.join("settings.txt"))?;
     contracts::read()?.save(&folder.join("contracts.txt"))?;
+    public_items::read()?.save(&folder.join("public-items.txt"))?;
     eprintln!("a market with running leases");
     saved_market::record(&folder.join(saved_market::FILE)).await?;
-    eprintln!("what its programs write and answer");
-    let observed = upgrade::run(&mut SavedMarket::restore(&folder).await?).await?;
+    eprintln!("a market with a vault, a job, a function and a pass");
+    services::record(&folder.join(services::FILE)).await?;
+    eprintln!("what their programs write and answer");
+    let observed = released::replay(&folder).await?;
     observed.documents.save(&folder.join("documents.txt"))?;
-    observed.requests.merged_with(requests::lease_api()?).save(&folder.join("requests.txt"))?;
+    observed.requests.save(&folder.join("requests.txt"))?;
     eprintln!("recorded in {}", folder.display());
     Ok(())
 }

@@ -8,7 +8,8 @@ use iono_testkit::binary;
 use super::Interface;
 
 /// The binaries that users run.
-pub const BINARIES: [&str; 6] = ["iono", "provider", "matchmaker", "slark", "fizz", "node-agent"];
+pub const BINARIES: [&str; 9] =
+    ["iono", "provider", "matchmaker", "slark", "fizz", "node-agent", "storage-node", "indexer", "vpn-node"];
 
 /// Reads the help pages of all binaries.
 ///

@@ -24,6 +24,17 @@ impl Documents {
         Ok(document)
     }
 
+    /// As [`Documents::run`], for a command whose arguments could be taken for subcommands, such as names.
+    ///
+    /// # Errors
+    /// With the command's output when it fails.
+    pub async fn run_with(&mut self, iono: &Iono, command: &str, arguments: &[&str]) -> Result<Value> {
+        let words: Vec<&str> = command.split(' ').chain(arguments.iter().copied()).collect();
+        let document = iono.json(&words).await?;
+        self.add(&format!("iono {command}"), "", &document);
+        Ok(document)
+    }
+
     /// The same for a command that must fail.
     ///
     /// # Errors
@@ -43,10 +54,10 @@ impl Documents {
         market: &SavedMarket,
         daemon: &str,
         args: &[&str],
-    ) -> Result<()> {
+    ) -> Result<Value> {
         let document = market.daemon_json(daemon, args).await?;
         self.add(&format!("{} {}", SavedMarket::program(daemon)?, command_name(args)), "", &document);
-        Ok(())
+        Ok(document)
     }
 
     /// Adds the fields of a document.

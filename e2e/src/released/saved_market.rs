@@ -1,13 +1,14 @@
-//! A market that the programs of a release made: the chain with running leases, and the folders of provider,
-//! matchmaker, light node, Slark node and users. Containers are not saved, but the sealed manifest of the
-//! provider's lease is.
+//! A market that the programs of a release made: the chain with running leases, and the folders of daemons and
+//! users. Containers and their volumes are not saved, but the sealed manifests of the provider's leases are.
 
+mod archive;
 mod era;
 mod placeholders;
 mod record;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,10 +21,11 @@ use iono_testkit::{Anvil, Daemon, Devnet, binary, docker};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
+pub(super) use archive::{Contents, save};
 pub use record::record;
 
 use crate::engine::Engine;
-use crate::{Iono, hello};
+use crate::{Iono, TestProvider, hello};
 
 /// The archive's name in the folder of a release.
 pub const FILE: &str = "market.tar.gz";
@@ -38,7 +40,7 @@ struct Metadata {
     chain_id: u64,
     genesis: u64,
     provider: u32,
-    fizz: u32,
+    fizz: Option<u32>,
     /// Engine volumes by name, with their labels, which hold the sealed manifests.
     volumes: BTreeMap<String, BTreeMap<String, String>>,
     /// SPON of a closed era that each user can claim. Empty in a market without eras.
@@ -67,26 +69,42 @@ impl Drop for SavedMarket {
 }
 
 /// Folder and program of each daemon.
-const DAEMONS: [(&str, &str); 4] =
-    [("matchmaker", "matchmaker"), ("provider", "provider"), ("light", "fizz"), ("slark", "slark")];
+const DAEMONS: [(&str, &str); 9] = [
+    ("matchmaker", "matchmaker"),
+    ("provider", "provider"),
+    ("light", "fizz"),
+    ("slark", "slark"),
+    ("holder-1", "storage-node"),
+    ("holder-2", "storage-node"),
+    ("holder-3", "storage-node"),
+    ("indexer", "indexer"),
+    ("exit", "vpn-node"),
+];
+
+/// Configures a provider for a record: in a replay, the chain's clock continues where it was saved.
+pub(super) fn allow_any_clock_skew(provider: &TestProvider) -> Result<()> {
+    provider.reconfigure("max_clock_skew = \"30d\"", "max_clock_skew = \"36500d\"")
+}
 
 /// Removes the objects of provider and light node from the engine.
 fn clear(book: &AddressBook, metadata: &Metadata, dir: &Path) {
     Engine::Docker.clear(&Engine::Docker.owner_selector(book, metadata.provider), dir);
-    if let Some(registry) = book.fizz_registry {
-        let owner = Owner { chain_id: book.chain_id, registry, provider: ProviderId(metadata.fizz) };
+    if let Some(registry) = book.fizz_registry
+        && let Some(fizz) = metadata.fizz
+    {
+        let owner = Owner { chain_id: book.chain_id, registry, provider: ProviderId(fizz) };
         Engine::Docker.clear(&format!("network.ionosphere.owner={owner}"), dir);
     }
 }
 
 impl SavedMarket {
-    /// Unpacks the market of a release and starts the chain, but not the daemons.
+    /// Unpacks the market in an archive and starts the chain, but not the daemons.
     ///
     /// # Errors
     /// When a part of it is missing or malformed.
-    pub async fn restore(release: &Path) -> Result<Self> {
+    pub async fn restore(archive: &Path) -> Result<Self> {
         let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
-        let archive = File::open(release.join(FILE))?;
+        let archive = File::open(archive).with_context(|| archive.display().to_string())?;
         tar::Archive::new(GzDecoder::new(archive)).unpack(dir.path())?;
         let metadata: Metadata = serde_json::from_slice(&fs::read(dir.path().join("saved.json"))?)?;
         let book = AddressBook::load(dir.path().join("addresses.json"))?;
@@ -151,6 +169,11 @@ impl SavedMarket {
         Ok(value.as_str().map_or_else(|| value.to_string(), str::to_owned))
     }
 
+    /// The port of an address in a daemon's configuration.
+    pub(super) fn port(&self, daemon: &str, section: &str, key: &str) -> Result<u16> {
+        Ok(self.setting(daemon, section, key)?.parse::<SocketAddr>()?.port())
+    }
+
     /// The program that runs in a daemon's folder.
     ///
     /// # Errors
@@ -160,8 +183,11 @@ impl SavedMarket {
         Ok(found.with_context(|| format!("no daemon has the folder {daemon}"))?.1)
     }
 
+    /// A daemon's configuration file, which is named after its program or `config.toml`.
     fn config(&self, daemon: &str) -> Result<PathBuf> {
-        Ok(self.dir().join(daemon).join(format!("{}.toml", Self::program(daemon)?)))
+        let folder = self.dir().join(daemon);
+        let named = folder.join(format!("{}.toml", Self::program(daemon)?));
+        Ok(if named.exists() { named } else { folder.join("config.toml") })
     }
 
     /// Runs a command of a daemon's binary with `--json`.
@@ -178,27 +204,44 @@ impl SavedMarket {
         })
     }
 
-    /// Updates the provider's endpoint in the registry, and starts all daemons.
-    ///
-    /// # Errors
-    /// With a daemon's log when it does not become ready.
-    pub async fn start_daemons(&mut self) -> Result<()> {
+    /// Updates the provider's endpoint in the registry, since it has another port now.
+    pub(super) async fn announce_provider(&self) -> Result<()> {
         let owner = |file: &str| self.dir().join("provider").join(file).display().to_string();
-        let (key, passphrase) = (owner("owner.json"), owner("owner.passphrase"));
-        let own = ["set-record", "--owner-key", &key, "--owner-passphrase-file", &passphrase];
-        self.daemon_json("provider", &own).await?;
-        for daemon in self.daemons() {
-            let program = Self::program(daemon)?;
-            let launch =
-                Daemon::launch(binary(program)?).arg("--config").arg(self.config(daemon)?).arg("run");
-            self.daemons.insert(daemon, launch.start()?);
+        let key = owner("owner.json");
+        let passphrase = owner("owner.passphrase");
+        let command = ["set-record", "--owner-key", &key, "--owner-passphrase-file", &passphrase];
+        self.daemon_json("provider", &command).await?;
+        Ok(())
+    }
+
+    /// Starts the daemons of these folders, and waits until all are ready.
+    pub(super) async fn start_daemons(&mut self, daemons: &[&'static str]) -> Result<()> {
+        for daemon in daemons {
+            self.launch(daemon, &binary(Self::program(daemon)?)?)?;
         }
-        for daemon in self.daemons() {
-            let ready = format!("http://{}/readyz", self.setting(daemon, "telemetry", "listen")?);
-            let running = self.daemons.get_mut(daemon).context("it was started")?;
-            running.ready(&ready, READY_TIMEOUT).await.with_context(|| daemon.to_owned())?;
+        for daemon in daemons {
+            self.until_ready(daemon).await?;
         }
         Ok(())
+    }
+
+    /// Starts a daemon with its program, or with a script that runs that.
+    pub(super) fn launch(&mut self, daemon: &'static str, program: &Path) -> Result<()> {
+        let launch = Daemon::launch(program).arg("--config").arg(self.config(daemon)?).arg("run");
+        self.daemons.insert(daemon, launch.start()?);
+        Ok(())
+    }
+
+    /// Fails with the daemon's log when it does not become ready.
+    pub(super) async fn until_ready(&mut self, daemon: &str) -> Result<()> {
+        let ready = format!("http://{}/readyz", self.setting(daemon, "telemetry", "listen")?);
+        let running = self.daemons.get_mut(daemon).context("it was started")?;
+        running.ready(&ready, READY_TIMEOUT).await.with_context(|| daemon.to_owned())
+    }
+
+    /// Kills the daemons of these folders.
+    pub(super) fn stop_daemons(&mut self, daemons: &[&str]) {
+        self.daemons.retain(|name, _| !daemons.contains(name));
     }
 
     /// The logs of all daemons.

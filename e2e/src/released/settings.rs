@@ -18,12 +18,15 @@ struct Program {
     command: &'static [&'static str],
 }
 
-const PROGRAMS: [Program; 5] = [
+const PROGRAMS: [Program; 8] = [
     Program { name: "iono", command: &["wallets"] },
     Program { name: "provider", command: &["leases"] },
     Program { name: "matchmaker", command: &["status"] },
     Program { name: "slark", command: &["status"] },
     Program { name: "fizz", command: &["pin"] },
+    Program { name: "storage-node", command: &["status"] },
+    Program { name: "indexer", command: &["status"] },
+    Program { name: "vpn-node", command: &["status"] },
 ];
 
 /// Reads the keys of all programs.

@@ -1,7 +1,11 @@
 //! Continues a saved market with the present programs: its leases run again, all queries work, a new order is
 //! served, and all leases are closed and accounted for. The result is the interface that was observed meanwhile.
 
+use std::path::Path;
+
+use alloy::primitives::U256;
 use anyhow::{Context, Result, ensure};
+use iono_bindings::ILeaseBook;
 use iono_testkit::{balances, eventually};
 use serde_json::Value;
 
@@ -16,17 +20,19 @@ use crate::{Iono, examples, http};
 pub struct ObservedInterface {
     /// Fields of `--json` documents.
     pub documents: Interface,
-    /// Requests that the daemons' servers support, apart from the lease API.
+    /// Requests that the daemons' servers support.
     pub requests: Interface,
 }
 
-/// Runs the test.
+/// Runs the test on the market in an archive.
 ///
 /// # Errors
 /// With the daemons' logs when a step fails.
-pub async fn run(market: &mut SavedMarket) -> Result<ObservedInterface> {
-    market.start_daemons().await?;
-    let observed = continue_market(market).await;
+pub async fn run(archive: &Path) -> Result<ObservedInterface> {
+    let mut market = SavedMarket::restore(archive).await?;
+    market.announce_provider().await?;
+    market.start_daemons(&market.daemons()).await?;
+    let observed = continue_market(&market).await;
     observed.with_context(|| market.logs())
 }
 
@@ -56,8 +62,10 @@ async fn continue_market(market: &SavedMarket) -> Result<ObservedInterface> {
     ensure!(http::answers(&text(&deployed, "/urls/0")?, "nonce new").await, "{deployed}");
     documents.run(&tenant, &["update", &new_lease.to_string(), &hello]).await?;
     documents.run(&tenant, &["extend", &new_lease.to_string(), "1h"]).await?;
-    let (_, refusal) = tenant.expect_failure(&["run", "-d", examples::HELLO_IMAGE, "--", "true"]).await?;
-    ensure!(refusal.contains("bills a detached job"), "{refusal}");
+    if !has_completion(market).await {
+        let (_, refusal) = tenant.expect_failure(&["run", "-d", examples::HELLO_IMAGE, "--", "true"]).await?;
+        ensure!(refusal.contains("bills a detached job"), "{refusal}");
+    }
     for lease in [provider_lease, light_node_lease, new_lease] {
         documents.run(&tenant, &["close", &lease.to_string()]).await?;
     }
@@ -66,6 +74,12 @@ async fn continue_market(market: &SavedMarket) -> Result<ObservedInterface> {
         ensure!(balances.unaccounted() == 0 && balances.wallets == 0, "{balances:?}");
     }
     Ok(ObservedInterface { documents: documents.interface, requests: requests? })
+}
+
+/// Whether a provider can close a lease whose workload has ended, which the contracts up to `6f3f8b0` do not allow.
+async fn has_completion(market: &SavedMarket) -> bool {
+    let leases = ILeaseBook::new(market.book.lease_book, market.anvil.provider());
+    leases.isCompletionAllowed(U256::ZERO).call().await.is_ok()
 }
 
 /// Waits until a lease's first URL answers with its nonce.
@@ -175,7 +189,7 @@ async fn continue_eras(market: &SavedMarket, documents: &mut Documents) -> Resul
 }
 
 async fn probe_servers(market: &SavedMarket) -> Result<Interface> {
-    let mut interface = Interface::default();
+    let mut interface = requests::lease_api()?;
     for daemon in market.daemons() {
         let url = format!("http://{}", market.setting(daemon, "telemetry", "listen")?);
         probe(SavedMarket::program(daemon)?, &url, &requests::HEALTH, &mut interface).await?;

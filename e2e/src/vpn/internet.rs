@@ -40,7 +40,7 @@ pub struct Internet {
 }
 
 impl Internet {
-    pub(super) async fn start(dir: &Path) -> Result<Self> {
+    pub(crate) async fn start(dir: &Path) -> Result<Self> {
         Namespace::sweep()?;
         let (router, neighbour) = (Host::create(dir, RESOLVER)?, Host::create(dir, RESOLVER)?);
         let addresses =
@@ -68,7 +68,7 @@ impl Internet {
     }
 
     /// It drops what is forwarded, as a machine with Docker does.
-    pub(super) async fn add_exit_host(&self) -> Result<Host> {
+    pub(crate) async fn add_exit_host(&self) -> Result<Host> {
         let host = self.attach(1).await?;
         let lan = |end| {
             let addresses = [

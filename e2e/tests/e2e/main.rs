@@ -34,6 +34,7 @@ mod provider_guide;
 mod quorum;
 mod real_images;
 mod real_templates;
+#[cfg(feature = "released")]
 mod released;
 mod reorgs;
 mod rest;

@@ -1,13 +1,16 @@
-//! Checks that every command, option, field, setting, request and contract function of each release still exists,
-//! and that a market of each release continues with the present programs. docs/compatibility.md says what to do
-//! when one of these tests fails.
+//! Checks that every command, option, field, setting, request, contract function and public item of each release
+//! still exists, and that the markets of each release continue with the present programs. docs/compatibility.md says
+//! what to do when one of these tests fails.
 
 use std::path::Path;
 
 use iono_e2e::released::{
-    self, Interface, SavedMarket, commands, contracts, manifests, requests, settings, upgrade,
+    self, Interface, SavedMarket, commands, contracts, manifests, public_items, saved_market, settings,
 };
 use iono_testkit::{Anvil, Devnet};
+
+/// The releases whose records have no list of public items.
+const WITHOUT_PUBLIC_ITEMS: [&str; 2] = ["22b08b9", "6f3f8b0"];
 
 /// Compares the present interface with a release's.
 fn assert_unbroken(release: &Path, file: &str, now: &Interface) {
@@ -35,23 +38,54 @@ fn every_released_contract_function_event_and_error_is_still_there() {
 }
 
 #[test]
+fn every_released_public_item_is_still_there() {
+    let now = public_items::read().unwrap();
+    for release in released::all().unwrap() {
+        if !WITHOUT_PUBLIC_ITEMS.iter().any(|name| release.ends_with(name)) {
+            assert_unbroken(&release, "public-items.txt", &now);
+        }
+    }
+}
+
+#[test]
 fn every_released_manifest_is_still_accepted() {
     for release in released::all().unwrap() {
         manifests::check(&release.join("manifests")).unwrap();
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_market_of_every_release_continues_with_these_programs() {
+async fn assert_continues(name: &str) {
+    let release = released::folder().unwrap().join(name);
+    let observed = released::replay(&release).await.unwrap();
+    assert_unbroken(&release, "documents.txt", &observed.documents);
+    assert_unbroken(&release, "requests.txt", &observed.requests);
+}
+
+/// Defines a test for each release, so that they run side by side, and the list `REPLAYED` of these releases.
+macro_rules! replay_tests {
+    ($($test:ident: $release:literal,)*) => {
+        const REPLAYED: &[&str] = &[$($release),*];
+
+        $(
+            #[tokio::test(flavor = "multi_thread")]
+            async fn $test() {
+                assert_continues($release).await;
+            }
+        )*
+    };
+}
+
+replay_tests! {
+    release_22b08b9_continues_with_these_programs: "22b08b9",
+    release_6f3f8b0_continues_with_these_programs: "6f3f8b0",
+    release_2fe5bb5_continues_with_these_programs: "2fe5bb5",
+}
+
+#[test]
+fn every_record_has_a_test_that_replays_it() {
     for release in released::all().unwrap() {
-        let mut market = SavedMarket::restore(&release).await.unwrap();
-        let observed = upgrade::run(&mut market).await.unwrap();
-        assert_unbroken(&release, "documents.txt", &observed.documents);
-        assert_unbroken(
-            &release,
-            "requests.txt",
-            &observed.requests.merged_with(requests::lease_api().unwrap()),
-        );
+        let has_test = REPLAYED.iter().any(|name| release.ends_with(name));
+        assert!(has_test, "add {} to `replay_tests!`", release.display());
     }
 }
 
@@ -60,7 +94,7 @@ async fn a_market_of_every_release_continues_with_these_programs() {
 #[tokio::test(flavor = "multi_thread")]
 async fn deploying_again_does_not_change_a_released_market() {
     for release in released::all().unwrap() {
-        let mut market = SavedMarket::restore(&release).await.unwrap();
+        let mut market = SavedMarket::restore(&release.join(saved_market::FILE)).await.unwrap();
         let anvil = std::mem::replace(&mut market.anvil, Anvil::start().await.unwrap());
         let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
         assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));

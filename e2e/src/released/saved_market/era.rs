@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use alloy::primitives::U256;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::IEraManager::{self, EraClosed};
+use iono_bindings::ILeaseBook;
 use iono_challenge::{Outcome, SLOTS_PER_ERA};
 use iono_testkit::slark_quorum::result;
 use iono_testkit::{Daemon, Devnet, SlarkQuorum, binary, events, eventually};
 use tempfile::TempDir;
 
-use super::READY_TIMEOUT;
+use super::{LEASES, READY_TIMEOUT};
 use crate::cli::text;
 use crate::{Iono, Network};
 
@@ -34,6 +36,9 @@ pub(super) async fn close_one(
     let (net, dir) = network.into_devnet().await?;
     let quorum = SlarkQuorum::begin(&net, vec![key]).await?;
     quorum.end_slot(&[result(provider, Outcome::Verified)]).await?;
+    // The fees of settled leases earn the provider a bonus.
+    let leases = LEASES.iter().map(|(lease, _nonce)| U256::from(*lease)).collect();
+    net.send(&net.admin(), net.book.lease_book, ILeaseBook::settleManyCall { leases }).await?;
     for _ in 1..SLOTS_PER_ERA {
         quorum.end_slot(&[]).await?;
     }

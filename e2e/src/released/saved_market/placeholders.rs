@@ -1,4 +1,4 @@
-//! Placeholders for folders and ports in the configuration files of a saved market, which are replaced by this
+//! Placeholders for folders and ports in the configuration files and jobs of a saved market, which are replaced by this
 //! machine's when the market is restored.
 
 use std::collections::BTreeMap;
@@ -8,20 +8,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use iono_testkit::{free_port, free_port_range};
 
+use crate::engine::Engine;
+use crate::storage::files_in;
+
 /// Placeholder for the market's folder.
 const FOLDER_PLACEHOLDER: &str = "{folder}";
+/// The start of the line with the range from which leases get their networks.
+const NETWORKS_SETTING: &str = "addresses = ";
 
-/// All configuration files below a folder.
+/// All configuration files below a folder, and the descriptions of jobs, which name their output folders.
 fn config_files(folder: &Path) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            found.extend(config_files(&path)?);
-        } else if path.extension().is_some_and(|extension| extension == "toml") {
-            found.push(path);
-        }
-    }
+    let mut found = files_in(folder)?;
+    found.retain(|file| file.extension().is_some_and(|found| found == "toml") || file.ends_with("job.json"));
     found.sort();
     Ok(found)
 }
@@ -67,7 +65,18 @@ pub(super) fn fill(folder: &Path, chain: u16) -> Result<()> {
             let first = free_port_range()?;
             *line = format!("ports = \"{first}-{}\"", first + 99);
         }
+        for line in lines.iter_mut().filter(|line| line.starts_with(NETWORKS_SETTING)) {
+            *line = fresh_networks_setting()?;
+        }
         fs::write(file, lines.join("\n") + "\n")?;
     }
     Ok(())
+}
+
+/// The light nodes of all records were saved with the same range of networks. Their replays run side by side on one
+/// engine, where networks must not overlap.
+fn fresh_networks_setting() -> Result<String> {
+    let settings = Engine::Docker.settings()?;
+    let line = settings.lines().find(|line| line.starts_with(NETWORKS_SETTING));
+    Ok(line.context("the engine's settings have no range of networks")?.to_owned())
 }

@@ -1,16 +1,12 @@
 //! Makes the market of a release: the present programs deploy it, serve two leases, close an era and stop.
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::path::Path;
 
-use alloy::providers::ext::AnvilApi as _;
-use anyhow::{Context, Result, ensure};
-use flate2::{Compression, read::GzDecoder, write::GzEncoder};
-use iono_testkit::{Anvil, Daemon, Devnet, binary, docker, free_port};
-use serde_json::Value;
+use anyhow::{Result, ensure};
+use iono_testkit::{Anvil, Daemon, Devnet, binary, free_port};
 
-use super::{LEASES, Metadata, READY_TIMEOUT, clear, era, placeholders};
+use super::{Contents, LEASES, READY_TIMEOUT, allow_any_clock_skew, era, save};
 use crate::TestProvider;
 use crate::cli::number;
 use crate::engine::Engine;
@@ -30,7 +26,7 @@ const FIZZ: u32 = 1;
 pub async fn record(file: &Path) -> Result<()> {
     let anvil = Anvil::started_at(GENESIS).await?;
     let devnet = Devnet::deployed_on(anvil, &[]).await?;
-    devnet.anvil.mine_every(1).await?;
+    devnet.start_mining().await?;
     let mut network = Network::from_devnet(devnet)?;
     hello::build(Engine::Docker).await?;
     let operator = operator_config(&network).await?;
@@ -40,9 +36,10 @@ pub async fn record(file: &Path) -> Result<()> {
     let subnet = format!(
         "[subnet]\nlisten = \"127.0.0.1:{tunnel}\"\nlends = {{ cpu = \"1\", memory = \"1Gi\", storage = \"10Gi\" }}\n"
     );
-    let mut provider =
-        network.provider(ProviderPlan { extra: subnet, ..ProviderPlan::new("provider") }).await?;
-    provider.reconfigure("max_clock_skew = \"30d\"", "max_clock_skew = \"36500d\"")?;
+    // Capacity that no lease holds earns in the era, and the leases count as a whole unit of 4 GiB.
+    let plan = ProviderPlan { extra: subnet, memory: "6Gi".to_owned(), ..ProviderPlan::new("provider") };
+    let mut provider = network.provider(plan).await?;
+    allow_any_clock_skew(&provider)?;
     provider.run().await?;
     let tenant = network.tenant("tenant").await?;
     for (lease, nonce) in LEASES {
@@ -66,29 +63,16 @@ pub async fn record(file: &Path) -> Result<()> {
     matchmaker.daemon.terminate(READY_TIMEOUT).await?;
     let (net, dir, unclaimed) = era::close_one(network, provider.id).await?;
 
-    let metadata = Metadata {
-        chain_id: net.book.chain_id,
-        genesis: GENESIS,
-        provider: provider.id,
-        fizz: FIZZ,
-        volumes: manifest_volumes(&provider.label).await?,
+    let contents = Contents {
+        anvil: &net.anvil,
+        book: &net.book,
+        dir: dir.path(),
+        provider: &provider,
+        sealed_manifests: 1,
+        fizz: Some(FIZZ),
         unclaimed,
     };
-    ensure!(metadata.volumes.len() == 1, "one sealed manifest, not {:?}", metadata.volumes);
-    fs::write(dir.path().join("saved.json"), serde_json::to_vec_pretty(&metadata)?)?;
-    let state = net.anvil.provider().anvil_dump_state().await?;
-    let mut chain: Value = serde_json::from_reader(GzDecoder::new(state.as_ref()))?;
-    // Only debuggers need the traces, which are two thirds of the state.
-    for transaction in chain["transactions"].as_array_mut().context("no transactions")? {
-        transaction["info"]["traces"] = Value::Array(Vec::new());
-    }
-    fs::write(dir.path().join("chain.json"), serde_json::to_vec(&chain)?)?;
-    placeholders::insert(dir.path(), net.anvil.port())?;
-    let mut archive = tar::Builder::new(GzEncoder::new(File::create(file)?, Compression::best()));
-    archive.append_dir_all(".", dir.path())?;
-    archive.into_inner()?.finish()?;
-    clear(&net.book, &metadata, dir.path());
-    Ok(())
+    save(contents, file).await
 }
 
 /// Registers an operator's key without entering the set, and gives the matchmaker's configuration for it.
@@ -159,16 +143,4 @@ listen = "127.0.0.1:{health}"
     let mut daemon = Daemon::launch(binary("fizz")?).arg("--config").arg(&config).arg("run").start()?;
     daemon.ready(&format!("http://127.0.0.1:{health}/readyz"), READY_TIMEOUT).await?;
     Ok(daemon)
-}
-
-/// The engine volumes with an owner's sealed manifests, and their labels.
-async fn manifest_volumes(owner: &str) -> Result<BTreeMap<String, BTreeMap<String, String>>> {
-    let (owner, kind) = (format!("label={owner}"), "label=network.ionosphere.kind=manifest");
-    let names = docker::run(&["volume", "ls", "--quiet", "--filter", &owner, "--filter", kind]).await?;
-    let mut volumes = BTreeMap::new();
-    for name in names.lines() {
-        let labels = docker::run(&["volume", "inspect", "--format", "{{json .Labels}}", name]).await?;
-        volumes.insert(name.to_owned(), serde_json::from_str(&labels)?);
-    }
-    Ok(volumes)
 }
