@@ -1,0 +1,41 @@
+# The smallest useful deployment: one web server behind a URL.
+#   iono deploy examples/hello.yaml
+version: "1.0"
+
+services:
+  hello:
+    image: ionosphere/hello:demo
+    pull_policy: IfNotPresent
+    env:
+      - NONCE=hello-ionosphere
+    expose:
+      - port: 8080 # the container listens here
+        as: 80 # 80 and global: reached by URL
+        to:
+          - global: true
+
+profiles:
+  name: hello
+  mode: provider
+  duration: 2h
+  compute:
+    hello:
+      resources:
+        cpu:
+          units: 0.25
+        memory:
+          size: 64Mi
+        storage:
+          size: 128Mi
+  placement:
+    anywhere:
+      pricing:
+        hello:
+          token: SPON
+          amount: 0.5 # whole tokens per hour and replica, at most
+
+deployment:
+  hello:
+    anywhere:
+      profile: hello
+      count: 1
