@@ -10,133 +10,189 @@ use iono_storage_api::{Holder, PAGE_ITEMS, Refusal};
 use iono_vault::{Head, Piece};
 use tokio::time::{Instant, timeout};
 
-use crate::proof::{LARGE_BYTES, SAMPLE, is_unanswered, prove};
+use crate::proof::{LARGE_BYTES, Questions, SAMPLE};
 use crate::vault::Vault;
+use crate::verdict::Verdict;
 
-/// Each piece that fails adds a sample, up to this many.
-const MAX_SAMPLES: usize = 512;
-/// For an audit. Half of it may go to new copies; the others wait for the next one.
+/// Samples in an audit without failures. Each piece that fails adds one, up to [`MAX_SAMPLES`].
+const MIN_SAMPLES: u64 = 2;
+const MAX_SAMPLES: u64 = 512;
+/// Longest time for an audit. Half of it may go to new copies; the others wait for the next one.
 const MAX_TIME: Duration = Duration::from_secs(600);
+/// New copies after which an audit leaves the others to the next. A holder gives 65,536 free proofs in one of its rounds.
+pub(crate) const MAX_NEW_COPIES: usize = 30_000;
 const PROOFS_AT_ONCE: usize = 8;
+const LAST_ROOT: B256 = B256::repeat_byte(0xff);
 
-impl Vault {
-    /// Whether the holder, which has been given the journal up to `head`, proved all that it was asked for.
-    pub(crate) async fn audit(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
-        let checks = async {
-            let has_answered = self.check_unused(provider, holder).await?;
-            let is_listed = self.reconcile(provider, holder, head).await?;
-            let is_proven = self.sample(provider, holder).await?;
-            Ok::<_, Refusal>(
-                has_answered && is_listed && is_proven && self.sample_journal(holder, head).await?,
-            )
-        };
-        let has_passed = timeout(MAX_TIME, checks).await.unwrap_or(Ok(false))?;
-        if !has_passed {
-            tracing::warn!(vault = %self.id, provider, "an audit failed");
-            metrics::counter!("iono_indexer_failed_audits_total").increment(1);
+/// One audit of one holder.
+pub(crate) struct Audit<'a> {
+    pub(crate) vault: &'a Vault,
+    pub(crate) provider: u32,
+    pub(crate) holder: &'a Holder,
+    pub(crate) questions: Questions,
+}
+
+impl Audit<'_> {
+    /// Audits a holder that has been given the journal up to `head`. An error is a fault of the indexer itself.
+    pub(crate) async fn run(&self, head: Head) -> Result<Verdict, Refusal> {
+        let deadline = Instant::now() + MAX_TIME;
+        let mut verdict = timeout(MAX_TIME, self.check_unused()).await.unwrap_or(Ok(Verdict::Unanswered))?;
+        if verdict == Verdict::Passed {
+            verdict = self.reconcile(head).await?;
         }
-        Ok(has_passed)
+        // The samples also follow a failure, since they find further copies that need a repair.
+        if verdict != Verdict::Unanswered {
+            verdict = verdict.max(self.prove_samples(deadline).await?);
+        }
+        if verdict == Verdict::Passed {
+            verdict = self.check_journal(head).await?;
+        }
+        Ok(verdict)
     }
 
     /// Removes the copies that the holder does not list, and adds those that it lists and proves. A missing one fails the
     /// audit, or the holder could earn by the traffic of repairs.
-    async fn reconcile(&self, provider: u32, holder: &Holder, head: Head) -> Result<bool, Refusal> {
-        let (Ok(state), start) = (holder.state().await, Instant::now()) else { return Ok(false) };
+    async fn reconcile(&self, head: Head) -> Result<Verdict, Refusal> {
+        let deadline = Instant::now() + MAX_TIME / 2;
+        let state = match self.holder.state().await {
+            Ok(state) => state,
+            Err(refusal) => return Ok(Verdict::of_refusal(&refusal)),
+        };
         let counts = sqlx::query_as(
             "SELECT COUNT(*), (SELECT COUNT(*) FROM index_pieces WHERE vault = $1)
              FROM index_copies WHERE vault = $1 AND provider = $2 AND kept_until = 0",
         );
-        let (expected, all): (i64, i64) =
-            counts.bind(&self.id[..]).bind(i64::from(provider)).fetch_one(self.database()).await?;
-        if state.head == head && integer(state.pieces) == expected {
-            return Ok(true);
+        let counts = counts.bind(&self.vault.id[..]).bind(i64::from(self.provider));
+        let (copies, pieces): (i64, i64) = counts.fetch_one(self.vault.database()).await?;
+        if state.head == head && integer(state.pieces) == copies {
+            return Ok(Verdict::Passed);
         }
-        let (mut after, mut has_all) = (B256::ZERO, true);
-        for _ in 0..all as usize / PAGE_ITEMS + 2 {
-            let Ok(page) = holder.roots(after, false).await else { return Ok(false) };
-            let last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(B256::repeat_byte(0xff));
+        // A holder lists a piece only when it has the commit.
+        let last_commit = head.number.min(state.head.number);
+        let mut verdict = Verdict::Passed;
+        let mut after = B256::ZERO;
+        let mut new_copies = 0;
+        for _ in 0..pieces as usize / PAGE_ITEMS + 2 {
+            let page = match self.holder.roots(after, false).await {
+                Ok(page) => page,
+                Err(refusal) => return Ok(verdict.max(Verdict::of_refusal(&refusal))),
+            };
+            let last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(LAST_ROOT);
             let mut listed: BTreeSet<B256> = page.into_iter().take(PAGE_ITEMS).collect();
-            let known = sqlx::query_as(
-                "SELECT root, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root > $3 AND root <= $4 AND kept_until = 0",
-            );
-            let known = known.bind(&self.id[..]).bind(i64::from(provider)).bind(&after[..]).bind(&last[..]);
-            let known: Vec<(Vec<u8>, i64)> = known.fetch_all(self.database()).await?;
-            for (root, number) in known {
-                // It lists a piece only when it has the commit.
-                if !listed.remove(&hash(&root)?) && number as u64 <= head.number.min(state.head.number) {
-                    self.remove_copy(provider, hash(&root)?).await?;
-                    has_all = false;
+            for (root, commit) in self.copies_between(after, last).await? {
+                if !listed.remove(&root) && commit <= last_commit {
+                    self.vault.remove_copy(self.provider, root).await?;
+                    verdict = Verdict::Failed;
                 }
             }
-            let mut proofs = stream::iter(listed)
-                .map(|root| self.add_proven(provider, holder, root))
-                .buffer_unordered(PROOFS_AT_ONCE);
-            while let Some(is_proven) = proofs.next().await.filter(|_| start.elapsed() < MAX_TIME / 2) {
-                if !is_proven? {
-                    return Ok(false);
-                }
-            }
-            if last == B256::repeat_byte(0xff) || start.elapsed() >= MAX_TIME / 2 {
+            new_copies += listed.len();
+            let of_new_copies = self.add_copies(listed, deadline).await?;
+            verdict = verdict.max(of_new_copies);
+            let is_enough = new_copies >= MAX_NEW_COPIES || Instant::now() >= deadline;
+            if of_new_copies != Verdict::Passed || last == LAST_ROOT || is_enough {
                 break;
             }
             after = last;
         }
-        Ok(has_all)
+        Ok(verdict)
     }
 
-    async fn add_proven(&self, provider: u32, holder: &Holder, root: B256) -> Result<bool, Refusal> {
-        let size = sqlx::query_scalar("SELECT size FROM index_pieces WHERE vault = $1 AND root = $2");
-        let Some(size): Option<i64> =
-            size.bind(&self.id[..]).bind(&root[..]).fetch_optional(self.database()).await?
-        else {
-            return Ok(true);
-        };
-        let is_proven = prove(holder, Piece { root, size: size as u32 }).await.is_ok();
-        if is_proven {
-            self.note_copy(provider, root).await?;
+    /// The holder's copies in use whose roots follow `after`, up to `last`, each with the commit that brought it.
+    async fn copies_between(&self, after: B256, last: B256) -> Result<Vec<(B256, u64)>, Refusal> {
+        let rows = sqlx::query_as(
+            "SELECT root, number FROM index_copies
+             WHERE vault = $1 AND provider = $2 AND root > $3 AND root <= $4 AND kept_until = 0",
+        );
+        let rows = rows.bind(&self.vault.id[..]).bind(i64::from(self.provider));
+        let rows: Vec<(Vec<u8>, i64)> =
+            rows.bind(&after[..]).bind(&last[..]).fetch_all(self.vault.database()).await?;
+        rows.iter().map(|(root, commit)| Ok((hash(root)?, *commit as u64))).collect()
+    }
+
+    /// Adds copies that the index does not know, until one is not proven or the time is over.
+    async fn add_copies(&self, roots: BTreeSet<B256>, deadline: Instant) -> Result<Verdict, Refusal> {
+        let mut proofs = stream::iter(roots).map(|root| self.add_copy(root)).buffer_unordered(PROOFS_AT_ONCE);
+        while let Some(verdict) = proofs.next().await {
+            let verdict = verdict?;
+            if verdict != Verdict::Passed || Instant::now() >= deadline {
+                return Ok(verdict);
+            }
         }
-        Ok(is_proven)
+        Ok(Verdict::Passed)
+    }
+
+    async fn add_copy(&self, root: B256) -> Result<Verdict, Refusal> {
+        let size = sqlx::query_scalar("SELECT size FROM index_pieces WHERE vault = $1 AND root = $2");
+        let size = size.bind(&self.vault.id[..]).bind(&root[..]);
+        let Some(size): Option<i64> = size.fetch_optional(self.vault.database()).await? else {
+            return Ok(Verdict::Passed);
+        };
+        let verdict = self.prove(Piece { root, size: size as u32 }).await;
+        if verdict == Verdict::Passed {
+            self.vault.note_copy(self.provider, root).await?;
+        }
+        Ok(verdict)
     }
 
     /// A copy that fails no longer counts.
-    async fn sample(&self, provider: u32, holder: &Holder) -> Result<bool, Refusal> {
-        let (mut taken, mut failed) = (0, 0);
-        while taken < (2 + failed).min(MAX_SAMPLES) {
-            // Roots are hashes, so those after a random one are a random sample.
-            let (mut sample, from) = (Vec::<(Vec<u8>, i64)>::new(), B256::random());
-            for [low, high] in [[from, B256::repeat_byte(0xff)], [B256::ZERO, from]] {
-                let rows = sqlx::query_as(
-                    "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND root < $4
-                     AND kept_until = 0 AND size >= $5 ORDER BY root LIMIT $6",
-                );
-                let rows = rows.bind(&self.id[..]).bind(i64::from(provider)).bind(&low[..]).bind(&high[..]);
-                let rows = rows
-                    .bind(if taken % 2 == 0 { LARGE_BYTES } else { 0 })
-                    .bind(SAMPLE - sample.len() as i64);
-                sample.extend(rows.fetch_all(self.database()).await?);
-            }
-            for (root, size) in sample {
-                let piece = Piece { root: hash(&root)?, size: size as u32 };
-                match prove(holder, piece).await {
-                    Ok(()) => {}
-                    Err(refusal) if is_unanswered(&refusal) => return Ok(false),
-                    Err(_) => {
-                        failed += 1;
-                        self.remove_copy(provider, piece.root).await?;
+    async fn prove_samples(&self, deadline: Instant) -> Result<Verdict, Refusal> {
+        let mut verdict = Verdict::Passed;
+        let mut wanted = MIN_SAMPLES;
+        let mut taken = 0;
+        while taken < wanted.min(MAX_SAMPLES) {
+            for piece in self.sample(taken).await? {
+                let is_late = Instant::now() >= deadline;
+                let answer = if is_late { Verdict::Unanswered } else { self.prove(piece).await };
+                verdict = verdict.max(answer);
+                match answer {
+                    Verdict::Passed => {}
+                    Verdict::Unanswered => return Ok(verdict),
+                    Verdict::Failed => {
+                        wanted += 1;
+                        self.vault.remove_copy(self.provider, piece.root).await?;
                     }
                 }
             }
             taken += 1;
         }
-        Ok(failed == 0)
+        Ok(verdict)
     }
 
-    async fn sample_journal(&self, holder: &Holder, head: Head) -> Result<bool, Refusal> {
-        let last = head.number;
-        if last == 0 {
-            return Ok(true);
+    /// The pieces of the sample with this number.
+    async fn sample(&self, number: u64) -> Result<Vec<Piece>, Refusal> {
+        let start = self.questions.start_of_sample(number);
+        let least_bytes = if number.is_multiple_of(2) { LARGE_BYTES } else { 0 };
+        let mut sample = Vec::<(Vec<u8>, i64)>::new();
+        for [low, high] in [[start, LAST_ROOT], [B256::ZERO, start]] {
+            let rows = sqlx::query_as(
+                "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND root < $4
+                 AND kept_until = 0 AND size >= $5 ORDER BY root LIMIT $6",
+            );
+            let rows = rows.bind(&self.vault.id[..]).bind(i64::from(self.provider));
+            let rows = rows.bind(&low[..]).bind(&high[..]).bind(least_bytes);
+            let rows = rows.bind(SAMPLE - sample.len() as i64);
+            sample.extend(rows.fetch_all(self.vault.database()).await?);
         }
-        let number = rand::random_range(1..=last);
-        Ok(holder.commit(number).await.ok() == self.commits(number - 1, number).await?.pop())
+        sample.iter().map(|(root, size)| Ok(Piece { root: hash(root)?, size: *size as u32 })).collect()
+    }
+
+    async fn check_journal(&self, head: Head) -> Result<Verdict, Refusal> {
+        // A holder that is not paid takes no commits, so its journal can end before the chosen one.
+        let Some(number) = self.questions.commit.map(|number| number.min(head.number)) else {
+            return Ok(Verdict::Passed);
+        };
+        if number == 0 {
+            return Ok(Verdict::Passed);
+        }
+        let expected = self.vault.commits(number - 1, number).await?.pop();
+        Ok(match self.holder.commit(number).await {
+            Ok(shown) if expected.as_ref() == Some(&shown) => Verdict::Passed,
+            Ok(_) => Verdict::Failed,
+            Err(refusal) => Verdict::of_refusal(&refusal),
+        })
+    }
+
+    pub(crate) async fn prove(&self, piece: Piece) -> Verdict {
+        self.questions.prove(self.holder, piece).await
     }
 }

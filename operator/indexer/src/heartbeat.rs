@@ -8,7 +8,10 @@ use iono_identity::unix_now;
 use iono_storage_api::{Attach, Code, HolderState, Refusal, STORAGE};
 use iono_vault::Head;
 
+use crate::audit::Audit;
+use crate::proof::Questions;
 use crate::vault::Vault;
+use crate::verdict::Verdict;
 
 /// The holders that have answered in a round.
 pub(crate) type States = BTreeMap<u32, HolderState>;
@@ -17,7 +20,9 @@ pub(crate) type States = BTreeMap<u32, HolderState>;
 pub(crate) struct Visit {
     pub(crate) provider: u32,
     /// `None` if no audit was due.
-    pub(crate) has_passed: Option<bool>,
+    pub(crate) verdict: Option<Verdict>,
+    /// It has proven its data on questions that it did not know before.
+    pub(crate) earns_rent: bool,
     pub(crate) has_journal: bool,
 }
 
@@ -28,24 +33,48 @@ impl Vault {
         let states: States = states.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
         *self.failing.lock() =
             self.members().into_keys().filter(|provider| !states.contains_key(provider)).collect();
-        // If nobody answers, the fault is likely the indexer's, and nobody is replaced for it.
-        for (provider, _) in
-            self.members().into_iter().filter(|(_, member)| states.is_empty() && member.prices.is_some())
-        {
-            self.update(provider, |member| {
-                (member.unreachable_since, member.is_silent) = (Some(unix_now()), false)
-            })
-            .await?;
+        if states.is_empty() {
+            let members = self.members().into_iter().filter(|(_, member)| member.prices.is_some());
+            self.excuse(members.map(|(provider, _)| provider).collect()).await?;
         }
         Ok(states)
     }
 
-    /// Gives a holder the journal, and audits it if that is due.
-    pub(crate) async fn visit(
+    /// Gives the holders that have answered the journal, and audits those for which that is due.
+    pub(crate) async fn visit_all(
+        &self,
+        states: &States,
+        head: Head,
+        is_audit_round: bool,
+    ) -> Result<Vec<Visit>, Refusal> {
+        let visits =
+            states.iter().map(|(provider, state)| self.visit(*provider, state, head, is_audit_round));
+        let visits: Vec<Visit> = join_all(visits).await.into_iter().collect::<Result<_, _>>()?;
+        if visits.iter().all(|visit| visit.verdict == Some(Verdict::Unanswered)) {
+            self.excuse(states.keys().copied().collect()).await?;
+        }
+        Ok(visits)
+    }
+
+    /// Lets the silence of these holders begin anew. If nobody answers, the fault is likely the indexer's, and nobody is
+    /// replaced for it.
+    async fn excuse(&self, providers: Vec<u32>) -> Result<(), Refusal> {
+        for provider in providers {
+            self.update(provider, |member| {
+                member.unreachable_since = Some(unix_now());
+                member.is_silent = false;
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn visit(
         &self,
         provider: u32,
         state: &HolderState,
         head: Head,
+        is_audit_round: bool,
     ) -> Result<Visit, Refusal> {
         let holder = self.holder(provider)?;
         let pushed = if state.head == head || head.number == 0 {
@@ -53,19 +82,50 @@ impl Vault {
         } else {
             self.push(&holder, state.head.number, head).await.map(drop)
         };
-        let mut has_passed = None;
-        if self.members().get(&provider).is_some_and(|member| member.owes_audit) {
-            let had = if pushed.is_ok() || state.head.number > head.number { head } else { state.head };
-            let is_proven = *has_passed.insert(self.audit(provider, &holder, had).await?);
-            // Whether it has a right to call the vault unpaid shows when it is paid.
-            let is_excused = state.is_unpaid || pushed.is_ok();
-            self.update(provider, |member| {
-                member.note_audit(is_proven && is_excused);
-                member.owes_audit = false;
-            })
-            .await?;
+        let mut visit = Visit { provider, verdict: None, earns_rent: false, has_journal: pushed.is_ok() };
+        let member = self.members().remove(&provider).unwrap_or_default();
+        let open_questions = self.open_audits.lock().get(&provider).copied();
+        // Slow answers hold up the whole round, so a holder that no longer counts gets fewer repetitions.
+        let is_postponed = open_questions.is_some() && !member.health().counts() && !is_audit_round;
+        if !member.owes_audit || is_postponed {
+            return Ok(visit);
         }
-        Ok(Visit { provider, has_passed, has_journal: pushed.is_ok() })
+
+        let its_head = if pushed.is_ok() || state.head.number > head.number { head } else { state.head };
+        let questions = open_questions.unwrap_or_else(|| Questions::random(its_head.number));
+        let of_proofs = Audit { vault: self, provider, holder: &holder, questions }.run(its_head).await?;
+        // Whether it has a right to call the vault unpaid shows when it is paid.
+        let of_push = if state.is_unpaid { Verdict::Passed } else { Verdict::of_answer(&pushed) };
+        let verdict = of_proofs.max(of_push);
+        self.note_verdict(provider, verdict, questions).await?;
+        visit.verdict = Some(verdict);
+        // A holder has had time to fetch the answers to repeated questions from elsewhere.
+        visit.earns_rent = of_proofs == Verdict::Passed && open_questions.is_none();
+        Ok(visit)
+    }
+
+    async fn note_verdict(
+        &self,
+        provider: u32,
+        verdict: Verdict,
+        questions: Questions,
+    ) -> Result<(), Refusal> {
+        self.open_audits.lock().remove(&provider);
+        match verdict {
+            Verdict::Passed => {}
+            Verdict::Unanswered => {
+                self.open_audits.lock().insert(provider, questions);
+                tracing::warn!(vault = %self.id, provider, "an audit got no answer, and will be repeated");
+                metrics::counter!("iono_indexer_unanswered_audits_total").increment(1);
+            }
+            Verdict::Failed => {
+                tracing::warn!(vault = %self.id, provider, "an audit failed");
+                metrics::counter!("iono_indexer_failed_audits_total").increment(1);
+            }
+        }
+        let silence_seconds = self.parts.settings.silence_seconds.get();
+        self.update(provider, |member| member.note_verdict(verdict, unix_now(), silence_seconds)).await?;
+        Ok(())
     }
 
     /// `None` if the holder does not answer.
@@ -78,22 +138,17 @@ impl Vault {
             self.update(provider, |member| member.endpoint = Some(endpoint)).await?;
             asked = self.ask(provider).await;
         }
+        let silence_seconds = self.parts.settings.silence_seconds.get();
         self.update(provider, |member| {
             match &asked {
-                // In whole 16 MiB, so that few heartbeats write.
-                Ok(state) => (member.unreachable_since, member.free) = (None, state.free >> 24 << 24),
-                Err(refusal) if member.unreachable_since.is_none() => {
-                    tracing::warn!(vault = %self.id, provider, %refusal, "a holder does not answer");
-                    member.unreachable_since = Some(unix_now());
+                Ok(state) => member.note_heartbeat(state.free),
+                Err(refusal) => {
+                    if member.unreachable_since.is_none() {
+                        tracing::warn!(vault = %self.id, provider, %refusal, "a holder does not answer");
+                    }
+                    member.note_no_answer(unix_now(), silence_seconds);
                 }
-                Err(_) => {}
             }
-            let is_silent = member.is_unreachable_for(self.parts.settings.silence_seconds.get());
-            // The owner pays for a repair, as after a failed audit. One that has never had the vault causes none.
-            if is_silent && !member.is_silent && member.prices.is_some() {
-                member.note_audit(false);
-            }
-            member.is_silent = is_silent;
             member.owes_audit |= audits;
         })
         .await?;

@@ -28,6 +28,7 @@ mod surplus;
 mod traffic;
 mod unused;
 mod vault;
+mod verdict;
 
 use std::process::ExitCode;
 

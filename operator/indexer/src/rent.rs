@@ -127,7 +127,7 @@ impl Vault {
             );
             let bytes = billed.min(states.get(&provider).map_or(u64::MAX, |state| state.bytes));
             let seconds = view.now.saturating_sub(counted_at);
-            let (seconds, rent, bytes) = if visit.is_some_and(|visit| visit.has_passed == Some(true)) {
+            let (seconds, rent, bytes) = if visit.is_some_and(|visit| visit.earns_rent) {
                 // Data may have been deleted while the indexer was away. The holder's claim counts up to the earlier size.
                 let rent = |bytes| prices.storage.rent(bytes, seconds, view.token.price);
                 let claim = states
@@ -192,7 +192,7 @@ impl Vault {
         if state.is_unpaid && account.is_paid(view) && holder.state().await.is_ok_and(|state| state.is_unpaid)
         {
             tracing::warn!(vault = %self.id, provider, "a holder asks for more than it has earned");
-            self.update(provider, |member| member.note_audit(false)).await?;
+            self.update(provider, |member| member.penalise()).await?;
         }
         taken.map_err(|refusal| {
             Code::Unavailable.because(format_args!("provider {provider} takes no voucher: {refusal}"))

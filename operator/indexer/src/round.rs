@@ -6,13 +6,13 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::U256;
-use futures::future::join_all;
 use iono_storage_api::{FundView, Refusal};
 use iono_vault::Head;
 
 use crate::heartbeat::{States, Visit};
 use crate::repair;
 use crate::vault::Vault;
+use crate::verdict::Verdict;
 
 /// What one round leaves to the next.
 #[derive(Default)]
@@ -82,9 +82,7 @@ impl Vault {
             Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
-        let visits =
-            join_all(states.iter().map(|(provider, state)| self.visit(*provider, state, head))).await;
-        let visits: Vec<Visit> = visits.into_iter().collect::<Result<_, _>>()?;
+        let visits = self.visit_all(&states, head, view.is_some()).await?;
         if view.is_some() {
             self.settled.store(registration, SeqCst);
             // A new vault tries again in each round, until enough holders have taken it.
@@ -100,7 +98,8 @@ impl Vault {
             outcome = outcome.and(self.settle(view.as_mut(), &states, &visits).await);
         }
         let counted = Some(self.counted());
-        if schedule.repaired_with != counted || visits.iter().any(|visit| visit.has_passed.is_some()) {
+        let is_answered = |visit: &Visit| visit.verdict.is_some_and(|verdict| verdict != Verdict::Unanswered);
+        if schedule.repaired_with != counted || visits.iter().any(is_answered) {
             let (start, repaired) = (Instant::now(), self.repair().await);
             self.note_repair(repaired.is_ok());
             // One that has failed waits for the next audit, since each attempt costs traffic.

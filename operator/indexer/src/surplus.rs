@@ -5,11 +5,14 @@ use iono_storage_api::Refusal;
 use iono_storage_api::database::{hash, integer};
 use iono_vault::{GRACE, Piece};
 
-use crate::proof::prove;
 use crate::vault::Vault;
 
 /// Pieces in one round.
 const BATCH: i64 = 1_000;
+
+fn random_byte(piece: Piece) -> u32 {
+    rand::random_range(0..piece.size)
+}
 
 impl Vault {
     /// Has holders delete those of the slices that are temporary. One that does not answer does so after its next audit.
@@ -50,7 +53,7 @@ impl Vault {
             for provider in holders {
                 if wanted == 0 {
                     self.release_copy(provider, piece.root, is_temporary == 1).await?;
-                } else if prove(&self.holder(provider)?, piece).await.is_ok() {
+                } else if self.holder(provider)?.audit(piece, random_byte(piece)).await.is_ok() {
                     wanted -= 1;
                 } else {
                     break;

@@ -17,6 +17,7 @@ use crate::account::Account;
 use crate::config::Settings;
 use crate::database;
 use crate::member::Member;
+use crate::proof::Questions;
 
 /// What all vaults share.
 pub(crate) struct Parts {
@@ -49,6 +50,8 @@ pub(crate) struct Vault {
     pub(crate) lacks_deposit: AtomicBool,
     /// Holders that have shown which unused pieces they still keep.
     pub(crate) checked_unused: Mutex<BTreeSet<u32>>,
+    /// The questions of the audits that holders have left unanswered.
+    pub(crate) open_audits: Mutex<BTreeMap<u32, Questions>>,
     /// The chain's time, for a standby.
     pub(crate) requested_rent_at: AtomicU64,
     /// The indexer's own.
@@ -83,6 +86,7 @@ impl Vault {
             is_degraded: false.into(),
             lacks_deposit: false.into(),
             checked_unused: Mutex::default(),
+            open_audits: Mutex::default(),
             requested_rent_at: 0.into(),
             failing: Mutex::default(),
             parts,
@@ -178,6 +182,7 @@ impl Vault {
         }
         self.members.lock().remove(&provider);
         self.connections.lock().remove(&provider);
+        self.open_audits.lock().remove(&provider);
         Ok(())
     }
 

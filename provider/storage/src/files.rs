@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_vault::Piece;
+use nix::errno::Errno;
 use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 
@@ -92,10 +93,9 @@ impl PieceFiles {
             file.read_exact_at(&mut hashes, piece.size.into())?;
             piece.prove(&file, hashes, range)
         };
-        match read() {
-            Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
-                Ok(None)
-            }
+        // A disk may fail once and then read the sector.
+        match read().or_else(|_| read()) {
+            Err(error) if is_loss(&error) => Ok(None),
             other => other,
         }
     }
@@ -131,4 +131,28 @@ impl PieceFiles {
 
 fn unless_missing(result: io::Result<()>) -> io::Result<()> {
     result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+/// Whether an error of reading means that the piece is lost. Such a piece leaves the holder's list and is repaired. If the
+/// holder said "try later" for it, the indexer would ask for it until it gave up the whole holder.
+fn is_loss(error: &io::Error) -> bool {
+    let is_missing = matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof);
+    // A bad sector, and what file systems report for damaged structures and wrong checksums.
+    let damages = [Errno::EIO, Errno::EUCLEAN, Errno::EBADMSG];
+    is_missing || error.raw_os_error().is_some_and(|code| damages.contains(&Errno::from_raw(code)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_disk_loses_a_piece_and_a_busy_machine_does_not() {
+        for errno in [Errno::ENOENT, Errno::EIO, Errno::EUCLEAN] {
+            assert!(is_loss(&errno.into()), "{errno}");
+        }
+        for errno in [Errno::EMFILE, Errno::ENOMEM, Errno::EACCES] {
+            assert!(!is_loss(&errno.into()), "{errno}");
+        }
+    }
 }

@@ -1,9 +1,10 @@
-//! Holders that are full, or that come back after their repair.
+//! Holders that are full, that leave audits unanswered, or that come back after their repair.
 
 use std::collections::BTreeMap;
 
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
+use iono_testkit::http::metric;
 use serde_json::Value;
 
 use crate::storage::write;
@@ -50,7 +51,6 @@ async fn lose_a_holder(storage: &mut StorageNetwork) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_full_holder_is_replaced_when_a_provider_has_room() {
     let mut storage = network(6, 3_600, &[]).await;
     set_reserve(&mut storage, 5, ALL_MIB).await;
@@ -87,7 +87,6 @@ async fn a_full_holder_is_replaced_when_a_provider_has_room() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_lost_database_pays_for_released_copies_and_for_freed_repairs() {
     let mut storage = network(4, 5, &[]).await;
     create_vault(&storage, "50", &[]).await;
@@ -112,7 +111,6 @@ async fn a_lost_database_pays_for_released_copies_and_for_freed_repairs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn surplus_copies_are_released_and_never_the_last_ones() {
     let mut storage = network(4, 5, &[]).await;
     create_vault(&storage, "50", &[]).await;
@@ -154,7 +152,6 @@ async fn surplus_copies_are_released_and_never_the_last_ones() {
 
 /// Each silence has the owner pay for a repair, and for surplus copies.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_holder_that_is_silent_again_and_again_fails() {
     let mut storage = network(3, 5, &[]).await;
     create_vault(&storage, "50", &[]).await;
@@ -171,5 +168,50 @@ async fn a_holder_that_is_silent_again_and_again_fails() {
         storage.holders[0].start(None).await.unwrap();
         storage.until_indexed("its return", |vault| vault["holders"]["1"] != "silent").await.unwrap();
     }
+    assert_all_is_readable(&storage).await;
+}
+
+/// The holder answers heartbeats all the time. Of its many pieces it cannot read one, and says "try later" for that.
+#[tokio::test(flavor = "multi_thread")]
+async fn unanswered_audits_expel_nobody_and_save_nobody() {
+    /// A holder fails after three failed audits.
+    const MORE_THAN_MAY_FAIL: u64 = 5;
+    /// An audit asks for eight small pieces, so new questions would soon miss the unreadable one.
+    const PIECES: usize = 12;
+
+    let mut storage = network(3, 3_600, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    for number in 0..PIECES {
+        put(&storage, &format!("file-{number}"), 100).await;
+    }
+    let piece = storage.holders[0].pieces().unwrap().remove(0);
+    let storage_folder = storage.network.dir().to_owned();
+    let aside = storage_folder.join("piece");
+    // A link to itself takes the file's place in one step. A missing file would be a damaged piece.
+    let make_unreadable = || {
+        let link = storage_folder.join("link");
+        std::fs::hard_link(&piece, &aside).unwrap();
+        std::os::unix::fs::symlink(&piece, &link).unwrap();
+        std::fs::rename(&link, &piece).unwrap();
+    };
+    let metrics = format!("http://127.0.0.1:{}/metrics", storage.indexer.metrics);
+    let has_health = |health: &'static str| move |vault: &Value| vault["holders"]["1"] == health;
+
+    make_unreadable();
+    let were_unanswered = async || {
+        let audits = metric(&metrics, "iono_indexer_unanswered_audits_total").await?;
+        (audits >= MORE_THAN_MAY_FAIL).then_some(())
+    };
+    until(&storage, "unanswered audits", were_unanswered).await;
+    assert_eq!(storage.indexer.json("status").await.unwrap()["vaults"][0]["holders"]["1"], "unreachable");
+    std::fs::rename(&aside, &piece).unwrap();
+    storage.until_indexed("the answer", has_health("healthy")).await.unwrap();
+    let log = storage.indexer.daemon.as_ref().unwrap().logs();
+    assert!(log.contains("an audit got no answer") && !log.contains("an audit failed"), "{log}");
+
+    storage.indexer.set("indexer.silence_seconds", "10").unwrap();
+    storage.indexer.start(None).await.unwrap();
+    make_unreadable();
+    storage.until_indexed("the end of the patience", has_health("silent")).await.unwrap();
     assert_all_is_readable(&storage).await;
 }

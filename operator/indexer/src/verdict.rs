@@ -1,0 +1,56 @@
+//! What an audit has shown of a holder.
+
+use iono_storage_api::{Code, Refusal};
+
+/// The result of an audit or of one of its checks. The later variant outweighs the earlier, so `max` combines two, and
+/// a holder cannot undo a false answer by falling silent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Verdict {
+    Passed,
+    /// A request got no answer. That says nothing about the data: the holder may be restarting, or the network down.
+    Unanswered,
+    /// An answer was false, or showed that something is missing.
+    Failed,
+}
+
+impl Verdict {
+    pub(crate) fn of_answer<T>(answer: &Result<T, Refusal>) -> Self {
+        match answer {
+            Ok(_) => Self::Passed,
+            Err(refusal) => Self::of_refusal(refusal),
+        }
+    }
+
+    pub(crate) fn of_refusal(refusal: &Refusal) -> Self {
+        match refusal.code {
+            // A holder gives only so many free proofs in one of its rounds, and then asks for a receipt.
+            Code::Unavailable | Code::ReceiptNeeded => Self::Unanswered,
+            _ => Self::Failed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_answer_can_fail_an_audit() {
+        for (code, verdict) in [
+            (Code::Unavailable, Verdict::Unanswered),
+            (Code::ReceiptNeeded, Verdict::Unanswered),
+            (Code::Invalid, Verdict::Failed),
+            (Code::Damaged, Verdict::Failed),
+            (Code::UnknownPiece, Verdict::Failed),
+            (Code::UnknownVault, Verdict::Failed),
+        ] {
+            assert_eq!(Verdict::of_refusal(&code.because("")), verdict, "{code:?}");
+        }
+    }
+
+    #[test]
+    fn silence_hides_no_failure_and_is_no_pass() {
+        assert_eq!(Verdict::Failed.max(Verdict::Unanswered), Verdict::Failed);
+        assert_eq!(Verdict::Passed.max(Verdict::Unanswered), Verdict::Unanswered);
+    }
+}
