@@ -26,6 +26,9 @@ use crate::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
 const MAX_ATTEMPTS: u32 = 20;
 /// Average delay between these attempts.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
+/// The offer for gas of each transfer from the deployer's account. If the offers differed, a faucet that took the same nonce
+/// as another would replace that one's transfer instead of being refused.
+const MAX_FEE_WEI: u128 = 1_000_000_000_000;
 
 /// A gift of the faucet.
 #[derive(Debug, Clone, Serialize)]
@@ -158,6 +161,7 @@ async fn send_spon(client: &Client, token: &Token, transfer: &IERC20::transferCa
         .or_fail(ErrorKind::Rpc, "Anvil does not act for the deployer")?;
     let request =
         TransactionRequest::default().with_from(from).with_to(token.asset).with_input(transfer.abi_encode());
+    let request = request.with_max_fee_per_gas(MAX_FEE_WEI).with_max_priority_fee_per_gas(0);
     let mut attempts = 0;
     let pending = loop {
         attempts += 1;
