@@ -230,7 +230,8 @@ async fn a_session_ends_when_access_ends_but_not_when_the_chain_is_unreachable()
             "revoke" => world.access.revoke(WALLET),
             _ => world.access.lease(LEASE.0, WALLET, false),
         }
-        let refusal = tokio::time::timeout(Duration::from_secs(5), session.ended()).await.unwrap();
+        // This is less than the time between periodic checks, so it is the change that ends the session.
+        let refusal = tokio::time::timeout(Duration::from_secs(20), session.ended()).await.unwrap();
         assert_eq!(refusal.code(), code);
     }
 }

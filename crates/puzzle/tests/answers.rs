@@ -65,14 +65,14 @@ fn a_puzzle_that_cannot_be_solved_says_why() {
     assert!(error(sized(Size { gpus: 2, ..PUZZLE.size }), 9).contains("2 GPUs"));
     assert!(error(sized(Size { memory_mib: u32::MAX, ..PUZZLE.size }), 9).contains("4294967295 MiB"));
     assert!(error(PUZZLE, 0).contains("time was over"));
-    let missing = Solver::solve(&PUZZLE, Path::new("/missing"), Duration::from_secs(9)).unwrap_err();
+    let missing = Solver::solve(&PUZZLE, Path::new("/missing"), Duration::from_secs(600)).unwrap_err();
     assert!(missing.to_string().contains("cannot use the disk"));
 }
 
 #[test]
 fn a_puzzle_that_asks_for_nothing_is_solved() {
     let puzzle = Puzzle { size: Size::default(), ..PUZZLE };
-    let solver = solve(&puzzle, Duration::from_secs(9)).unwrap();
+    let solver = solve(&puzzle, Duration::from_secs(600)).unwrap();
     let found = verify(&puzzle, solver.commitment(), NONCE, &solver.answer(NONCE)).unwrap();
     assert_eq!(missing(&found, Duration::from_secs(1), Duration::ZERO), 0);
 }

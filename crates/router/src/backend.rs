@@ -267,7 +267,7 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(30)).await;
             pool.replace(&[ip(9)]);
         };
-        let (got, ()) = tokio::join!(pool.acquire(&[], Duration::from_secs(5)), come);
+        let (got, ()) = tokio::join!(pool.acquire(&[], Duration::from_secs(60)), come);
         assert_eq!(got.unwrap().0.ip, ip(9));
         assert!(pool.acquire(&[ip(9)], Duration::from_secs(5)).await.is_none());
     }

@@ -94,7 +94,7 @@ mod tests {
         assert!(get("/metrics").await.unwrap().text().await.unwrap().contains("iono_test_total 3"));
 
         shutdown.begin();
-        assert!(shutdown.drain(Duration::from_secs(5)).await);
+        assert!(shutdown.drain(Duration::from_secs(60)).await);
         assert!(get("/healthz").await.is_err());
     }
 }

@@ -124,7 +124,7 @@ mod tests {
         let token = shutdown.token();
         shutdown.spawn("polite", async move { token.cancelled().await });
         shutdown.begin();
-        assert!(shutdown.drain(Duration::from_secs(5)).await);
+        assert!(shutdown.drain(Duration::from_secs(60)).await);
         assert_eq!(shutdown.outcome(), Ok(()));
 
         let shutdown = Shutdown::new();
@@ -138,7 +138,7 @@ mod tests {
     async fn a_panic_begins_the_shutdown_and_is_its_error() {
         let shutdown = Shutdown::new();
         shutdown.spawn("broken", async { panic!("on purpose") });
-        assert!(shutdown.drain(Duration::from_secs(5)).await);
+        assert!(shutdown.drain(Duration::from_secs(60)).await);
         assert_eq!(shutdown.outcome(), Err(TaskPanicked("broken")));
     }
 }

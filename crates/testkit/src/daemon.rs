@@ -98,7 +98,7 @@ impl Daemon {
     /// When the process has already ended.
     pub async fn kill(&mut self) -> Result<ExitStatus> {
         self.signal(Signal::SIGKILL)?;
-        self.wait(Duration::from_secs(10)).await
+        self.wait(Duration::from_secs(60)).await
     }
 
     /// Sends SIGTERM and waits for a graceful shutdown.

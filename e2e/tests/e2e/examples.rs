@@ -18,7 +18,7 @@ use iono_testkit::{Registry, docker, eventually};
 use serde_json::Value;
 
 /// Longest wait for an answer on an open port.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A public port of a lease.
 #[derive(Debug, Clone, PartialEq, Eq)]

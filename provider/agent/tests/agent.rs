@@ -78,7 +78,8 @@ async fn transfers_are_limited_in_size_and_run_one_at_a_time() {
     drop(held);
     let begin = Instant::now();
     while source("1").await.unwrap().status() != StatusCode::OK {
-        assert!(begin.elapsed() < Duration::from_secs(10), "the turn is not given back");
+        // This is less than the timeout of a transfer, so it is the client's leaving that ends the turn.
+        assert!(begin.elapsed() < Duration::from_secs(20), "the turn is not given back");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }

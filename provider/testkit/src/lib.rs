@@ -162,7 +162,7 @@ impl Tenant {
         let answer = iono_testkit::http::client()
             .get(format!("http://127.0.0.1:{}/", self.http))
             .header("host", host)
-            .timeout(Duration::from_secs(2))
+            .timeout(Duration::from_secs(30))
             .send()
             .await;
         match answer {

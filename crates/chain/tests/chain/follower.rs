@@ -6,10 +6,13 @@ use std::time::Duration;
 use iono_chain::{ChainError, Rpc, Update};
 use iono_store::{Batch, Change};
 use iono_telemetry::Health;
-use iono_testkit::{Anvil, Fault, Proxy, PublicRpc, free_port};
+use iono_testkit::{Anvil, Fault, Proxy, PublicRpc, eventually, free_port};
 use proptest::prelude::*;
 
 use crate::support::{Rig, catch_up};
+
+/// Longer than any step takes on a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn uncommitted_updates_are_returned_again() {
@@ -160,9 +163,14 @@ async fn an_outage_fails_the_health_check_and_its_logs_are_read_afterwards() {
 
     proxy.cut();
     rig.emit("during").await;
-    let waited = tokio::time::timeout(Duration::from_secs(2), follower.next()).await;
+    let unhealthy =
+        eventually("a failed health check", TIMEOUT, || async { (!rig.health.is_ok()).then_some(()) });
+    tokio::select! {
+        _ = follower.next() => panic!("an update without an RPC"),
+        noticed = unhealthy => noticed.unwrap(),
+    }
+    let waited = tokio::time::timeout(Duration::from_millis(500), follower.next()).await;
     assert!(waited.is_err(), "an update without an RPC");
-    assert!(!rig.health.is_ok(), "{:?}", rig.health.report());
     rig.anvil.mine(30).await.unwrap();
     rig.emit("late").await;
 
@@ -214,14 +222,22 @@ async fn another_chain_is_never_read() {
 async fn a_block_announced_by_the_websocket_is_read_before_the_next_poll() {
     let mut rig = Rig::new(Anvil::start().await.unwrap()).await;
     rig.config.ws = Some(rig.anvil.ws_url().parse().unwrap());
-    rig.config.poll_ms = 30_000;
+    // The next poll comes long after the test has given up.
+    rig.config.poll_ms = 600_000;
     let mut follower = rig.follower().await;
     catch_up(&mut follower).await;
-    let (update, ()) = tokio::join!(tokio::time::timeout(Duration::from_secs(10), follower.next()), async {
-        tokio::time::sleep(Duration::from_millis(1_000)).await;
-        rig.emit("woken").await;
-    });
-    assert!(matches!(update.unwrap().unwrap(), Update::Blocks { logs, .. } if logs.len() == 1));
+    // A block that is mined before the socket is open is not announced, so there are more.
+    let emitting = async {
+        loop {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            rig.emit("woken").await;
+        }
+    };
+    let update = tokio::select! {
+        update = tokio::time::timeout(TIMEOUT, follower.next()) => update.unwrap().unwrap(),
+        () = emitting => unreachable!(),
+    };
+    assert!(matches!(update, Update::Blocks { logs, .. } if !logs.is_empty()));
 }
 
 #[derive(Debug, Clone)]

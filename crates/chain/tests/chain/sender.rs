@@ -220,12 +220,15 @@ async fn a_cheap_transaction_is_replaced() {
     let task = submit(&rig, &sender, "cheap");
     mempool_holds(&rig, 1).await;
     // The base fee jumps above what was offered, and stays there.
-    for _ in 0..8 {
-        provider.anvil_set_next_block_base_fee_per_gas(50_000_000_000).await.unwrap();
-        rig.anvil.mine(1).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
-    tokio::time::timeout(TIMEOUT, task).await.unwrap().unwrap().unwrap();
+    let mining = async {
+        while !task.is_finished() {
+            provider.anvil_set_next_block_base_fee_per_gas(50_000_000_000).await.unwrap();
+            rig.anvil.mine(1).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(250)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, mining).await.expect("it is never mined");
+    task.await.unwrap().unwrap();
     assert_eq!(rig.echoed().await, ["cheap"]);
     assert_eq!(provider.get_transaction_count(sender.address()).await.unwrap(), 1);
 }

@@ -152,20 +152,21 @@ async fn a_reader_that_pauses_gets_all_of_the_output() {
 #[tokio::test(flavor = "multi_thread")]
 async fn dropping_a_shell_ends_the_command() {
     let world = World::start();
-    let mark = world.folder.path().join("alive");
-    let script = format!("while true; do touch {}; sleep 0.1; done", mark.display());
-    let session = world.client().await.shell(LEASE, &shell(&["sh", "-c", &script])).await.unwrap();
-    let appears = async {
-        while !mark.exists() {
+    let command = shell(&["sh", "-c", "echo $$; exec sleep 600"]);
+    let mut session = world.client().await.shell(LEASE, &command).await.unwrap();
+    let first = timeout(TEST_TIMEOUT, session.output.next()).await.unwrap();
+    let Some(Ok(ShellOutput::Stdout(line))) = first else { panic!("no process id") };
+    let stat_file = format!("/proc/{}/stat", String::from_utf8_lossy(&line).trim());
+    // A zombie has ended as well.
+    let is_running = || std::fs::read_to_string(&stat_file).is_ok_and(|stat| !stat.contains(") Z "));
+    assert!(is_running());
+    drop(session);
+    let ended = async {
+        while is_running() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(TEST_TIMEOUT, appears).await.unwrap();
-    drop(session);
-    tokio::time::sleep(Duration::from_millis(500)).await;
-    std::fs::remove_file(&mark).unwrap();
-    tokio::time::sleep(Duration::from_millis(500)).await;
-    assert!(!mark.exists(), "the command still runs");
+    timeout(TEST_TIMEOUT, ended).await.expect("the command still runs");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -278,9 +279,18 @@ async fn limits_hold_and_go_by_wallet() {
     let error = client.shell(LEASE, &shell(&["sleep", "60"])).await.err().unwrap();
     assert_eq!(error.code(), Some("too_many_streams"));
     drop(_first);
-    tokio::time::sleep(Duration::from_millis(500)).await;
-    let large = futures::stream::iter([Ok::<_, std::io::Error>(Bytes::from(vec![0; 101]))]);
-    assert_eq!(client.copy_in(LEASE, &file("/x"), large).await.unwrap_err().code(), Some("body_too_large"));
+    // The server takes a moment to notice that a stream is free again.
+    let upload = async {
+        loop {
+            let large = futures::stream::iter([Ok::<_, std::io::Error>(Bytes::from(vec![0; 101]))]);
+            let error = client.copy_in(LEASE, &file("/x"), large).await.unwrap_err();
+            if !matches!(error.code(), Some("too_many_streams" | "too_many_requests")) {
+                return error;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    assert_eq!(timeout(TEST_TIMEOUT, upload).await.unwrap().code(), Some("body_too_large"));
     let refused = async {
         loop {
             if let Err(error) =
@@ -341,6 +351,7 @@ async fn silent_connections_are_closed() {
         World::with_limits(Limits { header_timeout: Duration::from_millis(300), ..Limits::default() });
     let mut silent = tokio::net::TcpStream::connect(&world.endpoint).await.unwrap();
     let mut buffer = [0; 16];
-    let read = timeout(Duration::from_secs(3), silent.read(&mut buffer)).await.unwrap();
+    // It has to end before the default timeout, which shows that the configured one was used.
+    let read = timeout(Limits::default().header_timeout, silent.read(&mut buffer)).await.unwrap();
     assert!(matches!(read, Ok(0) | Err(_)));
 }

@@ -7,7 +7,7 @@ use rstest::rstest;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::common::{self, HOST, Replica, limits, next_ip, raw, router, status};
+use crate::common::{self, HOST, Replica, TEST_TIMEOUT, eventually, limits, next_ip, raw, router, status};
 
 /// None of these requests reaches the replica, and the connection is closed after it.
 #[rstest]
@@ -66,15 +66,23 @@ async fn refuses_invalid_targets(#[case] head: &str, #[case] expected: u16) {
 }
 
 #[tokio::test]
-async fn bounds_heads_in_size_number_and_time() {
+async fn bounds_heads_in_size_and_number() {
     let replica = Replica::start("a", next_ip(), 0).await;
-    let limits = Limits { header_timeout: Duration::from_millis(300), header_bytes: 16_384, ..limits() };
+    let limits = Limits { header_bytes: 16_384, ..limits() };
     let router = router(limits, HttpOptions::default(), replica.port, &[replica.ip]).await;
     let head = |rest: &str| format!("GET / HTTP/1.1\r\nHost: {HOST}\r\nConnection: close\r\n{rest}\r\n");
     let long = head(&format!("X: {}\r\n", "x".repeat(64 * 1024)));
     assert_eq!(status(&raw(&router, long.as_bytes()).await), 431);
     let many = head(&(0..200).map(|n| format!("x-{n}: 1\r\n")).collect::<String>());
     assert_eq!(status(&raw(&router, many.as_bytes()).await), 431);
+    assert_eq!(replica.seen(), 0);
+}
+
+#[tokio::test]
+async fn bounds_heads_in_time() {
+    let replica = Replica::start("a", next_ip(), 0).await;
+    let limits = Limits { header_timeout: Duration::from_millis(300), ..limits() };
+    let router = router(limits, HttpOptions::default(), replica.port, &[replica.ip]).await;
     let mut slow = TcpStream::connect(router.http_address().unwrap()).await.unwrap();
     slow.write_all(b"GET / HT").await.unwrap();
     let mut rest = Vec::new();
@@ -95,11 +103,10 @@ async fn bounds_connections() {
     for _ in 0..3 {
         held.push(TcpStream::connect(router.http_address().unwrap()).await.unwrap());
     }
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    // Connections are accepted in the order of their arrival, so this is the fourth.
     assert_eq!(common::get(&router, "/").await, "");
     held.clear();
-    tokio::time::sleep(Duration::from_millis(50)).await;
-    assert_eq!(status(&common::get(&router, "/").await), 200);
+    eventually("room for a connection", async || status(&common::get(&router, "/").await) == 200).await;
 }
 
 /// A stalled body releases its permit after the timeout.
@@ -112,8 +119,9 @@ async fn ends_bodies_that_stall() {
     let head = format!("POST / HTTP/1.1\r\nHost: {HOST}\r\nContent-Length: 10\r\n\r\nabc");
     client.write_all(head.as_bytes()).await.unwrap();
     let mut answer = String::new();
-    let read = tokio::time::timeout(Duration::from_secs(3), client.read_to_string(&mut answer)).await;
+    let read = tokio::time::timeout(TEST_TIMEOUT, client.read_to_string(&mut answer)).await;
     assert!(read.is_ok(), "the connection was held");
     assert!(matches!(status(&answer), 502 | 504 | 408), "{answer}");
-    assert_eq!(status(&common::get(&router, "/").await), 200);
+    // On a busy machine an honest request may meet these timeouts too.
+    eventually("room for a request", async || status(&common::get(&router, "/").await) == 200).await;
 }

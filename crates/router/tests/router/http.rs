@@ -11,7 +11,9 @@ use iono_router::{HttpOptions, Limits, RetryCase, Route, RouterError};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::common::{HOST, LEASE, Replica, get, host_route, limits, next_ip, raw, router, status};
+use crate::common::{
+    HOST, LEASE, Replica, TEST_TIMEOUT, eventually, get, host_route, limits, next_ip, raw, router, status,
+};
 
 #[tokio::test]
 async fn forwards_requests_with_the_clients_address() {
@@ -79,22 +81,22 @@ async fn no_request_fails_while_replicas_are_swapped() {
     for swap in 0..30 {
         let ip = if swap % 2 == 0 { two } else { one };
         let new = Replica::start("b", ip, port).await;
-        router.replace_replicas(LEASE, "web", &[ip], Duration::from_secs(5)).await;
+        router.replace_replicas(LEASE, "web", &[ip], TEST_TIMEOUT).await;
         // The old replica can stop at once, since it was drained.
         drop(std::mem::replace(&mut old, new));
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        let wanted = good.load(SeqCst) + 8;
+        eventually("answers from the new replica", async || good.load(SeqCst) >= wanted).await;
         // An update without overlap: requests wait for the new replica.
         if swap % 10 == 9 {
-            router.replace_replicas(LEASE, "web", &[], Duration::from_secs(5)).await;
+            router.replace_replicas(LEASE, "web", &[], TEST_TIMEOUT).await;
             tokio::time::sleep(Duration::from_millis(30)).await;
-            router.replace_replicas(LEASE, "web", &[ip], Duration::from_secs(5)).await;
+            router.replace_replicas(LEASE, "web", &[ip], TEST_TIMEOUT).await;
         }
     }
     stop.store(true, SeqCst);
     for client in clients {
         assert_eq!(client.await.unwrap(), Vec::<String>::new());
     }
-    assert!(good.load(SeqCst) > 200, "{}", good.load(SeqCst));
 }
 
 #[tokio::test]
@@ -129,7 +131,7 @@ async fn waits_for_a_replica_whose_queue_is_full() {
     }
     assert!(!queued.is_empty() && queued.len() < 8, "{} fit in the queue", queued.len());
 
-    let limits = Limits { replica_timeout: Duration::from_secs(5), ..limits() };
+    let limits = Limits { connect_timeout: Duration::from_millis(500), ..limits() };
     let router = router(limits, HttpOptions::default(), port, &[ip]).await;
     let start = Instant::now();
     assert_eq!(status(&get(&router, "/").await), 504);
@@ -138,6 +140,10 @@ async fn waits_for_a_replica_whose_queue_is_full() {
         "three tries by default: {:?}",
         start.elapsed()
     );
+    // The tries must not run out while a busy machine delays the replica.
+    let persistent = HttpOptions { next_tries: 100, ..HttpOptions::default() };
+    router.set_routes(LEASE, vec![host_route(HOST, port, persistent)]).await.unwrap();
+    router.replace_replicas(LEASE, "web", &[ip], Duration::ZERO).await;
     let serve = async {
         tokio::time::sleep(Duration::from_millis(700)).await;
         Replica::serve("slow", listener)
@@ -152,11 +158,7 @@ async fn retries_only_idempotent_requests() {
     let (one, two) = (next_ip(), next_ip());
     let a = Replica::start("a", one, 0).await;
     let b = Replica::start("b", two, a.port).await;
-    let options = HttpOptions {
-        next_cases: vec![RetryCase::Http503, RetryCase::Timeout],
-        read_timeout: 200,
-        ..Default::default()
-    };
+    let options = HttpOptions { next_cases: vec![RetryCase::Http503], ..Default::default() };
     let router = router(limits(), options, a.port, &[one, two]).await;
     for _ in 0..4 {
         assert_eq!(status(&get(&router, "/status/a/503").await), 200);
@@ -169,21 +171,35 @@ async fn retries_only_idempotent_requests() {
         raw(&router, post.as_bytes()).await;
     }
     assert_eq!(a.seen() + b.seen() - before, 2);
-    let before = a.seen() + b.seen();
-    let mut hits = router.limit_hits();
-    let answer = get(&router, "/sleep/2000").await;
-    assert!(status(&answer) == 504 && answer.contains("http_options.read_timeout"), "{answer}");
-    assert!(hits.try_recv().unwrap().limit.to_string().contains("read_timeout"));
-    assert_eq!(a.seen() + b.seen() - before, 2);
 }
 
 #[tokio::test]
-async fn waits_for_a_replica_but_not_for_ever() {
-    let replica = Replica::start("a", next_ip(), 0).await;
-    let router = router(limits(), HttpOptions::default(), replica.port, &[]).await;
+async fn a_request_that_times_out_is_tried_on_each_replica() {
+    let a = Replica::start("a", next_ip(), 0).await;
+    let b = Replica::start("b", next_ip(), a.port).await;
+    let options =
+        HttpOptions { next_cases: vec![RetryCase::Timeout], read_timeout: 200, ..Default::default() };
+    let router = router(limits(), options, a.port, &[a.ip, b.ip]).await;
+    let mut hits = router.limit_hits();
+    let answer = get(&router, "/sleep/600000").await;
+    assert!(status(&answer) == 504 && answer.contains("http_options.read_timeout"), "{answer}");
+    assert!(hits.try_recv().unwrap().limit.to_string().contains("read_timeout"));
+    eventually("one request at each replica", async || a.seen() == 1 && b.seen() == 1).await;
+}
+
+#[tokio::test]
+async fn does_not_wait_for_a_replica_for_ever() {
+    let replica_timeout = Duration::from_millis(300);
+    let router = router(Limits { replica_timeout, ..limits() }, HttpOptions::default(), 80, &[]).await;
     let start = Instant::now();
     assert_eq!(status(&get(&router, "/").await), 503);
-    assert!(start.elapsed() >= Duration::from_millis(300));
+    assert!(start.elapsed() >= replica_timeout);
+}
+
+#[tokio::test]
+async fn waits_for_a_replica() {
+    let replica = Replica::start("a", next_ip(), 0).await;
+    let router = router(limits(), HttpOptions::default(), replica.port, &[]).await;
     let come = async {
         tokio::time::sleep(Duration::from_millis(100)).await;
         router.replace_replicas(LEASE, "web", &[replica.ip], Duration::ZERO).await;
@@ -215,13 +231,23 @@ async fn bounds_what_a_lease_has_under_way() {
     let router =
         router(Limits { per_lease: 2, ..limits() }, HttpOptions::default(), replica.port, &[replica.ip])
             .await;
-    let slow = || get(&router, "/sleep/500");
-    let late = async {
-        tokio::time::sleep(Duration::from_millis(150)).await;
-        get(&router, "/").await
-    };
-    let (one, two, three) = tokio::join!(slow(), slow(), late);
-    assert_eq!([status(&one), status(&two), status(&three)], [200, 200, 503]);
+    // These requests are under way until the test sends the last byte of their bodies.
+    let unfinished =
+        format!("POST / HTTP/1.1\r\nHost: {HOST}\r\nConnection: close\r\nContent-Length: 2\r\n\r\na");
+    let mut clients = Vec::new();
+    for _ in 0..2 {
+        let mut client = TcpStream::connect(router.http_address().unwrap()).await.unwrap();
+        client.write_all(unfinished.as_bytes()).await.unwrap();
+        clients.push(client);
+    }
+    eventually("two requests under way", async || replica.seen() == 2).await;
+    assert_eq!(status(&get(&router, "/").await), 503);
+    for mut client in clients {
+        client.write_all(b"b").await.unwrap();
+        let mut answer = String::new();
+        client.read_to_string(&mut answer).await.unwrap();
+        assert_eq!(status(&answer), 200, "{answer}");
+    }
     assert_eq!(status(&get(&router, "/").await), 200);
 }
 
@@ -354,16 +380,21 @@ async fn udp_ports_echo_and_follow_a_swap() {
     let ask = async |text: &[u8]| {
         client.send(text).await.unwrap();
         let mut buffer = [0; 2_000];
-        let length =
-            tokio::time::timeout(Duration::from_secs(5), client.recv(&mut buffer)).await.unwrap().unwrap();
+        let length = tokio::time::timeout(TEST_TIMEOUT, client.recv(&mut buffer)).await.unwrap().unwrap();
         buffer[..length].to_vec()
     };
     for n in 0..50u8 {
         assert_eq!(ask(&[n; 3]).await, [b'a', n, n, n]);
     }
     router.replace_replicas(LEASE, "dns", &[two], Duration::ZERO).await;
-    tokio::time::sleep(Duration::from_millis(50)).await;
-    assert_eq!(ask(b"x").await, b"bx");
+    // A datagram that meets the end of the old session is lost, or answered by the old replica.
+    let is_answered_by_b = async || {
+        client.send(b"x").await.unwrap();
+        let mut buffer = [0; 2_000];
+        let answer = tokio::time::timeout(Duration::from_millis(100), client.recv(&mut buffer)).await;
+        matches!(answer, Ok(Ok(2))) && buffer.starts_with(b"bx")
+    };
+    eventually("an answer of the new replica", is_answered_by_b).await;
     router.remove(LEASE).await;
     tokio::net::UdpSocket::bind(listen).await.unwrap();
 }

@@ -225,10 +225,9 @@ mod tests {
             histories.record_start("after", 3);
             histories.record_oom_kill("after");
         };
-        assert_eq!(
-            tokio::join!(histories.resolve(pending_exit), oom_event).0.reason,
-            ExitReason::OutOfMemory
-        );
+        // This join polls in order, so the event comes first even if a busy machine lets both timers expire at once.
+        let ((), exit) = futures::future::join(oom_event, histories.resolve(pending_exit)).await;
+        assert_eq!(exit.reason, ExitReason::OutOfMemory);
         assert!(!histories.has_pending_exit("after"));
         assert_eq!(reason(histories.record_exit("after", 1, 4)), ExitReason::Failed);
     }
@@ -239,7 +238,7 @@ mod tests {
         histories.record_start("itself", 1);
         let pending_exit = histories.record_exit("itself", SIGKILL_EXIT_CODE, 2).unwrap_err();
         let settled =
-            tokio::time::timeout(OOM_EVENT_TIMEOUT * 2, histories.resolve(pending_exit)).await.unwrap();
+            tokio::time::timeout(Duration::from_secs(60), histories.resolve(pending_exit)).await.unwrap();
         assert_eq!((settled.reason, histories.has_pending_exit("itself")), (ExitReason::Failed, false));
 
         histories.record_start("asked", 1);

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use iono_primitives::LeaseId;
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::image::build as build_image;
 use iono_runtime::conformance::support::eventually;
@@ -15,6 +16,19 @@ use iono_runtime_docker::{DockerConfig, DockerRuntime};
 use tokio::net::{UnixListener, UnixStream};
 
 use crate::common::{Docker, IMAGE, config, containers, output, workload};
+
+/// So long that a call takes this time only if it waits for readiness, however busy the machine is.
+const UNREACHED_READY_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Waits until a container of the lease runs, and returns its id.
+async fn running_container(lease: LeaseId) -> String {
+    let filter = format!("label=network.ionosphere.lease={lease}");
+    let running = async || {
+        let ids = output("docker", &["container", "ls", "-q", "--filter", &filter]);
+        ids.lines().next().map(str::to_owned)
+    };
+    eventually("a container that runs", running).await
+}
 
 fn web(image: &str) -> Service {
     let mut service = Service::new("web", image);
@@ -124,7 +138,7 @@ async fn an_engine_that_goes_away_is_unknown_until_it_comes_back() {
         let mut changes = runtime.changes();
         output("docker", &["kill", &before[0]]);
         let next =
-            tokio::time::timeout(Duration::from_secs(10), futures::StreamExt::next(&mut changes)).await;
+            tokio::time::timeout(Duration::from_secs(60), futures::StreamExt::next(&mut changes)).await;
         assert_eq!(next.unwrap(), Some(lease));
     })
     .await;
@@ -136,11 +150,12 @@ async fn removal_does_not_wait_for_readiness() {
     with_lease(&docker, async |lease| {
         let mut service = web(IMAGE);
         service.command = ["/bin/sleep", "1000"].map(str::to_owned).to_vec();
+        service.ready_within = UNREACHED_READY_TIMEOUT;
         let desired = workload(lease, "1", service);
         let runtime = docker.runtime();
         let (start, ready_within) = (std::time::Instant::now(), desired.services[0].ready_within);
         let remove = async {
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            running_container(lease).await;
             runtime.remove(lease).await
         };
         let (applied, removed) = tokio::join!(runtime.apply(&desired, &NoEndpointUpdater), remove);
@@ -158,16 +173,12 @@ async fn apply_does_not_wait_for_a_stopped_container() {
     with_lease(&docker, async |lease| {
         let mut service = web(IMAGE);
         service.command = ["/bin/sleep", "1000"].map(str::to_owned).to_vec();
+        service.ready_within = UNREACHED_READY_TIMEOUT;
         let desired = workload(lease, "1", service);
         let runtime = docker.runtime();
         let (start, ready_within) = (std::time::Instant::now(), desired.services[0].ready_within);
         let stop = async {
-            let filter = format!("label=network.ionosphere.lease={lease}");
-            let running = async || {
-                let ids = output("docker", &["container", "ls", "-q", "--filter", &filter]);
-                ids.lines().next().map(str::to_owned)
-            };
-            let container = eventually("a container that runs", running).await;
+            let container = running_container(lease).await;
             output("docker", &["stop", "-t", "0", &container]);
         };
         let (applied, ()) = tokio::join!(runtime.apply(&desired, &NoEndpointUpdater), stop);

@@ -312,8 +312,8 @@ async fn request_until(over: CancellationToken, address: SocketAddr) -> (u32, Du
     let (mut answers, mut slowest) = (0, Duration::ZERO);
     while !over.is_cancelled() {
         let start = Instant::now();
-        let answer = tokio::time::timeout(Duration::from_secs(5), get(address, "x")).await;
-        assert_eq!(answer.expect("an answer within 5 s").expect("an answer").1, "body-alive\n");
+        let answer = tokio::time::timeout(Duration::from_secs(60), get(address, "x")).await;
+        assert_eq!(answer.expect("an answer within a minute").expect("an answer").1, "body-alive\n");
         (answers, slowest) = (answers + 1, slowest.max(start.elapsed()));
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

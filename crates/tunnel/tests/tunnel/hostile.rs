@@ -10,19 +10,27 @@ use iono_tunnel::wire::{Header, Kind, Message, Role};
 use iono_tunnel::{Limits, State};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::task::JoinSet;
 use tokio_rustls::client::TlsStream;
 
-use crate::common::{self, Keys, Pair, client, echo, eventually, gateway, limits, local, udp_echo, visit};
+use crate::common::{
+    self, Keys, Pair, client, echo, eventually, gateway, impatient_limits, limits, local, udp_echo, visit,
+};
 
 type Raw = TlsStream<TcpStream>;
 
 /// A TLS connection with a light node's real key, over which the test sends arbitrary frames.
 async fn raw(keys: &Keys, name: &str, gateway: SocketAddr) -> Raw {
+    try_raw(keys, name, gateway).await.unwrap()
+}
+
+/// As [`raw`], but a gateway may give up on the handshake.
+async fn try_raw(keys: &Keys, name: &str, gateway: SocketAddr) -> std::io::Result<Raw> {
     let protocols = vec![b"iono-tunnel/1".to_vec()];
     let config = peer_client_config(vec![keys.pin("gateway")], &keys.get(name), protocols).unwrap();
     let tcp = TcpStream::connect(gateway).await.unwrap();
     let address = rustls_pki_types::ServerName::IpAddress(gateway.ip().into());
-    tokio_rustls::TlsConnector::from(Arc::new(config)).connect(address, tcp).await.unwrap()
+    tokio_rustls::TlsConnector::from(Arc::new(config)).connect(address, tcp).await
 }
 
 async fn send(raw: &mut Raw, message: &Message) {
@@ -47,9 +55,9 @@ async fn control(keys: &Keys, gateway: SocketAddr) -> (Raw, u64) {
 }
 
 /// Waits until the connection is closed, whatever is still sent before.
-async fn assert_closed(raw: &mut Raw, limit: Duration) {
+async fn assert_closed(raw: &mut Raw) {
     let mut rest = Vec::new();
-    let end = tokio::time::timeout(limit, raw.read_to_end(&mut rest)).await;
+    let end = tokio::time::timeout(common::TEST_TIMEOUT, raw.read_to_end(&mut rest)).await;
     assert!(end.is_ok(), "the connection is still open");
 }
 
@@ -57,6 +65,16 @@ async fn assert_closed(raw: &mut Raw, limit: Duration) {
 async fn honest_visit(pair: &Pair) {
     let port = pair.expose("echo").await;
     assert_eq!(visit(port.address(), b"hello").await.unwrap(), b"hello");
+}
+
+/// As [`honest_visit`], for limits so short that they may end an honest visit on a busy machine.
+async fn patient_visit(pair: &Pair) {
+    let port = pair.expose("echo").await;
+    let start = Instant::now();
+    while !visit(port.address(), b"hello").await.is_ok_and(|answer| answer == b"hello") {
+        assert!(start.elapsed() < common::TEST_TIMEOUT, "nobody is served any more");
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -106,7 +124,7 @@ async fn data_connections_of_others_are_refused() {
     for (name, epoch) in [("client", epoch), ("other", epoch.wrapping_add(1))] {
         let mut data = raw(&pair.keys, name, pair.gateway.address()).await;
         send(&mut data, &Message::Hello(Role::Data { epoch })).await;
-        assert_closed(&mut data, Duration::from_secs(5)).await;
+        assert_closed(&mut data).await;
     }
     honest_visit(&pair).await;
 }
@@ -116,20 +134,20 @@ async fn a_client_that_floods_connections_gets_no_more_than_its_share() {
     let few = Limits { streams: 8, idle_connections: 2, ..limits() };
     let pair = Pair::new(echo().await, few).await;
     let (_control, epoch) = control(&pair.keys, pair.gateway.address()).await;
-    let mut open = Vec::new();
+    // The gateway says something only on the connections that it refuses.
+    let mut goodbyes = JoinSet::new();
     for _ in 0..30 {
         let mut data = raw(&pair.keys, "other", pair.gateway.address()).await;
         send(&mut data, &Message::Hello(Role::Data { epoch })).await;
-        open.push(data);
+        goodbyes.spawn(async move { receive(&mut data).await });
     }
-    let mut refused = 0;
-    for data in &mut open {
-        let mut byte = [0; 64];
-        if let Ok(ended) = tokio::time::timeout(Duration::from_millis(300), data.read(&mut byte)).await {
-            refused += usize::from(ended.is_ok_and(|count| count > 0));
-        }
+    for _ in 0..20 {
+        let said = tokio::time::timeout(common::TEST_TIMEOUT, goodbyes.join_next()).await;
+        let said = said.expect("more than its share").unwrap().unwrap();
+        assert!(matches!(said, Ok(Message::Goodbye { .. })));
     }
-    assert_eq!(refused, 20);
+    let another = tokio::time::timeout(Duration::from_millis(500), goodbyes.join_next()).await;
+    assert!(another.is_err(), "less than its share");
     honest_visit(&pair).await;
 }
 
@@ -145,29 +163,45 @@ async fn peers_that_violate_the_protocol_are_disconnected() {
         frame(Kind::Message, &[0; 16_385]),
         frame(Kind::Ping, &[0; 7]),
         vec![99, 0, 0, 0],
-        vec![Kind::Ping as u8, 1, 0, 8],
+        // The frame is whole, so that it is not the wait for its rest that ends the connection.
+        vec![Kind::Ping as u8, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0],
     ];
     for bytes in odd {
         let (mut control, _) = control(&pair.keys, gateway).await;
         control.write_all(&bytes).await.unwrap();
-        assert_closed(&mut control, Duration::from_secs(5)).await;
+        assert_closed(&mut control).await;
     }
-    // The rest of a partial frame is awaited for a limited time, that of a partial hello for an even shorter one.
+    // The rest of a partial frame is awaited for a limited time.
     let (mut half, _) = control(&pair.keys, gateway).await;
     half.write_all(&[Kind::Ping as u8, 0, 0]).await.unwrap();
-    let mut hello = raw(&pair.keys, "client", gateway).await;
-    hello.write_all(&[Kind::Hello as u8]).await.unwrap();
-    let mut silent = TcpStream::connect(gateway).await.unwrap();
     let mut noise = TcpStream::connect(gateway).await.unwrap();
     noise.write_all(&[0xff; 2_000]).await.unwrap();
-    assert_closed(&mut hello, Duration::from_secs(5)).await;
-    assert_closed(&mut half, Duration::from_secs(13)).await;
-    for stream in [&mut silent, &mut noise] {
-        let mut rest = Vec::new();
-        // A reset also closes the connection.
-        let _ = tokio::time::timeout(Duration::from_secs(5), stream.read_to_end(&mut rest)).await.unwrap();
-    }
+    // A reset also closes the connection.
+    let _ = tokio::time::timeout(common::TEST_TIMEOUT, noise.read_to_end(&mut Vec::new())).await.unwrap();
+    assert_closed(&mut half).await;
     honest_visit(&pair).await;
+}
+
+/// The timeout of a handshake covers TLS and the whole first frame.
+#[tokio::test(flavor = "multi_thread")]
+async fn peers_that_do_not_finish_their_hello_are_disconnected() {
+    let pair = Pair::new(echo().await, impatient_limits()).await;
+    let gateway = pair.gateway.address();
+    let mut silent = TcpStream::connect(gateway).await.unwrap();
+    let mut unfinished: Vec<Raw> = Vec::new();
+    let start = Instant::now();
+    while unfinished.len() < 2 {
+        assert!(start.elapsed() < common::TEST_TIMEOUT, "no TLS handshake succeeds");
+        unfinished.extend(try_raw(&pair.keys, "client", gateway).await.ok());
+    }
+    // One sends a part of its hello, and the other nothing. An error means that the gateway has given up already.
+    let _ = unfinished[0].write_all(&[Kind::Hello as u8]).await;
+    for connection in &mut unfinished {
+        assert_closed(connection).await;
+    }
+    // A reset also closes the connection.
+    let _ = tokio::time::timeout(common::TEST_TIMEOUT, silent.read_to_end(&mut Vec::new())).await.unwrap();
+    patient_visit(&pair).await;
 }
 
 /// A client accepts a stream and never reads: its visitor waits, the gateway buffers a bounded amount, others are
@@ -196,7 +230,7 @@ async fn a_client_that_never_reads_holds_up_nobody_else() {
     }
     assert!(start.elapsed() < common::TEST_TIMEOUT, "the stream was never given up");
     assert!(written < 64 << 20, "{written} bytes were taken from the visitor");
-    honest_visit(&pair).await;
+    patient_visit(&pair).await;
 }
 
 /// Of one visitor's 10,000 connections only the permitted number stays open, and another address is still served.
@@ -208,7 +242,7 @@ async fn ten_thousand_connections_of_a_visitor_leave_room_for_others() {
     let mut held = Vec::new();
     for _ in 0..10_000 {
         let Ok(mut stream) = TcpStream::connect(port.address()).await else { continue };
-        let end = tokio::time::timeout(Duration::from_millis(200), stream.read(&mut [0])).await;
+        let end = tokio::time::timeout(Duration::from_millis(20), stream.read(&mut [0])).await;
         // The echo service sends nothing first, so a completed read means that the connection was closed.
         match end {
             Ok(end) => assert!(!end.is_ok_and(|count| count > 0)),
@@ -217,8 +251,8 @@ async fn ten_thousand_connections_of_a_visitor_leave_room_for_others() {
         // A busy gateway closes a connection late, but long before an accepted one is idle.
         let since = Instant::now();
         while held.len() > 40 {
-            assert!(since.elapsed() < Duration::from_secs(10), "more than its share");
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            assert!(since.elapsed() < common::TEST_TIMEOUT, "more than its share");
+            tokio::time::sleep(Duration::from_millis(5)).await;
             held.retain(|stream| stream.try_read(&mut [0]).is_err_and(|e| e.kind() == ErrorKind::WouldBlock));
         }
     }
@@ -255,7 +289,7 @@ async fn silent_visitors_are_disconnected() {
         let end = tokio::time::timeout(common::TEST_TIMEOUT, stream.read(&mut byte)).await.unwrap();
         assert!(!end.is_ok_and(|count| count > 0));
     }
-    honest_visit(&pair).await;
+    patient_visit(&pair).await;
 }
 
 /// The answered visitor keeps its flow despite datagrams from thousands of addresses.
@@ -301,7 +335,7 @@ async fn ping(visitor: &UdpSocket) -> [u8; 2] {
 /// Unfinished handshakes are limited per address and in time.
 #[tokio::test(flavor = "multi_thread")]
 async fn half_open_connections_do_not_block_other_clients() {
-    let few = Limits { handshakes: 64, handshakes_per_address: 16, ..limits() };
+    let few = Limits { handshakes: 64, handshakes_per_address: 16, ..impatient_limits() };
     let keys = Keys::new();
     let (gateway, _events) = gateway(&keys, local(), few.clone()).await;
     let mut flood = Vec::new();

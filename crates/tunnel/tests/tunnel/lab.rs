@@ -8,7 +8,7 @@ use iono_testkit::lab::{GATEWAY, Lab, Link, Namespace};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
-use crate::common::{Keys, client, echo, gateway, limits, visit};
+use crate::common::{Keys, client, echo, gateway, impatient_limits, visit};
 
 /// SP-33: generous limit for a light node to be reachable again. `tools/bench tunnel-outages` measures the real
 /// time.
@@ -51,13 +51,13 @@ fn a_light_node_behind_nat_keeps_its_port_through_a_new_address_and_a_pulled_cab
     let lab = Lab::new(Link { round_trip: Duration::from_millis(40), loss: 0.01, seed: 3 }).unwrap();
     let (outside, inside) = (NamespaceRuntime::new(lab.gateway()), NamespaceRuntime::new(lab.client()));
     let keys = Keys::new();
-    let (gate, _events) = outside.run(gateway(&keys, (GATEWAY, 0).into(), limits()));
+    let (gate, _events) = outside.run(gateway(&keys, (GATEWAY, 0).into(), impatient_limits()));
     let port = outside.run(async {
         let listener = TcpListener::bind((GATEWAY, 0)).await.unwrap();
         gate.expose_tcp(gate.ensure_session(keys.pin("client")), listener, "echo").unwrap()
     });
     let service = inside.run(echo());
-    let _client = inside.run(async { client(&keys, "client", gate.address(), service, limits()) });
+    let _client = inside.run(async { client(&keys, "client", gate.address(), service, impatient_limits()) });
     let back = |after: &str| outside.run(wait_until_served(port.address(), after));
     back("at first");
     // The router blocks inbound connections, although the gateway has a route and a service listens.

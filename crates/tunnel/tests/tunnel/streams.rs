@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use iono_identity::{peer_client_config, peer_server_config};
 use iono_tunnel::wire::{Open, Purpose};
@@ -22,10 +22,7 @@ const LARGE_ANSWER: usize = 6 << 20;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hundred_visitors_get_every_byte_back() {
-    // A hundred handshakes take seconds on a busy machine.
-    let timeout = common::TEST_TIMEOUT;
-    let limits = Limits { handshake_timeout: timeout, connection_timeout: timeout, ..limits() };
-    let pair = Pair::new(echo().await, limits).await;
+    let pair = Pair::new(echo().await, limits()).await;
     let port = pair.expose("echo").await;
     let mut visitors = JoinSet::new();
     for n in 0..100u32 {
@@ -54,9 +51,13 @@ async fn pings_carry_the_counters_to_the_other_end() {
     visit(port.address(), &[7; 100_000]).await.unwrap();
     let (ours, theirs) = (pair.session.traffic(), pair.client.traffic());
     eventually("confirmed counters", || ours.confirmed() == 100_000 && theirs.confirmed() == 100_000).await;
-    assert!(
-        matches!(&*pair.client.state().borrow(), State::Connected { traffic_id } if *traffic_id == pair.session.traffic_id())
-    );
+    let state = pair.client.state();
+    // Pings this frequent go unanswered on a busy machine, and the client then connects again.
+    let has_same_id = || {
+        let expected = pair.session.traffic_id();
+        matches!(&*state.borrow(), State::Connected { traffic_id } if *traffic_id == expected)
+    };
+    eventually("the same id of the counters at both ends", has_same_id).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -167,15 +168,22 @@ async fn a_late_reset_by_the_service_does_not_affect_the_next_visitor() {
 async fn a_truncated_answer_does_not_look_complete() {
     let idle = Limits { idle_timeout: Duration::from_secs(1), ..limits() };
     let stage = ManualService::new(idle).await;
-    let socket = tokio::net::TcpSocket::new_v4().unwrap();
-    socket.set_recv_buffer_size(4_096).unwrap();
-    let mut visitor = socket.connect(stage.port.address()).await.unwrap();
-    let (mut service, _) = stage.listener.accept().await.unwrap();
-    visitor.shutdown().await.unwrap();
-    // The service has sent everything and finished before the visitor reads.
-    service.write_all(&[1; LARGE_ANSWER]).await.unwrap();
-    service.shutdown().await.unwrap();
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    let start = Instant::now();
+    // The service has to send everything and finish before the visitor reads. On a busy machine the stream may be
+    // given up earlier, which shows nothing.
+    let (mut visitor, _service) = loop {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.set_recv_buffer_size(4_096).unwrap();
+        let mut visitor = socket.connect(stage.port.address()).await.unwrap();
+        visitor.shutdown().await.unwrap();
+        let (mut service, _) = stage.listener.accept().await.unwrap();
+        if service.write_all(&[1; LARGE_ANSWER]).await.is_ok() && service.shutdown().await.is_ok() {
+            break (visitor, service);
+        }
+        assert!(start.elapsed() < common::TEST_TIMEOUT, "the service never gets rid of its answer");
+    };
+    // A connection that was reset has no peer. Reading would keep the stream from being idle.
+    eventually("the reset of the visitor's connection", || visitor.peer_addr().is_err()).await;
     let mut got = Vec::new();
     let read = tokio::time::timeout(common::TEST_TIMEOUT, visitor.read_to_end(&mut got)).await.unwrap();
     assert!(got.len() < LARGE_ANSWER, "the visitor was given everything: this shows nothing");
@@ -257,17 +265,34 @@ async fn a_flow_without_answers_keeps_its_port() {
     let port = pair.expose_udp("log").await;
     let visitor = UdpSocket::bind(local()).await.unwrap();
     visitor.connect(port.address()).await.unwrap();
+    let start = Instant::now();
     let sending = async {
         loop {
-            visitor.send(b"line").await.unwrap();
+            let sent_ms = start.elapsed().as_millis();
+            visitor.send(&sent_ms.to_be_bytes()).await.unwrap();
             tokio::time::sleep(idle / 10).await;
         }
     };
+    let receive = async || {
+        let mut line = [0; 16];
+        let (_, from) = service.recv_from(&mut line).await.unwrap();
+        (from, u128::from_be_bytes(line))
+    };
     let listening = async {
-        let (_, first) = service.recv_from(&mut [0; 8]).await.unwrap();
-        let start = std::time::Instant::now();
-        while start.elapsed() < idle * 4 {
-            assert_eq!(service.recv_from(&mut [0; 8]).await.unwrap().1, first);
+        let (mut address, mut previous_sent_ms) = receive().await;
+        // Forty lines span four timeouts.
+        let mut lines_from_address = 0;
+        while lines_from_address < 40 {
+            let (from, sent_ms) = receive().await;
+            if from != address {
+                // A busy machine can hold up the lines for so long that the flow ends rightly.
+                let pause_ms = start.elapsed().as_millis() - previous_sent_ms;
+                assert!(pause_ms >= idle.as_millis() / 2, "another port after a pause of {pause_ms} ms");
+                address = from;
+                lines_from_address = 0;
+            }
+            lines_from_address += 1;
+            previous_sent_ms = sent_ms;
         }
     };
     tokio::select! { () = sending => {}, () = listening => {} }
@@ -294,7 +319,7 @@ async fn daemons_talk_to_each_other() {
     pair.session.send("will you run it?".into()).unwrap();
     assert_eq!(pair.messages.recv().await.unwrap(), "will you run it?");
     assert!(pair.client.send(vec![0; 16_385].into()).is_err());
-    pair.client.drain(Duration::from_secs(5)).await;
+    pair.client.drain(common::TEST_TIMEOUT).await;
     assert!(matches!(pair.events.recv().await, Some(Event::Disconnected { pin: lost, .. }) if lost == pin));
     assert!(pair.session.send("anybody?".into()).is_err());
 }

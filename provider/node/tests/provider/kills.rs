@@ -296,7 +296,10 @@ async fn while_a_lease_is_closed_early() {
     market.set.push("leases.manifest_timeout=5s".to_owned());
     for point in ["provider.close.before_send", "provider.close.after_send"] {
         let mut daemon = market.start_with_failpoint(point).await;
-        let ordered = market.active_lease(point).await;
+        // The lease is active so briefly that a busy test could wait for that state in vain.
+        let ordered = market.order(point, 1).await;
+        market.until_bid(&ordered).await;
+        market.resolve(&ordered).await;
         daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
         let mut daemon = market.start().await;
         market.until_state(ordered.lease, LeaseState::Closed).await;

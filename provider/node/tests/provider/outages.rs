@@ -166,11 +166,11 @@ async fn without_gas_or_disk_it_does_not_bid_and_says_so() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_changed_price_holds_from_the_next_bid_on_and_a_wrong_one_changes_nothing() {
     let market = Market::open().await;
-    let _daemon = market.start().await;
+    let daemon = market.start().await;
     let first = market.active_lease("cheap").await;
     let text = std::fs::read_to_string(&market.config).unwrap();
     std::fs::write(&market.config, text.replace("cpu = 0.01", "cpu = 0.02")).unwrap();
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    daemon.logged("prices, shares and rules were read again", TEST_TIMEOUT).await.unwrap();
     let second = market.active_lease("dear").await;
     let (cheap, dear) = (market.words(first.lease).await.rate, market.words(second.lease).await.rate);
     assert!(dear > cheap, "{dear} {cheap}");

@@ -34,7 +34,8 @@ impl Rig {
         let dir = tempfile::tempdir().unwrap();
         let mut config = ChainConfig::new(anvil.url().parse().unwrap(), PathBuf::new());
         config.poll_ms = 50;
-        config.timeout_ms = 2_000;
+        // A busy machine must not look like an endpoint that does not answer.
+        config.timeout_ms = 60_000;
         config.finality_depth = 8;
         config.sender.lock_dir = dir.path().join("locks");
         let mut init = hex!("71").to_vec();

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::SeqCst};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
@@ -19,6 +19,17 @@ use tokio::net::{TcpListener, TcpStream};
 
 pub(crate) const LEASE: LeaseId = LeaseId(7);
 pub(crate) const HOST: &str = "app.example";
+/// Longer than any step takes on a busy machine, and shorter than the default timeouts of [`HttpOptions`].
+pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Waits until `check` holds.
+pub(crate) async fn eventually(what: &str, mut check: impl AsyncFnMut() -> bool) {
+    let start = Instant::now();
+    while !check().await {
+        assert!(start.elapsed() < TEST_TIMEOUT, "{what} did not happen");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
 
 /// A replica that answers with its name and the request's method, URI, headers and body.
 pub(crate) struct Replica {
@@ -98,10 +109,13 @@ pub(crate) fn host_route(host: &str, port: u16, options: HttpOptions) -> Route {
     Route::Host { host: host.to_owned(), service: "web".to_owned(), port, options }
 }
 
+/// Limits whose timeouts outlast [`TEST_TIMEOUT`], so that none of them ends a request on a busy machine.
 pub(crate) fn limits() -> Limits {
+    let unreached = 10 * TEST_TIMEOUT;
     Limits {
-        replica_timeout: Duration::from_millis(300),
-        connect_timeout: Duration::from_millis(500),
+        header_timeout: unreached,
+        replica_timeout: unreached,
+        connect_timeout: unreached,
         ..Limits::default()
     }
 }
@@ -125,7 +139,7 @@ pub(crate) async fn raw(router: &Router, request: &[u8]) -> String {
     // An early refusal may close the connection before everything is written.
     let _ = stream.write_all(request).await;
     let mut answer = Vec::new();
-    let _ = tokio::time::timeout(Duration::from_secs(10), stream.read_to_end(&mut answer)).await;
+    let _ = tokio::time::timeout(TEST_TIMEOUT, stream.read_to_end(&mut answer)).await;
     String::from_utf8_lossy(&answer).into_owned()
 }
 

@@ -19,8 +19,8 @@ use super::support::{
 };
 use crate::common::{Cluster, kubectl};
 
-/// Timeout for correct answers after an outage.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout for correct answers after an outage. A call that began before its end may first wait for 20 seconds.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A runtime that reaches the cluster through its own proxy.
 struct ProxiedCluster {

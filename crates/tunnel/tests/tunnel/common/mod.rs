@@ -42,14 +42,17 @@ impl Keys {
     }
 }
 
-/// Limits with short timeouts, so that tests reach them.
+/// Limits whose timeouts outlast [`TEST_TIMEOUT`], so that none of them ends a connection on a busy machine.
 pub(crate) fn limits() -> Limits {
-    Limits {
-        handshake_timeout: Duration::from_secs(3),
-        connection_timeout: Duration::from_secs(3),
-        idle_timeout: Duration::from_secs(30),
-        ..Limits::default()
-    }
+    let unreached = 10 * TEST_TIMEOUT;
+    Limits { handshake_timeout: unreached, connection_timeout: unreached, ..Limits::default() }
+}
+
+/// Limits with timeouts that a test reaches. They also end honest connections on a busy machine, so a test with
+/// them has to try those again.
+pub(crate) fn impatient_limits() -> Limits {
+    let timeout = Duration::from_secs(3);
+    Limits { handshake_timeout: timeout, connection_timeout: timeout, ..Limits::default() }
 }
 
 /// A gateway that admits the keys "client" and "other".

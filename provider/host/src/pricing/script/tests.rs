@@ -7,7 +7,6 @@ use nix::errno::Errno;
 use nix::sys::signal::kill;
 
 use super::*;
-use crate::pricing::MAX_SCRIPT_TIME;
 
 /// Generous limit for steps that take almost no time.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,20 +25,24 @@ async fn ask(text: &str, limit: Duration) -> ScriptReport {
 }
 
 async fn refused(text: &str) -> String {
-    ask(text, MAX_SCRIPT_TIME).await.price.unwrap_err().to_string()
+    ask(text, TEST_TIMEOUT).await.price.unwrap_err().to_string()
 }
 
 async fn price(script: &Script) -> String {
-    // Python can take longer than the limit to start on a busy machine.
-    script.ask(&PriceRequest::example(), 12 * MAX_SCRIPT_TIME).await.price.unwrap().to_string()
+    script.ask(&PriceRequest::example(), TEST_TIMEOUT).await.price.unwrap().to_string()
+}
+
+/// Waits until a script has written the id of a process to a file.
+async fn process_in(file: &std::path::Path) -> Pid {
+    let id = eventually("the number of the process", TEST_TIMEOUT, || async {
+        std::fs::read_to_string(file).ok()?.trim().parse().ok()
+    });
+    Pid::from_raw(id.await.unwrap())
 }
 
 /// Waits until the process whose id is in a file has ended.
 async fn gone(file: &std::path::Path) {
-    let id = eventually("the number of the process", TEST_TIMEOUT, || async {
-        std::fs::read_to_string(file).ok()?.trim().parse().ok()
-    });
-    let id = Pid::from_raw(id.await.unwrap());
+    let id = process_in(file).await;
     // A zombie has ended as well.
     let dead = || match kill(id, None) {
         Err(Errno::ESRCH) => true,
@@ -86,7 +89,15 @@ async fn a_hanging_script_is_killed_with_its_children() {
     let folder = tempfile::tempdir().unwrap();
     let (own, child) = (folder.path().join("own"), folder.path().join("child"));
     let text = format!("echo $$ > {}; sleep 600 & echo $! > {}; wait", own.display(), child.display());
-    let said = ask(&text, Duration::from_millis(500)).await;
+    let mut asking = Box::pin(ask(&text, Duration::from_millis(500)));
+    // The first poll starts the script. It cannot be killed before the next one, so it has time to start its child.
+    tokio::select! {
+        biased;
+        said = &mut asking => panic!("{said:?}"),
+        () = std::future::ready(()) => {}
+    }
+    process_in(&child).await;
+    let said = asking.await;
     let error = said.price.unwrap_err().to_string();
     assert_eq!(error, "the pricing script gave no answer within 500 ms and was ended");
     assert!(said.took < TEST_TIMEOUT, "{:?}", said.took);
@@ -94,8 +105,8 @@ async fn a_hanging_script_is_killed_with_its_children() {
     gone(&child).await;
     // A script also ends when its caller is aborted.
     std::fs::remove_file(&child).unwrap();
-    let asked = tokio::spawn(async move { ask(&text, MAX_SCRIPT_TIME).await });
-    eventually("the child", TEST_TIMEOUT, || async { child.exists().then_some(()) }).await.unwrap();
+    let asked = tokio::spawn(async move { ask(&text, TEST_TIMEOUT).await });
+    process_in(&child).await;
     asked.abort();
     gone(&child).await;
 }
@@ -115,12 +126,12 @@ async fn failures_of_a_script_are_named() {
         let error = refused(text).await;
         assert!(error.contains(why), "{text}: {error}");
     }
-    let missing = script(&["/nonexistent/price"]).ask(&PriceRequest::example(), MAX_SCRIPT_TIME).await;
+    let missing = script(&["/nonexistent/price"]).ask(&PriceRequest::example(), TEST_TIMEOUT).await;
     let error = missing.price.unwrap_err().to_string();
     assert!(error.contains("cannot be started: No such file"), "{error}");
     // A large stderr neither blocks the script nor is kept.
     let said =
-        ask("head -c 10000000 /dev/zero >&2; echo end >&2; echo '{\"hourly\": 1}'", MAX_SCRIPT_TIME).await;
+        ask("head -c 10000000 /dev/zero >&2; echo end >&2; echo '{\"hourly\": 1}'", TEST_TIMEOUT).await;
     assert!(said.price.is_ok(), "{said:?}");
 }
 
@@ -130,9 +141,9 @@ async fn a_script_inherits_no_environment_and_no_descriptors() {
     // A descriptor that child processes would inherit.
     let leak = nix::unistd::dup(&file).unwrap();
     let seen = script(&["/bin/sh", "-c", "env >&2; ls -l /proc/self/fd; pwd"]);
-    let said = seen.ask(&PriceRequest::example(), MAX_SCRIPT_TIME).await;
+    let said = seen.ask(&PriceRequest::example(), TEST_TIMEOUT).await;
     assert!(!said.stdout.contains(&format!(" {} -> ", leak.as_raw_fd())), "{}", said.stdout);
     assert!(said.stdout.ends_with("\n/\n"), "{}", said.stdout);
-    let names = script(&["/usr/bin/env"]).ask(&PriceRequest::example(), MAX_SCRIPT_TIME).await.stdout;
+    let names = script(&["/usr/bin/env"]).ask(&PriceRequest::example(), TEST_TIMEOUT).await.stdout;
     assert!(names.starts_with("PATH=") && names.lines().count() == 1, "{names}");
 }

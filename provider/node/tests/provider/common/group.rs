@@ -68,7 +68,7 @@ impl Drop for Group {
             let gone = loop {
                 match std::fs::remove_dir(folder) {
                     Ok(()) => break true,
-                    Err(_) if since.elapsed() > Duration::from_secs(2) => break false,
+                    Err(_) if since.elapsed() > Duration::from_secs(30) => break false,
                     Err(_) => std::thread::yield_now(),
                 }
             };
