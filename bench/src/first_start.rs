@@ -24,15 +24,12 @@ const ORDER_INTERVAL: Duration = Duration::from_secs(5);
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The newest orders, of which one may have got a bid since the last read.
 const OPEN_ORDERS: usize = 3;
-/// The daemons' default.
-const POLL_MS: u64 = 500;
 const RUNS: usize = 3;
 
 /// Starts providers one after the other, and measures each.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let mut network = Network::from_devnet(Devnet::with_empty_blocks(BLOCKS).await?)?;
     network.anvil.mine_every(BLOCK_SECONDS).await?;
-    network.poll_ms = POLL_MS;
     let mut tenant = Tenant::new(&mut network).await?;
     let mut runs = Vec::new();
     for run in 0..RUNS {

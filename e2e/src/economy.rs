@@ -4,6 +4,7 @@
 use alloy::primitives::{Address, B256, U256};
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::{IERC20, IEscrow, IStakingManager, ISwapReserve};
+use iono_testkit::deviations::BLOCK_SECONDS;
 use iono_testkit::{Devnet, eventually};
 use serde::Serialize;
 use serde_json::Value;
@@ -11,7 +12,7 @@ use serde_json::Value;
 use crate::cli::{field, number, text};
 use crate::functions::{FunctionNetwork, HELLO_WAT, scenario};
 use crate::market::TEST_TIMEOUT;
-use crate::network::{BLOCK_SECONDS, DOLLAR};
+use crate::network::DOLLAR;
 use crate::{Iono, Network};
 
 const DAY: u64 = 86_400;

@@ -43,7 +43,7 @@ pub struct FunctionNetwork {
 }
 
 impl FunctionNetwork {
-    /// Its providers take gas for free, so they collect even the smallest sums.
+    /// Starts a matchmaker and this number of providers.
     ///
     /// # Errors
     /// When a part does not start.
@@ -67,7 +67,7 @@ impl FunctionNetwork {
     /// # Errors
     /// When it does not start.
     pub async fn add_provider(&mut self) -> Result<()> {
-        let extra = format!("[functions]\nnative_price = 0\nprivate_hosts = [\"{}\"]", self.prices);
+        let extra = format!("[functions]\nprivate_hosts = [\"{}\"]", self.prices);
         let plan = ProviderPlan::new(&format!("provider-{}", self.providers.len() + 1));
         let plan = ProviderPlan { memory: "6Gi".to_owned(), extra, ..plan };
         self.providers.push(self.network.running_provider(plan).await?);
@@ -103,7 +103,7 @@ impl FunctionNetwork {
     /// # Errors
     /// When the image cannot be built, or as [`FunctionNetwork::deploy`].
     pub async fn deploy_container(&self, name: &str, settings: &str, offsets: &[u32]) -> Result<B256> {
-        stub_image::build_program(self.network.engine, "function", &[], IMAGE).await?;
+        stub_image::build_program(self.network.engine, "function", IMAGE).await?;
         let (host, texts) = (self.prices.to_string(), offsets.iter().map(u32::to_string).collect::<Vec<_>>());
         let offsets = if texts.is_empty() { String::new() } else { format!("  OFFSET: {texts:?}\n") };
         let own = format!(

@@ -8,24 +8,15 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bindings::AddressBook;
 use iono_identity::passphrase::Passphrase;
-use iono_testkit::{Anvil, Daemon, Devnet, binary, free_port};
+use iono_testkit::deviations::{BLOCK_SECONDS, CLUSTER_BID_BLOCKS};
+use iono_testkit::{Anvil, Daemon, Devnet, Program, Settings, Setup, binary, free_port};
 use tempfile::TempDir;
 
 use crate::Iono;
 use crate::engine::Engine;
 
-/// Blocks for bids of a provider on the test cluster, whose daemons keep the machine busy.
-const CLUSTER_BID_BLOCKS: u8 = 15;
 /// Id of the payment token in all tests: the devnet's test dollar.
 pub const DOLLAR: u16 = 1;
-/// Block time of the chain.
-pub(crate) const BLOCK_SECONDS: u64 = 1;
-/// The daemons' default.
-const FINALITY_DEPTH: u64 = 64;
-/// Shorter than the daemons' default, so that tests wait less.
-const POLL_MS: u64 = 200;
-/// For networks that give more time for bids: fewer polls leave CPU time to other tests.
-const SLOW_POLL_MS: u64 = 400;
 /// Longest time until a started daemon is ready.
 pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -41,10 +32,8 @@ pub struct Network {
     pub rpc: String,
     /// Container engine for providers that are configured from now on.
     pub engine: Engine,
-    /// Blocks after which a block is final, for daemons that are configured from now on.
-    pub finality_depth: u64,
-    /// Polling interval for new blocks in milliseconds, for daemons that are configured from now on.
-    pub poll_ms: u64,
+    /// Further keys of `[chain]` in TOML, for daemons that are configured from now on.
+    pub chain_settings: String,
     /// The clock by which providers and Slark nodes count slots; this machine's without one.
     pub slot_clock: Option<PathBuf>,
     dir: TempDir,
@@ -79,7 +68,7 @@ impl Network {
         if engine == Engine::Kubernetes {
             devnet.set_bid_blocks(CLUSTER_BID_BLOCKS).await?;
         }
-        Ok(Self { engine, poll_ms: SLOW_POLL_MS, ..Self::from_devnet(devnet)? })
+        Ok(Self { engine, ..Self::from_devnet(devnet)? })
     }
 
     /// As [`Network::start`], with the short time for bids of a default deployment. For what is shown or measured.
@@ -116,8 +105,7 @@ impl Network {
             book_path,
             rpc,
             engine: Engine::default(),
-            finality_depth: FINALITY_DEPTH,
-            poll_ms: POLL_MS,
+            chain_settings: String::new(),
             slot_clock: None,
             dir,
             next_key: 1,
@@ -128,6 +116,28 @@ impl Network {
     #[must_use]
     pub fn dir(&self) -> &Path {
         self.dir.path()
+    }
+
+    /// The settings of a daemon on this network whose files are in `dir`, among them the key `hot-key`.
+    pub(crate) fn settings(&self, program: Program, dir: &Path) -> Result<Settings> {
+        let places = format!(
+            r#"data_dir = "{dir}/data"
+[chain]
+rpc = ["{rpc}"]
+address_book = "{book}"
+{chain_settings}
+[chain.sender]
+lock_dir = "{dir}/locks"
+[keys]
+hot_key = "{dir}/hot-key.json"
+passphrase_file = "{dir}/hot-key.passphrase"
+"#,
+            dir = path(dir)?,
+            rpc = self.rpc,
+            book = path(&self.book_path)?,
+            chain_settings = self.chain_settings,
+        );
+        Settings::new(program, Setup::Network)?.with(&places)
     }
 
     /// The next unused one of Anvil's funded keys; after them a new one, which it funds.
@@ -206,22 +216,8 @@ impl Network {
         let metrics = format!("127.0.0.1:{}", free_port()?);
         let config = dir.join("matchmaker.toml");
         keystore(&dir, "hot-key", &key).await?;
-        std::fs::write(
-            &config,
-            format!(
-                "data_dir = \"{dir}/data\"\n\
-                 [chain]\nrpc = [\"{rpc}\"]\naddress_book = \"{book}\"\npoll_ms = {poll}\n\
-                 finality_depth = {finality}\n\
-                 [chain.sender]\nlock_dir = \"{dir}/locks\"\n\
-                 [keys]\nhot_key = \"{dir}/hot-key.json\"\npassphrase_file = \"{dir}/hot-key.passphrase\"\n\
-                 [telemetry]\nlisten = \"{metrics}\"\n{extra}",
-                dir = path(&dir)?,
-                rpc = self.rpc,
-                book = path(&self.book_path)?,
-                finality = self.finality_depth,
-                poll = self.poll_ms,
-            ),
-        )?;
+        let settings = self.settings(Program::Matchmaker, &dir)?;
+        settings.with(&format!("telemetry.listen = '{metrics}'"))?.with(extra)?.write(&config)?;
         let launch = Daemon::launch(binary("matchmaker")?).args(["--config", path(&config)?, "run"]);
         let (mut daemon, metrics) = (launch.start()?, format!("http://{metrics}"));
         daemon.ready(&format!("{metrics}/readyz"), READY_TIMEOUT).await?;

@@ -7,12 +7,13 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::IERC20;
-use iono_testkit::{Daemon, SlotClock, binary, free_port, free_port_range};
+use iono_testkit::deviations::BLOCK_SECONDS;
+use iono_testkit::{Daemon, Program, Settings, SlotClock, binary, free_port, free_port_range};
 use tokio::process::Command;
 
 use crate::Network;
 use crate::engine::Engine;
-use crate::network::{BLOCK_SECONDS, READY_TIMEOUT, keystore, path};
+use crate::network::{READY_TIMEOUT, keystore, path};
 
 /// Settings in a provider's configuration.
 #[derive(Debug, Clone)]
@@ -164,40 +165,20 @@ impl Network {
 impl TestProvider {
     fn write_config(&self, network: &Network, ports: &str) -> Result<()> {
         let price = self.plan.price;
-        let text = format!(
-            r#"data_dir = "{dir}/data"
-[chain]
-rpc = ["{rpc}"]
-address_book = "{book}"
-poll_ms = {poll}
-finality_depth = {finality}
-[chain.sender]
-lock_dir = "{dir}/locks"
-[keys]
-hot_key = "{dir}/hot-key.json"
-passphrase_file = "{dir}/hot-key.passphrase"
-[listen]
+        let own = format!(
+            r#"[listen]
 lease_api = "{endpoint}"
 http = "127.0.0.1:{http}"
-https = "127.0.0.1:{https_port}"
+https = "127.0.0.1:{https}"
 ports = "{ports}"
 [public]
 endpoint = "{endpoint}"
 domain = "{name}.localhost"
 http_port = {http}
-https_port = {https_port}
-region = "local"
-compute = "basic"
+https_port = {https}
 tokens = [0, 1]
-{runtime}[telemetry]
+[telemetry]
 listen = "{metrics}"
-[bidding]
-# Tests move the chain's clock by hours.
-max_clock_skew = "30d"
-[reserve]
-cpu = "0.05"
-memory = "256Mi"
-storage = "1Gi"
 [offer]
 cpu = "{cpu}"
 memory = "{memory}"
@@ -205,31 +186,23 @@ storage = "20Gi"
 [prices]
 cpu = {price}
 memory = {memory_price}
-minimum = 0.0001
 [prices.storage]
 hdd = {storage_price}
 ssd = {storage_price}
 nvme = {storage_price}
-{extra}
 "#,
-            dir = path(&self.dir)?,
-            rpc = network.rpc,
-            finality = network.finality_depth,
-            poll = network.poll_ms,
-            book = path(&network.book_path)?,
             endpoint = self.endpoint,
             http = self.http_port,
-            https_port = self.https_port,
+            https = self.https_port,
             metrics = self.metrics.trim_start_matches("http://"),
-            runtime = self.engine.settings()?,
             name = self.plan.name,
             cpu = self.plan.cpu,
             memory = self.plan.memory,
             memory_price = price / 5.0,
             storage_price = price / 100.0,
-            extra = self.plan.extra,
         );
-        std::fs::write(&self.config, text).with_context(|| format!("cannot write {}", self.config.display()))
+        let settings = network.settings(Program::Provider, &self.dir)?.with(&own)?;
+        settings.with(&self.engine.settings()?)?.with(&self.plan.extra)?.write(&self.config)
     }
 
     fn file(&self, name: &str) -> Result<String> {
@@ -327,13 +300,11 @@ nvme = {storage_price}
         &self.dir
     }
 
-    /// Changes its configuration file by replacing `from` with `to`.
+    /// Changes the keys that this TOML has in its configuration file.
     ///
     /// # Errors
-    /// When `from` is not in it.
-    pub fn reconfigure(&self, from: &str, to: &str) -> Result<()> {
-        let text = std::fs::read_to_string(&self.config)?;
-        ensure!(text.contains(from), "{from:?} is not in {}", self.config.display());
-        Ok(std::fs::write(&self.config, text.replacen(from, to, 1))?)
+    /// When it is no TOML.
+    pub fn reconfigure(&self, changes: &str) -> Result<()> {
+        Settings::edit(&self.config, changes)
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use iono_testkit::{Daemon, free_port};
+use iono_testkit::{Daemon, Program, Settings, free_port};
 use serde_json::Value;
 
 use crate::Network;
@@ -12,7 +12,7 @@ use crate::network::{READY_TIMEOUT, path};
 
 /// A `storage-node`, an `indexer` or a `vpn-node`.
 pub struct ServiceDaemon {
-    program: &'static str,
+    program: Program,
     launcher: PathBuf,
     dir: PathBuf,
     /// The port of its metrics and health checks.
@@ -24,32 +24,20 @@ pub struct ServiceDaemon {
 }
 
 impl ServiceDaemon {
-    /// Configures it with the file of `deploy/`, in which `changes` replace settings, and runs `init`. `launcher` is the
+    /// Configures it for the network, with `changes` in TOML, and runs `init`. `launcher` is the
     /// program, or a script that starts it.
     pub(crate) async fn init(
         network: &Network,
-        (program, launcher): (&'static str, PathBuf),
+        program: Program,
+        launcher: PathBuf,
         name: &str,
         changes: &str,
     ) -> Result<Self> {
         let (dir, metrics) = (network.dir().join(name), free_port()?);
         std::fs::create_dir_all(&dir)?;
-        let file = |name: &str| anyhow::Ok(format!("'{}'", path(&dir.join(name))?));
-        let overrides = format!(
-            "data_dir = {}\nchain.rpc = ['{}']\nchain.address_book = '{}'\nchain.sender.lock_dir = {}\nkeys.hot_key = {}\n\
-             keys.passphrase_file = {}\ntelemetry.listen = '127.0.0.1:{metrics}'\n{changes}",
-            file("data")?,
-            network.rpc,
-            path(&network.book_path)?,
-            file("locks")?,
-            file("key.json")?,
-            file("key.passphrase")?,
-        );
-        let example =
-            std::fs::read_to_string(iono_testkit::repo_root()?.join(format!("deploy/{program}.toml")))?;
-        let mut settings: toml::Table = toml::from_str(&example)?;
-        merge(&mut settings, toml::from_str(&overrides)?);
-        std::fs::write(dir.join("config.toml"), toml::to_string(&settings)?)?;
+        let settings = network.settings(program, &dir)?;
+        let settings = settings.with(&format!("telemetry.listen = '127.0.0.1:{metrics}'"))?;
+        settings.with(changes)?.write(&dir.join("config.toml"))?;
 
         let mut daemon = Self { program, launcher, dir, metrics, endpoint: String::new(), daemon: None };
         let made = daemon.json("init").await?;
@@ -63,10 +51,7 @@ impl ServiceDaemon {
     /// # Errors
     /// When it is not.
     pub fn set(&self, key: &str, value: &str) -> Result<()> {
-        let mut settings: toml::Table =
-            toml::from_str(&std::fs::read_to_string(self.dir.join("config.toml"))?)?;
-        merge(&mut settings, toml::from_str(&format!("{key} = {value}"))?);
-        Ok(std::fs::write(self.dir.join("config.toml"), toml::to_string(&settings)?)?)
+        Settings::edit(&self.dir.join("config.toml"), &format!("{key} = {value}"))
     }
 
     /// Its `data_dir`.
@@ -89,7 +74,7 @@ impl ServiceDaemon {
             .output()
             .await?;
         let printed = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
-        ensure!(output.status.success(), "{} {command}: {printed}", self.program);
+        ensure!(output.status.success(), "{} {command}: {printed}", self.program.name());
         Ok(serde_json::from_slice(&output.stdout)?)
     }
 
@@ -115,15 +100,6 @@ impl ServiceDaemon {
         if let Some(mut daemon) = self.daemon.take() {
             // It may have died already.
             let _ = daemon.kill().await;
-        }
-    }
-}
-
-fn merge(into: &mut toml::Table, from: toml::Table) {
-    for (key, value) in from {
-        match (into.get_mut(&key), value) {
-            (Some(toml::Value::Table(present)), toml::Value::Table(table)) => merge(present, table),
-            (_, value) => _ = into.insert(key, value),
         }
     }
 }

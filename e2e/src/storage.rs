@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::{Context as _, Result, ensure};
-use iono_testkit::{Daemon, binary, free_port};
+use iono_testkit::{Daemon, Program, binary, free_port};
 use serde_json::Value;
 
 use crate::cli::text;
 use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 
 /// Dollars for a terabyte and month; so high that megabytes cost cents.
-pub const PRICE: &str = "40000";
+pub const PRICE: &str = iono_testkit::deviations::STORAGE_PRICE;
 const WAIT: Duration = Duration::from_secs(120);
 
 /// An owner with all that its vault needs.
@@ -47,20 +47,13 @@ impl StorageNetwork {
     pub async fn start(mut network: Network, holders: u32, silence: u64) -> Result<Self> {
         let owner = network.tenant("owner").await?;
         let address: Address = text(&owner.json(&["wallet", "show"]).await?, "/address")?.parse()?;
-        let times = [("heartbeat_seconds", 1), ("audit_seconds", 3), ("silence_seconds", silence)];
-        let mut changes = Vec::from(times.map(|(key, seconds)| (key, seconds.to_string())));
-        changes.push(("owners", format!("['{address}']")));
-        let mut indexer = init(&network, "indexer", "indexer", &changes).await?;
+        let changes = [("silence_seconds", silence.to_string()), ("owners", format!("['{address}']"))];
+        let mut indexer = init(&network, Program::Indexer, "indexer", &changes).await?;
         indexer.start(None).await?;
         let (mut all, mut providers) = (Vec::new(), Vec::new());
         for id in 1..=holders {
-            let changes = [
-                ("provider", id.to_string()),
-                ("price", format!("{PRICE}.0")),
-                ("round_seconds", "3".into()),
-                ("reserve_mib", "16".into()),
-            ];
-            let mut holder = init(&network, "storage-node", &format!("holder-{id}"), &changes).await?;
+            let changes = [("provider", id.to_string())];
+            let mut holder = init(&network, Program::Holder, &format!("holder-{id}"), &changes).await?;
             let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
             let provider = network
                 .running_provider(ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-{id}")) })
@@ -78,9 +71,8 @@ impl StorageNetwork {
     /// # Errors
     /// When it does not start.
     pub async fn standby(&self) -> Result<ServiceDaemon> {
-        let changes = [("heartbeat_seconds", "1"), ("audit_seconds", "3"), ("accepts_anyone", "true")]
-            .map(|(key, value)| (key, value.to_owned()));
-        let mut standby = init(&self.network, "indexer", "standby", &changes).await?;
+        let changes = [("accepts_anyone", "true".to_owned())];
+        let mut standby = init(&self.network, Program::Indexer, "standby", &changes).await?;
         standby.start(None).await?;
         Ok(standby)
     }
@@ -123,16 +115,16 @@ impl StorageNetwork {
 /// Sets up a holder or an indexer, with changes to its own table.
 async fn init(
     network: &Network,
-    program: &'static str,
+    program: Program,
     name: &str,
     changes: &[(&str, String)],
 ) -> Result<ServiceDaemon> {
-    let (table, address) =
-        (if program == "indexer" { "indexer" } else { "storage" }, format!("'127.0.0.1:{}'", free_port()?));
-    let own = [("listen", address.clone()), ("endpoint", address), ("private_addresses", "true".to_owned())];
+    let table = if program == Program::Indexer { "indexer" } else { "storage" };
+    let address = format!("'127.0.0.1:{}'", free_port()?);
+    let own = [("listen", address.clone()), ("endpoint", address)];
     let lines: String =
         own.iter().chain(changes).map(|(key, value)| format!("{table}.{key} = {value}\n")).collect();
-    ServiceDaemon::init(network, (program, binary(program)?), name, &lines).await
+    ServiceDaemon::init(network, program, binary(program.name())?, name, &lines).await
 }
 
 /// All files below a folder.

@@ -1,6 +1,8 @@
 //! An image that replaces the examples' images, which test machines cannot pull. The program in `e2e/images/stub`
 //! has a role for each service, with just the behaviour that tests check.
 
+use std::path::Path;
+
 use anyhow::{Context, Result, ensure};
 use iono_testkit::docker;
 use tokio::process::Command;
@@ -15,22 +17,21 @@ pub const IMAGE: &str = "ionosphere/stub:test";
 /// # Errors
 /// When the compiler, the engine or busybox is missing.
 pub async fn build(engine: Engine) -> Result<()> {
-    build_program(engine, "stub", &["start"], IMAGE).await
+    build_program(engine, "stub", IMAGE).await
 }
 
-/// The same for `e2e/images/NAME/NAME.rs` with further files.
-pub(crate) async fn build_program(engine: Engine, name: &str, files: &[&str], image: &str) -> Result<()> {
+/// The same for `e2e/images/NAME/NAME.rs`.
+pub(crate) async fn build_program(engine: Engine, name: &str, image: &str) -> Result<()> {
     let source = iono_testkit::repo_root()?.join("e2e/images").join(name);
-    let context = tempfile::tempdir()?;
-    for file in ["Dockerfile"].iter().chain(files) {
-        std::fs::copy(source.join(file), context.path().join(file))?;
-    }
-    let mut rustc = Command::new("rustc");
-    rustc.args(["--edition", "2024", "-O", "-C", "target-feature=+crt-static", "-o"]);
-    rustc.arg(context.path().join(name)).arg(source.join(format!("{name}.rs")));
-    let output = rustc.output().await.context("cannot run rustc")?;
-    ensure!(output.status.success(), "rustc: {}", String::from_utf8_lossy(&output.stderr));
-    docker::build(context.path(), image).await?;
+    let compile = async |context: &Path| {
+        let mut rustc = Command::new("rustc");
+        rustc.args(["--edition", "2024", "-O", "-C", "target-feature=+crt-static", "-o"]);
+        rustc.arg(context.join(name)).arg(source.join(format!("{name}.rs")));
+        let output = rustc.output().await.context("cannot run rustc")?;
+        ensure!(output.status.success(), "rustc: {}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
+    };
+    docker::build_with(&source, image, compile).await?;
     engine.load(image).await
 }
 

@@ -1,6 +1,7 @@
 //! Storage for gigabytes, as the devnet and the measurements need it.
 
 use anyhow::Result;
+use iono_testkit::deviations::DEVNET_STORAGE_SECONDS;
 
 use crate::Network;
 use crate::storage::StorageNetwork;
@@ -14,10 +15,10 @@ impl StorageNetwork {
         let mut storage = Self::start(network, 5, silence).await?;
         for holder in &mut storage.holders {
             holder.set("storage.price", "3.0")?;
-            holder.set("storage.round_seconds", "60")?;
+            holder.set("storage.round_seconds", &DEVNET_STORAGE_SECONDS.to_string())?;
             holder.start(None).await?;
         }
-        storage.indexer.set("indexer.audit_seconds", "60")?;
+        storage.indexer.set("indexer.audit_seconds", &DEVNET_STORAGE_SECONDS.to_string())?;
         storage.indexer.start(None).await?;
         Ok(storage)
     }

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::{Context as _, Result};
-use iono_testkit::{binary, eventually};
+use iono_testkit::{Program, binary, eventually};
 use serde_json::Value;
 
 pub use self::clients::{Connected, Download};
@@ -26,7 +26,7 @@ use crate::network::path;
 use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 
 /// Dollars for a gigabyte; so high that a dollar buys ten megabytes.
-pub const PRICE: &str = "100.0";
+pub const PRICE: &str = iono_testkit::deviations::VPN_PRICE;
 /// Gets the exit's earnings.
 pub const PAYOUT: Address = Address::repeat_byte(0xe7);
 /// The longest wait for anything.
@@ -69,7 +69,7 @@ impl VpnNetwork {
             EXIT[0], EXIT[1], EXIT[0]
         );
         let mut exit =
-            ServiceDaemon::init(&network, ("vpn-node", exit_host.launcher(&program)?), "exit", &settings)
+            ServiceDaemon::init(&network, Program::Exit, exit_host.launcher(&program)?, "exit", &settings)
                 .await?;
         let extra = format!("[services]\nvpn = '{}'", exit.endpoint);
         let provider =

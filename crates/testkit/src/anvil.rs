@@ -1,6 +1,7 @@
 //! A local chain: Anvil from npm with funded keys. Tests can change its clock and cause re-orgs. Long tests can
 //! have Hardhat's node in its place: see [`Anvil::chosen`].
 
+mod base_fee;
 mod control;
 
 use std::fs::File;
@@ -13,8 +14,11 @@ use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::signers::local::PrivateKeySigner;
 use alloy::transports::http::reqwest::Url;
 use anyhow::{Result, ensure};
+use parking_lot::Mutex;
 use tempfile::TempDir;
 
+pub use self::base_fee::BASE_FEE;
+use self::base_fee::BaseFeeKeeper;
 use crate::{Daemon, eventually, hardhat, http, paths};
 
 /// Time to wait until another test releases the same chain.
@@ -49,6 +53,8 @@ pub struct Anvil {
     url: Url,
     keys: Vec<PrivateKeySigner>,
     provider: DynProvider,
+    /// Runs once the chain mines in intervals.
+    base_fee_keeper: Mutex<Option<BaseFeeKeeper>>,
     _claim: File,
 }
 
@@ -150,7 +156,7 @@ impl Anvil {
         let url: Url = format!("http://127.0.0.1:{port}").parse()?;
         let provider = ProviderBuilder::new().connect_reqwest(http::client(), url.clone()).erased();
         provider.client().set_poll_interval(Duration::from_millis(50));
-        Ok(Self { process, port, url, keys, provider, _claim: claim })
+        Ok(Self { process, port, url, keys, provider, base_fee_keeper: Mutex::new(None), _claim: claim })
     }
 
     /// HTTP endpoint.

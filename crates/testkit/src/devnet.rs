@@ -17,12 +17,11 @@ use iono_bindings::{
 use iono_primitives::{LeaseId, LightNodeId, OrderId, ProviderId, Rate, Resources, TokenId, WalletId};
 use tempfile::TempDir;
 
+use crate::deviations::{BID_BLOCKS, BLOCK_SECONDS};
 use crate::{Anvil, deployment};
 
 /// Id of the test dollar.
 const DOLLAR: TokenId = TokenId(1);
-/// Beside other tests, a provider now and then needs more than the two blocks of a default deployment.
-const BID_BLOCKS: u8 = 5;
 
 /// A local chain with the deployed market.
 pub struct Devnet {
@@ -107,7 +106,7 @@ impl Devnet {
     /// When the transaction fails.
     pub async fn start_mining(&self) -> Result<()> {
         self.set_bid_blocks(BID_BLOCKS).await?;
-        self.anvil.mine_every(1).await
+        self.anvil.mine_every(BLOCK_SECONDS).await
     }
 
     /// As [`Devnet::start`], with this number of empty blocks after the deployment. 100,000 blocks take a minute.

@@ -8,6 +8,7 @@ pub mod balances;
 mod clock;
 pub mod daemon;
 mod deployment;
+pub mod deviations;
 pub mod devnet;
 mod disk;
 pub mod docker;
@@ -31,6 +32,7 @@ pub mod proxy;
 pub mod public_rpc;
 pub mod refund;
 pub mod registry;
+mod settings;
 pub mod slark_quorum;
 mod stakes;
 
@@ -49,6 +51,7 @@ pub use proxy::Proxy;
 pub use public_rpc::{Fault, PublicRpc};
 pub use refund::Refund;
 pub use registry::Registry;
+pub use settings::{Program, Settings, Setup};
 pub use slark_quorum::SlarkQuorum;
 
 use std::future::Future;

@@ -9,7 +9,7 @@ use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
 use iono_e2e::vpn::{SITE_NAME, VpnNetwork};
 use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, economy, hello};
-use iono_testkit::{Devnet, binary};
+use iono_testkit::{Devnet, binary, deviations};
 use tokio::signal::unix::{SignalKind, signal};
 
 const HELP: &str = "\
@@ -24,14 +24,16 @@ Usage: [SERVICES=storage|functions|vpn|economy] devnet
   SERVICES=economy    is `functions` with the exchange, committees and council";
 /// For each daemon.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-/// Seconds after which a holder is replaced; short enough to watch.
-const SILENCE: u64 = 60;
 
 #[tokio::main]
 async fn main() -> Result<()> {
     if let Some(argument) = std::env::args_os().nth(1) {
         anyhow::ensure!(argument == "--help" || argument == "-h", "it takes no arguments; see --help");
         print(HELP);
+        print(
+            "\nLike the demo and the tests, it has the shipped settings and a base fee of 1 gwei. They differ in:",
+        );
+        deviations::all().iter().for_each(|deviation| print(&format!("  {deviation}")));
         return Ok(());
     }
     let services = std::env::var("SERVICES").unwrap_or_default();
@@ -59,7 +61,8 @@ async fn main() -> Result<()> {
     }
     let mut matchmaker = network.matchmaker("matchmaker").await?;
     if services == "storage" {
-        let mut storage = StorageNetwork::with_usual_prices(network, SILENCE).await?;
+        let mut storage =
+            StorageNetwork::with_usual_prices(network, deviations::DEVNET_STORAGE_SECONDS).await?;
         print_storage_usage(&storage)?;
         serve(&storage.network, &storage.owner, &mut storage.providers).await?;
         matchmaker.daemon.terminate(STOP_TIMEOUT).await?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use iono_testkit::lab::{Lab, Link};
-use iono_testkit::{Daemon, Proxy, binary, eventually};
+use iono_testkit::{Daemon, Program, Proxy, Settings, Setup, binary, eventually};
 use tokio::process::Command;
 
 use crate::{Network, examples};
@@ -121,16 +121,10 @@ fizz = {fizz}
 [chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 200
 [runtime]
 docker = "{socket}"
 addresses = "10.203.0.0/16"
 storage_path = "{dir}"
-disk_floor = "100Mi"
-[reserve]
-cpu = "0.05"
-memory = "256Mi"
-storage = "1Gi"
 [offer]
 cpu = "1"
 memory = "1Gi"
@@ -138,15 +132,6 @@ storage = "10Gi"
 [prices]
 cpu = 0.02
 memory = 0.004
-[prices.storage]
-hdd = 0.0001
-ssd = 0.0001
-nvme = 0.0001
-[bidding]
-# The demo moves the chain's clock by hours.
-max_clock_skew = "30d"
-[leases]
-reconcile_every = "1s"
 [telemetry]
 listen = "0.0.0.0:{port}"
 "#,
@@ -156,7 +141,7 @@ listen = "0.0.0.0:{port}"
             socket = socket_path(&self.dir),
             port = LIGHT_NODE_ADDRESS.1,
         );
-        Ok(std::fs::write(self.config(), text)?)
+        Settings::new(Program::Fizz, Setup::Network)?.with(&text)?.write(&self.config())
     }
 
     fn config(&self) -> PathBuf {

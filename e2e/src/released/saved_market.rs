@@ -83,7 +83,7 @@ const DAEMONS: [(&str, &str); 9] = [
 
 /// Configures a provider for a record: in a replay, the chain's clock continues where it was saved.
 pub(super) fn allow_any_clock_skew(provider: &TestProvider) -> Result<()> {
-    provider.reconfigure("max_clock_skew = \"30d\"", "max_clock_skew = \"36500d\"")
+    provider.reconfigure("bidding.max_clock_skew = '36500d'")
 }
 
 /// Removes the objects of provider and light node from the engine.

@@ -74,10 +74,9 @@ pub async fn record(file: &Path) -> Result<()> {
     saved_market::save(contents, file).await
 }
 
-/// Lets the provider run functions at any gas price, and work years later on a chain that has stood still.
+/// Lets the provider work years later on a chain that has stood still.
 async fn prepare_provider(provider: &mut TestProvider) -> Result<()> {
     provider.daemon()?.terminate(READY_TIMEOUT).await?;
-    provider.reconfigure("[services]", "[functions]\nnative_price = 0\n[services]")?;
     saved_market::allow_any_clock_skew(provider)?;
     provider.run().await
 }

@@ -4,7 +4,7 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bls::SecretKey;
 use iono_identity::{PassphraseSource, bls_keystore};
-use iono_testkit::{Daemon, SlotClock, binary, free_port};
+use iono_testkit::{Daemon, Program, SlotClock, binary, free_port};
 
 use crate::Network;
 use crate::cli::number;
@@ -60,24 +60,13 @@ impl Network {
         owner.json(&["slark", "offer", &license, "--to", &operator.to_string()]).await?;
         owner.json(&["slark", "enter", &operator.to_string()]).await?;
         let passphrase = passphrase_file(&bls_key);
-        std::fs::write(
-            dir.join("slark.toml"),
-            format!(
-                "data_dir = \"{dir}/data\"\n\
-                 [chain]\nrpc = [\"{rpc}\"]\naddress_book = \"{book}\"\npoll_ms = {poll}\n\
-                 [chain.sender]\nlock_dir = \"{dir}/locks\"\n\
-                 [keys]\nhot_key = \"{dir}/hot-key.json\"\npassphrase_file = \"{dir}/hot-key.passphrase\"\n\
-                 [operator]\nkey = \"{key}\"\npassphrase_file = \"{passphrase}\"\nlisten = \"{listen}\"\n\
-                 [challenges]\ntransfer_mib = 16\n\
-                 [telemetry]\nlisten = \"{metrics}\"\n",
-                dir = path(&dir)?,
-                rpc = self.rpc,
-                book = path(&self.book_path)?,
-                poll = self.poll_ms,
-                key = path(&bls_key)?,
-                passphrase = path(&passphrase)?,
-            ),
-        )?;
+        let own = format!(
+            "[operator]\nkey = '{key}'\npassphrase_file = '{passphrase}'\nlisten = '{listen}'\n\
+             [telemetry]\nlisten = '{metrics}'\n",
+            key = path(&bls_key)?,
+            passphrase = path(&passphrase)?,
+        );
+        self.settings(Program::Slark, &dir)?.with(&own)?.write(&dir.join("slark.toml"))?;
         let metrics = format!("http://{metrics}");
         Ok(SlarkNode { number: u32::try_from(operator)?, daemon: None, name: name.to_owned(), metrics })
     }

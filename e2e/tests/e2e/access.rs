@@ -92,9 +92,9 @@ async fn a_tenants_own_name_gets_a_certificate() {
 
     let root = dir.join("root.pem").display().to_string();
     let section = format!(
-        "[acme]\ndirectory = \"https://{acme}/dir\"\nagree_to_terms = true\nroot_certificate = \"{root}\"\ncheck_dns = false\n[prices]"
+        "[acme]\ndirectory = \"https://{acme}/dir\"\nagree_to_terms = true\nroot_certificate = \"{root}\"\ncheck_dns = false"
     );
-    market.provider.reconfigure("[prices]", &section).unwrap();
+    market.provider.reconfigure(&section).unwrap();
     let restart = async |market: &mut Market| {
         market.provider.daemon().unwrap().kill().await.unwrap();
         market.provider.run().await.unwrap();

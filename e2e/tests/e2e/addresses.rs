@@ -14,9 +14,7 @@ async fn a_leased_address_belongs_to_one_tenant_who_chooses_its_ports() {
     let matchmaker = network.matchmaker("matchmaker").await.unwrap();
     let without = network.provider(ProviderPlan::new("without")).await.unwrap();
     let mut provider = network.provider(ProviderPlan::new("with")).await.unwrap();
-    provider
-        .reconfigure("region = \"local\"", &format!("region = \"local\"\naddresses = [\"{ADDRESS}\"]"))
-        .unwrap();
+    provider.reconfigure(&format!("public.addresses = ['{ADDRESS}']")).unwrap();
     provider.run().await.unwrap();
     let tenant = network.tenant("tenant").await.unwrap();
     let mut market = Market { network, matchmaker, provider, tenant };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
-use iono_bindings::IFunctionBook::{CallEnded, CallsSettled, Posted};
+use iono_bindings::IFunctionBook::{CallEnded, CallsSettled, Posted, Requested};
 use iono_bindings::IFunctionJudge::NodeSlashed;
 use iono_e2e::Network;
 use iono_e2e::functions::{FunctionNetwork, HELLO_WAT, PRICE, scenario};
@@ -119,15 +119,14 @@ async fn calls_end_despite_random_answers_a_killed_node_and_a_reorg() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for minutes; `make soak PARTS=functions` runs it"]
 async fn nodes_that_reach_no_peer_use_the_chain_and_an_overdue_call_is_refunded() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
     let function = deploy_hello(&net, "time: 1s\n").await;
     net.run(&["fn", "budget", "hello", "20", "--chain"]).await.unwrap();
     for provider in &mut net.providers {
         provider.daemon().unwrap().kill().await.unwrap();
-        let elsewhere = format!("lease_api = \"127.0.0.1:{}\"", iono_testkit::free_port().unwrap());
-        provider.reconfigure(&format!("lease_api = \"{}\"", provider.endpoint), &elsewhere).unwrap();
+        let elsewhere = iono_testkit::free_port().unwrap();
+        provider.reconfigure(&format!("listen.lease_api = '127.0.0.1:{elsewhere}'")).unwrap();
         provider.run().await.unwrap();
     }
     assert_eq!(net.run(&["fn", "call", "hello", "Ada", "--chain"]).await.unwrap()["text"], "Hello, Ada!");
@@ -136,8 +135,9 @@ async fn nodes_that_reach_no_peer_use_the_chain_and_an_overdue_call_is_refunded(
     for provider in &mut net.providers[..2] {
         provider.daemon().unwrap().kill().await.unwrap();
     }
+    let (answered, _) = net.events::<Requested>().await.unwrap().pop().unwrap();
     let later = async {
-        tokio::time::sleep(Duration::from_secs(10)).await;
+        net.until(TEST_TIMEOUT, |request: &Requested| request.call != answered.call).await.unwrap();
         net.network.anvil.advance(400).await.unwrap();
     };
     tokio::join!(fails(&net, &["fn", "call", "hello", "Ada", "--chain"], 9, "expired"), later);
@@ -147,7 +147,6 @@ async fn nodes_that_reach_no_peer_use_the_chain_and_an_overdue_call_is_refunded(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for minutes; `make soak PARTS=functions` runs it"]
 async fn stored_files_reach_a_new_node_and_new_code_replaces_the_leases() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
     let content: Vec<u8> = (0..3_000_000_u32).map(|number| (number % 251) as u8).collect();

@@ -89,7 +89,7 @@ const FINALITY_DEPTH: u64 = 120;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_order_ends_the_workload_once_no_reorg_can_restore_it() {
     let mut network = Network::start().await.unwrap();
-    network.finality_depth = FINALITY_DEPTH;
+    network.chain_settings = format!("finality_depth = {FINALITY_DEPTH}");
     // Room for one lease: a reservation that is not freed would keep the next order from getting a bid.
     let plan = ProviderPlan { cpu: "0.3".to_owned(), ..ProviderPlan::new("narrow") };
     let market = Market::open_on(network, plan).await.unwrap();

@@ -10,6 +10,7 @@ use alloy::rpc::types::anvil::ReorgOptions;
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 
+use super::base_fee::{BASE_FEE, BLOCKS_AT_ONCE, BaseFeeKeeper};
 use super::{Anvil, Process};
 
 /// The most gas that a transaction may have (EIP-7825).
@@ -19,15 +20,35 @@ const IDLE_BLOCK_SECONDS: u32 = 5;
 
 impl Anvil {
     /// From now on, mines a block every `seconds` and none for single transactions. With 0 no blocks are mined.
+    /// Once Anvil has mined in intervals, its base fee stays at [`BASE_FEE`].
     ///
     /// # Errors
     /// When Anvil does not answer.
     pub async fn mine_every(&self, seconds: u64) -> Result<()> {
         if let Process::Anvil(..) = self.process {
-            return Ok(self.provider.anvil_set_interval_mining(seconds).await?);
+            self.provider.anvil_set_interval_mining(seconds).await?;
+            return if seconds == 0 { Ok(()) } else { self.hold_base_fee().await };
         }
         self.request("evm_setAutomine", json!([false])).await?;
         self.request("evm_setIntervalMining", json!([seconds * 1_000])).await
+    }
+
+    async fn hold_base_fee(&self) -> Result<()> {
+        if !self.holds_base_fee() {
+            *self.base_fee_keeper.lock() = Some(BaseFeeKeeper::start(self.url.clone())?);
+        }
+        self.provider.anvil_set_next_block_base_fee_per_gas(BASE_FEE).await?;
+        // Senders take their offer from the last block, so that one must not be much cheaper than the next.
+        let last = self.provider.get_block(alloy::eips::BlockId::latest()).await?;
+        let last_fee = last.and_then(|block| block.header.base_fee_per_gas).context("Anvil has no block")?;
+        if u128::from(last_fee) < BASE_FEE * 3 / 4 {
+            self.provider.anvil_mine(Some(1), None).await?;
+        }
+        Ok(())
+    }
+
+    fn holds_base_fee(&self) -> bool {
+        self.base_fee_keeper.lock().is_some()
     }
 
     /// Waits for `work` with fewer blocks: one a second only if a transaction waits, otherwise one in five seconds. So a
@@ -67,10 +88,10 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn mine(&self, blocks: u64) -> Result<()> {
-        match self.process {
-            Process::Anvil(..) => Ok(self.provider.anvil_mine(Some(blocks), None).await?),
-            Process::Hardhat(_) => self.mine_spaced(blocks, 0).await,
+        if let Process::Hardhat(_) = self.process {
+            return self.mine_spaced(blocks, 0).await;
         }
+        self.mine_at_base_fee(blocks, |blocks| json!([U64::from(blocks)])).await
     }
 
     /// Mines `blocks` blocks immediately, each `seconds` after the one before.
@@ -78,7 +99,22 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn mine_spaced(&self, blocks: u64, seconds: u64) -> Result<()> {
-        self.request("hardhat_mine", json!([U64::from(blocks), U64::from(seconds)])).await
+        self.mine_at_base_fee(blocks, |blocks| json!([U64::from(blocks), U64::from(seconds)])).await
+    }
+
+    /// Mines with the `parameters` of `hardhat_mine`; if the base fee is held, a few blocks at a time.
+    async fn mine_at_base_fee(&self, blocks: u64, parameters: impl Fn(u64) -> Value) -> Result<()> {
+        if !self.holds_base_fee() {
+            return self.request("hardhat_mine", parameters(blocks)).await;
+        }
+        let mut left = blocks;
+        while left > 0 {
+            let at_once = left.min(BLOCKS_AT_ONCE);
+            self.provider.anvil_set_next_block_base_fee_per_gas(BASE_FEE).await?;
+            self.request("hardhat_mine", parameters(at_once)).await?;
+            left -= at_once;
+        }
+        Ok(())
     }
 
     /// Has the node send a transaction for one of its keys, without an estimate. It must mine a block for each.
@@ -128,7 +164,11 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn reorg(&self, depth: u64) -> Result<()> {
-        Ok(self.provider.anvil_reorg(ReorgOptions { depth, tx_block_pairs: Vec::new() }).await?)
+        self.provider.anvil_reorg(ReorgOptions { depth, tx_block_pairs: Vec::new() }).await?;
+        if self.holds_base_fee() && depth > BLOCKS_AT_ONCE {
+            self.hold_base_fee().await?;
+        }
+        Ok(())
     }
 
     /// Timestamp of the latest block in unix seconds.

@@ -53,7 +53,7 @@ impl Story {
     /// Starts the same container through the market and with the engine alone, in turn.
     async fn compare_with_engine(&mut self, figures: &mut MarketFigures) -> Result<MeasuredOrder> {
         let small = &self.providers[1];
-        small.reconfigure("cpu = \"0.1\"", "cpu = \"2\"")?;
+        small.reconfigure("offer.cpu = '2'")?;
         small.as_owner(&["set-record"]).await?;
         let note = "the daemon reads prices and shares again while it runs";
         self.timeline.step("small", "offer two cores instead of a tenth", None, note);

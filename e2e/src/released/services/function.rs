@@ -22,7 +22,7 @@ const NAME: &str = "echo";
 
 /// Builds the image that the function's definition names.
 pub(super) async fn build_image() -> Result<()> {
-    stub_image::build_program(Engine::Docker, "function", &[], IMAGE).await
+    stub_image::build_program(Engine::Docker, "function", IMAGE).await
 }
 
 /// Deploys the function, and calls it once, so that its node stores what the budget owes.

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use iono_testkit::{binary, free_port};
+use iono_testkit::{Program, binary, free_port};
 
 use super::USER;
 use crate::cli::{number, text};
@@ -61,32 +61,29 @@ async fn start_indexer(network: &Network, owner: &Iono) -> Result<ServiceDaemon>
         "[indexer]
         listen = '{address}'
         endpoint = '{address}'
-        private_addresses = true
         owners = ['{account}']
-        heartbeat_seconds = 5
         [sharing]
         listen = '127.0.0.1:{sharing_port}'
         links_url = 'http://localhost:{sharing_port}'
         sites_url = 'http://sites.localhost:{sharing_port}'"
     );
     let mut indexer =
-        ServiceDaemon::init(network, ("indexer", binary("indexer")?), INDEXER, &settings).await?;
+        ServiceDaemon::init(network, Program::Indexer, binary("indexer")?, INDEXER, &settings).await?;
     indexer.start(None).await?;
     Ok(indexer)
 }
 
-/// Starts a holder, and the provider that names it.
+/// Starts a holder with the shipped price, and the provider that names it.
 async fn start_holder(network: &mut Network, name: &str, port: u16) -> Result<(ServiceDaemon, TestProvider)> {
     let address = lasting_address(network, port);
     let settings = format!(
         "[storage]
         listen = '{address}'
         endpoint = '{address}'
-        private_addresses = true
-        reserve_mib = 16"
+        price = 3.0"
     );
     let mut holder =
-        ServiceDaemon::init(network, ("storage-node", binary("storage-node")?), name, &settings).await?;
+        ServiceDaemon::init(network, Program::Holder, binary("storage-node")?, name, &settings).await?;
     let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
     let plan = ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-of-{name}")) };
     let provider = network.running_provider(plan).await?;

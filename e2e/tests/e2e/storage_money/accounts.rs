@@ -11,6 +11,7 @@ use iono_e2e::ServiceDaemon;
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::storage_recovery::bytes_lost;
+use iono_testkit::deviations::VAULT_DAILY_LIMIT;
 use iono_testkit::eventually;
 use serde_json::Value;
 
@@ -48,7 +49,15 @@ pub(crate) async fn network(holders: u32, silence: u64, settings: &[(&str, &str)
 
 /// Returns its fund. The daily limit is out of the way.
 pub(crate) async fn create_vault(storage: &StorageNetwork, deposit: &str, more: &[&str]) -> B256 {
-    let init = ["init", "--indexer", &storage.indexer.endpoint, "--deposit", deposit, "--daily-limit", "100"];
+    let init = [
+        "init",
+        "--indexer",
+        &storage.indexer.endpoint,
+        "--deposit",
+        deposit,
+        "--daily-limit",
+        VAULT_DAILY_LIMIT,
+    ];
     let ceilings = ["--max-price", PRICE, "--max-traffic-price", PRICE];
     let status = storage.storage(&[&init[..], &ceilings, more].concat()).await.unwrap();
     status["fund"].as_str().unwrap().parse().unwrap()

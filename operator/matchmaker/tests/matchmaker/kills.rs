@@ -85,8 +85,7 @@ async fn killed_while_the_fee_is_raised() {
     use alloy::providers::ext::AnvilApi as _;
     let market = TestMarket::new().await;
     let keeper = market.keeper(10, None, "").await;
-    let config = std::fs::read_to_string(&keeper.config).unwrap();
-    std::fs::write(&keeper.config, config.replace("[keys]", "bump_after_s = 1\n[keys]")).unwrap();
+    iono_testkit::Settings::edit(&keeper.config, "chain.sender.bump_after_s = 1").unwrap();
     let order = market.order().await;
     market.net.anvil.mine(2).await.unwrap();
     let anvil = market.net.anvil.provider();

@@ -154,10 +154,9 @@ async fn an_order_whose_script_ran_when_the_daemon_died_is_priced_again() {
 async fn an_expression_is_read_and_corrected_while_the_daemon_runs() {
     let market = Market::open().await;
     let mut daemon = market.start().await;
-    let settings = std::fs::read_to_string(&market.config).unwrap();
     let with = |expression: &str| {
-        let text = format!("{settings}\n[pricing]\nexpression = \"{expression}\"\n");
-        std::fs::write(&market.config, text).unwrap();
+        iono_testkit::Settings::edit(&market.config, &format!("pricing.expression = '{expression}'"))
+            .unwrap();
     };
     with("tabel * 2");
     market.until_not_ready("Undefined variable: tabel (line 1, position 1)").await;

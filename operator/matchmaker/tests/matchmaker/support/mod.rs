@@ -15,7 +15,7 @@ use alloy::sol_types::SolEvent;
 use iono_bindings::{IEscrow, ILeaseBook, IOrderBook, OrderWords};
 use iono_identity::{Passphrase, keystore};
 use iono_primitives::{LeaseState, OrderId, OrderState, Rate, WalletId};
-use iono_testkit::{Daemon, Devnet, ProviderSetup, eventually, free_port, http};
+use iono_testkit::{Daemon, Devnet, Program, ProviderSetup, Settings, Setup, eventually, free_port, http};
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 /// Between blocks while a test waits for something that more blocks cannot prevent.
@@ -79,7 +79,7 @@ impl TestMarket {
         keystore::import_key(&file, &secret, &Passphrase::new("secret")).await.unwrap();
         let listen = format!("127.0.0.1:{}", free_port().unwrap());
         let text = format!(
-            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\npoll_ms = 150\nfinality_depth = 6\n\
+            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\n\
              [chain.sender]\nlock_dir = '{data}/locks'\n[keys]\nhot_key = '{file}'\npassphrase_file = '{pass}'\n\
              [telemetry]\nlisten = '{listen}'\nfilter = 'info,iono_chain=debug'\n{extra}\n",
             data = dir.display(),
@@ -89,7 +89,8 @@ impl TestMarket {
             pass = pass.display(),
         );
         let config = dir.join("matchmaker.toml");
-        std::fs::write(&config, text).unwrap();
+        let shipped = Settings::new(Program::Matchmaker, Setup::SingleDaemon).unwrap();
+        shipped.with(&text).unwrap().write(&config).unwrap();
         Keeper {
             key,
             config,

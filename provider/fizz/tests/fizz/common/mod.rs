@@ -10,7 +10,10 @@ use iono_lease_api::Client;
 use iono_manifest::{Expose, LeaseManifest, Protocol, Secret};
 use iono_primitives::{LeaseId, LightNodeId, ProviderId};
 use iono_provider_testkit::{PlacedOrder, Running, Tenant, docker_ids, write_hot_key};
-use iono_testkit::{Daemon, Devnet, ProviderSetup, docker, eventually, free_port, free_port_range};
+use iono_testkit::deviations::LIGHT_NODE_PAUSE_AFTER;
+use iono_testkit::{
+    Daemon, Devnet, Program, ProviderSetup, Settings, Setup, docker, eventually, free_port, free_port_range,
+};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -81,23 +84,11 @@ impl Subnet {
             r#"[chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 400
 [chain.sender]
 lock_dir = "{dir}/locks"
 [prices]
 cpu = 0.01
 memory = 0.002
-[prices.storage]
-hdd = 0.0001
-ssd = 0.0001
-nvme = 0.0001
-[leases]
-reconcile_every = "1s"
-manifest_timeout = "10m"
-[reserve]
-cpu = "0"
-memory = "256Mi"
-storage = "1Gi"
 "#,
             rpc = self.devnet.anvil.url(),
             book = self.devnet.book_path().display(),
@@ -116,11 +107,9 @@ ports = "{first}-{middle}"
 endpoint = "{endpoint}"
 domain = "apps.localhost"
 tokens = [0, 1]
-[runtime]
-disk_floor = "100Mi"
 [subnet]
 listen = "127.0.0.1:{tunnel}"
-pause_after = "3s"
+pause_after = "{LIGHT_NODE_PAUSE_AFTER}"
 [telemetry]
 listen = "127.0.0.1:{provider_health}"
 filter = "info,iono_provider=debug,iono_host=debug"
@@ -138,7 +127,6 @@ fizz = {}
 ports = "{}-{}"
 [runtime]
 addresses = "10.202.0.0/16"
-disk_floor = "100Mi"
 [telemetry]
 listen = "127.0.0.1:{fizz_health}"
 filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
@@ -149,25 +137,22 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
             first + 50,
             first + 99,
         );
-        std::fs::write(self.dir.join("provider.toml"), provider).unwrap();
-        std::fs::write(self.dir.join("fizz.toml"), light_node).unwrap();
+        for (program, own) in [(Program::Provider, provider), (Program::Fizz, light_node)] {
+            let shipped = Settings::new(program, Setup::SingleDaemon).unwrap();
+            shipped.with(&own).unwrap().write(&self.config(program.name())).unwrap();
+        }
     }
 
     /// Has the gateway check the light node every few seconds, which offers little. Call it before they start.
     pub(crate) fn check_often(&self) {
-        let change = |name, change: &dyn Fn(String) -> String| {
-            let file = self.config(name);
-            std::fs::write(&file, change(std::fs::read_to_string(&file).unwrap())).unwrap();
-        };
-        change("provider", &|text| text.replace("[subnet]", "[subnet]\ncheck_every = \"4s\""));
-        change("fizz", &|text| text + "[offer]\ncpu = \"0.2\"\nmemory = \"64Mi\"\nstorage = \"64Mi\"\n");
+        Settings::edit(&self.config("provider"), "subnet.check_every = '4s'").unwrap();
+        let offer = "offer = { cpu = '0.2', memory = '64Mi', storage = '64Mi' }";
+        Settings::edit(&self.config("fizz"), offer).unwrap();
     }
 
     /// Has the light node adopt the prices that its owner announces. Call it before it starts.
     pub(crate) fn adopt_announced_prices(&self) {
-        let file = self.config("fizz");
-        let text = std::fs::read_to_string(&file).unwrap();
-        std::fs::write(&file, text + "[pricing]\nannounced = true\n").unwrap();
+        Settings::edit(&self.config("fizz"), "pricing.announced = true").unwrap();
     }
 
     /// The light node as `provider gateway` shows it.

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use alloy::signers::local::PrivateKeySigner;
 use iono_primitives::{ProviderId, Resources};
 use iono_provider_testkit::{Tenant, write_hot_key};
-use iono_testkit::{Devnet, ProviderSetup, docker, free_port, free_port_range};
+use iono_testkit::{Devnet, Program, ProviderSetup, Settings, Setup, docker, free_port, free_port_range};
 
 pub(crate) use iono_provider_testkit::TEST_TIMEOUT;
 
@@ -70,7 +70,9 @@ impl Market {
         write_hot_key(&dir, &hot).await;
         let config = dir.join("provider.toml");
         let rpc = rpc.unwrap_or_else(|| devnet.anvil.url());
-        std::fs::write(&config, settings(&dir, &devnet, &rpc, (&endpoint, http, health))).unwrap();
+        let own = own_settings(&dir, &devnet, &rpc, (&endpoint, http, health));
+        let shipped = Settings::new(Program::Provider, Setup::SingleDaemon).unwrap();
+        shipped.with(&own).unwrap().write(&config).unwrap();
         let health = format!("http://127.0.0.1:{health}");
         let (set, wrapper) = (Vec::new(), None);
         let tenant = Tenant { devnet, key, wallet, http };
@@ -78,8 +80,8 @@ impl Market {
     }
 }
 
-/// The provider's configuration, with `listen` as lease API, HTTP port and health port.
-fn settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) -> String {
+/// What the provider's owner sets, with `listen` as lease API, HTTP port and health port.
+fn own_settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) -> String {
     let (endpoint, http, health) = listen;
     let first = free_port_range().unwrap();
     format!(
@@ -87,7 +89,6 @@ fn settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) ->
 [chain]
 rpc = ["{rpc}"]
 address_book = "{book}"
-poll_ms = 400
 [chain.sender]
 lock_dir = "{dir}/locks"
 [keys]
@@ -100,24 +101,7 @@ ports = "{first}-{last}"
 [public]
 endpoint = "{endpoint}"
 domain = "apps.localhost"
-region = "local"
 tokens = [0, 1]
-[runtime]
-disk_floor = "100Mi"
-[reserve]
-cpu = "0"
-memory = "256Mi"
-storage = "1Gi"
-[prices]
-cpu = 0.01
-memory = 0.002
-[prices.storage]
-hdd = 0.0001
-ssd = 0.0001
-nvme = 0.0001
-[leases]
-reconcile_every = "1s"
-manifest_timeout = "10m"
 [telemetry]
 listen = "127.0.0.1:{health}"
 filter = "info,iono_provider=debug"

@@ -23,7 +23,9 @@ use iono_identity::{Passphrase, bls_keystore, keystore};
 use iono_primitives::ProviderId;
 use iono_slots::{Deployment, first_block_since, read_seed};
 use iono_store::SharedStore;
-use iono_testkit::{Daemon, Devnet, SlotClock, events, eventually, free_port, http};
+use iono_testkit::{
+    Daemon, Devnet, Program, Settings, Setup, SlotClock, events, eventually, free_port, http,
+};
 use serde_json::Value;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(150);
@@ -124,7 +126,7 @@ impl Market {
         bls_keystore::store(&dir.join("bls.json"), secret, &pass).await.unwrap();
         let telemetry = format!("127.0.0.1:{}", free_port().unwrap());
         let text = format!(
-            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\npoll_ms = 200\n\
+            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\n\
              [chain.sender]\nlock_dir = '{data}/locks'\n[keys]\nhot_key = '{key}'\npassphrase_file = '{pass}'\n\
              [operator]\nkey = '{bls}'\npassphrase_file = '{pass}'\nlisten = '{listen}'\n\
              [telemetry]\nlisten = '{telemetry}'\nfilter = 'info,slark=debug'\n{settings}",
@@ -136,7 +138,8 @@ impl Market {
             bls = file("bls.json"),
         );
         let config = dir.join("slark.toml");
-        std::fs::write(&config, text).unwrap();
+        let shipped = Settings::new(Program::Slark, Setup::SingleDaemon).unwrap();
+        shipped.with(&text).unwrap().write(&config).unwrap();
         let metrics = format!("http://{telemetry}/metrics");
         Node { number: 0, owner: key, config, clock: self.clock.file().to_owned(), endpoint, metrics }
     }

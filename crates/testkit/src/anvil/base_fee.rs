@@ -1,0 +1,54 @@
+//! Holds a chain's base fee at 1 gwei. By EIP-1559 each empty block lowers it by an eighth, so on a quiet Anvil gas would
+//! be as good as free after a minute, and Anvil has no option for a least fee.
+
+use std::time::Duration;
+
+use alloy::providers::ProviderBuilder;
+use alloy::providers::ext::AnvilApi as _;
+use alloy::transports::http::reqwest::Url;
+use anyhow::Result;
+use tokio::sync::oneshot;
+
+use crate::http;
+
+/// The base fee of local chains, in wei.
+pub const BASE_FEE: u128 = 1_000_000_000;
+/// Blocks that may be mined before the fee is set again. Senders offer twice the last block's fee, and after more than five
+/// empty blocks that would be less than the next block asks for.
+pub(super) const BLOCKS_AT_ONCE: u64 = 3;
+/// Shorter than the time between two blocks.
+const PERIOD: Duration = Duration::from_millis(700);
+
+/// Sets the fee of the next block again and again, until it is dropped.
+pub(super) struct BaseFeeKeeper {
+    _stop: oneshot::Sender<()>,
+}
+
+impl BaseFeeKeeper {
+    /// It has a thread of its own, since a test may block its runtime for many blocks.
+    pub(super) fn start(url: Url) -> Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let (stop, stopped) = oneshot::channel();
+        std::thread::spawn(move || {
+            runtime.block_on(async {
+                tokio::select! {
+                    _ = stopped => {}
+                    () = keep(url) => {}
+                }
+            });
+        });
+        Ok(Self { _stop: stop })
+    }
+}
+
+async fn keep(url: Url) {
+    let chain = ProviderBuilder::new().disable_recommended_fillers().connect_reqwest(http::client(), url);
+    loop {
+        tokio::time::sleep(PERIOD).await;
+        // With a block for each transaction, many may have passed since the last time. A failed request needs no
+        // handling, since the next one follows.
+        if let Ok(false) = chain.anvil_get_auto_mine().await {
+            let _ = chain.anvil_set_next_block_base_fee_per_gas(BASE_FEE).await;
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Where the devnet, the demo and the tests differ from what users get, and why.
+//!
+//! They start from the shipped configuration files and from a chain on which gas costs money, since a fault that
+//! another setting hides reaches users first. Besides this list they set only what every owner has to set (paths, ports,
+//! keys, offer and tokens), and what a single test is about.
+
+use crate::settings::{Program, Setup};
+
+/// Seconds between two blocks.
+pub const BLOCK_SECONDS: u64 = 1;
+/// Blocks in which providers can bid for an order in tests.
+pub const BID_BLOCKS: u8 = 5;
+/// The same if a provider runs on the test cluster.
+pub const CLUSTER_BID_BLOCKS: u8 = 15;
+/// Dollars that a holder asks for a terabyte and 30 days.
+pub const STORAGE_PRICE: &str = "40000";
+/// Seconds between the devnet's audits and rounds of rent, and after which it replaces a silent holder.
+pub const DEVNET_STORAGE_SECONDS: u64 = 60;
+/// How long a gateway waits for a light node before it pauses its leases, in the tests of `fizz`.
+pub const LIGHT_NODE_PAUSE_AFTER: &str = "3s";
+/// Dollars that an exit asks for a gigabyte.
+pub const VPN_PRICE: &str = "100.0";
+/// Dollars that the indexer may spend in a day, in the tests of a vault's money.
+pub const VAULT_DAILY_LIMIT: &str = "100";
+
+/// One difference from what users get.
+#[derive(Debug, Clone)]
+pub struct Deviation {
+    /// What differs.
+    pub subject: Subject,
+    /// Its value here; for a setting, in TOML.
+    pub value: String,
+    /// Why it differs.
+    pub reason: &'static str,
+}
+
+/// What a [`Deviation`] changes.
+#[derive(Debug, Clone, Copy)]
+pub enum Subject {
+    /// A key of configuration files. [`crate::Settings::new`] applies it.
+    Setting {
+        /// The key with its tables, such as `chain.poll_ms`.
+        key: &'static str,
+        /// The programs whose files it changes.
+        programs: &'static [Program],
+        /// Where it does so.
+        setups: &'static [Setup],
+    },
+    /// A property of the chain, an option of a command, or a setting of a few tests.
+    Other(&'static str),
+}
+
+/// Every deviation.
+#[must_use]
+#[expect(clippy::too_many_lines, reason = "the list is meant to stand in one place")]
+pub fn all() -> Vec<Deviation> {
+    use Program::{Fizz, Holder, Indexer, Matchmaker, Provider, Slark};
+    const HOSTS: &[Program] = &[Provider, Fizz];
+    const EVERYWHERE: &[Setup] = &[Setup::Network, Setup::SingleDaemon];
+    const IN_NETWORKS: &[Setup] = &[Setup::Network];
+    const ALONE: &[Setup] = &[Setup::SingleDaemon];
+
+    const SHORTER_TIME: &str = "the shipped time is longer than a test or a demonstration can wait";
+    const SHARED_MACHINE: &str = "many providers share one small machine";
+    const LOOPBACK: &str = "all daemons listen on this machine's loopback address";
+    const ANY_DISK: &str = "a bill must not depend on the class of this machine's disk";
+
+    let setting = |programs, setups, key, value: &str, reason| Deviation {
+        subject: Subject::Setting { key, programs, setups },
+        value: value.to_owned(),
+        reason,
+    };
+    let other = |what, value: &dyn ToString, reason| Deviation {
+        subject: Subject::Other(what),
+        value: value.to_string(),
+        reason,
+    };
+    vec![
+        other("seconds between blocks", &BLOCK_SECONDS, SHORTER_TIME),
+        other(
+            "base fee of a chain that mines a block for each transaction",
+            &"falls from 1 gwei",
+            "Anvil lowers it with each block, faster than it can be set again; such a chain serves tests of single rules",
+        ),
+        other(
+            "blocks for bids in tests",
+            &BID_BLOCKS,
+            "beside other tests a provider can miss two blocks of a second",
+        ),
+        other(
+            "blocks for bids on Kubernetes",
+            &CLUSTER_BID_BLOCKS,
+            "the cluster's daemons keep the machine busy",
+        ),
+        setting(
+            &[Matchmaker, Slark],
+            ALONE,
+            "chain.poll_ms",
+            "200",
+            "these tests mine each block when they need it",
+        ),
+        setting(&[Matchmaker], ALONE, "chain.finality_depth", "6", SHORTER_TIME),
+        setting(HOSTS, IN_NETWORKS, "bidding.max_clock_skew", "'30d'", "the chain's clock is moved by days"),
+        setting(&[Provider], ALONE, "leases.reconcile_every", "'1s'", SHORTER_TIME),
+        setting(&[Fizz], EVERYWHERE, "leases.reconcile_every", "'1s'", SHORTER_TIME),
+        setting(HOSTS, IN_NETWORKS, "reserve.cpu", "'0.05'", SHARED_MACHINE),
+        setting(HOSTS, ALONE, "reserve.cpu", "'0'", SHARED_MACHINE),
+        setting(HOSTS, EVERYWHERE, "reserve.memory", "'256Mi'", SHARED_MACHINE),
+        setting(HOSTS, EVERYWHERE, "reserve.storage", "'1Gi'", SHARED_MACHINE),
+        setting(
+            HOSTS,
+            EVERYWHERE,
+            "prices.storage",
+            "{ hdd = 0.0001, ssd = 0.0001, nvme = 0.0001 }",
+            ANY_DISK,
+        ),
+        setting(
+            &[Provider],
+            IN_NETWORKS,
+            "public.compute",
+            "'basic'",
+            "measuring it takes seconds of a core at each start",
+        ),
+        setting(&[Slark], IN_NETWORKS, "challenges.transfer_mib", "16", SHARED_MACHINE),
+        setting(
+            &[Provider],
+            IN_NETWORKS,
+            "functions.native_price",
+            "0",
+            "with the shipped price nodes drop calls whose budget cannot reserve their gas, and collect no small sums",
+        ),
+        setting(&[Indexer], IN_NETWORKS, "indexer.heartbeat_seconds", "1", SHORTER_TIME),
+        setting(&[Indexer], IN_NETWORKS, "indexer.audit_seconds", "3", SHORTER_TIME),
+        setting(&[Indexer], IN_NETWORKS, "indexer.private_addresses", "true", LOOPBACK),
+        setting(&[Holder], IN_NETWORKS, "storage.round_seconds", "3", SHORTER_TIME),
+        setting(&[Holder], IN_NETWORKS, "storage.private_addresses", "true", LOOPBACK),
+        setting(&[Holder], IN_NETWORKS, "storage.reserve_mib", "16", "tests give holders small file systems"),
+        setting(
+            &[Holder],
+            IN_NETWORKS,
+            "storage.price",
+            STORAGE_PRICE,
+            "megabytes have to cost what terabytes do",
+        ),
+        other(
+            "seconds between audits in the devnet, whose holders ask the shipped price",
+            &DEVNET_STORAGE_SECONDS,
+            SHORTER_TIME,
+        ),
+        other("`subnet.pause_after` in the tests of light nodes", &LIGHT_NODE_PAUSE_AFTER, SHORTER_TIME),
+        other(
+            "slots and eras where Slark nodes run",
+            &"a minute, or a clock that the test moves",
+            SHORTER_TIME,
+        ),
+        other(
+            "an exit's price in tests and the demo",
+            &VPN_PRICE,
+            "megabytes have to cost what gigabytes do",
+        ),
+        other(
+            "`iono storage init --daily-limit` in the tests of money",
+            &VAULT_DAILY_LIMIT,
+            "the default follows the first deposit and not the rent, so it stops a vault that has money",
+        ),
+    ]
+}
+
+impl std::fmt::Display for Deviation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { subject, value, reason } = self;
+        match subject {
+            Subject::Setting { key, programs, .. } => {
+                let names: Vec<&str> = programs.iter().map(|program| program.name()).collect();
+                write!(f, "{}: {key} = {value} ({reason})", names.join(", "))
+            }
+            Subject::Other(what) => write!(f, "{what}: {value} ({reason})"),
+        }
+    }
+}
