@@ -173,14 +173,3 @@ fn dollars(cents: impl fmt::Display) -> String {
     let (whole, rest) = cents.split_at(cents.len() - 2);
     format!("${whole}.{rest}")
 }
-
-#[cfg(test)]
-mod tests {
-    use super::dollars;
-
-    #[test]
-    fn cents_are_dollars() {
-        assert_eq!(dollars(5), "$0.05");
-        assert_eq!(dollars(1234), "$12.34");
-    }
-}

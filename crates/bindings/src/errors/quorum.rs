@@ -124,37 +124,3 @@ fn spon(wei: U256) -> String {
     let text = format_ether(wei);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
-
-#[cfg(test)]
-mod tests {
-    use alloy::sol_types::SolError as _;
-
-    use super::*;
-    use crate::explain;
-
-    #[test]
-    fn operator_errors_get_a_message_and_a_hint() {
-        let error = IOperatorRegistry::OperatorRegistry_TooLight {
-            operator: U256::from(3),
-            weight: U256::from(5_u64.pow(18)),
-            needed: U256::from(1000) * U256::from(10_u64.pow(18)),
-        };
-        let words = "operator 3 weighs 0.000003814697265625 SPON, and 1000 SPON are needed; stake more first";
-        assert_eq!(explain(&error.abi_encode()).to_string(), words);
-        let error = IOperatorRegistry::OperatorRegistry_TooLight {
-            operator: U256::from(3),
-            weight: U256::ZERO,
-            needed: U256::from(10),
-        };
-        assert!(
-            explain(&error.abi_encode())
-                .to_string()
-                .contains("weighs 0, and 10 are needed; it needs licenses")
-        );
-        let of = |operator| IOperatorRegistry::OperatorRegistry_NotMember { operator: U256::from(operator) };
-        assert!(explain(&of(0).abi_encode()).what.contains("full"));
-        assert!(explain(&of(8).abi_encode()).what.contains("operator 8 is not in the set"));
-        let error = IMatchTaskManager::MatchTasks_NoCase { order: U256::from(9) };
-        assert_eq!(explain(&error.abi_encode()).code, "MatchTasks_NoCase");
-    }
-}

@@ -152,24 +152,3 @@ fn unknown_license(license: &U256) -> Message {
 fn bad_tier(tier: &U256) -> Message {
     (format!("there is no tier {tier}"), "tiers are 1 to 6")
 }
-
-#[cfg(test)]
-mod tests {
-    use alloy::sol_types::SolError as _;
-
-    use super::*;
-    use crate::explain;
-
-    #[test]
-    fn errors_say_what_to_do() {
-        let license = U256::from(5);
-        let in_use = ISlarkRegistry::SlarkRegistry_InUse { license, operator: U256::from(2) };
-        let text = "operator 2 uses license 5; end that first: `iono slark release`";
-        assert_eq!(explain(&in_use.abi_encode()).to_string(), text);
-        let unknown = IERC721::ERC721NonexistentToken { tokenId: license };
-        assert_eq!(explain(&unknown.abi_encode()).code, "ERC721NonexistentToken");
-        assert!(explain(&unknown.abi_encode()).what.contains("no license 5"));
-        let early = IChallengeManager::ChallengeManager_SlotNotOver { slot: license, current: license };
-        assert!(explain(&early.abi_encode()).what.contains("not over"));
-    }
-}

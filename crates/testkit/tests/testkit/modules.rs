@@ -45,7 +45,7 @@ fn circles_are_found() {
     assert_eq!(find_circles(&through_export), ["a, b"]);
 }
 
-fn packages(root: &Path) -> Vec<String> {
+pub(crate) fn packages(root: &Path) -> Vec<String> {
     let folders = ["bench", "cli", "e2e", "crates/*", "operator/*", "provider/*", "slark/*"];
     let found = folders.iter().flat_map(|pattern| match pattern.strip_suffix("/*") {
         None => vec![(*pattern).to_owned()],
