@@ -1,9 +1,9 @@
 # The main jobs. Each installs what it needs, says what it does and asks nothing.
-.PHONY: help setup build demo devnet package check test soak lint bench bindings mutants image
+.PHONY: help setup build demo devnet package check test test-all soak lint bench bindings mutants image
 SHELL := /bin/bash
 
 help: ## This list
-	@grep -hE '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
 setup: ## Install what is missing on a Debian machine
 	@tools/setup
@@ -20,8 +20,11 @@ devnet: ## Start a chain, a matchmaker, a provider and a tenant, and print how t
 check: ## Linters, and the tests of changed crates and their dependants; BASE=COMMIT says since when
 	@tools/setup test && tools/check
 
-test: ## Every test: contracts, Rust, end to end; ONLY=TEXT runs the Rust tests with that text in their name
+test: ## Contracts, rules, and a way through each feature on real parts; ONLY=TEXT runs the Rust tests with that text in their name
 	@tools/setup test && tools/test $(if $(ONLY),'test($(ONLY))')
+
+test-all: ## Also the slow tests
+	@tools/setup test-all && tools/test --all
 
 soak: ## Long random tests with new seeds, and installations from packages; PARTS=fuzz chooses a part
 	@tools/setup test && tools/soak $(PARTS)

@@ -25,6 +25,9 @@ apt_install() {
 # Has clippy check the code while it is built: a run of its own would compile every dependency once more.
 lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings; }
 
+# Builds all that tests need. `--all-targets` would also compile the unit tests that a manifest turns off.
+build_tests() { cargo build --workspace --bins --tests --examples --bench '*'; }
+
 # Installs the npm packages of a folder, unless they are there.
 npm_install() {
   [ ! -d "$1/node_modules" ] || [ "$1/package-lock.json" -nt "$1/node_modules/.package-lock.json" ] || return 0

@@ -34,7 +34,6 @@ async fn write(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; `make soak PARTS=databases` runs it"]
 async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 5).await.unwrap();
     let writer = net.network.fresh_key();

@@ -13,7 +13,6 @@ use iono_rounds::{Account, Call, Domain, Kind, Outcome, Signature, sign};
 use iono_testkit::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes a minute; `make soak PARTS=functions` runs it"]
 async fn a_node_gets_what_the_reports_add_up_to_despite_replays_and_a_restart() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
     let (settings, code) =

@@ -66,7 +66,6 @@ async fn two_hundred_kills_lose_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn writing_resumes_when_the_leader_of_the_index_is_killed() {
     let mut cluster = Cluster::start().await.unwrap();
     let leader = cluster.find("primary").await.unwrap();
@@ -106,7 +105,10 @@ async fn writing_resumes_when_the_leader_of_the_index_is_killed() {
     print(&format!(
         "writing resumed after {pause:.1?}; none of {acknowledged} objects and {rows} rows is lost"
     ));
-    assert!(pause <= Duration::from_secs(45));
+    // Only `make soak` leaves the machine to this test, as a bound on time needs.
+    if std::env::var_os("REPLAY_ALL").is_some() {
+        assert!(pause <= Duration::from_secs(45));
+    }
 
     // Without a standby nothing is acknowledged.
     cluster.kill_postgres(cluster.find("sync").await.unwrap()).await.unwrap();

@@ -47,7 +47,6 @@ async fn assert_paid_once_since(storage: &StorageNetwork, before: &[Account]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn an_older_database_loses_no_write_and_pays_nothing_twice() {
     let mut storage = network(3, 3_600, &[]).await;
     create_vault(&storage, "100", &[]).await;
@@ -87,7 +86,6 @@ async fn an_older_database_loses_no_write_and_pays_nothing_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_lost_database_pays_neither_traffic_nor_a_part_of_the_rent_twice() {
     let mut storage = network(3, 3_600, &[("storage.traffic_price", PRICE)]).await;
     let fund = create_vault(&storage, "12", &[]).await.to_string();
@@ -117,7 +115,6 @@ async fn a_lost_database_pays_neither_traffic_nor_a_part_of_the_rent_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_lost_database_pays_no_rent_for_slices_that_were_freed_long_ago() {
     let mut storage = network(3, 3_600, &[]).await;
     create_vault(&storage, "100", &[]).await;
@@ -147,7 +144,6 @@ async fn a_lost_database_pays_no_rent_for_slices_that_were_freed_long_ago() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn the_client_notices_a_rollback_by_the_indexer_and_all_holders() {
     let mut storage = network(3, 3_600, &[]).await;
     create_vault(&storage, "50", &[]).await;

@@ -21,7 +21,6 @@ async fn top_up(storage: &StorageNetwork, fund: B256, dollars: f64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_top_up_of_the_debts_brings_a_vault_back() {
     let storage = network(3, 3_600, &[]).await;
     let fund = create_vault(&storage, "5", &[]).await;
@@ -56,7 +55,6 @@ async fn a_top_up_of_the_debts_brings_a_vault_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_deletion_that_unpaid_holders_refuse_does_not_end_their_rent() {
     let storage = network(3, 3_600, &[]).await;
     let fund = create_vault(&storage, "1", &[]).await;
@@ -78,7 +76,6 @@ async fn a_deletion_that_unpaid_holders_refuse_does_not_end_their_rent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn the_owner_pays_without_an_indexer() {
     let mut storage = network(3, 3_600, &[]).await;
     let rpc = Proxy::to(storage.network.anvil.port()).await.unwrap();
@@ -124,7 +121,6 @@ async fn undo_since_first(storage: &StorageNetwork, event: B256, check: impl Asy
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn channels_and_redemptions_come_back_after_a_reorg() {
     let storage = network(3, 3_600, &[]).await;
     let fund = create_vault(&storage, "50", &[]).await;

@@ -6,4 +6,6 @@ mod bindings;
 mod contracts;
 mod devnet;
 mod documentation;
+mod levels;
+mod manifests;
 mod modules;

@@ -46,7 +46,6 @@ async fn ping_until_takeover(storage: &StorageNetwork, fund: B256, standby: &Ser
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_standby_takes_over_from_an_indexer_that_stops_paying() {
     let mut storage = network(3, 3_600, &[]).await;
     let (fund, standby) = abandoned_vault(&mut storage).await;
@@ -72,7 +71,6 @@ async fn a_standby_takes_over_from_an_indexer_that_stops_paying() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn an_indexer_cannot_stay_by_reserving_all_money() {
     let mut storage = network(3, 3_600, &[]).await;
     let (fund, standby) = abandoned_vault(&mut storage).await;

@@ -24,7 +24,6 @@ async fn until_earned(storage: &StorageNetwork, least: f64) -> Vec<f64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn holders_win_their_part_of_the_pool_back() {
     let storage = network(3, 3_600, &[DEAR_TRAFFIC, ("storage.min_redeem_cents", "1")]).await;
     let (fund, anvil) = (create_vault(&storage, "50", &[]).await, &storage.network.anvil);
@@ -53,7 +52,6 @@ async fn holders_win_their_part_of_the_pool_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_holder_earns_nothing_by_the_repair_of_its_own_pieces() {
     let storage = network(3, 3_600, &[DEAR_TRAFFIC]).await;
     create_vault(&storage, "50", &[]).await;
@@ -115,7 +113,6 @@ async fn a_stranger_gets_no_piece_and_cannot_tell_whether_it_exists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a part of `make soak`"]
 async fn a_reader_that_signs_no_receipts_is_stopped() {
     // A round forgets what was read without a receipt.
     let mut storage = network(3, 3_600, &[("storage.round_seconds", "3600")]).await;
