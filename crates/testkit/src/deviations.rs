@@ -4,7 +4,7 @@
 //! another setting hides reaches users first. Besides this list they set only what every owner has to set (paths, ports,
 //! keys, offer and tokens), and what a single test is about.
 
-use crate::settings::{Program, Setup};
+use crate::program::{Program, Setup};
 
 /// Seconds between two blocks.
 pub const BLOCK_SECONDS: u64 = 1;

@@ -4,7 +4,7 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bls::SecretKey;
 use iono_identity::{PassphraseSource, bls_keystore};
-use iono_testkit::{Daemon, Program, SlotClock, binary, free_port};
+use iono_testkit::{Daemon, Program, Settings, SlotClock, binary, free_port};
 
 use crate::Network;
 use crate::cli::number;
@@ -103,7 +103,7 @@ impl SlarkNode {
         let (config, dir) = (dir.join("slark.toml"), path(&dir)?);
         let table =
             format!("[spot_checks]\nkey = '{dir}/spot.json'\npassphrase_file = '{dir}/spot.passphrase'\n");
-        Ok(std::fs::write(&config, std::fs::read_to_string(&config)? + &table + settings)?)
+        Settings::edit(&config, &(table + settings))
     }
 
     /// Its BLS key.

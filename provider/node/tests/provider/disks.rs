@@ -12,7 +12,9 @@ use crate::common::{Market, TEST_TIMEOUT};
 async fn a_lease_without_disk_space_is_not_billed() {
     let mut market = Market::open().await;
     let disk = SmallDisk::mount(&market.dir.join("disk"), 300).unwrap();
-    market.set = ["reserve.storage=0", "leases.pause_after=2s"].map(str::to_owned).to_vec();
+    market.set = ["reserve.storage=0", "runtime.disk_floor=100Mi", "leases.pause_after=2s"]
+        .map(str::to_owned)
+        .to_vec();
     market.set.push(format!("runtime.data_dir={}", disk.path().display()));
     let mut daemon = market.start().await;
     let (done, status, error) = market.command(&["status"]).await;
