@@ -80,6 +80,10 @@ impl FetchedImages {
     }
 
     async fn list(&self) -> Result<Vec<FetchedImage>, RuntimeError> {
+        // The folder is made for the first image, and the engine takes long to list all of its own.
+        if !self.dir.exists() {
+            return Ok(Vec::new());
+        }
         let options = ListImagesOptionsBuilder::default().build();
         let listed = self.engine.docker()?.list_images(Some(options)).await.map_err(to_runtime_error)?;
         let image = |id: String, size: i64| {

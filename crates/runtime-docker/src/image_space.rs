@@ -49,7 +49,7 @@ impl ImageSpace {
 
     /// The directory of the engine's images and layers.
     pub(crate) async fn layers_dir(&self) -> Result<PathBuf, RuntimeError> {
-        Ok(layers_dir(&self.engine.info().await?))
+        Ok(layers_dir(&self.engine.recent_info().await?))
     }
 
     /// Maximum bytes of images if this many bytes are free or used by them.

@@ -11,7 +11,6 @@ use bollard::query_parameters::{
 };
 use futures::TryStreamExt;
 use iono_runtime::{RuntimeError, disk_error};
-use sha2::{Digest, Sha256};
 
 use crate::engine::{Engine, http_status, ignore_missing, to_runtime_error};
 
@@ -36,7 +35,7 @@ pub(crate) async fn import_empty(engine: &Engine) -> Result<String, RuntimeError
 
 async fn import_archive(engine: &Engine, name: &str, archive: Vec<u8>) -> Result<String, RuntimeError> {
     let repository = format!("ionosphere/{name}");
-    let tag = hex::encode(&Sha256::digest(&archive)[..8]);
+    let tag = hex::encode(&blake3::hash(&archive).as_bytes()[..8]);
     let reference = format!("{repository}:{tag}");
     let docker = engine.docker()?;
     match docker.inspect_image(&reference).await {

@@ -90,7 +90,7 @@ impl DiskWatch {
         if containers.is_empty() {
             return Ok(());
         }
-        let info = self.engine.info().await?;
+        let info = self.engine.recent_info().await?;
         let root = info.docker_root_dir.unwrap_or_default();
         for container in containers {
             let engine_files = engine_file_bytes(&Path::new(&root).join("containers").join(&container.id));

@@ -6,16 +6,20 @@ pub(crate) mod time;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::time::{Duration, Instant};
 
 use bollard::errors::Error;
 use bollard::models::SystemInfo;
 use bollard::{API_DEFAULT_VERSION, Docker};
 use iono_runtime::RuntimeError;
+use parking_lot::Mutex;
 
 use labels::Names;
 
 /// Seconds until an engine that does not answer counts as unreachable.
 const TIMEOUT_SECONDS: u64 = 60;
+/// How long [`Engine::recent_info`] keeps an answer.
+const INFO_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The engine at a socket. The client is created at first use, since the engine may be down when the provider
 /// starts.
@@ -23,13 +27,15 @@ const TIMEOUT_SECONDS: u64 = 60;
 pub(crate) struct Engine {
     socket: PathBuf,
     docker: OnceLock<Docker>,
+    /// The last answer to [`Engine::recent_info`], and when it came.
+    info: Mutex<Option<(Instant, SystemInfo)>>,
     /// Names of the owner's objects.
     pub(crate) names: Names,
 }
 
 impl Engine {
     pub(crate) fn new(socket: PathBuf, names: Names) -> Self {
-        Self { socket, docker: OnceLock::new(), names }
+        Self { socket, docker: OnceLock::new(), info: Mutex::default(), names }
     }
 
     pub(crate) fn socket(&self) -> &Path {
@@ -49,12 +55,25 @@ impl Engine {
 
     /// The client for requests that take as long as a tenant's copy, or as its process needs to stop.
     pub(crate) fn docker_without_timeout(&self) -> Result<Docker, RuntimeError> {
-        Ok(self.docker()?.clone().with_timeout(std::time::Duration::from_secs(365 * 86_400)))
+        Ok(self.docker()?.clone().with_timeout(Duration::from_secs(365 * 86_400)))
     }
 
     /// What the engine says about itself and its machine.
     pub(crate) async fn info(&self) -> Result<SystemInfo, RuntimeError> {
         self.docker()?.info().await.map_err(to_runtime_error)
+    }
+
+    /// As [`Engine::info`], but up to a minute old. The engine starts several programs for each answer, which is too
+    /// much for the checks that read its folders every few seconds.
+    pub(crate) async fn recent_info(&self) -> Result<SystemInfo, RuntimeError> {
+        if let Some((at, info)) = &*self.info.lock()
+            && at.elapsed() < INFO_LIFETIME
+        {
+            return Ok(info.clone());
+        }
+        let info = self.info().await?;
+        *self.info.lock() = Some((Instant::now(), info.clone()));
+        Ok(info)
     }
 }
 

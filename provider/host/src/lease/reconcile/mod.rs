@@ -41,6 +41,8 @@ pub struct Reconciler {
     leases: Mutex<HashMap<LeaseId, Progress>>,
     /// When overdue orders were last checked.
     reservations: Mutex<Option<Instant>>,
+    /// When the engine was found without workloads, if it has reported no change since.
+    found_empty: Mutex<Option<Instant>>,
 }
 
 impl Reconciler {
@@ -58,6 +60,7 @@ impl Reconciler {
             token,
             leases: Mutex::default(),
             reservations: Mutex::default(),
+            found_empty: Mutex::default(),
         })
     }
 
@@ -68,7 +71,7 @@ impl Reconciler {
             let every = self.node.config().leases.reconcile_every.0;
             tokio::select! {
                 () = self.node.leases_changed.notified() => {}
-                Some(_) = changes.next() => {}
+                Some(_) = changes.next() => *self.found_empty.lock() = None,
                 () = tokio::time::sleep(every) => {}
                 () = self.token.cancelled() => break,
             }
@@ -146,7 +149,13 @@ impl Reconciler {
 
     /// Observes all workloads, and keeps them in their private networks; `None` when the engine does not answer.
     async fn observe(&self) -> Option<ObservedLeases> {
-        match self.node.runtime.observe().await {
+        if self.is_idle() {
+            return Some(ObservedLeases::default());
+        }
+        let outcome = self.node.runtime.observe().await;
+        let is_empty = outcome.as_ref().is_ok_and(Vec::is_empty);
+        *self.found_empty.lock() = is_empty.then(Instant::now);
+        match outcome {
             Ok(all) => {
                 self.engine.ok();
                 self.node.change_view(|view| view.engine_problem = None);
@@ -161,6 +170,13 @@ impl Reconciler {
                 None
             }
         }
+    }
+
+    /// Every block starts a pass. A host without leases and workloads asks its engine only once in an interval.
+    fn is_idle(&self) -> bool {
+        let interval = self.node.config().leases.reconcile_every.0;
+        let found_empty = *self.found_empty.lock();
+        found_empty.is_some_and(|at| at.elapsed() < interval) && self.open_leases().is_empty()
     }
 
     fn note_running(&self, all: &[ObservedLease]) {
