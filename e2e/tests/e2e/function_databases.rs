@@ -8,8 +8,9 @@ use iono_e2e::functions::{FunctionNetwork, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
 use serde_json::json;
 
-const WRITES: usize = 1_000;
 const BATCH: usize = 10;
+/// Just more than the 256 writes after which nodes make their first checkpoint.
+const WRITES_BEFORE_THE_LOSS: usize = 260;
 
 /// Writes from a key of its own, so that the owner can repair meanwhile.
 async fn write(
@@ -33,8 +34,10 @@ async fn write(
     }
 }
 
+/// A thousand writes with `REPLAY_ALL`.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
+async fn writes_while_a_node_is_replaced_leave_equal_content() {
+    let writes = if std::env::var_os("REPLAY_ALL").is_some() { 1_000 } else { 290 };
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 5).await.unwrap();
     let writer = net.network.fresh_key();
     let settings = format!(
@@ -47,10 +50,10 @@ async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
         .await
         .unwrap();
     net.run(&["db", "exec", "notes", "CREATE TABLE t (id INTEGER PRIMARY KEY, noise, at)"]).await.unwrap();
-    write(&net, database, &writer, 400).await;
+    write(&net, database, &writer, WRITES_BEFORE_THE_LOSS).await;
     net.providers[1].daemon().unwrap().kill().await.unwrap();
-    let (repaired, ()) =
-        tokio::join!(net.run(&["fn", "repair", "notes"]), write(&net, database, &writer, WRITES - 400));
+    let further_writes = write(&net, database, &writer, writes - WRITES_BEFORE_THE_LOSS);
+    let (repaired, ()) = tokio::join!(net.run(&["fn", "repair", "notes"]), further_writes);
     assert_eq!(repaired.unwrap()["number"], 2);
     assert!(net.providers[4].log().contains("restored from a checkpoint"), "{}", net.logs());
 
@@ -58,15 +61,15 @@ async fn a_thousand_writes_while_a_node_is_replaced_leave_equal_content() {
         net.run(&["db", "query", "notes", "SELECT count(*) FROM t"]).await.unwrap()["rows"][0][0].clone()
     };
     let holders = async || net.run(&["db", "audit", "notes", "--all"]).await.unwrap()["paid"].clone();
-    assert_eq!((count().await, holders().await), (json!(WRITES), json!([1, 3, 4, 5])));
-    assert_eq!(net.run(&["db", "log", "notes"]).await.unwrap().as_array().unwrap().len(), WRITES + 1);
+    assert_eq!((count().await, holders().await), (json!(writes), json!([1, 3, 4, 5])));
+    assert_eq!(net.run(&["db", "log", "notes"]).await.unwrap().as_array().unwrap().len(), writes + 1);
     net.until(TEST_TIMEOUT, |audit: &CallEnded| audit.report.output.len() == 32).await.unwrap();
 
     let before = net.network.anvil.provider().get_block_number().await.unwrap();
-    assert_eq!(net.run(&["db", "exec", "notes", "DELETE FROM t"]).await.unwrap()["changes"], WRITES);
+    assert_eq!(net.run(&["db", "exec", "notes", "DELETE FROM t"]).await.unwrap()["changes"], writes);
     let head = net.network.anvil.provider().get_block_number().await.unwrap();
     net.network.anvil.reorg(head + 1 - before).await.unwrap();
     assert_eq!(net.run(&["db", "exec", "notes", "DELETE FROM t WHERE id = 1"]).await.unwrap()["changes"], 1);
-    assert_eq!((count().await, holders().await), (json!(WRITES - 1), json!([1, 3, 4, 5])));
+    assert_eq!((count().await, holders().await), (json!(writes - 1), json!([1, 3, 4, 5])));
     assert_eq!(scenario::unaccounted(&net, database).await.unwrap(), 0);
 }
