@@ -28,6 +28,15 @@ lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS
 # Builds all that tests need. `--all-targets` would also compile the unit tests that a manifest turns off.
 build_tests() { cargo build --workspace --bins --tests --examples --bench '*'; }
 
+# Runs a build of Rust while tools/setup installs the rest, which mostly waits for downloads.
+while_setting_up() { # PURPOSE COMMAND…
+  tools/setup compiler
+  tools/setup "$1" &
+  local setup=$!
+  "${@:2}"
+  wait $setup
+}
+
 # Installs the npm packages of a folder, unless they are there.
 npm_install() {
   [ ! -d "$1/node_modules" ] || [ "$1/package-lock.json" -nt "$1/node_modules/.package-lock.json" ] || return 0

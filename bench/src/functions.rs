@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::Client;
 use iono_e2e::Network;
-use iono_e2e::functions::{FunctionNetwork, HELLO_WAT};
+use iono_e2e::functions::{FunctionNetwork, hello_wasm};
 use iono_functions::{Caller, Functions, Project};
 
 use crate::figure::Figure;
@@ -31,8 +31,7 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
         gas.into_iter().zip(bounds).map(|(figure, bound)| figure.at_most(bound)).collect();
 
     let net = FunctionNetwork::start(Network::with_default_terms().await?, 4).await?;
-    let folder =
-        net.project("hello", "code: hello.wasm\n", &[("hello.wasm", &wat::parse_str(HELLO_WAT)?)])?;
+    let folder = net.project("hello", "code: hello.wasm\n", &[("hello.wasm", &hello_wasm()?)])?;
     let function = net.deploy(&folder).await?;
     let (consumer, mut blocks) = (net.consumer(function).await?, Vec::new());
     for _ in 0..REQUESTS {

@@ -10,6 +10,7 @@ pub(crate) mod function_cases;
 pub(crate) mod functions;
 pub(crate) mod gov;
 mod groups;
+#[cfg(feature = "jobs")]
 pub(crate) mod job;
 pub(crate) mod lease;
 pub(crate) mod market;
@@ -17,6 +18,7 @@ pub(crate) mod market;
 mod mentions;
 pub(crate) mod money;
 pub(crate) mod operator;
+#[cfg(feature = "portal")]
 pub(crate) mod portal;
 pub(crate) mod provider;
 pub(crate) mod rewards;
@@ -76,8 +78,26 @@ pub(crate) struct Cli {
 pub(crate) enum Program {
     #[command(flatten)]
     Command(Command),
+    #[cfg(feature = "portal")]
     Portal(portal::Portal),
+    #[cfg(feature = "portal")]
     Serve(portal::Serve),
+}
+
+impl Program {
+    /// Whether it ends with the exit status of a command in a lease.
+    pub(crate) fn passes_status(&self) -> bool {
+        match self {
+            #[cfg(feature = "jobs")]
+            Self::Command(Command::Jobs(jobs)) => {
+                matches!(jobs.command, Some(job::JobsCommand::Resume { .. } | job::JobsCommand::Fetch(_)))
+            }
+            #[cfg(feature = "jobs")]
+            Self::Command(Command::Run(_)) => true,
+            Self::Command(Command::Shell(_)) => true,
+            _ => false,
+        }
+    }
 }
 
 /// Options that every command takes.
@@ -212,8 +232,11 @@ pub(crate) enum Command {
     Manifest(market::Manifest),
     Bids(market::Bids),
     // Jobs
+    #[cfg(feature = "jobs")]
     Run(Box<job::Run>),
+    #[cfg(feature = "jobs")]
     Jobs(job::Jobs),
+    #[cfg(feature = "jobs")]
     #[command(alias = "templates")]
     Template(job::Templates),
     #[cfg(feature = "storage")]
@@ -238,6 +261,7 @@ pub(crate) enum Command {
     Events(lease::Events),
     #[command(alias = "exec")]
     Shell(lease::Shell),
+    #[cfg(feature = "ssh")]
     Ssh(access::Ssh),
     PortForward(access::PortForward),
     #[command(subcommand)]

@@ -41,7 +41,9 @@ mod gov_commands;
 mod init;
 #[cfg(feature = "storage")]
 mod job_buckets;
+#[cfg(feature = "jobs")]
 mod job_progress;
+#[cfg(feature = "jobs")]
 mod jobs;
 mod lifecycle;
 mod logs;
@@ -59,6 +61,7 @@ mod provider_view;
 mod ps;
 mod quote;
 mod rewards;
+#[cfg(feature = "jobs")]
 mod run;
 mod send;
 mod send_manifest;
@@ -69,6 +72,7 @@ mod shell;
 mod slark;
 mod slark_licenses;
 mod slark_status;
+#[cfg(feature = "ssh")]
 mod ssh;
 mod stake;
 mod stats;
@@ -81,6 +85,7 @@ mod storage_common;
 mod storage_serve;
 mod subnet;
 mod swap;
+#[cfg(feature = "jobs")]
 mod template;
 mod tier;
 mod update;
@@ -89,6 +94,7 @@ mod usage;
 mod vpn;
 mod wallet;
 
+#[cfg(feature = "portal")]
 pub(crate) use self::deploy::wait_for_signal;
 use crate::args::Command;
 use crate::context::Context;
@@ -110,7 +116,9 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::CashOut(args) => cash_out::account(context, &args).await,
         Command::Usage(args) => usage::run(context, args).await,
         Command::Swap(args) => swap::run(context, args).await,
+        #[cfg(feature = "jobs")]
         Command::Run(args) => run::run(context, *args).await,
+        #[cfg(feature = "jobs")]
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
         Command::Storage(args) => storage::run(context, *args).await,
@@ -120,6 +128,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Db(args) => database::run(context, *args).await,
         #[cfg(feature = "vpn")]
         Command::Vpn(args) => vpn::run(context, args).await,
+        #[cfg(feature = "jobs")]
         Command::Template(args) => template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,
@@ -135,6 +144,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Logs(args) => logs::logs(context, &args).await,
         Command::Events(args) => logs::events(context, &args).await,
         Command::Shell(args) => shell::run(context, &args).await,
+        #[cfg(feature = "ssh")]
         Command::Ssh(args) => ssh::run(context, &args).await,
         Command::PortForward(args) => port_forward::run(context, &args).await,
         Command::Stats(args) => stats::run(context, &args).await,

@@ -54,14 +54,17 @@ impl Home {
         Ok(Self { root: std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")? })
     }
 
+    #[cfg(any(feature = "portal", feature = "ssh", feature = "storage", feature = "vpn"))]
     pub(crate) fn root(&self) -> &Path {
         &self.root
     }
 
+    #[cfg(feature = "ssh")]
     pub(crate) fn ssh(&self) -> iono_ssh::SshFolder {
         iono_ssh::SshFolder::new(self.root.join("ssh"))
     }
 
+    #[cfg(feature = "jobs")]
     pub(crate) fn jobs(&self) -> iono_jobs::JobStore {
         iono_jobs::JobStore::new(self.root.join("jobs"))
     }
@@ -94,6 +97,7 @@ impl Home {
     }
 
     /// The page that opens the portal in the browser.
+    #[cfg(feature = "portal")]
     pub(crate) fn portal_link(&self) -> PathBuf {
         self.root.join("portal.html")
     }

@@ -10,14 +10,14 @@ mod keys;
 mod operator_sets;
 mod operators;
 mod output;
+#[cfg(feature = "portal")]
 mod portal;
 
 use std::process::ExitCode;
 
 use iono_client::{Error, ErrorKind, Result};
 
-use crate::args::job::JobsCommand;
-use crate::args::{Cli, Command, Program};
+use crate::args::{Cli, Program};
 use crate::context::Context;
 use crate::output::{Output, Report};
 
@@ -27,12 +27,7 @@ const OWN_FAILURE: u8 = 125;
 fn main() -> ExitCode {
     let cli = Cli::read();
     let output = Output::new(cli.global.json, cli.global.quiet);
-    let passes_status = match &cli.program {
-        Program::Command(Command::Jobs(jobs)) => {
-            matches!(jobs.command, Some(JobsCommand::Resume { .. } | JobsCommand::Fetch(_)))
-        }
-        program => matches!(program, Program::Command(Command::Shell(_) | Command::Run(_))),
-    };
+    let passes_status = cli.program.passes_status();
     tracing_subscriber_to_stderr();
 
     let result = tokio::runtime::Builder::new_multi_thread()
@@ -60,7 +55,9 @@ async fn run(cli: Cli, output: &Output) -> Result<Report> {
     let context = Context::new(cli.global, output.clone())?;
     let result = match cli.program {
         Program::Command(command) => commands::run(&context, command).await,
+        #[cfg(feature = "portal")]
         Program::Portal(args) => portal::run(&context, &args).await,
+        #[cfg(feature = "portal")]
         Program::Serve(args) => portal::rest::run(&context, &args).await,
     };
     output.end_progress();

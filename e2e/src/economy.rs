@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::cli::{field, number, text};
-use crate::functions::{FunctionNetwork, HELLO_WAT, scenario};
+use crate::functions::{FunctionNetwork, hello_wasm, scenario};
 use crate::market::TEST_TIMEOUT;
 use crate::network::DOLLAR;
 use crate::{Iono, Network};
@@ -67,7 +67,7 @@ pub async fn run(network: Network, report: Report<'_>) -> Result<EconomyFigures>
         voter.json(&["gov", "committee", "delegate", power, "1500000"]).await?;
     }
     report("holder", "delegate 1.5% of all SPON to each of three committees", "");
-    let folder = net.project("hello", SETTINGS, &[("hello.wasm", &wat::parse_str(HELLO_WAT)?)])?;
+    let folder = net.project("hello", SETTINGS, &[("hello.wasm", &hello_wasm()?)])?;
     let function = net.deploy(&folder).await?;
     net.run(&["fn", "budget", "hello", "150"]).await?;
     for _ in 0..10 {

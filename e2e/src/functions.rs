@@ -22,8 +22,17 @@ use crate::{Iono, Matchmaker, Network, ProviderPlan, TestProvider, stub_image};
 pub const PRICE: u64 = 314_159;
 /// The image of `e2e/images/function`.
 pub const IMAGE: &str = "ionosphere/function:test";
-/// A small guest, in WebAssembly's text format.
-pub const HELLO_WAT: &str = include_str!("../images/function/hello.wat");
+
+/// A small function in WebAssembly that greets its input.
+///
+/// # Errors
+/// When this crate was built without an assembler.
+pub fn hello_wasm() -> Result<Vec<u8>> {
+    cfg_select! {
+        feature = "wat" => Ok(wat::parse_str(include_str!("../images/function/hello.wat"))?),
+        _ => anyhow::bail!("this program was built without an assembler; add `wat` to `tools/build`"),
+    }
+}
 
 /// The daemons, and a user with 1,000 test dollars.
 pub struct FunctionNetwork {

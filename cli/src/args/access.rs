@@ -29,6 +29,7 @@ pub(crate) enum Network {
 /// Log in with OpenSSH; the lease needs neither a public port nor sshd
 ///
 /// After --config, ssh, scp, rsync and editors know the host `iono-LEASE`.
+#[cfg(feature = "ssh")]
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -6,7 +6,7 @@ use alloy::primitives::{B256, U256};
 use iono_bindings::IFunctionBook::{CallEnded, CallsSettled, Posted, Requested};
 use iono_bindings::IFunctionJudge::NodeSlashed;
 use iono_e2e::Network;
-use iono_e2e::functions::{FunctionNetwork, HELLO_WAT, PRICE, scenario};
+use iono_e2e::functions::{FunctionNetwork, PRICE, hello_wasm, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
 use serde_json::json;
 
@@ -17,7 +17,7 @@ async fn fails(net: &FunctionNetwork, args: &[&str], code: i32, text: &str) {
 
 async fn deploy_hello(net: &FunctionNetwork, settings: &str) -> B256 {
     let (settings, code) =
-        (format!("code: hello.wasm\ncpu: 0.5\nmemory: 16\n{settings}"), wat::parse_str(HELLO_WAT).unwrap());
+        (format!("code: hello.wasm\ncpu: 0.5\nmemory: 16\n{settings}"), hello_wasm().unwrap());
     net.deploy(&net.project("hello", &settings, &[("hello.wasm", &code)]).unwrap()).await.unwrap()
 }
 

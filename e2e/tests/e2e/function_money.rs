@@ -4,7 +4,7 @@ use alloy::primitives::{B256, Bytes, U256, keccak256};
 use iono_bindings::IFunctionBook::{self, CallsSettled};
 use iono_bindings::IProviderRegistry;
 use iono_e2e::Network;
-use iono_e2e::functions::{FunctionNetwork, HELLO_WAT, scenario};
+use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_functions::contract::{max_share, shares};
 use iono_functions::wire::{self, SignedCall};
@@ -15,8 +15,7 @@ use iono_testkit::eventually;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_gets_what_the_reports_add_up_to_despite_replays_and_a_restart() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
-    let (settings, code) =
-        ("code: hello.wasm\ncpu: 0.5\nmemory: 16\nnodes: 1\n", wat::parse_str(HELLO_WAT).unwrap());
+    let (settings, code) = ("code: hello.wasm\ncpu: 0.5\nmemory: 16\nnodes: 1\n", hello_wasm().unwrap());
     let function =
         net.deploy(&net.project("hello", settings, &[("hello.wasm", &code)]).unwrap()).await.unwrap();
     let (addresses, chain) = (&net.network.book, net.network.anvil.provider());

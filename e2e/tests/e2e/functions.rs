@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use iono_e2e::Network;
-use iono_e2e::functions::{FunctionNetwork, HELLO_WAT, scenario};
+use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
 use iono_testkit::guide::{BOOK, Guide, RPC};
 use iono_testkit::{binary, docker};
 
@@ -48,7 +48,7 @@ async fn follow_the_guide(guest: Option<Vec<u8>>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_works_as_written() {
-    follow_the_guide(Some(wat::parse_str(HELLO_WAT).unwrap())).await;
+    follow_the_guide(Some(hello_wasm().unwrap())).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

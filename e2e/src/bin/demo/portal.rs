@@ -8,6 +8,7 @@ use crate::story::Story;
 
 impl Story {
     pub(crate) async fn portal(&mut self) -> Result<PortalFigures> {
+        self.build(&["iono", "portal"]).await?;
         let rental = PortalUser::new(&mut self.network).await?.rent().await?;
         let note = format!("{} answers {:.1} s after the click", rental.url, rental.seconds);
         self.timeline.step("browser", "rent with a wallet in the portal", None, &note);

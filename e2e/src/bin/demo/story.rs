@@ -97,10 +97,10 @@ impl Story {
         Ok(())
     }
 
-    /// Builds programs that the first stages need not wait for.
-    pub(crate) async fn build(&self, programs: &[&str]) -> Result<()> {
-        let build = tokio::process::Command::new(self.root.join("tools/build")).args(programs).status();
-        ensure!(build.await?.success(), "cannot build {}", programs.join(" and "));
+    /// Builds the parts of `tools/build` that the first stages need not wait for.
+    pub(crate) async fn build(&self, parts: &[&str]) -> Result<()> {
+        let build = tokio::process::Command::new(self.root.join("tools/build")).args(parts).status();
+        ensure!(build.await?.success(), "cannot build {}", parts.join(" and "));
         Ok(())
     }
 
@@ -149,6 +149,7 @@ impl Story {
 
     /// An array of 40 tasks on three providers, one of which is killed.
     async fn jobs(&mut self) -> Result<JobFigures> {
+        self.build(&["iono", "jobs"]).await?;
         self.start_competitors().await?;
         self.timeline.step(
             "tenant",
@@ -211,6 +212,7 @@ impl Story {
 
     /// Prints how to use the network, and leaves it running until Ctrl-C.
     pub(crate) async fn keep(&self) -> Result<()> {
+        self.build(&["iono", "jobs", "portal", "ssh"]).await?;
         self.network.print_usage(&self.tenant, &self.providers)?;
         Ok(tokio::signal::ctrl_c().await?)
     }
