@@ -167,7 +167,7 @@ impl Function {
         sent.extend(self.fill_own_budgets(&version, budget.unwrap_or_default()).await?);
         sent.extend(self.set_callers(&plan).await?);
         let record = self.start(&version, &plan, options).await?;
-        let old_leases = self.again().await?.close_unused(options.progress).await?;
+        let old_leases = self.after_start_of(&version).await?.close_unused(options.progress).await?;
         Ok(Deployed {
             name: self.name(),
             id: self.id,

@@ -14,6 +14,8 @@ use crate::project::Plan;
 const POLL: Duration = Duration::from_millis(500);
 /// Longest time in which nothing changes.
 const TIMEOUT: Duration = Duration::from_secs(600);
+/// Longest time for which an RPC is expected to answer from a block before one that it has shown.
+const MAX_RPC_LAG: Duration = Duration::from_secs(30);
 
 impl Function {
     pub(super) async fn start(
@@ -39,6 +41,20 @@ impl Function {
                 (shown, since) = (text, Instant::now());
             } else if since.elapsed() > TIMEOUT {
                 return Err(unfinished(ErrorKind::Timeout, format!("not all nodes have joined: {shown}")));
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
+    /// Reads the function again after all nodes of a version have joined. Without a delay that version is then the
+    /// current one. An answer from an earlier block would make the leases of the version before look needed.
+    pub(super) async fn after_start_of(&self, version: &Version) -> Result<Self> {
+        let began = Instant::now();
+        loop {
+            let function = self.again().await?;
+            let is_behind = function.info.delay == 0 && function.info.next == version.id;
+            if !is_behind || began.elapsed() > MAX_RPC_LAG {
+                return Ok(function);
             }
             tokio::time::sleep(POLL).await;
         }
