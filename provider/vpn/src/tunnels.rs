@@ -31,6 +31,7 @@ use self::openvpn::Openvpn;
 use self::quotas::Quotas;
 use self::wireguard::Wireguard;
 use crate::exit::Exit;
+use crate::pass::Pass;
 use crate::policy::Policy;
 
 /// Between two counts, and two checks of the host's rules.
@@ -124,14 +125,34 @@ impl Tunnels {
                 note_loss(exit, "the namespace");
             }
             if !is_intact || policy != *exit.policy.read() {
-                self.inner = firewall::load_inner(&self.inside, &exit.settings, &policy).await?;
-                (*exit.policy.write(), self.quotas) = (policy, Quotas::default());
+                self.load_inner_rules(exit, policy).await?;
             }
             firewall::allow_in_iptables(&self.host).await?;
         }
-        self.quotas.update(&self.inside, &passes).await?;
+        self.update_quotas(exit, &passes).await?;
         self.wireguard.update(&self.inside, &passes).await?;
         self.openvpn.update(&passes);
+        Ok(())
+    }
+
+    /// The rules can be removed at any moment, also after this step has checked them. That is no reason to end the
+    /// tunnels.
+    async fn update_quotas(&mut self, exit: &Exit, passes: &[Arc<Pass>]) -> Result<()> {
+        let updated = self.quotas.update(&self.inside, passes).await;
+        if updated.is_ok() || self.inner.is_intact(&self.inside).await {
+            return updated;
+        }
+        note_loss(exit, "the namespace");
+        let policy = exit.policy.read().clone();
+        self.load_inner_rules(exit, policy).await?;
+        self.quotas.update(&self.inside, passes).await
+    }
+
+    /// The new rules have no quotas yet.
+    async fn load_inner_rules(&mut self, exit: &Exit, policy: Policy) -> Result<()> {
+        self.inner = firewall::load_inner(&self.inside, &exit.settings, &policy).await?;
+        *exit.policy.write() = policy;
+        self.quotas = Quotas::default();
         Ok(())
     }
 }
