@@ -7,7 +7,7 @@ mod steps;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 use iono_identity::unix_now;
@@ -29,6 +29,8 @@ use steps::Progress;
 
 /// Precision of `last_running` in seconds, to avoid a write on every pass.
 const RUNNING_PRECISION: u64 = 10;
+/// Longest time for which an idle host does not ask its engine. It would bid on if the engine failed meanwhile.
+const MAX_IDLE_PAUSE: Duration = Duration::from_secs(5);
 
 /// The reconcile loop and its running tasks.
 pub struct Reconciler {
@@ -172,11 +174,11 @@ impl Reconciler {
         }
     }
 
-    /// Every block starts a pass. A host without leases and workloads asks its engine only once in an interval.
+    /// Every block starts a pass. A host without leases and workloads need not ask its engine in each of them.
     fn is_idle(&self) -> bool {
-        let interval = self.node.config().leases.reconcile_every.0;
+        let pause = self.node.config().leases.reconcile_every.0.min(MAX_IDLE_PAUSE);
         let found_empty = *self.found_empty.lock();
-        found_empty.is_some_and(|at| at.elapsed() < interval) && self.open_leases().is_empty()
+        found_empty.is_some_and(|at| at.elapsed() < pause) && self.open_leases().is_empty()
     }
 
     fn note_running(&self, all: &[ObservedLease]) {
