@@ -28,13 +28,27 @@ lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS
 # Builds all that tests need. `--all-targets` would also compile the unit tests that a manifest turns off.
 build_tests() { cargo build --workspace --bins --tests --examples --bench '*'; }
 
-# Runs a build of Rust while tools/setup installs the rest, which mostly waits for downloads.
+# Runs a build of Rust while tools/setup installs the rest, which mostly waits for downloads. Setup is in the foreground, so
+# that its failure is the last thing on the screen.
 while_setting_up() { # PURPOSE COMMAND…
   tools/setup compiler
-  tools/setup "$1" &
-  local setup=$!
-  "${@:2}"
-  wait $setup
+  in_background "${@:2}"
+  tools/setup "$1"
+  wait_for_background
+}
+
+# Starts a command in a process group of its own, which ends with this script.
+in_background() { # COMMAND…
+  set -m
+  "$@" </dev/null &
+  BACKGROUND_GROUP=$!
+  set +m
+  trap 'kill -- "-$BACKGROUND_GROUP" 2>/dev/null || true' EXIT
+}
+
+wait_for_background() {
+  wait "$BACKGROUND_GROUP"
+  trap - EXIT
 }
 
 # Installs the npm packages of a folder, unless they are there.
