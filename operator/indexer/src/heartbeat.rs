@@ -1,6 +1,7 @@
 //! Asks each holder for its state, and gives it what it lacks.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
@@ -9,6 +10,7 @@ use iono_storage_api::{Attach, Code, HolderState, Refusal, STORAGE};
 use iono_vault::Head;
 
 use crate::audit::Audit;
+use crate::open_audit::OpenAudit;
 use crate::proof::Questions;
 use crate::vault::Vault;
 use crate::verdict::Verdict;
@@ -84,37 +86,39 @@ impl Vault {
         };
         let mut visit = Visit { provider, verdict: None, earns_rent: false, has_journal: pushed.is_ok() };
         let member = self.members().remove(&provider).unwrap_or_default();
-        let open_questions = self.open_audits.lock().get(&provider).copied();
-        // Slow answers hold up the whole round, so a holder that no longer counts gets fewer repetitions.
-        let is_postponed = open_questions.is_some() && !member.health().counts() && !is_audit_round;
-        if !member.owes_audit || is_postponed {
+        let open_audit = self.open_audits.lock().get(&provider).copied();
+        let began_at = Instant::now();
+        let is_due = is_audit_round || open_audit.is_none_or(|audit| audit.is_due(member.health(), began_at));
+        if !member.owes_audit || !is_due {
             return Ok(visit);
         }
 
-        let its_head = if pushed.is_ok() || state.head.number > head.number { head } else { state.head };
-        let questions = open_questions.unwrap_or_else(|| Questions::random(its_head.number));
-        let of_proofs = Audit { vault: self, provider, holder: &holder, questions }.run(its_head).await?;
         // Whether it has a right to call the vault unpaid shows when it is paid.
         let of_push = if state.is_unpaid { Verdict::Passed } else { Verdict::of_answer(&pushed) };
+        // Only a refusal excuses a short journal. A holder that does not answer will be asked about all of it.
+        let has_refused = pushed.is_err() && of_push != Verdict::Unanswered;
+        let its_head = if has_refused && state.head.number <= head.number { state.head } else { head };
+        let questions =
+            open_audit.map_or_else(|| Questions::random(its_head.number), |audit| audit.questions);
+        let of_proofs = match of_push {
+            Verdict::Unanswered => Verdict::Unanswered,
+            _ => Audit { vault: self, provider, holder: &holder, questions }.run(its_head).await?,
+        };
         let verdict = of_proofs.max(of_push);
-        self.note_verdict(provider, verdict, questions).await?;
+        let attempt = OpenAudit::after_attempt(questions, began_at, Instant::now());
+        self.note_verdict(provider, verdict, attempt).await?;
         visit.verdict = Some(verdict);
         // A holder has had time to fetch the answers to repeated questions from elsewhere.
-        visit.earns_rent = of_proofs == Verdict::Passed && open_questions.is_none();
+        visit.earns_rent = of_proofs == Verdict::Passed && open_audit.is_none();
         Ok(visit)
     }
 
-    async fn note_verdict(
-        &self,
-        provider: u32,
-        verdict: Verdict,
-        questions: Questions,
-    ) -> Result<(), Refusal> {
+    async fn note_verdict(&self, provider: u32, verdict: Verdict, attempt: OpenAudit) -> Result<(), Refusal> {
         self.open_audits.lock().remove(&provider);
         match verdict {
             Verdict::Passed => {}
             Verdict::Unanswered => {
-                self.open_audits.lock().insert(provider, questions);
+                self.open_audits.lock().insert(provider, attempt);
                 tracing::warn!(vault = %self.id, provider, "an audit got no answer, and will be repeated");
                 metrics::counter!("iono_indexer_unanswered_audits_total").increment(1);
             }

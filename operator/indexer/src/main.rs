@@ -17,6 +17,7 @@ mod heartbeat;
 mod journal;
 mod member;
 mod node;
+mod open_audit;
 mod proof;
 mod recruit;
 mod rent;

@@ -99,17 +99,34 @@ impl Vault {
         }
         let counted = Some(self.counted());
         let is_answered = |visit: &Visit| visit.verdict.is_some_and(|verdict| verdict != Verdict::Unanswered);
-        if schedule.repaired_with != counted || visits.iter().any(is_answered) {
+        let has_answered_audits = visits.iter().any(is_answered);
+        if schedule.repaired_with != counted || has_answered_audits {
             let (start, repaired) = (Instant::now(), self.repair().await);
             self.note_repair(repaired.is_ok());
             // One that has failed waits for the next audit, since each attempt costs traffic.
             schedule.repaired_with = counted.filter(|_| start.elapsed() < repair::MAX_TIME);
             outcome = outcome.and(repaired);
         }
-        if let Some(view) = &view {
-            outcome = outcome.and(self.release(view, &visits).await).and(self.release_surplus().await);
+        // Releases count only the copies of holders that have answered their audit. They follow a late answer too, or a
+        // holder could prevent them by being late each time.
+        if view.is_some() || has_answered_audits {
+            outcome = outcome.and(self.release_holders_and_copies(view, &visits).await);
         }
         outcome
+    }
+
+    async fn release_holders_and_copies(
+        &self,
+        view: Option<FundView>,
+        visits: &[Visit],
+    ) -> Result<(), Refusal> {
+        let view = match view {
+            Some(view) => view,
+            None => self.parts.market.fund(self.id).await?,
+        };
+        let of_holders = self.release(&view, visits).await;
+        let of_copies = self.release_surplus().await;
+        of_holders.and(of_copies)
     }
 
     async fn choose_holders(&self, view: &mut FundView) -> Result<(), Refusal> {

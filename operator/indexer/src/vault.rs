@@ -17,7 +17,7 @@ use crate::account::Account;
 use crate::config::Settings;
 use crate::database;
 use crate::member::Member;
-use crate::proof::Questions;
+use crate::open_audit::OpenAudit;
 
 /// What all vaults share.
 pub(crate) struct Parts {
@@ -50,8 +50,8 @@ pub(crate) struct Vault {
     pub(crate) lacks_deposit: AtomicBool,
     /// Holders that have shown which unused pieces they still keep.
     pub(crate) checked_unused: Mutex<BTreeSet<u32>>,
-    /// The questions of the audits that holders have left unanswered.
-    pub(crate) open_audits: Mutex<BTreeMap<u32, Questions>>,
+    /// The audits that holders have left unanswered.
+    pub(crate) open_audits: Mutex<BTreeMap<u32, OpenAudit>>,
     /// The chain's time, for a standby.
     pub(crate) requested_rent_at: AtomicU64,
     /// The indexer's own.
