@@ -7,8 +7,10 @@ use iono_identity::unix_now;
 use iono_storage_api::database::{self, integer};
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
-use iono_vault::{GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Receipt, Session, Signed, decode, encode};
+use iono_vault::{GRACE, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Receipt, Session, Signed, decode, encode};
+use sqlx::SqlitePool;
 
+use crate::files::PieceFiles;
 use crate::node::{Node, Vault};
 use crate::unreceipted::Reader;
 
@@ -62,23 +64,16 @@ impl Node {
             }
             reader => (reader, piece.sent_bytes(&range)),
         };
-        let (_turn, files) = (self.reads.acquire().await, self.files.clone());
+        let _turn = self.reads.acquire().await;
         self.unreceipted.add((id, reader), bytes)?;
-        let proof = tokio::task::spawn_blocking(move || files.prove(id, piece, &range)).await?;
-        if let Ok(Some(proof)) = proof {
-            metrics::counter!("iono_storage_sent_bytes_total").increment(bytes);
-            return Ok(proof);
+        // In a task of its own, since a bad sector can take longer to fail than the caller waits.
+        let reading = prove_or_mark(self.files.clone(), self.database.clone(), id, piece, range);
+        let proof = tokio::spawn(reading).await?;
+        match proof {
+            Ok(_) => metrics::counter!("iono_storage_sent_bytes_total").increment(bytes),
+            Err(_) => self.unreceipted.subtract((id, reader), bytes),
         }
-        self.unreceipted.subtract((id, reader), bytes);
-        proof?;
-        // It leaves the list, so that the indexer replaces it. Its file stays for what is still readable.
-        let mark =
-            sqlx::query("UPDATE pieces SET is_damaged = 1 WHERE vault = ? AND root = ? AND NOT is_damaged");
-        if mark.bind(&id[..]).bind(&root[..]).execute(&self.database).await?.rows_affected() > 0 {
-            tracing::error!(vault = %id, %root, "a piece is damaged or missing: check the disk");
-            metrics::counter!("iono_storage_damaged_pieces_total").increment(1);
-        }
-        Err(Code::Damaged.because("the holder's copy is damaged"))
+        proof
     }
 
     /// Keeps the highest receipt of each session.
@@ -149,6 +144,29 @@ impl Node {
             .await?;
         Ok(())
     }
+}
+
+/// A range with its proof. A damaged piece leaves the holder's list, so that the indexer replaces it. Its file stays for
+/// what is still readable.
+async fn prove_or_mark(
+    files: PieceFiles,
+    database: SqlitePool,
+    vault: B256,
+    piece: Piece,
+    range: Range<u32>,
+) -> Result<Vec<u8>, Refusal> {
+    let proof = tokio::task::spawn_blocking(move || files.prove(vault, piece, &range)).await??;
+    if let Some(proof) = proof {
+        return Ok(proof);
+    }
+    let mark =
+        sqlx::query("UPDATE pieces SET is_damaged = 1 WHERE vault = ? AND root = ? AND NOT is_damaged");
+    let marked = mark.bind(&vault[..]).bind(&piece.root[..]).execute(&database).await?;
+    if marked.rows_affected() > 0 {
+        tracing::error!(%vault, root = %piece.root, "a piece is damaged or missing: check the disk");
+        metrics::counter!("iono_storage_damaged_pieces_total").increment(1);
+    }
+    Err(Code::Damaged.because("the holder's copy is damaged"))
 }
 
 /// For the time in a grant or a receipt.

@@ -215,3 +215,32 @@ async fn unanswered_audits_expel_nobody_and_save_nobody() {
     storage.until_indexed("the end of the patience", has_health("silent")).await.unwrap();
     assert_all_is_readable(&storage).await;
 }
+
+/// Opening a named pipe waits for a writer, as a read waits for a bad sector.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sector_that_fails_after_the_indexer_has_hung_up_costs_only_its_piece() {
+    let mut storage = network(3, 3_600, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    put(&storage, "file", 100).await;
+    let piece = storage.holders[0].pieces().unwrap().remove(0);
+    let pipe = storage.network.dir().join("pipe");
+    let replacement = storage.network.dir().join("replacement");
+    nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).unwrap();
+    std::fs::hard_link(&pipe, &replacement).unwrap();
+    std::fs::rename(&replacement, &piece).unwrap();
+    let is_unreachable = |vault: &Value| vault["holders"]["1"] == "unreachable";
+    storage.until_indexed("an unanswered audit", is_unreachable).await.unwrap();
+    storage.indexer.kill().await;
+
+    // The waiting reads go on, and then find an empty file.
+    std::fs::write(&replacement, "").unwrap();
+    std::fs::rename(&replacement, &piece).unwrap();
+    let _writer = std::fs::File::options().read(true).write(true).open(&pipe).unwrap();
+    let is_marked = async || sql(&storage.holders[0], "SELECT 1 FROM pieces WHERE is_damaged").pop();
+    until(&storage, "the holder's mark", is_marked).await;
+
+    storage.indexer.start(None).await.unwrap();
+    let is_repaired = |vault: &Value| vault["holders"]["1"] == "healthy" && vault["min_replicas"] == 3;
+    storage.until_indexed("the repair", is_repaired).await.unwrap();
+    assert_all_is_readable(&storage).await;
+}
