@@ -13,6 +13,7 @@ mod groups;
 #[cfg(feature = "jobs")]
 pub(crate) mod job;
 pub(crate) mod lease;
+mod left_out;
 pub(crate) mod market;
 #[cfg(test)]
 mod mentions;
@@ -180,6 +181,10 @@ impl Cli {
     /// Parses the command line; on errors it prints them and exits.
     pub(crate) fn read() -> Self {
         Self::try_parse().unwrap_or_else(|error| {
+            let first_word = std::env::args_os().nth(1).unwrap_or_default();
+            if let Some(explanation) = left_out::explain(&error, &first_word.to_string_lossy()) {
+                explanation.exit()
+            }
             // Only help needs the groups, which take time to lay out.
             let grouped = groups::with_groups(Self::command()).try_get_matches().err();
             with_safe_suggestions(grouped.unwrap_or(error)).exit()
