@@ -115,11 +115,13 @@ pub fn ticket(seed: &B256, provider: u32) -> U256 {
     U256::from_be_bytes(keccak256(input).0)
 }
 
-/// A 256-bit number modulo a small one, limb by limb.
+/// A 256-bit number modulo one of at most 32 bits. It goes in steps of 32 bits, since a division of 128 bits is slow.
 #[inline]
 fn remainder(number: &U256, modulus: u64) -> u64 {
-    let limbs = number.as_limbs().iter().rev();
-    limbs.fold(0, |rest, limb| ((u128::from(rest) << 64 | u128::from(*limb)) % u128::from(modulus)) as u64)
+    number.as_limbs().iter().rev().fold(0, |rest, limb| {
+        let after_high_half = (rest << 32 | limb >> 32) % modulus;
+        (after_high_half << 32 | limb & 0xffff_ffff) % modulus
+    })
 }
 
 #[inline]
