@@ -20,7 +20,21 @@ use crate::workers::Workers;
 use crate::{Limits, sockets};
 
 /// Accepts connections until `stop` is cancelled, with TLS if `tls` is given.
-pub(crate) async fn accept(
+///
+/// This is not an `async fn`, since such a function is compiled in the crate that awaits it, with all that it spawns. The
+/// proxy would then be optimised for size, as the daemons are, and not for speed.
+pub(crate) fn start(
+    listener: TcpListener,
+    tls: Option<TlsAcceptor>,
+    workers: Arc<Workers>,
+    permits: Arc<Semaphore>,
+    stop: CancellationToken,
+    tasks: &TaskTracker,
+) {
+    tasks.spawn(accept(listener, tls, workers, permits, stop, tasks.clone()));
+}
+
+async fn accept(
     listener: TcpListener,
     tls: Option<TlsAcceptor>,
     workers: Arc<Workers>,

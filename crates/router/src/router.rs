@@ -72,14 +72,7 @@ impl Router {
             *slot = Some(listener.local_addr().map_err(failed)?);
             let tls =
                 if tls { Some(TlsAcceptor::from(Arc::new(certificates.server_config()?))) } else { None };
-            tasks.spawn(listener::accept(
-                listener,
-                tls,
-                Arc::clone(&workers),
-                Arc::clone(&permits),
-                stop.clone(),
-                tasks.clone(),
-            ));
+            listener::start(listener, tls, Arc::clone(&workers), Arc::clone(&permits), stop.clone(), &tasks);
         }
         let [http, https] = bound;
         Ok(Self {
