@@ -20,7 +20,7 @@ const OPTIONAL: [Optional; 4] = [
 /// The error to show if `first_word`, the command as it was typed, is one that was left out.
 pub(super) fn explain(error: &clap::Error, first_word: &str) -> Option<clap::Error> {
     let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidSubcommand) else { return None };
-    // The same word can also be unknown below another command, as in `iono wallet run`.
+    // The same word can also be unknown below another command, where it is a plain mistake.
     if error.kind() != ErrorKind::InvalidSubcommand || unknown != first_word {
         return None;
     }
