@@ -59,7 +59,7 @@ async fn compare(history: &History, ranges: &[Range]) -> Result<(Vec<f64>, Vec<f
 async fn follow(history: &History) -> Result<(f64, Vec<Range>)> {
     let dir = tempfile::tempdir()?;
     let store =
-        iono_store::connect(&format!("sqlite:{}", dir.path().join("store.db").display()), "matchmaker")
+        iono_database::connect(&format!("sqlite:{}", dir.path().join("store.db").display()), "matchmaker")
             .await?;
     let config = ChainConfig::new(history.url().parse()?, PathBuf::new());
     let health = Health::default();

@@ -7,10 +7,10 @@ use alloy::primitives::{B256, U256};
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::{EraSummary, IChallengeManager, IEraManager};
 use iono_challenge::{Network, OperatorVotes, Outcome, ProviderResult, SLOTS_PER_ERA};
+use iono_database::{Batch, StoredLog};
 use iono_primitives::ProviderId;
 use iono_rewards::Ledger;
 use iono_slots::Snapshots;
-use iono_store::{Batch, StoredLog};
 
 use crate::figure::Figure;
 use crate::slark_market::{FIRST_SLOT, Market};
@@ -52,7 +52,7 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
 impl History {
     async fn write(url: String, eras: u64) -> Result<Self> {
         let (mut market, store) =
-            (Market::new(OPERATORS, PROVIDERS).await?, iono_store::connect(&url, "slark").await?);
+            (Market::new(OPERATORS, PROVIDERS).await?, iono_database::connect(&url, "slark").await?);
         let mut block = market.book.start_block;
         for slot in FIRST_SLOT..FIRST_SLOT + eras * SLOTS_PER_ERA {
             emit_slot(&mut market, slot)?;
@@ -83,7 +83,7 @@ impl History {
     }
 
     async fn state_before(&self, block: u64) -> Result<(Snapshots, State)> {
-        let snapshots = Snapshots::new(iono_store::connect(&self.url, "slark").await?, &self.market.book);
+        let snapshots = Snapshots::new(iono_database::connect(&self.url, "slark").await?, &self.market.book);
         let (mut state, next) = snapshots.load(block).await?;
         self.replay(&snapshots, &mut state, next, block).await?;
         Ok((snapshots, state))

@@ -1,7 +1,7 @@
 //! Cost of authentication: status requests over mutual TLS with all checks, against the same service over plain
 //! HTTP without checks. Client and server share the machine, and both variants alternate.
 
-#[path = "../../crates/lease-api/tests/fake/mod.rs"]
+#[path = "../../crates/market/lease-api/tests/fake/mod.rs"]
 pub(crate) mod fake;
 
 use std::net::TcpListener;

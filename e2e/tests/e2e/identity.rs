@@ -1,7 +1,7 @@
 //! Access to a lease on a real provider, tested with independent clients: `openssl s_client`, `curl` and Python's
 //! `websockets`, with the registry's pin read by `cast`. Open connections end when their right ends on chain.
 
-#[path = "../../../crates/lease-api/tests/stock/mod.rs"]
+#[path = "../../../crates/market/lease-api/tests/stock/mod.rs"]
 mod stock;
 
 use std::path::{Path, PathBuf};

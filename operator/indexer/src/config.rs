@@ -7,7 +7,7 @@ use alloy::primitives::Address;
 use iono_storage_api::Fee;
 use serde::Deserialize;
 
-iono_operator_node::daemon_settings! {
+iono_daemon::daemon_settings! {
     name: "indexer",
     variables: "IONO_INDEXER",
     pub(crate) struct Config {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_operator_node::settings::Settings as _;
+use iono_daemon::settings::Settings as _;
 use iono_storage_api::{Code, Refusal};
 use sqlx::any::AnyPoolOptions;
 use sqlx::{Any, AnyPool, Connection as _, Transaction};

@@ -11,7 +11,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use iono_operator_node::server::{self, Limits, refuse};
+use iono_daemon::server::{self, Limits, refuse};
 use iono_quorum::SignedShare;
 use iono_telemetry::Shutdown;
 use serde_json::json;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolEvent as _;
 use iono_bindings::{IOrderBook, OrderWords};
+use iono_database::{LogQuery, SharedStore, StoreError, StoredLog};
 use iono_matching::{Bid, slot_of};
 use iono_primitives::OrderId;
-use iono_store::{LogQuery, SharedStore, StoreError, StoredLog};
 
 use crate::market::Market;
 

@@ -5,9 +5,9 @@ use anyhow::{Result, ensure};
 use iono_bindings::IOperatorRegistry;
 use iono_bls::SecretKey;
 use iono_chain::Rpc;
-use iono_operator_node::check::{Connected, Findings};
-use iono_operator_node::drand;
-use iono_operator_node::settings::Settings as _;
+use iono_daemon::check::{Connected, Findings};
+use iono_daemon::drand;
+use iono_daemon::settings::Settings as _;
 use iono_primitives::money::format_decimal;
 
 use crate::config::{Config, DRAND_SETTING};

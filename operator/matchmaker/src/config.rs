@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use iono_bls::SecretKey;
-use iono_operator_node::{daemon_settings, keys};
+use iono_daemon::{daemon_settings, keys};
 use serde::Deserialize;
 
 /// Name of the setting with the relay's URL, for messages.
@@ -83,7 +83,7 @@ impl Config {
 
 #[cfg(test)]
 mod tests {
-    use iono_operator_node::settings::Settings as _;
+    use iono_daemon::settings::Settings as _;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use iono_chain::{Follower, Update};
-use iono_operator_node::ChainHandler;
+use iono_daemon::ChainHandler;
 use iono_telemetry::fail_point;
 
 use crate::auctions::Auctions;

@@ -4,8 +4,8 @@
 
 use alloy::primitives::B256;
 use anyhow::{Result, ensure};
+use iono_database::{Change, SharedStore, StoreError};
 use iono_quorum::Results;
-use iono_store::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 use crate::task::TaskId;
@@ -75,7 +75,7 @@ mod tests {
 
     #[tokio::test]
     async fn one_root_for_one_chain() {
-        let store = iono_store::connect("sqlite::memory:", "matchmaker").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "matchmaker").await.unwrap();
         record_root(&store, &results(1, 5)).await.unwrap();
         record_root(&store, &results(1, 5)).await.unwrap();
         let error = record_root(&store, &results(1, 6)).await.unwrap_err().to_string();

@@ -9,8 +9,8 @@ use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, ILeaseBook, IOrderBook, LeaseWords};
 use iono_chain::{SendError, Sender};
-use iono_operator_node::drand::Drand;
-use iono_operator_node::wait_random;
+use iono_daemon::drand::Drand;
+use iono_daemon::wait_random;
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
 

@@ -8,8 +8,8 @@ use anyhow::Result;
 use iono_bindings::enums::skip;
 use iono_bindings::{IDrandRandomness, ILeaseBook, IMatchTaskManager, IOrderBook, LeaseWords, OrderWords};
 use iono_chain::Update;
+use iono_database::{Change, SharedStore, StoreError, StoredLog};
 use iono_primitives::{LeaseId, OrderId};
-use iono_store::{Change, SharedStore, StoreError, StoredLog};
 use serde::{Deserialize, Serialize};
 
 const ORDERS: &str = "order";
@@ -228,7 +228,7 @@ fn push_changes<K: Ord + Copy + ToString + Serialize, V: PartialEq + Serialize>(
 mod tests {
     use alloy::primitives::{Address, B256, Log, U256};
     use alloy::sol_types::SolEvent;
-    use iono_store::BlockRef;
+    use iono_database::BlockRef;
     use proptest::prelude::*;
 
     use super::*;
@@ -334,7 +334,7 @@ mod tests {
         fn documents_equal_the_state_in_memory(steps in prop::collection::vec((0u8..3, 1u64..5), 1..20)) {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             runtime.block_on(async {
-                let store = iono_store::connect("sqlite::memory:", "matchmaker").await.unwrap();
+                let store = iono_database::connect("sqlite::memory:", "matchmaker").await.unwrap();
                 let (mut market, mut head) = (Market::default(), 10);
                 for (kind, number) in steps {
                     let update = match kind {

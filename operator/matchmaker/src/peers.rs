@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_operator_node::peers::{Answer, Peers, is_temporary};
+use iono_daemon::peers::{Answer, Peers, is_temporary};
 use iono_quorum::{ShareResult, SignedShare};
 use tokio::time::Instant;
 

@@ -1,8 +1,8 @@
 //! Loads the operators from the store.
 
 use alloy::primitives::Address;
+use iono_database::{LogQuery, SharedStore, StoreError};
 use iono_quorum::Roster;
-use iono_store::{LogQuery, SharedStore, StoreError};
 
 /// Derives the roster from all stored logs of the registry; there are few.
 pub(crate) async fn load(store: &SharedStore, registry: Address) -> Result<Roster, StoreError> {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use iono_operator_node::Daemon;
-use iono_operator_node::drand::Drand;
-use iono_operator_node::peers::Peers;
+use iono_daemon::Daemon;
+use iono_daemon::drand::Drand;
+use iono_daemon::peers::Peers;
+use iono_database::LogQuery;
 use iono_quorum::Domain;
-use iono_store::LogQuery;
 use iono_telemetry::fail_point;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;

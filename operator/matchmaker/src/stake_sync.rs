@@ -9,7 +9,7 @@ use anyhow::Result;
 use iono_bindings::{AddressBook, IOperatorRegistry, IStakingManager};
 use iono_bls::PublicKey;
 use iono_chain::{Rpc, Sender};
-use iono_store::{Change, Document, SharedStore};
+use iono_database::{Change, Document, SharedStore};
 use tokio_util::sync::CancellationToken;
 
 /// Least time and blocks between two checks.

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use alloy::primitives::keccak256;
-use iono_operator_node::drand::Drand;
-use iono_operator_node::settings::Settings as _;
+use iono_daemon::drand::Drand;
+use iono_daemon::settings::Settings as _;
+use iono_database::{SharedStore, StoredLog};
 use iono_primitives::{LeaseId, OrderId};
 use iono_quorum::Roster;
-use iono_store::{SharedStore, StoredLog};
 use tokio::task::JoinSet;
 
 use crate::auctions::Auctions;

@@ -7,9 +7,9 @@ use alloy::providers::{DynProvider, Provider as _};
 use anyhow::{Context, Result};
 use iono_bindings::{IERC20, IEscrow, IOperatorRegistry, IPaymentTokens};
 use iono_chain::Rpc;
-use iono_operator_node::settings::Settings as _;
+use iono_daemon::settings::Settings as _;
+use iono_database::SharedStore;
 use iono_primitives::money::format_decimal;
-use iono_store::SharedStore;
 use iono_telemetry::Health;
 use serde::Serialize;
 

@@ -8,10 +8,10 @@ use alloy::sol_types::{SolCall as _, SolEvent as _};
 use anyhow::{Context as _, Result};
 use iono_bindings::{AddressBook, IMatchTaskManager, IOrderBook, OrderWords};
 use iono_chain::SendError;
+use iono_database::StoredLog;
 use iono_matching::{ScoringTerms, select};
 use iono_primitives::{OrderId, Rate, Region};
 use iono_quorum::{Domain, Roster};
-use iono_store::StoredLog;
 
 use crate::auctions::Auctions;
 use crate::keeper::{Keeper, Outcome};

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use iono_chain::announced_offer;
+use iono_database::{Change, Document};
 use iono_host::config::Config;
 use iono_host::market::stale_light_nodes::StaleLightNodes;
 use iono_host::node::HostNode;
 use iono_host::pricing::AnnouncedPrices;
 use iono_host::startup::DAEMON_NAMESPACE;
-use iono_store::{Change, Document};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 

@@ -10,6 +10,7 @@ use alloy::primitives::keccak256;
 use anyhow::{Context as _, Result};
 use iono_bindings::AddressBook;
 use iono_chain::{Follower, Rpc};
+use iono_database::SharedStore;
 use iono_host::config::{Config, Gateway};
 use iono_host::lease::reconcile::Reconciler;
 use iono_host::manifests::ManifestStore;
@@ -23,7 +24,6 @@ use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::{Owner, Vault};
 use iono_runtime_docker::DockerRuntime;
-use iono_store::SharedStore;
 use iono_telemetry::{Health, Shutdown, check_fail_points};
 use tokio_util::sync::CancellationToken;
 
@@ -58,7 +58,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
 
     startup::create_private_dir(&config.data_dir)?;
     let mut book = config.chain.address_book()?;
-    let store = iono_store::connect(&config.store_url(), "light node").await?;
+    let store = iono_database::connect(&config.store_url(), "light node").await?;
     store.claim().await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;

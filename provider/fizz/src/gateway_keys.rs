@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use anyhow::Result;
+use iono_database::{Change, SharedStore};
 use iono_host::config::Gateway;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_identity::Pin;
-use iono_store::{Change, SharedStore};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +27,7 @@ pub(crate) async fn follow(
 ) -> Result<Option<watch::Receiver<Vec<Pin>>>> {
     let provider = gateway.provider;
     let stored = store.document(DAEMON_NAMESPACE, "gateway_keys").await?;
-    let known: Option<Vec<B256>> = stored.as_ref().map(iono_store::Document::parse).transpose()?;
+    let known: Option<Vec<B256>> = stored.as_ref().map(iono_database::Document::parse).transpose()?;
     let read = move |reader: ChainReader| async move {
         let (current, next) = reader.pins(provider).await?;
         Ok::<_, ReadError>(vec![current, next])

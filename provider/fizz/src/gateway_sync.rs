@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use iono_database::{Change, Document, SharedStore, StoreError};
 use iono_host::config::{Config, Public};
 use iono_host::node::HostNode;
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_host::subnet::{GatewayMessage, LightNodeMessage};
-use iono_store::{Change, Document, SharedStore, StoreError};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 

@@ -88,7 +88,7 @@ impl Feed {
         let start =
             host.view().head.number.saturating_sub(kept()).max(host.reader.address_book().start_block);
         // The future that opens a store is not `Send`.
-        let open = || Handle::current().block_on(iono_store::connect("sqlite::memory:", "functions"));
+        let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
         let (mut follower, mut rollbacks, mut pruned_at) = (follower.secondary(), 0, start);
@@ -120,7 +120,7 @@ impl Feed {
         }
     }
 
-    fn add(&self, logs: &[iono_store::StoredLog], blocks: &[iono_store::BlockRef]) {
+    fn add(&self, logs: &[iono_database::StoredLog], blocks: &[iono_database::BlockRef]) {
         let mut recent = self.recent.lock();
         recent.hashes.extend(blocks.iter().map(|block| (block.number, block.hash)));
         for stored in logs {

@@ -19,6 +19,7 @@ use alloy::primitives::{Address, B256, U256};
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_bindings::{FunctionInfo, FunctionVersion};
+use iono_database::Change;
 use iono_functions::contract;
 use iono_functions::definition::Definition;
 use iono_functions::split::Split;
@@ -26,7 +27,6 @@ use iono_functions::standing::Standing;
 use iono_functions::wire::{EndedCall, NodeStatus};
 use iono_primitives::{LeaseId, LeaseState};
 use iono_rounds::{Ecdsa, Kind, Packet, Setup, Signed};
-use iono_store::Change;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Semaphore;
 

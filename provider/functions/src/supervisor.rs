@@ -137,7 +137,7 @@ impl FunctionNodes {
 
     async fn resume(self: &Arc<Self>, version: B256, lease: LeaseId) -> Result<()> {
         if !self.add(version, lease).await? {
-            self.context.host.store.change(&[iono_store::Change::delete(MEMBERS, version)]).await?;
+            self.context.host.store.change(&[iono_database::Change::delete(MEMBERS, version)]).await?;
         }
         Ok(())
     }
@@ -169,13 +169,13 @@ impl FunctionNodes {
         let Some(member) = Member::load(Arc::clone(&self.context), version, lease).await? else {
             return Ok(false);
         };
-        self.context.host.store.change(&[iono_store::Change::put(MEMBERS, version, &lease)?]).await?;
+        self.context.host.store.change(&[iono_database::Change::put(MEMBERS, version, &lease)?]).await?;
         self.members.write().insert(version, Arc::clone(&member));
         let nodes = Arc::clone(self);
         self.context.spawn(async move {
             metrics::gauge!("iono_function_versions").increment(1);
             let mut changes = member.run().await;
-            changes.push(iono_store::Change::delete(MEMBERS, version));
+            changes.push(iono_database::Change::delete(MEMBERS, version));
             if let Err(error) = nodes.context.host.store.change(&changes).await {
                 tracing::warn!(%version, %error, "an ended version stays in the store until the next start");
             }

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use iono_database::SharedStore;
 use iono_primitives::{LeaseId, LeaseState};
-use iono_store::SharedStore;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::host_id::HostId;

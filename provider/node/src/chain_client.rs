@@ -6,9 +6,9 @@ use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Result, ensure};
 use iono_chain::{Rpc, Sender};
+use iono_database::SharedStore;
 use iono_primitives::ProviderId;
 use iono_primitives::money::format_decimal;
-use iono_store::SharedStore;
 use iono_telemetry::{Health, Shutdown};
 
 use crate::gas::Work;
@@ -39,7 +39,7 @@ impl ChainClient {
         let (health, shutdown) = (Health::default(), Shutdown::new());
         let book = config.chain.address_book()?;
         let rpc = Rpc::for_command(&config.chain, book.chain_id, health.check("rpc"))?;
-        let store = iono_store::connect(&config.store_url(), "provider").await?;
+        let store = iono_database::connect(&config.store_url(), "provider").await?;
         let sender =
             Sender::start(&rpc, store.clone(), key, &config.chain.sender, &health, &shutdown).await?;
         let reader = ChainReader::new(&rpc, book);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
 use iono_chain::{Follower, Rpc, Sender};
+use iono_database::SharedStore;
 use iono_host::challenge::light_nodes::LightNodeSolvers;
 use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::config::Config;
@@ -22,7 +23,6 @@ use iono_lease_api::{ChallengeService, FunctionService, LightNodes, Server};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::EventKind;
-use iono_store::SharedStore;
 use iono_telemetry::{Check, Health, Shutdown, check_fail_points};
 
 use crate::acme::Issuer;
@@ -53,7 +53,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     startup::create_private_dir(&config.data_dir)?;
     let mut book = config.chain.address_book()?;
     let hot_key = hot_key::open(&config).await?;
-    let store = iono_store::connect(&config.store_url(), "provider").await?;
+    let store = iono_database::connect(&config.store_url(), "provider").await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, checks.rpc.clone())?;
     let sender =
         Sender::start(&rpc, store.clone(), hot_key.clone(), &config.chain.sender, &health, &shutdown).await?;

@@ -8,8 +8,8 @@ use alloy::rpc::types::Filter;
 use alloy::sol_types::SolEvent as _;
 use anyhow::Result;
 use iono_bindings::IEscrow;
+use iono_database::{Change, SharedStore};
 use iono_primitives::{LeaseId, ProviderId};
-use iono_store::{Change, SharedStore};
 use serde::{Deserialize, Serialize};
 
 use iono_host::market::reader::{ChainReader, ReadError};

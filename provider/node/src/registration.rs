@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::{Result, ensure};
+use iono_database::{Change, SharedStore};
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_primitives::ProviderId;
-use iono_store::{Change, SharedStore};
 use iono_telemetry::Check;
 use tokio_util::sync::CancellationToken;
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use alloy::primitives::U256;
 use iono_bindings::{IEscrow, ILeaseBook, TokenWord};
 use iono_chain::{SendError, Sender};
+use iono_database::{Change, StoreError};
 use iono_identity::unix_now;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, ProviderId, TokenId};
-use iono_store::{Change, StoreError};
 use iono_telemetry::fail_point;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -86,7 +86,7 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
     let stored = node.store.document(SCHEDULE_KEY.0, SCHEDULE_KEY.1).await?;
     // The intervals start with the first run, so that a new provider does not begin with a transaction.
     let fresh = LastRuns { settled: now, cashed_out: now };
-    let mut last_runs = stored.as_ref().map(iono_store::Document::parse).transpose()?.unwrap_or(fresh);
+    let mut last_runs = stored.as_ref().map(iono_database::Document::parse).transpose()?.unwrap_or(fresh);
     let before = last_runs;
     let mut settled_in = 0;
     if now.saturating_sub(last_runs.settled) >= config.money.settle_every.0.as_secs() {

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use iono_vault::{Price, Prices};
 use serde::Deserialize;
 
-iono_operator_node::daemon_settings! {
+iono_daemon::daemon_settings! {
     name: "storage-node",
     variables: "IONO_STORAGE_NODE",
     pub(crate) struct Config {

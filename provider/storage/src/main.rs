@@ -19,7 +19,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser, Subcommand};
-use iono_operator_node::program::{self, Options};
+use iono_daemon::program::{self, Options};
 
 use crate::config::Config;
 

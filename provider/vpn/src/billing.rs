@@ -7,7 +7,7 @@ use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::IUsageBook;
 use iono_client::token::Tokens;
-use iono_service::cents;
+use iono_metered::cents;
 use iono_usage::Channel;
 use iono_vault::DAY;
 use iono_vpn::Mode;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, ensure};
 use iono_vpn::DollarPrice;
 use serde::Deserialize;
 
-iono_operator_node::daemon_settings! {
+iono_daemon::daemon_settings! {
     name: "vpn-node",
     variables: "IONO_VPN_NODE",
     pub(crate) struct Config {

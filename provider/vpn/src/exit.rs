@@ -10,7 +10,7 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolCall;
 use anyhow::Result;
 use iono_chain::Sender;
-use iono_service::Market;
+use iono_metered::Market;
 use iono_usage::VoucherDomain;
 use iono_vault::DAY;
 use iono_vpn::wire::{State, Usage};

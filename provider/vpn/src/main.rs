@@ -20,7 +20,7 @@ use std::process::ExitCode;
 use alloy::primitives::B256;
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser, Subcommand};
-use iono_operator_node::program::{self, Options};
+use iono_daemon::program::{self, Options};
 
 use crate::config::Config;
 

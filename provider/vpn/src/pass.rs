@@ -6,7 +6,7 @@ use std::time::UNIX_EPOCH;
 
 use alloy::primitives::{Address, B256, U256};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
-use iono_service::is_lasting;
+use iono_metered::is_lasting;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vault::DAY;
 use iono_vpn::wire::{CREDIT_BYTES, Credential, State, Usage};

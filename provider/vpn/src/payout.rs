@@ -5,7 +5,7 @@ use anyhow::Result;
 use iono_bindings::{IClassRewards, IERC20, IEscrow};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::token::Token;
-use iono_service::cents;
+use iono_metered::cents;
 
 use crate::exit::Exit;
 

@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
+use iono_metered::{Code, Refusal};
 use iono_net::{Counts, Permit};
-use iono_service::{Code, Refusal};
 use iono_vpn::wire::{Cipher, Credential};
 use rand::seq::SliceRandom as _;
 use shadowsocks::config::{ReplayAttackPolicy, ServerType};

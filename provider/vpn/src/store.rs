@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use alloy::primitives::{B256, U256};
 use anyhow::{Context as _, Result};
 use iono_chain::MinedTransaction;
-use iono_service::database::{self, integer};
+use iono_metered::database::{self, integer};
 use sqlx::SqlitePool;
 use tokio::sync::Mutex;
 

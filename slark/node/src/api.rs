@@ -11,7 +11,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use iono_bindings::EraSummary;
-use iono_operator_node::server::{self, Limits};
+use iono_daemon::server::{self, Limits};
 use iono_slots::now;
 use iono_telemetry::Shutdown;
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
-use iono_operator_node::program::Options;
+use iono_daemon::program::Options;
 
 use crate::config::Config;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use alloy::primitives::Bytes;
 use anyhow::Result;
 use iono_challenge::{Ballot, SlotPlan};
-use iono_operator_node::peers::{Answer, is_temporary};
+use iono_daemon::peers::{Answer, is_temporary};
 
 use crate::node::Node;
 use crate::observation::load_observations;

@@ -10,9 +10,9 @@ use alloy::sol_types::SolEventInterface as _;
 use anyhow::Result;
 use iono_bindings::IChallengeManager::IChallengeManagerEvents as ManagerEvent;
 use iono_challenge::{Network, OperatorVotes, ProviderResult, SlotPlan};
+use iono_database::{Change, SharedStore, StoredLog};
 use iono_rewards::{Ledger, UndecodableEvent};
 use iono_slots::{Deployment, Snapshots};
-use iono_store::{Change, SharedStore, StoredLog};
 use serde::{Deserialize, Serialize};
 
 /// Slots whose states are kept: the present one, the one before, and one to derive both from after a re-org.

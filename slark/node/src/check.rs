@@ -8,9 +8,9 @@ use anyhow::{Context as _, Result, ensure};
 use iono_bindings::ISlarkRegistry;
 use iono_bls::SecretKey;
 use iono_chain::Rpc;
-use iono_operator_node::check::{Connected, Findings};
-use iono_operator_node::drand;
-use iono_operator_node::settings::Settings as _;
+use iono_daemon::check::{Connected, Findings};
+use iono_daemon::drand;
+use iono_daemon::settings::Settings as _;
 use iono_slots::{Deployment, now};
 
 use crate::config::{Config, DRAND_SETTING};

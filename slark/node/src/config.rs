@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use alloy::providers::{DynProvider, Provider as _};
 use anyhow::Result;
 use iono_bls::SecretKey;
-use iono_operator_node::{daemon_settings, keys};
+use iono_daemon::{daemon_settings, keys};
 use serde::Deserialize;
 
 use crate::spot_check_config::SpotCheckConfig;
@@ -111,7 +111,7 @@ impl Config {
 mod tests {
     use alloy::providers::ProviderBuilder;
     use alloy::providers::mock::Asserter;
-    use iono_operator_node::settings::Settings as _;
+    use iono_daemon::settings::Settings as _;
 
     use super::*;
     use crate::init::TEMPLATE;

@@ -11,7 +11,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use iono_bindings::IOperatorSets::EndpointChanged;
 use iono_chain::Rpc;
-use iono_operator_node::peers::{Answer, MAX_ANSWER_BYTES, Peers};
+use iono_daemon::peers::{Answer, MAX_ANSWER_BYTES, Peers};
 use iono_slots::Deployment;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use futures::future::join_all;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use iono_challenge::{Ballot, BallotName};
-use iono_operator_node::peers::Answer;
+use iono_daemon::peers::Answer;
 
 use crate::node::{Node, PEER_TIMEOUT};
 use crate::peer_request::PeerRequest;

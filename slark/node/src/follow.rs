@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use iono_chain::{Follower, Update};
-use iono_operator_node::ChainHandler;
+use iono_daemon::ChainHandler;
 use iono_slots::{first_block_since, now};
 use iono_telemetry::{Shutdown, fail_point};
 use tokio::sync::watch;

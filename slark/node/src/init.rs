@@ -81,7 +81,7 @@ impl fmt::Display for Initialised {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
-    use iono_operator_node::settings::Settings as _;
+    use iono_daemon::settings::Settings as _;
 
     use super::*;
     use crate::config::Config;

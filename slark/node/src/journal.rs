@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use anyhow::{Result, ensure};
-use iono_store::{Change, SharedStore, StoreError};
+use iono_database::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 const NAMESPACE: &str = "signed";
@@ -54,7 +54,7 @@ mod tests {
 
     #[tokio::test]
     async fn one_report_for_each_turn_and_seed() {
-        let store = iono_store::connect("sqlite::memory:", "slark").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "slark").await.unwrap();
         let [one, two] = [1, 2].map(B256::repeat_byte);
         record(&store, 7, 0, one, one).await.unwrap();
         record(&store, 7, 0, one, one).await.unwrap();

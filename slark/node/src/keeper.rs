@@ -13,9 +13,9 @@ use iono_bindings::IEraManager::{
 };
 use iono_chain::{MinedTransaction, SendError};
 use iono_challenge::SLOTS_PER_ERA;
+use iono_database::LogQuery;
 use iono_rewards::Proven;
 use iono_slots::now;
-use iono_store::LogQuery;
 use iono_telemetry::fail_point;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -50,7 +50,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{CommandFactory as _, Parser as _};
-use iono_operator_node::program;
+use iono_daemon::program;
 
 use args::{Cli, Command};
 

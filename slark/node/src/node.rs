@@ -8,11 +8,11 @@ use alloy::primitives::{B256, U256};
 use alloy::providers::DynProvider;
 use iono_bls::SecretKey;
 use iono_chain::Sender;
+use iono_daemon::peers::Peers;
+use iono_database::SharedStore;
 use iono_net::Counts;
-use iono_operator_node::peers::Peers;
 use iono_quorum::aggregators;
 use iono_slots::Deployment;
-use iono_store::SharedStore;
 use tokio::sync::{Semaphore, watch};
 
 use crate::chain_state::ChainState;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::B256;
 use iono_challenge::{BallotEntry, HEARTBEATS, Receipt, Target, Vote};
+use iono_database::{Change, SharedStore, StoreError};
 use iono_primitives::ProviderId;
-use iono_store::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 use crate::judgement::Judgement;
@@ -175,7 +175,7 @@ mod tests {
 
     #[tokio::test]
     async fn observations_are_stored_by_slot_and_seed() {
-        let store = iono_store::connect("sqlite::memory:", "slark").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "slark").await.unwrap();
         let (old, new) = (B256::repeat_byte(1), B256::repeat_byte(2));
         for (slot, seed) in [(8, old), (9, old)] {
             Observation { seed, answered: true, ..Observation::default() }

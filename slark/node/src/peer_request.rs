@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use axum::http::Method;
 use axum::http::header::CONTENT_TYPE;
 use iono_challenge::{RequestSignature, Route};
-use iono_operator_node::peers::{Answer, MAX_ANSWER_BYTES};
+use iono_daemon::peers::{Answer, MAX_ANSWER_BYTES};
 use serde::Serialize;
 
 use crate::node::{Node, PEER_TIMEOUT};

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use iono_operator_node::server::refuse;
+use iono_daemon::server::refuse;
 use serde::de::DeserializeOwned;
 
 /// A status, a code for programs and a message for people.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use iono_operator_node::Daemon;
-use iono_operator_node::drand::Drand;
-use iono_operator_node::peers::Peers;
+use iono_daemon::Daemon;
+use iono_daemon::drand::Drand;
+use iono_daemon::peers::Peers;
 use iono_rewards::Ledger;
 use iono_slots::Deployment;
 use iono_telemetry::fail_point;

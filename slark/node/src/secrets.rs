@@ -4,7 +4,7 @@
 use alloy::primitives::{B256, hex};
 use anyhow::{Context as _, Result};
 use iono_challenge::{Anchor, SecretChain, Step};
-use iono_store::{Change, Document, SharedStore, StoreError};
+use iono_database::{Change, Document, SharedStore, StoreError};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -113,7 +113,7 @@ mod tests {
 
     #[tokio::test]
     async fn secrets_survive_a_restart_and_fit_the_slot_in_which_the_tip_counts() {
-        let store = iono_store::connect("sqlite::memory:", "slark").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "slark").await.unwrap();
         let secrets = Secrets::load(store.clone()).await.unwrap();
         let tip = secrets.next_tip(None, 480).await.unwrap();
         assert_eq!(secrets.next_tip(None, 504).await.unwrap(), tip, "it is used before another one is made");
@@ -135,7 +135,7 @@ mod tests {
 
     #[tokio::test]
     async fn another_seed_does_not_know_the_anchor() {
-        let store = iono_store::connect("sqlite::memory:", "slark").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "slark").await.unwrap();
         let secrets = Secrets::load(store).await.unwrap();
         let anchor = Anchor { tip: B256::repeat_byte(1), first_slot: 24 };
         assert_eq!((secrets.end_of(anchor), secrets.secret(anchor, 24, Step::Puzzle)), (None, None));

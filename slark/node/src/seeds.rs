@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_operator_node::drand::Drand;
-use iono_operator_node::wait_random;
+use iono_daemon::drand::Drand;
+use iono_daemon::wait_random;
 use iono_slots::read_seed;
 use tokio::task::JoinSet;
 

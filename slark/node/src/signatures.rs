@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use iono_bindings::Quorum;
 use iono_bls::Signature;
-use iono_operator_node::peers::{Answer, is_temporary};
+use iono_daemon::peers::{Answer, is_temporary};
 use iono_quorum::{OperatorSet, SharePool};
 
 use crate::node::Node;

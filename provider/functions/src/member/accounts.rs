@@ -7,11 +7,11 @@ use alloy::primitives::{B256, U256};
 use anyhow::Result;
 use futures::future::try_join_all;
 use iono_bindings::CallBudget;
+use iono_database::{Change, SharedStore};
 use iono_functions::contract::{self, max_share, with_owner_fee};
 use iono_functions::wire::{self, EndedCall, SignedCall, Statement, StatementRequest};
 use iono_lease_api::ApiError;
 use iono_rounds::{Account, Call, Kind, Outcome, recover};
-use iono_store::{Change, SharedStore};
 use parking_lot::Mutex;
 
 use super::Member;

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, Bytes};
+use iono_database::Change;
 use iono_functions::definition::Code;
 use iono_functions::wire::Item;
 use iono_rounds::{Action, Answer, Body, Call, Kind, Outcome, Packet, Round, Setup, Signed, Status};
 use iono_runner_api::Position;
-use iono_store::Change;
 use iono_telemetry::fail_point;
 use tokio::sync::watch;
 

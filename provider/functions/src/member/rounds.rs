@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use alloy::primitives::{B256, Bytes, keccak256};
 use anyhow::Result;
+use iono_database::{Change, SharedStore};
 use iono_functions::contract::is_current;
 use iono_functions::wire::{self, Item, SignedCall};
 use iono_lease_api::ApiError;
 use iono_rounds::{Call, Kind, MAX_NODES, Outcome, Packet, Signed, recover};
 use iono_runner_api::MAX_BYTES;
-use iono_store::{Change, SharedStore};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 

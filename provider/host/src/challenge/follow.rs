@@ -10,8 +10,8 @@ use anyhow::Result;
 use iono_bindings::IChallengeManager::SlotReported;
 use iono_chain::{Follower, Update};
 use iono_challenge::{Network, ProviderResult};
+use iono_database::{Change, StoreError, StoredLog};
 use iono_slots::{Deployment, Snapshots, first_block_since, now, read_seed, sleep_until};
-use iono_store::{Change, StoreError, StoredLog};
 
 use super::Challenges;
 use super::assignment::Assignment;

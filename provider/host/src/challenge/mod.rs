@@ -40,9 +40,9 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::Result;
 use async_trait::async_trait;
 use iono_chain::{Follower, Rpc};
+use iono_database::SharedStore;
 use iono_runtime::Runtime;
 use iono_slots::{Deployment, now};
-use iono_store::SharedStore;
 use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -104,7 +104,7 @@ impl Challenges {
             return Ok(None);
         }
         let path = node.config().data_dir.join("challenges.db");
-        let store = iono_store::connect(&format!("sqlite:{}", path.display()), "challenges").await?;
+        let store = iono_database::connect(&format!("sqlite:{}", path.display()), "challenges").await?;
         Ok(Some(Arc::new(Self {
             node: Arc::clone(node),
             engine,

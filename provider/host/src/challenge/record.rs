@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::B256;
 use iono_challenge::{Outcome, ProviderResult, Slots};
+use iono_database::{Change, SharedStore, StoreError};
 use iono_lease_api::{ChallengeState, ErrorBody};
 use iono_puzzle::{Commitment, Size, resource};
-use iono_store::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 /// Namespaces of the store.

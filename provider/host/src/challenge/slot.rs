@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_challenge::SlotTimes;
+use iono_database::{SharedStore, StoreError};
 use iono_lease_api::{ApiError, ChallengeState, ChallengeStatus, ErrorBody};
 use iono_net::{Counts, Permit};
 use iono_puzzle::{Commitment, Puzzle};
 use iono_puzzle_client::Rounds;
 use iono_slots::{now, sleep_until};
-use iono_store::{SharedStore, StoreError};
 use iono_telemetry::fail_point;
 use parking_lot::RwLock;
 use tokio::sync::{Mutex, Notify};
@@ -227,7 +227,7 @@ mod tests {
     use iono_challenge::Step;
 
     async fn store() -> SharedStore {
-        iono_store::connect("sqlite::memory:", "challenges").await.unwrap()
+        iono_database::connect("sqlite::memory:", "challenges").await.unwrap()
     }
 
     async fn open(store: &SharedStore) -> ActiveSlot {

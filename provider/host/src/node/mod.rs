@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use alloy::primitives::Address;
 use iono_bindings::TokenWord;
+use iono_database::{SharedStore, StoreError};
 use iono_primitives::{LeaseId, LightNodeId, TokenId};
 use iono_router::{AddressLeases, PortLeases, Router};
 use iono_runtime::{EventKind, Runtime};
-use iono_store::{SharedStore, StoreError};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
 
@@ -175,7 +175,7 @@ impl HostNode {
     /// Those of `commit` and the store; the changes are queued again.
     pub async fn save_with<E: From<StoreError>>(
         &self,
-        commit: impl AsyncFnOnce(&[iono_store::Change]) -> Result<(), E>,
+        commit: impl AsyncFnOnce(&[iono_database::Change]) -> Result<(), E>,
     ) -> Result<(), E> {
         let _saving = self.save_lock.lock().await;
         let changes = self.market().take_changes()?;

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use iono_chain::Rpc;
-use iono_store::{SharedStore, StoreError};
+use iono_database::{SharedStore, StoreError};
 use iono_telemetry::Health;
 
 use crate::config::Config;

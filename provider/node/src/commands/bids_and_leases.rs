@@ -148,7 +148,7 @@ fn lease_line(lease: &Lease) -> Option<LeaseLine> {
 }
 
 async fn read_store(config: &Config) -> Result<(MarketState, ProviderId)> {
-    let store = iono_store::connect(&config.store_url(), "provider").await?;
+    let store = iono_database::connect(&config.store_url(), "provider").await?;
     let me = registration::stored_provider(&store).await?.unwrap_or_default();
     Ok((sources::market(&store, HostId::provider(me)).await?, me))
 }

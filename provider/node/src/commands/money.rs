@@ -49,7 +49,7 @@ struct Earning {
 pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     let reader = sources::chain(config)?;
     let now = reader.head().await?.timestamp;
-    let store = iono_store::connect(&config.store_url(), "provider").await?;
+    let store = iono_database::connect(&config.store_url(), "provider").await?;
     let me = registration::own_id(config, &store, &reader).await?;
     let book = sources::leases(&store, HostId::provider(me)).await?;
 

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use anyhow::{Result, ensure};
 use futures::future::join_all;
 use iono_bindings::LeaseWords;
+use iono_database::{SharedStore, StoreError};
 use iono_identity::unix_now;
 use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId};
 use iono_runtime::{ObservedLease, Runtime, RuntimeError};
-use iono_store::{SharedStore, StoreError};
 use serde_json::json;
 
 use crate::cli::Common;
@@ -39,7 +39,7 @@ pub(super) struct StoppedProvider {
 impl StoppedProvider {
     /// Opens both; `None` while the daemon runs.
     pub(super) async fn open(config: &Config) -> Result<Option<Self>> {
-        let store = iono_store::connect(&config.store_url(), "provider").await?;
+        let store = iono_database::connect(&config.store_url(), "provider").await?;
         match store.claim().await {
             Err(StoreError::Busy(_)) => return Ok(None),
             claimed => claimed?,

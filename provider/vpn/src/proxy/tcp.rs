@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_service::server::client_of;
+use iono_metered::server::client_of;
 use iono_vpn::Mode;
 use iono_vpn::wire::Cipher;
 use shadowsocks::crypto::{v1, v2};

@@ -7,8 +7,8 @@ use alloy::primitives::U256;
 use alloy::sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
 use iono_bindings::{IMeasurements, Quorum};
+use iono_daemon::peers::{Answer, is_temporary};
 use iono_measurements::{Ballot, Report};
-use iono_operator_node::peers::{Answer, is_temporary};
 use iono_slots::{now, sleep_until};
 
 use super::api::{BALLOTS, REPORTS};

@@ -2,7 +2,7 @@
 //! lets the node spend more.
 
 use alloy::primitives::{Address, U256};
-use iono_store::{Change, SharedStore, StoreError};
+use iono_database::{Change, SharedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 /// Seconds; days begin at midnight UTC.
@@ -45,7 +45,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_budget_is_new_each_day_and_not_when_the_clock_is_set_back() {
-        let store = iono_store::connect("sqlite::memory:", "slark").await.unwrap();
+        let store = iono_database::connect("sqlite::memory:", "slark").await.unwrap();
         let steps =
             [(DAY, 6, true), (DAY, 5, false), (2 * DAY - 1, 4, true), (0, 1, false), (2 * DAY, 10, true)];
         for (now, amount, fits) in steps {

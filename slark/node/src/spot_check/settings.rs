@@ -8,8 +8,8 @@ use anyhow::{Context as _, Result, ensure};
 use iono_client::store::DirectoryStore;
 use iono_client::token::Token;
 use iono_client::{AddressBook, Client, Manifest, PrivateKeySigner};
+use iono_daemon::settings::Settings as _;
 use iono_identity::{PassphraseSource, keystore};
-use iono_operator_node::settings::Settings as _;
 use url::Url;
 
 use crate::config::Config;

@@ -1,8 +1,8 @@
 //! Stores the market state as documents: changes are written together with the follower's cursor and read back at
 //! the start.
 
+use iono_database::{Change, Document, StoreError};
 use iono_primitives::{LeaseId, OrderId};
-use iono_store::{Change, Document, StoreError};
 
 use super::MarketState;
 use crate::market::host_id::HostId;

@@ -19,10 +19,10 @@ use iono_bindings::IChallengeManager::SlotReported;
 use iono_bindings::{IOperatorSets, ISlarkRegistry};
 use iono_bls::SecretKey;
 use iono_challenge::{Network, Outcome, ProviderResult, SlotPlan};
+use iono_database::SharedStore;
 use iono_identity::{Passphrase, bls_keystore, keystore};
 use iono_primitives::ProviderId;
 use iono_slots::{Deployment, first_block_since, read_seed};
-use iono_store::SharedStore;
 use iono_testkit::{
     Daemon, Devnet, Program, Settings, Setup, SlotClock, events, eventually, free_port, http,
 };
@@ -235,7 +235,7 @@ impl Node {
 
     pub(crate) async fn store(&self) -> SharedStore {
         let url = format!("sqlite:{}", self.config.with_file_name("slark.db").display());
-        iono_store::connect(&url, "slark").await.unwrap()
+        iono_database::connect(&url, "slark").await.unwrap()
     }
 
     /// The last block that it has read.

@@ -1,6 +1,6 @@
 //! Providers in the test's process, which answer challenges as real ones do, or not at all.
 
-#[path = "../../../../../crates/lease-api/tests/fake/mod.rs"]
+#[path = "../../../../../crates/market/lease-api/tests/fake/mod.rs"]
 mod fake;
 
 use std::collections::BTreeMap;

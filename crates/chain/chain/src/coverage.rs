@@ -1,0 +1,139 @@
+//! Records which contracts' logs a store has, and finds the block from which it lacks some: an address book can gain a
+//! contract after its deployment, and an earlier release may have continued the store without it.
+
+use alloy::primitives::Address;
+use iono_database::{BlockRef, Change, LogQuery, SharedStore, StoreError};
+use serde::{Deserialize, Serialize};
+
+use crate::ChainError;
+use crate::error::{FetchError, FollowError};
+use crate::fetch::Fetcher;
+use crate::final_ranges::FinalRanges;
+
+const NAMESPACE: &str = "follower";
+const KEY: &str = "coverage";
+/// Blocks whose logs are read from the store at once.
+const RANGE: u64 = 50_000;
+
+/// The store has all logs of these contracts up to a block.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    contracts: Vec<Address>,
+    through: u64,
+    /// Below this block it has only those of listed blocks.
+    #[serde(default)]
+    listed_until: u64,
+}
+
+/// Where a follower has to continue.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Restart {
+    /// After this block, which is stored or before the start.
+    Stored(u64),
+    /// After this final block, whose hash is no longer stored.
+    Forgotten(BlockRef),
+}
+
+impl Restart {
+    pub(crate) fn block(self) -> u64 {
+        match self {
+            Self::Stored(number) | Self::Forgotten(BlockRef { number, .. }) => number,
+        }
+    }
+}
+
+/// Whether a store has the logs of all followed contracts.
+pub(crate) struct Coverage {
+    store: SharedStore,
+    contracts: Vec<Address>,
+    start: u64,
+    finality_depth: u64,
+    /// Added contracts have no logs before this block.
+    searched: u64,
+    /// False until the store is known to lack nothing.
+    pub(crate) is_complete: bool,
+    /// Found, but not committed yet.
+    pub(crate) restart: Option<Restart>,
+}
+
+impl Coverage {
+    pub(crate) fn new(store: SharedStore, contracts: Vec<Address>, start: u64, finality_depth: u64) -> Self {
+        Self { store, contracts, start, finality_depth, searched: start, is_complete: false, restart: None }
+    }
+
+    /// The change that records the logs up to a block.
+    pub(crate) fn record(&self, through: u64, fetcher: &Fetcher) -> Result<Change, StoreError> {
+        let (contracts, listed_until) = (self.contracts.clone(), fetcher.listed.until());
+        Change::put(NAMESPACE, KEY, &Record { contracts, through, listed_until })
+    }
+
+    /// The last block that can stay, if later ones lack logs. May be cancelled and called again.
+    pub(crate) async fn find_gap(
+        &mut self,
+        fetcher: &Fetcher,
+        cursor: Option<BlockRef>,
+    ) -> Result<Option<u64>, FollowError> {
+        if !self.is_complete && self.restart.is_none() {
+            if let Some(cursor) = cursor {
+                self.restart = self.find_restart(fetcher, cursor.number).await?;
+            }
+            self.is_complete = self.restart.is_none();
+        }
+        Ok(self.restart.map(Restart::block))
+    }
+
+    async fn find_restart(&mut self, fetcher: &Fetcher, cursor: u64) -> Result<Option<Restart>, FollowError> {
+        let (added, through) = self.added(cursor, fetcher).await.map_err(ChainError::from)?;
+        if added.is_empty() && through >= cursor {
+            return Ok(None);
+        }
+        // Later blocks may have changed since they were read.
+        let mut last = through.min(cursor).saturating_sub(self.finality_depth);
+        if !added.is_empty() {
+            tracing::info!(contracts = ?added, "looking for earlier logs of contracts that are new here");
+            let first = self.first_log(fetcher.of(added), last).await?;
+            last = first.map_or(last, |first| first.saturating_sub(1));
+        }
+        tracing::info!(after = last, "reading the chain again, since stored blocks may lack logs");
+        let stored = self.store.blocks().await.map_err(ChainError::from)?;
+        Ok(Some(match stored.iter().find(|block| block.number <= last) {
+            Some(block) => Restart::Stored(block.number),
+            None if last <= self.start => Restart::Stored(self.start.saturating_sub(1)),
+            None => Restart::Forgotten(fetcher.existing_header(last).await?.block),
+        }))
+    }
+
+    /// The contracts whose logs were not read, and the block up to which those of the others were.
+    async fn added(&self, cursor: u64, fetcher: &Fetcher) -> Result<(Vec<Address>, u64), StoreError> {
+        let mut added = self.contracts.clone();
+        if let Some(document) = self.store.document(NAMESPACE, KEY).await? {
+            let record: Record = document.parse()?;
+            added.retain(|contract| !record.contracts.contains(contract));
+            // Blocks that were skipped are needed now.
+            let has_skipped = record.listed_until > fetcher.listed.until();
+            return Ok((added, if has_skipped { 0 } else { record.through }));
+        }
+        // Stores of earlier releases have no record. They followed the contracts of which they have logs.
+        let mut from = self.start;
+        while from <= cursor && !added.is_empty() {
+            let logs = self.store.logs(&LogQuery::blocks(from..=from + RANGE - 1)).await?;
+            added.retain(|contract| logs.iter().all(|stored| stored.log.address != *contract));
+            from += RANGE;
+        }
+        Ok((added, cursor))
+    }
+
+    /// The first block up to `last` with a log of the fetcher's contracts.
+    async fn first_log(&mut self, fetcher: Fetcher, last: u64) -> Result<Option<u64>, FetchError> {
+        let mut ranges = FinalRanges::new(fetcher);
+        ranges.start(self.searched, last);
+        while self.searched <= last {
+            let range = ranges.next().await?;
+            if let Some(log) = range.logs.first() {
+                return Ok(Some(log.block));
+            }
+            self.searched = range.blocks.last().ok_or(FetchError::Inconsistent)?.block.number + 1;
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,218 @@
+//! Reads ranges of blocks from an RPC: far below the head by number, in ranges as long as the endpoint accepts;
+//! near the head block by block and by hash, so that every log belongs to the chain that the headers form.
+
+use std::sync::Arc;
+
+use alloy::eips::BlockNumberOrTag;
+use alloy::primitives::{Address, B256, Bytes, LogData, U64};
+use alloy::providers::{DynProvider, Provider};
+use alloy::rpc::types::Filter;
+use alloy::transports::{TransportError, TransportErrorKind};
+use futures::{StreamExt, TryStreamExt, stream};
+use iono_database::StoredLog;
+use serde::Deserialize;
+
+use crate::error::FetchError;
+use crate::header::BlockHeader;
+use crate::logs::LogReader;
+use crate::recent_blocks::RecentBlocks;
+use crate::{ListedBlocks, Rpc, bloom};
+
+/// Parallel requests near the head.
+const PARALLEL_REQUESTS: usize = 16;
+
+/// Blocks and logs of a range.
+#[derive(Debug, Clone)]
+pub(crate) struct FetchedRange {
+    pub(crate) from: u64,
+    /// Headers to store, in order; the last one ends the range.
+    pub(crate) blocks: Vec<BlockHeader>,
+    pub(crate) logs: Vec<StoredLog>,
+}
+
+/// Reads one chain's contracts; cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Fetcher {
+    provider: DynProvider,
+    contracts: Arc<[Address]>,
+    reader: LogReader,
+    recent: Arc<RecentBlocks>,
+    /// Which final blocks are read; by default all.
+    pub(crate) listed: Arc<ListedBlocks>,
+}
+
+impl Fetcher {
+    pub(crate) fn new(rpc: &Rpc, contracts: &[Address]) -> Self {
+        let (provider, reader) = (rpc.provider().clone(), rpc.logs().clone());
+        Self {
+            provider,
+            contracts: contracts.into(),
+            reader,
+            recent: rpc.recent_blocks().clone(),
+            listed: Arc::default(),
+        }
+    }
+
+    /// Reads some of its contracts.
+    pub(crate) fn of(&self, contracts: Vec<Address>) -> Self {
+        Self { contracts: contracts.into(), ..self.clone() }
+    }
+
+    /// The contracts that it reads.
+    pub(crate) fn contracts(&self) -> &[Address] {
+        &self.contracts
+    }
+
+    /// A block's header; `None` when the chain is not that long, or when the endpoint is behind.
+    pub(crate) async fn header(
+        &self,
+        number: BlockNumberOrTag,
+    ) -> Result<Option<BlockHeader>, TransportError> {
+        let block = self.provider.get_block_by_number(number).await?;
+        Ok(block.map(|block| (&block.header).into()))
+    }
+
+    /// The header of a block below the head; an error when the endpoint does not have it.
+    pub(crate) async fn existing_header(&self, number: u64) -> Result<BlockHeader, FetchError> {
+        self.header(number.into()).await?.ok_or(FetchError::Inconsistent)
+    }
+
+    /// Last block of a range that begins at `from`: as long as the endpoint accepts, but not beyond `last`.
+    pub(crate) fn range_end(&self, from: u64, last: u64) -> u64 {
+        self.reader.range_end(from, last)
+    }
+
+    /// Logs of blocks `from` to `to`, or to an earlier block when the endpoint refuses that many; with the last
+    /// block.
+    pub(crate) async fn logs(&self, from: u64, to: u64) -> Result<(Vec<StoredLog>, u64), TransportError> {
+        let filter = Filter::new().address(self.contracts.to_vec());
+        let (logs, last) = self.reader.read_up_to::<RpcLog>(&filter, from, to).await?;
+        Ok((to_stored(logs)?, last))
+    }
+
+    /// Blocks `from` to `to`, all of them final; to an earlier block when the endpoint refuses that many.
+    pub(crate) async fn final_range(&self, from: u64, to: u64) -> Result<FetchedRange, FetchError> {
+        let (logs, head) = tokio::join!(self.logs(from, to), self.existing_header(to));
+        let (logs, last) = logs?;
+        let head = if last == to { head? } else { self.existing_header(last).await? };
+        Ok(FetchedRange { from, blocks: vec![head], logs })
+    }
+
+    /// Blocks `from` to `to`, which may be re-organised away while they are read.
+    pub(crate) async fn recent_range(&self, from: u64, to: u64) -> Result<FetchedRange, FetchError> {
+        let before = self.existing_header(to).await?;
+        let (logs, last) = self.logs(from, to).await?;
+        let after = self.existing_header(last).await?;
+        if last == to && after.block != before.block {
+            return Err(FetchError::Inconsistent);
+        }
+        Ok(FetchedRange { from, blocks: vec![after], logs })
+    }
+
+    /// Blocks `from` to the given head, each with its header, as one chain.
+    pub(crate) async fn near_head(&self, from: u64, head: BlockHeader) -> Result<FetchedRange, FetchError> {
+        let read: Vec<(BlockHeader, Vec<StoredLog>)> = stream::iter(from..=head.block.number)
+            .map(|number| async move {
+                let block =
+                    if number == head.block.number { head } else { self.existing_header(number).await? };
+                Ok::<_, FetchError>((block, self.block_logs(block).await?))
+            })
+            .buffered(PARALLEL_REQUESTS)
+            .try_collect()
+            .await?;
+        let (blocks, logs): (Vec<BlockHeader>, Vec<_>) = read.into_iter().unzip();
+        if blocks.windows(2).any(|pair| pair[1].parent != pair[0].block.hash) {
+            return Err(FetchError::Inconsistent);
+        }
+        Ok(FetchedRange { from, blocks, logs: logs.into_iter().flatten().collect() })
+    }
+
+    /// Blocks `from` to the given head without a request, if another follower has read them all.
+    pub(crate) fn already_read(&self, from: u64, head: BlockHeader) -> Option<FetchedRange> {
+        let (mut read, mut hash) = (Vec::new(), head.block.hash);
+        for number in (from..=head.block.number).rev() {
+            let found = self.recent.get(hash, &self.contracts);
+            let (header, logs) = found.filter(|(header, _)| header.block.number == number)?;
+            hash = header.parent;
+            read.push((header, logs));
+        }
+        let (blocks, logs): (Vec<BlockHeader>, Vec<_>) = read.into_iter().rev().unzip();
+        Some(FetchedRange { from, blocks, logs: logs.into_iter().flatten().collect() })
+    }
+
+    /// Records that an endpoint had kept logs back.
+    pub(crate) fn note_late_logs(&self) {
+        self.recent.note_late_logs();
+    }
+
+    /// Logs of one block. Those of the other followers are read with them.
+    async fn block_logs(&self, header: BlockHeader) -> Result<Vec<StoredLog>, TransportError> {
+        if let Some((_, logs)) = self.recent.get(header.block.hash, &self.contracts) {
+            return Ok(logs);
+        }
+        let contracts = self.recent.contracts();
+        let mut logs = self.request_logs(&header, &contracts).await?;
+        self.recent.insert(header, contracts, logs.clone());
+        logs.retain(|stored| self.contracts.contains(&stored.log.address));
+        Ok(logs)
+    }
+
+    /// Requests a block's logs by its hash, unless its bloom filter excludes them, and again while that says that some
+    /// are missing.
+    async fn request_logs(
+        &self,
+        header: &BlockHeader,
+        contracts: &[Address],
+    ) -> Result<Vec<StoredLog>, TransportError> {
+        if header.bloom.is_some_and(|bloom| !bloom::may_have_logs(&bloom, contracts)) {
+            return Ok(Vec::new());
+        }
+        let filter = Filter::new().address(contracts.to_vec()).at_block_hash(header.block.hash);
+        let (bloom, mut retries) = (header.bloom.unwrap_or_default(), 0);
+        loop {
+            let logs: Vec<RpcLog> = self.provider.raw_request("eth_getLogs".into(), (&filter,)).await?;
+            let logs = to_stored(logs)?;
+            let delays = bloom::retry_delays(&bloom, contracts, &logs, self.recent.had_late_logs());
+            let Some(delay) = delays.get(retries) else { return Ok(logs) };
+            retries += 1;
+            tracing::debug!(
+                block = header.block.number,
+                retries,
+                "the header tells of logs that the RPC does not have yet"
+            );
+            tokio::time::sleep(*delay).await;
+        }
+    }
+}
+
+fn to_stored(logs: Vec<RpcLog>) -> Result<Vec<StoredLog>, TransportError> {
+    logs.into_iter().map(RpcLog::into_stored).collect()
+}
+
+/// The fields of an RPC's log that are stored. alloy's own type flattens three structs, for which serde parses
+/// each log twice.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RpcLog {
+    address: Address,
+    topics: Vec<B256>,
+    data: Bytes,
+    block_number: Option<U64>,
+    transaction_hash: Option<B256>,
+    log_index: Option<U64>,
+}
+
+impl RpcLog {
+    fn into_stored(self) -> Result<StoredLog, TransportError> {
+        let missing =
+            || TransportErrorKind::custom_str("the RPC sent a log without its block, index or transaction");
+        let too_many = || TransportErrorKind::custom_str("the RPC sent a log with more than four topics");
+        let data = LogData::new(self.topics, self.data).ok_or_else(too_many)?;
+        Ok(StoredLog {
+            block: self.block_number.ok_or_else(missing)?.to(),
+            index: self.log_index.ok_or_else(missing)?.to(),
+            transaction: self.transaction_hash.ok_or_else(missing)?,
+            log: alloy::primitives::Log { address: self.address, data },
+        })
+    }
+}

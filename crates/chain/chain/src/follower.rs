@@ -1,0 +1,401 @@
+//! Follows the contracts' logs: every canonical log once and in order, across restarts, outages and re-orgs.
+//! [`Follower::next`] returns an update and [`Follower::commit`] stores it together with the caller's own changes;
+//! a process that dies in between receives the update again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::Address;
+use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
+use iono_telemetry::fail_point;
+
+use crate::ListedBlocks;
+use crate::coverage::{Coverage, Restart};
+use crate::error::{FetchError, FollowError};
+use crate::fetch::{FetchedRange, Fetcher};
+use crate::final_ranges::FinalRanges;
+use crate::header::BlockHeader;
+use crate::heads::{Heads, SeenHead};
+use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
+use crate::reorg::{is_on_chain, last_common_block};
+use crate::store_binding::bind_store;
+use crate::{ChainError, Rpc};
+
+/// The shortest and the longest wait between retries during an outage.
+const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+/// Blocks at the head that are read one by one; older ones are read by ranges first, with fewer requests. Logs of
+/// this depth count as indexed.
+const NEAR_HEAD_BLOCKS: u64 = FIRST_RECHECK_DEPTH;
+
+/// Blocks by which a recheck may be late while new blocks arrive.
+const RECHECK_SLACK: u64 = 16;
+
+/// A change of the chain.
+#[derive(Debug, Clone)]
+pub enum Update {
+    /// Blocks `from` to `to` with all logs of the followed contracts; no blocks at all (`from` above `to`) when a
+    /// follower starts at the head.
+    Blocks {
+        /// First block.
+        from: u64,
+        /// Last block.
+        to: BlockRef,
+        /// Unix seconds of the last block.
+        timestamp: u64,
+        /// Number of the chain's newest block; equal to that of `to` when the follower has caught up.
+        head: u64,
+        /// In the chain's order.
+        logs: Vec<StoredLog>,
+        /// Blocks to store for parent-hash checks.
+        blocks: Vec<BlockRef>,
+    },
+    /// The blocks above `to` were removed by a re-org, or lack logs: changes that were derived from them must be undone.
+    Rollback {
+        /// The highest block that stays.
+        to: u64,
+    },
+}
+
+impl Update {
+    /// Whether these blocks reach the chain's head.
+    #[must_use]
+    pub fn is_caught_up(&self) -> bool {
+        matches!(self, Self::Blocks { to, head, .. } if to.number >= *head)
+    }
+}
+
+/// Reads one chain into one store. Followers over one [`Rpc`] share their requests for new blocks.
+pub struct Follower {
+    fetcher: Fetcher,
+    store: SharedStore,
+    start: u64,
+    finality_depth: u64,
+    heads: Arc<Heads>,
+    /// The head of the last read.
+    seen: Option<SeenHead>,
+    cursor: Option<BlockRef>,
+    final_ranges: FinalRanges,
+    recheck: Recheck,
+    retry_delay: Duration,
+    /// An update that reaches the head was returned at least once.
+    reported_head: bool,
+    /// Whether the metrics show this follower's position.
+    is_shown: bool,
+    /// Chain id and contract; `None` once the store is bound to the chain, at the first answer of an endpoint.
+    unbound_deployment: Option<String>,
+    /// `None` unless earlier logs of added contracts are read.
+    coverage: Option<Coverage>,
+}
+
+impl Follower {
+    /// Continues after the store's cursor, or begins at `start`.
+    ///
+    /// # Errors
+    /// When the store fails. A store of another deployment is refused later, by [`Follower::next`].
+    pub async fn new(
+        rpc: &Rpc,
+        store: SharedStore,
+        config: &crate::ChainConfig,
+        start: u64,
+        contracts: Vec<Address>,
+    ) -> Result<Self, ChainError> {
+        let contract = contracts.first().copied().unwrap_or_default();
+        let cursor = store.cursor().await?;
+        rpc.recent_blocks().add_contracts(&contracts);
+        let fetcher = Fetcher::new(rpc, &contracts);
+        Ok(Self {
+            final_ranges: FinalRanges::new(fetcher.clone()),
+            fetcher,
+            store,
+            start,
+            finality_depth: config.finality_depth,
+            heads: rpc.heads().clone(),
+            seen: None,
+            cursor,
+            recheck: Recheck::new(config.finality_depth, rpc.heads().clone()),
+            retry_delay: RETRY_DELAY.0,
+            reported_head: false,
+            is_shown: true,
+            unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
+            coverage: None,
+        })
+    }
+
+    /// Makes it the second follower of a daemon, which has no metrics.
+    #[must_use]
+    pub fn secondary(self) -> Self {
+        Self { is_shown: false, ..self }
+    }
+
+    /// Skips the final blocks that are not needed.
+    #[must_use]
+    pub fn with_listed_blocks(mut self, listed: ListedBlocks) -> Self {
+        self.fetcher.listed = Arc::new(listed);
+        Self { final_ranges: FinalRanges::new(self.fetcher.clone()), ..self }
+    }
+
+    /// Also reads the earlier logs of contracts that the store has not followed so far: the first update is then a
+    /// rollback to before them. For stores that keep all logs.
+    #[must_use]
+    pub fn with_added_contracts(self) -> Self {
+        let contracts = self.fetcher.contracts().to_vec();
+        let coverage = Coverage::new(self.store.clone(), contracts, self.start, self.finality_depth);
+        Self { coverage: Some(coverage), ..self }
+    }
+
+    /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
+    pub fn backfill_in_background(&mut self, rpc: &Rpc) {
+        let mut fetcher = Fetcher::new(&rpc.in_background(), self.fetcher.contracts());
+        fetcher.listed = Arc::clone(&self.fetcher.listed);
+        self.final_ranges = FinalRanges::new(fetcher);
+    }
+
+    /// Ends [`Follower::backfill_in_background`].
+    pub fn backfill_in_foreground(&mut self) {
+        self.final_ranges = FinalRanges::new(self.fetcher.clone());
+    }
+
+    /// The last committed block.
+    #[must_use]
+    pub fn cursor(&self) -> Option<BlockRef> {
+        self.cursor
+    }
+
+    /// Waits for the next update, also during outages of the RPC. May be cancelled and called again (`select!`);
+    /// until an update is committed, the same blocks are returned again.
+    ///
+    /// # Errors
+    /// Only when the store fails or belongs to another chain.
+    pub async fn next(&mut self) -> Result<Update, ChainError> {
+        loop {
+            match self.read_next().await {
+                Ok(Some(update)) => {
+                    self.retry_delay = RETRY_DELAY.0;
+                    self.reported_head |= update.is_caught_up();
+                    return Ok(update);
+                }
+                Ok(None) => self.retry_delay = RETRY_DELAY.0,
+                Err(FollowError::Store(error)) => return Err(error),
+                Err(FollowError::Fetch(error)) => {
+                    match error {
+                        FetchError::Inconsistent => {
+                            tracing::debug!(
+                                "the chain changed while it was read, or an endpoint lags behind"
+                            );
+                        }
+                        FetchError::Rpc(error) => tracing::debug!(%error, "the RPC failed; trying again"),
+                    }
+                    tokio::time::sleep(self.retry_delay).await;
+                    self.retry_delay = (self.retry_delay * 2).min(RETRY_DELAY.1);
+                }
+            }
+        }
+    }
+
+    /// Stores an update and the caller's changes in one transaction; after an error it may be called again.
+    ///
+    /// # Errors
+    /// When the store fails, or when the update is not the next one.
+    pub async fn commit(&mut self, update: &Update, changes: &[Change]) -> Result<(), ChainError> {
+        let (Update::Rollback { to: last } | Update::Blocks { to: BlockRef { number: last, .. }, .. }) =
+            update;
+        let record =
+            self.coverage.as_ref().map(|coverage| coverage.record(*last, &self.fetcher)).transpose()?;
+        let changes = &[changes, record.as_slice()].concat();
+        match update {
+            Update::Rollback { to } => self.roll_back(*to, changes).await?,
+            Update::Blocks { from, to, logs, blocks, .. } => {
+                let next = self.next_block();
+                if *from != next {
+                    return Err(ChainError::OutOfOrder { from: *from, next });
+                }
+                fail_point("chain.before_apply");
+                let batch = Batch {
+                    from: *from,
+                    blocks,
+                    logs,
+                    changes,
+                    forget_below: to.number.saturating_sub(2 * self.finality_depth),
+                };
+                self.store.apply(&batch).await?;
+                fail_point("chain.after_apply");
+                self.cursor = Some(*to);
+                self.show("iono_chain_cursor", to.number);
+            }
+        }
+        Ok(())
+    }
+
+    async fn roll_back(&mut self, to: u64, changes: &[Change]) -> Result<(), ChainError> {
+        fail_point("chain.before_rollback");
+        let restart = self.coverage.as_ref().and_then(|coverage| coverage.restart);
+        if let Some(Restart::Forgotten(block)) = restart {
+            // The block is stored again, so that it becomes the cursor.
+            let logs = &self.store.logs(&LogQuery::blocks(to..=to)).await?;
+            self.store.apply(&Batch { from: to, blocks: &[block], logs, changes, forget_below: 0 }).await?;
+        } else {
+            self.store.rollback(to, changes).await?;
+        }
+        self.cursor = self.store.cursor().await?;
+        self.final_ranges.clear();
+        self.heads.note_rollback();
+        if let Some(coverage) = &mut self.coverage {
+            (coverage.restart, coverage.is_complete) = (None, true);
+        }
+        metrics::counter!("iono_chain_reorgs_total").increment((self.is_shown && restart.is_none()).into());
+        Ok(())
+    }
+
+    fn show(&self, gauge: &'static str, block: u64) {
+        if self.is_shown {
+            metrics::gauge!(gauge).set(block as f64);
+        }
+    }
+
+    /// The block after the cursor.
+    fn next_block(&self) -> u64 {
+        self.cursor.map_or(self.start, |cursor| cursor.number + 1)
+    }
+
+    /// Reads the chain once, at the head after a wait; `None` when there is nothing new.
+    async fn read_next(&mut self) -> Result<Option<Update>, FollowError> {
+        let from = self.next_block();
+        if self.final_ranges.begin_at(from) {
+            return self.next_final_range().await.map(Some);
+        }
+        self.final_ranges.clear();
+        self.bind_store().await?;
+        if let Some(coverage) = &mut self.coverage
+            && let Some(to) = coverage.find_gap(&self.fetcher, self.cursor).await?
+        {
+            return Ok(Some(Update::Rollback { to }));
+        }
+        let seen = match self.seen.filter(|seen| seen.header.block.number < from) {
+            Some(seen) => {
+                if let Some(to) = self.recheck_between_blocks(seen.header.block.number).await? {
+                    return Ok(Some(Update::Rollback { to }));
+                }
+                self.heads.after(seen).await?
+            }
+            None => self.heads.request().await?,
+        };
+        self.seen = Some(seen);
+        self.show("iono_chain_head", seen.header.block.number);
+        self.read_up_to(from, seen.header).await
+    }
+
+    /// A failed request is repeated after the next poll. New blocks wait for it only when [`RECHECK_SLACK`] is used up.
+    async fn recheck_between_blocks(&mut self, head: u64) -> Result<Option<u64>, FollowError> {
+        let cursor = self.cursor.map(|cursor| cursor.number);
+        match self.recheck.run(&self.fetcher, &self.store, cursor, head, 0).await {
+            Err(FollowError::Fetch(error)) => {
+                tracing::debug!(?error, "recent blocks cannot be read again yet");
+                Ok(None)
+            }
+            missed => missed,
+        }
+    }
+
+    /// Reads the next blocks towards `head`.
+    async fn read_up_to(&mut self, from: u64, head: BlockHeader) -> Result<Option<Update>, FollowError> {
+        let (last, has_new_blocks) = (head.block.number, head.block.number >= from);
+        let already_read = self.fetcher.already_read(from, head);
+        // Then the parent hash of the first new block shows a re-org without another request.
+        let is_near = has_new_blocks && (already_read.is_some() || last - from <= NEAR_HEAD_BLOCKS);
+        if let Some(cursor) = self.cursor.filter(|_| !is_near)
+            && !is_on_chain(&self.fetcher, &self.store, cursor, head.block).await?
+        {
+            return self.reorg(cursor, last).await.map(Some);
+        }
+        if !has_new_blocks {
+            return Ok(self.first_caught_up(head));
+        }
+        let last_final = last.saturating_sub(self.finality_depth);
+        // A few final blocks are read together with the later ones. Otherwise, with a slow endpoint, as many would
+        // become final during each read, and the head would never be reached.
+        if !is_near && from + self.finality_depth <= last_final {
+            self.recheck.reset();
+            self.final_ranges.start(from, last_final);
+            return self.next_final_range().await.map(Some);
+        }
+        // Another follower has read each of them when it was new.
+        let head_when_read = if already_read.is_some() { from } else { last };
+        let (fetcher, cursor) = (&self.fetcher, self.cursor.map(|cursor| cursor.number));
+        let fetch = async {
+            match already_read {
+                Some(fetched) => Ok(fetched),
+                None => fetch_recent(fetcher, from, head).await,
+            }
+        };
+        let (missed, fetched) =
+            tokio::join!(self.recheck.run(fetcher, &self.store, cursor, last, RECHECK_SLACK), fetch);
+        if let Some(to) = missed? {
+            return Ok(Some(Update::Rollback { to }));
+        }
+        let fetched = fetched?;
+        if let (Some(cursor), Some(first)) = (self.cursor, fetched.blocks.first())
+            && first.block.number == from
+            && first.parent != cursor.hash
+        {
+            return self.reorg(cursor, last).await.map(Some);
+        }
+        self.recheck.schedule(from, head_when_read);
+        Ok(Some(to_update(fetched, last)?))
+    }
+
+    async fn next_final_range(&mut self) -> Result<Update, FollowError> {
+        let fetched = self.final_ranges.next().await?;
+        to_update(fetched, self.final_ranges.last() + self.finality_depth)
+    }
+
+    /// Binds the store to the chain, once.
+    async fn bind_store(&mut self) -> Result<(), FollowError> {
+        if let Some(deployment) = &self.unbound_deployment {
+            bind_store(&self.fetcher, &self.store, deployment).await?;
+            self.unbound_deployment = None;
+        }
+        Ok(())
+    }
+
+    /// An update without blocks after a start at the head, so that the caller knows at once that it has caught up.
+    fn first_caught_up(&mut self, head: BlockHeader) -> Option<Update> {
+        let to = self.cursor.filter(|cursor| *cursor == head.block && !self.reported_head)?;
+        let (timestamp, head) = (head.timestamp, head.block.number);
+        Some(Update::Blocks {
+            from: to.number + 1,
+            to,
+            timestamp,
+            head,
+            logs: Vec::new(),
+            blocks: Vec::new(),
+        })
+    }
+
+    /// The rollback after a re-org has removed the cursor's block.
+    async fn reorg(&self, cursor: BlockRef, head: u64) -> Result<Update, FollowError> {
+        let common = last_common_block(&self.fetcher, &self.store, cursor.number, head).await?;
+        Ok(Update::Rollback { to: common.unwrap_or(self.start.saturating_sub(1)) })
+    }
+}
+
+/// Reads blocks from `from` on, which need not be final: up to the head, or only a range of them when there are
+/// many.
+async fn fetch_recent(fetcher: &Fetcher, from: u64, head: BlockHeader) -> Result<FetchedRange, FetchError> {
+    let last = head.block.number.saturating_sub(NEAR_HEAD_BLOCKS);
+    if from < last {
+        return fetcher.recent_range(from, fetcher.range_end(from, last)).await;
+    }
+    fetcher.near_head(from, head).await
+}
+
+fn to_update(fetched: FetchedRange, head: u64) -> Result<Update, FollowError> {
+    let last = fetched.blocks.last().ok_or(FetchError::Inconsistent)?;
+    Ok(Update::Blocks {
+        from: fetched.from,
+        to: last.block,
+        timestamp: last.timestamp,
+        head,
+        blocks: fetched.blocks.iter().map(|head| head.block).collect(),
+        logs: fetched.logs,
+    })
+}

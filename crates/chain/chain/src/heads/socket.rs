@@ -1,0 +1,82 @@
+//! The headers that a WebSocket announces.
+
+use std::time::Duration;
+
+use alloy::providers::{Provider, ProviderBuilder, WsConnect};
+use iono_database::BlockRef;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use url::Url;
+
+use crate::header::BlockHeader;
+
+/// The shortest and the longest wait before the WebSocket is opened again.
+const RECONNECT_DELAY: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(60));
+
+/// Opens at its first use. Without a URL it never announces anything.
+pub(super) struct Socket {
+    /// `None` once the task has started.
+    unopened: Option<(Url, watch::Sender<Option<BlockHeader>>)>,
+    /// `None` while the socket is closed.
+    announced: watch::Receiver<Option<BlockHeader>>,
+    task: Option<JoinHandle<()>>,
+}
+
+impl Socket {
+    pub(super) fn new(url: Option<Url>) -> Self {
+        let (sender, announced) = watch::channel(None);
+        Self { unopened: url.map(|url| (url, sender)), announced, task: None }
+    }
+
+    /// The block that was announced last, while the socket is open.
+    pub(super) fn last_block(&self) -> Option<BlockRef> {
+        self.announced.borrow().map(|header| header.block)
+    }
+
+    /// Waits for a header; `None` when the socket has closed. May be cancelled.
+    pub(super) async fn changed(&mut self) -> Option<BlockHeader> {
+        if let Some((url, sender)) = self.unopened.take() {
+            self.task = Some(tokio::spawn(announce(url, sender)));
+        }
+        if self.announced.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+        *self.announced.borrow_and_update()
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        if let Some(task) = &self.task {
+            task.abort();
+        }
+    }
+}
+
+async fn announce(url: Url, announced: watch::Sender<Option<BlockHeader>>) {
+    let mut delay = RECONNECT_DELAY.0;
+    loop {
+        // alloy's own reconnection gives up after some retries; this loop does not.
+        let connected = ProviderBuilder::new()
+            .disable_recommended_fillers()
+            .connect_ws(WsConnect::new(url.as_str()).with_max_retries(0))
+            .await;
+        match connected {
+            Ok(provider) => match provider.subscribe_blocks().await {
+                Ok(mut headers) => {
+                    while let Ok(header) = headers.recv().await {
+                        announced.send_replace(Some((&header).into()));
+                        delay = RECONNECT_DELAY.0;
+                    }
+                    announced.send_replace(None);
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "the WebSocket does not announce blocks; polling goes on")
+                }
+            },
+            Err(error) => tracing::debug!(%error, "the WebSocket does not open; polling goes on"),
+        }
+        tokio::time::sleep(delay).await;
+        delay = (2 * delay).min(RECONNECT_DELAY.1);
+    }
+}

@@ -1,0 +1,213 @@
+//! The one task that manages a key's nonces. Every tick compares the journal with the chain and advances each
+//! intent: queued → sent → mined → final, or back after a re-org or when another transaction of the key used its
+//! nonce. A step is written to the journal before it is carried out, so that after a crash in between it is
+//! repeated with the same nonce.
+
+mod mined;
+mod queued;
+mod sent;
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use alloy::signers::local::PrivateKeySigner;
+use alloy::transports::TransportError;
+use futures::future::{OptionFuture, try_join_all};
+use iono_bindings::DecodedRevert;
+use iono_database::{Intent, IntentState, StoreError};
+use iono_telemetry::{Check, Health};
+
+use super::Shared;
+use super::account::{Account, Nonces};
+use super::balance::BalanceCheck;
+use super::job::Job;
+use crate::heads::Heads;
+use crate::{Rpc, SenderConfig};
+use mined::FinalityChecks;
+
+/// The longest wait after a tick has failed.
+const MAX_WAIT: Duration = Duration::from_secs(5);
+
+pub(super) struct Worker {
+    shared: Arc<Shared>,
+    account: Account,
+    heads: Arc<Heads>,
+    config: SenderConfig,
+    poll: Duration,
+    finality_depth: u64,
+    balance: BalanceCheck,
+    journal: Check,
+    /// The nonce after all known ones; a higher one on the chain means a stray transaction: another program sent
+    /// with this key.
+    expected_nonce: Option<u64>,
+    /// Intents whose nonce is used but that have no receipt, and since when.
+    missing_receipts: HashMap<String, Instant>,
+    finality: FinalityChecks,
+    /// Keys of the intents that were queued at the last tick.
+    queued: HashSet<String>,
+    /// The last tick left out the checks.
+    was_urgent: bool,
+}
+
+/// Why a tick stopped early; the next one continues.
+#[derive(Debug, thiserror::Error)]
+enum TickError {
+    #[error(transparent)]
+    Rpc(#[from] TransportError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("cannot sign: {0}")]
+    Sign(#[from] alloy::signers::Error),
+}
+
+impl Worker {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        rpc: &Rpc,
+        signer: PrivateKeySigner,
+        config: SenderConfig,
+        health: &Health,
+    ) -> Self {
+        let balance = BalanceCheck::new(health, rpc, config.low_balance_gwei);
+        let journal = health.check("journal");
+        // Not red from the start: outages are reported by the `rpc` check.
+        journal.ok();
+        Self {
+            shared,
+            account: Account::new(rpc, signer),
+            heads: rpc.heads().clone(),
+            config,
+            poll: rpc.config().poll(),
+            finality_depth: rpc.config().finality_depth,
+            balance,
+            journal,
+            expected_nonce: None,
+            missing_receipts: HashMap::new(),
+            finality: FinalityChecks::default(),
+            queued: HashSet::new(),
+            was_urgent: false,
+        }
+    }
+
+    pub(super) async fn run(mut self) {
+        let token = self.shared.shutdown.token();
+        let (mut changes, mut heads) = (self.shared.changed.subscribe(), self.heads.subscribe());
+        let (mut retry_delay, mut has_changed) = (self.poll, false);
+        while !token.is_cancelled() {
+            changes.mark_unchanged();
+            heads.mark_unchanged();
+            if let Err(error) = self.tick().await {
+                match &error {
+                    TickError::Store(error) => self.journal.fail(error.to_string()),
+                    error => tracing::debug!(%error, "sending is interrupted; trying again"),
+                }
+                tokio::time::sleep(retry_delay).await;
+                retry_delay = (retry_delay * 2).min(MAX_WAIT);
+                continue;
+            }
+            self.journal.ok();
+            retry_delay = self.poll;
+            // Some chains mine a transaction at once.
+            let wait = if has_changed { self.poll } else { self.heads.interval() };
+            has_changed = tokio::select! {
+                biased;
+                () = token.cancelled() => false,
+                _ = changes.changed() => true,
+                _ = heads.changed() => false,
+                () = tokio::time::sleep(wait) => false,
+            };
+        }
+    }
+
+    /// Reads everything in one round trip, and then acts on it.
+    async fn tick(&mut self) -> Result<(), TickError> {
+        let [queued, mut sent, mut mined] = self.open_intents();
+        // A new intent may have a deadline and the endpoint a rate limit, so the checks wait, but for one tick only.
+        let is_urgent = self.note_queued(&queued) && self.room() > 0 && !self.was_urgent;
+        self.was_urgent = is_urgent;
+        if is_urgent {
+            sent.clear();
+            mined.clear();
+        }
+        self.finality.note_rollbacks(self.heads.rollbacks());
+        let needs_nonces = !queued.is_empty() || !sent.is_empty();
+        let needs_balance = !is_urgent && self.balance.is_due();
+        let (prepared, nonces, lookups, receipts, balance) = tokio::join!(
+            self.prepare(&queued),
+            OptionFuture::from(needs_nonces.then(|| self.account.nonces())),
+            try_join_all(sent.iter().map(|intent| self.look_up(intent))),
+            self.read_mined(&mined),
+            OptionFuture::from(needs_balance.then(|| self.account.balance())),
+        );
+        let nonces = nonces.transpose()?;
+        // A failure to send does not stop the checks.
+        let mut sending = Ok(());
+        if let Some(nonces) = &nonces {
+            self.note_nonces(nonces);
+            sending = async { self.send_all(prepared?, &queued, nonces).await }.await;
+            for (intent, found) in sent.iter().zip(lookups?) {
+                self.check_sent(intent, found, nonces).await?;
+            }
+            self.fill_nonce_gap(nonces).await?;
+        }
+        self.check_mined(receipts?).await?;
+        if let Some(balance) = balance.transpose()? {
+            self.balance.record(self.shared.address, balance);
+            self.shared.balance.send_if_modified(|known| std::mem::replace(known, balance) != balance);
+        }
+        sending
+    }
+
+    /// The queued, the sent and the mined intents.
+    fn open_intents(&self) -> [Vec<Intent>; 3] {
+        let open = self.shared.open.lock();
+        metrics::gauge!("iono_sender_open_intents").set(open.len() as f64);
+        [IntentState::Queued, IntentState::Sent, IntentState::Mined]
+            .map(|state| open.values().filter(|intent| intent.state == state).cloned().collect())
+    }
+
+    /// Whether one of these was not queued at the last tick.
+    fn note_queued(&mut self, queued: &[Intent]) -> bool {
+        let keys = queued.iter().map(|intent| intent.key.clone()).collect();
+        let before = std::mem::replace(&mut self.queued, keys);
+        !self.queued.is_subset(&before)
+    }
+
+    fn note_nonces(&mut self, nonces: &Nonces) {
+        let (address, pending) = (self.shared.address, nonces.pending);
+        if let Some(expected) = self.expected_nonce
+            && pending > expected
+        {
+            metrics::counter!("iono_sender_stray_transactions_total").increment(pending - expected);
+            tracing::warn!(
+                %address, nonce = pending, expected,
+                "someone else sends with this key; going on after its transactions. Give each daemon a key of its own"
+            );
+        }
+        self.expected_nonce = self.expected_nonce.max(Some(pending));
+    }
+
+    async fn record_failure(
+        &mut self,
+        intent: &Intent,
+        mut job: Job,
+        reason: &DecodedRevert,
+    ) -> Result<(), TickError> {
+        metrics::counter!("iono_sender_failed_total").increment(1);
+        tracing::debug!(key = intent.key, code = reason.code, "the contract refuses: {reason}");
+        job.fail(reason);
+        self.write(intent, IntentState::Failed, intent.nonce, &job).await
+    }
+
+    async fn write(
+        &self,
+        intent: &Intent,
+        state: IntentState,
+        nonce: Option<u64>,
+        job: &Job,
+    ) -> Result<(), TickError> {
+        let changed = Intent { state, nonce, body: job.to_json()?, ..intent.clone() };
+        Ok(self.shared.update(changed).await?)
+    }
+}

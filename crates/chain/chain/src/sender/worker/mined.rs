@@ -1,0 +1,112 @@
+//! Follows mined intents until they are final. Their receipts are read again at growing depths, and after a re-org.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use alloy::rpc::types::TransactionReceipt;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_database::{Intent, IntentState};
+use iono_telemetry::fail_point;
+
+use super::{MAX_WAIT, TickError, Worker};
+use crate::sender::job::Job;
+
+/// Most blocks between two reads of a receipt.
+const MAX_UNCHECKED_BLOCKS: u64 = 16;
+/// Polls between two requests of the head, while no follower reads it; at most [`MAX_WAIT`].
+const POLLS_PER_HEAD: u32 = 10;
+const PARALLEL_REQUESTS: usize = 16;
+
+/// When mined intents were checked.
+#[derive(Default)]
+pub(super) struct FinalityChecks {
+    /// The head at each intent's last check.
+    heads: HashMap<String, u64>,
+    /// The followers' rollbacks up to then.
+    rollbacks: u64,
+    last_check: Option<Instant>,
+}
+
+impl FinalityChecks {
+    pub(super) fn checked(&mut self, key: &str, head: u64) {
+        self.heads.insert(key.to_owned(), head);
+    }
+
+    /// Makes all checks due when the number of rollbacks has changed.
+    pub(super) fn note_rollbacks(&mut self, rollbacks: u64) {
+        if std::mem::replace(&mut self.rollbacks, rollbacks) != rollbacks {
+            self.heads.clear();
+        }
+    }
+
+    fn is_due(&self, key: &str, block: u64, head: u64) -> bool {
+        let next = |checked: &u64| checked + checked.saturating_sub(block).clamp(1, MAX_UNCHECKED_BLOCKS);
+        self.heads.get(key).is_none_or(|checked| head >= next(checked))
+    }
+
+    fn has_waited(&self, wait: Duration) -> bool {
+        self.last_check.is_none_or(|at| at.elapsed() >= wait)
+    }
+}
+
+/// Receipts of mined intents, with the head that was read before them.
+pub(super) struct Receipts<'a> {
+    head: u64,
+    found: Vec<(&'a Intent, Option<TransactionReceipt>)>,
+}
+
+impl Worker {
+    /// Reads the receipts that are due; `None` when it is too early to tell which.
+    pub(super) async fn read_mined<'a>(
+        &self,
+        mined: &'a [Intent],
+    ) -> Result<Option<Receipts<'a>>, TickError> {
+        let head = match self.heads.recent() {
+            _ if mined.is_empty() => return Ok(None),
+            Some(head) => head.header.block.number,
+            None if self.finality.has_waited((self.poll * POLLS_PER_HEAD).min(MAX_WAIT)) => {
+                self.account.head().await?
+            }
+            None => return Ok(None),
+        };
+        let mut reads = Vec::new();
+        for intent in mined {
+            let job = Job::from_intent(intent)?;
+            let block = job.mined.as_ref().map_or(0, |mined| mined.block);
+            if self.is_final(block, head) || self.finality.is_due(&intent.key, block, head) {
+                reads.push(async move { Ok::<_, TickError>((intent, self.account.receipt(&job).await?)) });
+            }
+        }
+        let found = stream::iter(reads).buffered(PARALLEL_REQUESTS).try_collect().await?;
+        Ok(Some(Receipts { head, found }))
+    }
+
+    /// A mined intent may be final, not yet final, or removed by a re-org.
+    pub(super) async fn check_mined(&mut self, receipts: Option<Receipts<'_>>) -> Result<(), TickError> {
+        let Some(Receipts { head, found }) = receipts else { return Ok(()) };
+        self.finality.last_check = Some(Instant::now());
+        for (intent, receipt) in found {
+            let mut job = Job::from_intent(intent)?;
+            self.finality.heads.remove(&intent.key);
+            let Some(receipt) = receipt else {
+                tracing::warn!(key = intent.key, "a re-org took the transaction back; sending it again");
+                job.mined = None;
+                self.write(intent, IntentState::Sent, intent.nonce, &job).await?;
+                continue;
+            };
+            if job.mined.as_ref().map(|mined| Some(mined.block_hash)) != Some(receipt.block_hash) {
+                self.record_mined(intent, job, &receipt).await?;
+            } else if self.is_final(receipt.block_number.unwrap_or(u64::MAX), head) {
+                fail_point("chain.before_final");
+                self.write(intent, IntentState::Final, intent.nonce, &job).await?;
+            } else {
+                self.finality.checked(&intent.key, head);
+            }
+        }
+        Ok(())
+    }
+
+    fn is_final(&self, block: u64, head: u64) -> bool {
+        head >= block.saturating_add(self.finality_depth)
+    }
+}

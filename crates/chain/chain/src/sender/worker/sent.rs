@@ -1,0 +1,143 @@
+//! Follows sent intents until they are mined: raises their fee, sends them again, or queues them anew.
+
+use std::time::{Duration, Instant};
+
+use alloy::rpc::types::TransactionReceipt;
+use iono_database::{Intent, IntentState};
+use iono_telemetry::fail_point;
+
+use super::{TickError, Worker};
+use crate::sender::account::Nonces;
+use crate::sender::fees::Fees;
+use crate::sender::job::Job;
+use crate::sender::{MinedTransaction, now};
+
+/// Wait for a receipt of ours for a used nonce, before the block's transactions are searched for the one that used
+/// it.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The nonce counts as used by a stray transaction after this time when no node can tell which one used it.
+const STRAY_NONCE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// What a node knows of a sent intent.
+pub(super) struct Lookup {
+    receipt: Option<TransactionReceipt>,
+    /// Whether it has the last attempt.
+    is_known: bool,
+}
+
+impl Worker {
+    pub(super) async fn look_up(&self, intent: &Intent) -> Result<Lookup, TickError> {
+        let job = Job::from_intent(intent)?;
+        let is_known = async {
+            let Some(last) = job.attempts.last() else { return Ok(false) };
+            self.account.is_known(last).await
+        };
+        let (receipt, is_known) = tokio::join!(self.account.receipt(&job), is_known);
+        let receipt = receipt?;
+        Ok(Lookup { is_known: receipt.is_some() || is_known?, receipt })
+    }
+
+    /// A sent intent: it may be mined, pending, dropped, too cheap, or have lost its nonce to a stray
+    /// transaction.
+    pub(super) async fn check_sent(
+        &mut self,
+        intent: &Intent,
+        found: Lookup,
+        nonces: &Nonces,
+    ) -> Result<(), TickError> {
+        let mut job = Job::from_intent(intent)?;
+        if let Some(receipt) = found.receipt {
+            self.missing_receipts.remove(&intent.key);
+            return self.record_mined(intent, job, &receipt).await;
+        }
+        let Some(nonce) = intent.nonce else { return self.requeue(intent, job).await };
+        if nonces.latest > nonce {
+            if !self.is_nonce_lost(intent, &job, nonce).await? {
+                return Ok(());
+            }
+            self.missing_receipts.remove(&intent.key);
+            tracing::warn!(key = intent.key, nonce, "another transaction took the nonce; sending anew");
+            return self.requeue(intent, job).await;
+        }
+        let Some(last) = job.attempts.last().cloned() else { return self.requeue(intent, job).await };
+        if now().saturating_sub(last.at) >= self.config.bump_after_s {
+            let estimate = self.account.fees().await?;
+            let paid = Fees { max_fee: last.max_fee, tip: last.tip };
+            if let Some(fees) = Fees::replacing(paid, &estimate, &self.config) {
+                tracing::info!(key = intent.key, nonce, max_fee = fees.max_fee, "raising the fee");
+                let raw = self.account.add_attempt(&mut job, nonce, last.gas, fees)?;
+                self.write(intent, IntentState::Sent, Some(nonce), &job).await?;
+                fail_point("chain.before_replace");
+                let _ = self.broadcast(&intent.key, raw).await?;
+                return Ok(());
+            }
+        }
+        if !found.is_known {
+            tracing::info!(
+                key = intent.key,
+                nonce,
+                "the node does not know the transaction; sending it again"
+            );
+            let raw = self.account.sign(&job, nonce, &last)?.1;
+            let _ = self.broadcast(&intent.key, raw).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether another transaction than this intent's used its nonce; false while that is unknown.
+    async fn is_nonce_lost(&mut self, intent: &Intent, job: &Job, nonce: u64) -> Result<bool, TickError> {
+        let waited = self.missing_receipts.entry(intent.key.clone()).or_insert_with(Instant::now).elapsed();
+        if waited < RECEIPT_TIMEOUT {
+            return Ok(false);
+        }
+        let mined = self.account.transaction_with(nonce, self.account.head().await?).await?;
+        Ok(match mined {
+            Some(hash) => job.attempts.iter().all(|attempt| attempt.hash != hash),
+            None => waited >= STRAY_NONCE_TIMEOUT,
+        })
+    }
+
+    pub(super) async fn record_mined(
+        &mut self,
+        intent: &Intent,
+        mut job: Job,
+        receipt: &TransactionReceipt,
+    ) -> Result<(), TickError> {
+        let block = receipt.block_number.unwrap_or_default();
+        self.heads.note_block(block);
+        self.balance.expire();
+        if !receipt.status() {
+            // No margin covers every change of the state after the estimate, such as another new storage slot.
+            if !job.ran_out_of_gas
+                && (job.has_used_its_gas(receipt) || self.account.lacked_guarded_gas(&job, receipt).await)
+            {
+                tracing::warn!(key = intent.key, gas = receipt.gas_used, "out of gas; estimating once more");
+                job.ran_out_of_gas = true;
+                return self.requeue(intent, job).await;
+            }
+            let explained = self.account.revert_reason(&job, receipt).await;
+            return self.record_failure(intent, job, &explained).await;
+        }
+        fail_point("chain.before_mined");
+        job.mined = Some(MinedTransaction {
+            transaction: receipt.transaction_hash,
+            block,
+            block_hash: receipt.block_hash.unwrap_or_default(),
+            gas_used: receipt.gas_used,
+            gas_price: receipt.effective_gas_price,
+        });
+        self.write(intent, IntentState::Mined, intent.nonce, &job).await?;
+        self.finality.checked(&intent.key, block);
+        metrics::counter!("iono_sender_mined_total").increment(1);
+        metrics::counter!("iono_sender_gas_used_total").increment(receipt.gas_used);
+        tracing::debug!(key = intent.key, block, transaction = %receipt.transaction_hash, "mined");
+        fail_point("chain.after_mined");
+        Ok(())
+    }
+
+    /// Queues an intent again, with a new nonce. If its effect is on the chain already, the simulation reverts.
+    async fn requeue(&mut self, intent: &Intent, mut job: Job) -> Result<(), TickError> {
+        job.attempts.clear();
+        self.write(intent, IntentState::Queued, None, &job).await
+    }
+}

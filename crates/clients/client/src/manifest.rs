@@ -1,0 +1,222 @@
+//! A tenant's manifest with the files that it refers to: read, parsed and salted.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use iono_lease_api::SaltedManifest;
+pub use iono_manifest::{Deployment, Diagnostic};
+use iono_manifest::{Diagnostics, LeaseManifest, MAX_FILE_BYTES, MAX_TEXT_BYTES};
+
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::{Event, format_finding};
+use crate::files;
+
+/// What findings call a manifest that is not from a file.
+const TEXT_NAME: &str = "deploy.yaml";
+
+/// A workload's description in ICL or Akash SDL. The operation that uses it reports its mistakes.
+#[derive(Clone)]
+#[must_use]
+pub struct Manifest {
+    pub(crate) path: PathBuf,
+    pub(crate) text: String,
+    /// Where secrets are read that are not attached.
+    folder: Option<PathBuf>,
+    attachments: BTreeMap<PathBuf, Vec<u8>>,
+    pub(crate) strict: bool,
+}
+
+impl Manifest {
+    /// Reads a file in UTF-8 or UTF-16. The files of its secrets are relative to its folder.
+    pub fn from_file(path: impl AsRef<Path>) -> Result<Self> {
+        let path = path.as_ref();
+        let folder = Some(path.parent().unwrap_or_else(|| Path::new(".")).to_owned());
+        Ok(Self { path: path.to_owned(), folder, ..Self::from_text(read_text(path)?) })
+    }
+
+    /// A manifest that reads no file of this machine: its secrets have to be [attached](Self::attach).
+    pub fn from_text(text: impl Into<String>) -> Self {
+        let mut text = text.into();
+        if text.starts_with('\u{feff}') {
+            text.remove(0);
+        }
+        Self { path: TEXT_NAME.into(), text, folder: None, attachments: BTreeMap::new(), strict: false }
+    }
+
+    /// Gives the content of a secret's file, by the name that the manifest uses.
+    pub fn attach(mut self, name: impl AsRef<Path>, content: impl Into<Vec<u8>>) -> Self {
+        self.attachments.insert(without_dots(name.as_ref()), content.into());
+        self
+    }
+
+    /// Whether warnings are errors.
+    pub fn strict(self, strict: bool) -> Self {
+        Self { strict, ..self }
+    }
+
+    /// Parses and validates the text. The error names the line of each mistake.
+    pub fn parse(&self) -> Result<Deployment> {
+        let path = &self.path;
+        let deployment = iono_manifest::parse(&self.text).map_err(|found| invalid_manifest(path, &found))?;
+        if self.strict && !deployment.warnings.is_empty() {
+            let found = format_findings(path, &deployment.warnings);
+            return Err(Error::new(ErrorKind::Manifest, found)
+                .hint("nothing was sent; without --strict these are warnings"));
+        }
+        Ok(deployment)
+    }
+
+    /// The time that `ready` allows the replicas of a service, one after the other. Zero for a manifest with mistakes.
+    pub fn ready_within(&self) -> Duration {
+        let services =
+            self.parse().into_iter().flat_map(|deployment| deployment.services).map(|entry| entry.service);
+        let times =
+            services.filter_map(|service| Some(u64::from(service.ready?.within) * u64::from(service.count)));
+        Duration::from_secs(times.max().unwrap_or(0))
+    }
+
+    /// Reports findings as events.
+    pub(crate) fn warn(&self, client: &Client, findings: &[Diagnostic]) {
+        for finding in findings {
+            client.emit(Event::ManifestWarning { file: self.path.clone(), finding: finding.clone() });
+        }
+    }
+
+    /// Parses it for an order. Features that no provider supports yet are refused: the tenant would pay for a lease
+    /// whose manifest is rejected.
+    pub(crate) fn deployable(&self, client: &Client) -> Result<Deployment> {
+        let deployment = self.parse()?;
+        self.warn(client, &deployment.warnings);
+        if deployment.unavailable.is_empty() {
+            return Ok(deployment);
+        }
+        let found = format_findings(&self.path, &deployment.unavailable);
+        Err(Error::new(ErrorKind::Manifest, format!("no provider can serve this yet:\n{found}"))
+            .hint("nothing was sent and nothing is paid; change these lines"))
+    }
+
+    /// The manifest for the provider, with its secrets and a new random salt.
+    pub(crate) fn with_new_salt(&self, deployment: &Deployment) -> Result<SaltedManifest> {
+        let manifest = self.resolve(deployment).map_err(|found| invalid_manifest(&self.path, &found))?;
+        Ok(SaltedManifest::new(B256::from(rand::random::<[u8; 32]>()), manifest))
+    }
+
+    pub(crate) fn resolve(&self, deployment: &Deployment) -> Result<LeaseManifest, Diagnostics> {
+        iono_manifest::resolve(deployment, |name| self.secret(name))
+    }
+
+    fn secret(&self, name: &Path) -> std::io::Result<Vec<u8>> {
+        match (self.attachments.get(&without_dots(name)), &self.folder) {
+            (Some(content), _) => Ok(content.clone()),
+            (None, Some(folder)) => read_secret(&folder.join(name)),
+            (None, None) => Err(std::io::Error::new(std::io::ErrorKind::NotFound, "it is not attached")),
+        }
+    }
+}
+
+/// The keys that a later version of the canonical form has added, for messages.
+pub(crate) fn new_keys(version: u16) -> &'static str {
+    match version {
+        2 => "the keys `init`, `user`, `ready` and `stop_grace`",
+        3 => "`restart: never`",
+        _ => "`sealed`",
+    }
+}
+
+/// `./a` and `a` name the same file.
+fn without_dots(path: &Path) -> PathBuf {
+    path.components().filter(|part| *part != Component::CurDir).collect()
+}
+
+/// Reads the file's text, up to [`MAX_FILE_BYTES`], in UTF-8 or UTF-16.
+fn read_text(path: &Path) -> Result<String> {
+    let text = iono_manifest::decode_text(&files::read_bytes(path, ErrorKind::Manifest)?)
+        .map_err(|found| invalid_manifest(path, &Diagnostics(vec![found])))?;
+    if text.len() > MAX_FILE_BYTES {
+        let size = text.len();
+        return Err(Error::new(
+            ErrorKind::Manifest,
+            format!("{} has {size} bytes; at most {MAX_FILE_BYTES} are read", path.display()),
+        ));
+    }
+    Ok(text)
+}
+
+/// Reads at most one byte more than allowed, so that an endless file is refused like a large one.
+fn read_secret(path: &Path) -> std::io::Result<Vec<u8>> {
+    use std::io::Read;
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(MAX_TEXT_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+fn invalid_manifest(path: &Path, found: &Diagnostics) -> Error {
+    Error::new(ErrorKind::Manifest, format_findings(path, &found.0))
+        .hint(format!("`iono manifest check {}` checks without ordering", path.display()))
+}
+
+/// Formats findings as lines of `file:line:column: message`, which editors understand.
+pub fn format_findings(path: &Path, found: &[Diagnostic]) -> String {
+    found.iter().map(|one| format_finding(path, one)).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_reads_only_its_attachments() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let manifest = Manifest::from_text("").attach("./a/tls.key", "hush");
+        for name in ["a/tls.key", "./a/./tls.key"] {
+            assert_eq!(manifest.secret(Path::new(name)).unwrap(), b"hush");
+        }
+        assert_eq!(manifest.secret(file.path()).unwrap_err().to_string(), "it is not attached");
+    }
+
+    #[test]
+    fn secrets_are_found_beside_the_manifest() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("a"), "hush").unwrap();
+        assert_eq!(read_secret(&dir.path().join("a")).unwrap(), b"hush");
+        assert_eq!(read_secret(Path::new("/dev/zero")).unwrap().len(), MAX_TEXT_BYTES + 1);
+    }
+
+    #[test]
+    fn a_bad_manifest_names_its_lines() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("bad.yaml");
+        std::fs::write(&path, "version: \"1.0\"\nservces: {}\n").unwrap();
+        let failure = Manifest::from_file(&path).unwrap().parse().unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::Manifest);
+        assert!(failure.message.contains("bad.yaml:2:"), "{}", failure.message);
+    }
+
+    #[test]
+    fn strict_mode_refuses_warnings() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("odd.yaml");
+        let text = include_str!("../../../../examples/hello.yaml");
+        std::fs::write(&path, text.replace("version: \"1.0\"", "version: \"1.0\"\ninclude: []")).unwrap();
+        assert_eq!(Manifest::from_file(&path).unwrap().parse().unwrap().warnings.len(), 1);
+        let failure = Manifest::from_file(&path).unwrap().strict(true).parse().unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::Manifest);
+        assert!(failure.message.contains("`include` is left out"), "{}", failure.message);
+    }
+
+    #[test]
+    fn every_encoding_of_a_manifest_is_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("wide.yaml");
+        let hello = include_str!("../../../../examples/hello.yaml");
+        let wide: Vec<u8> = format!("\u{feff}{hello}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(&path, wide).unwrap();
+        assert_eq!(read_text(&path).unwrap(), hello);
+        std::fs::write(&path, b"version: gr\xf6\xdfe").unwrap();
+        let refused = read_text(&path).unwrap_err().message;
+        assert!(refused.contains("wide.yaml:1:12: ") && refused.contains("UTF-8"), "{refused}");
+    }
+}

@@ -1,0 +1,160 @@
+//! Address books without a file. A contract's address follows from the deployer's and its name, so that one address finds a
+//! whole market.
+
+use std::time::Duration;
+
+use alloy::primitives::{Address, B256, address, b256, keccak256};
+use alloy::providers::{Provider as _, ProviderBuilder};
+use alloy::sol_types::SolValue as _;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_bindings::AddressBook;
+use iono_client::chain::{CONCURRENT_READS, Chain, redacted};
+use iono_client::token::Tokens;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use serde_json::{Map, Value, json};
+use url::Url;
+
+/// `contracts/script/Create3Factory.sol`, on every chain.
+pub(crate) const FACTORY: Address = address!("f83a95065d8686efed651b16175cfece9ad48eb1");
+/// Hash of the code of Solady's proxy, which the factory creates first.
+const PROXY_HASH: B256 = b256!("21c35dbe1b344a2488cf3321d6ce542f8e9f305544ff09e4993a62319a497c1f");
+/// Contracts in an address book, as `contracts/script/AddressBook.sol` has them.
+const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock ProviderRegistry StakingManager \
+    FoundationDelegation Escrow OrderBook LeaseBook Randomness Ratings LeaseAccess BlsVerifier OperatorRegistry \
+    OperatorStaking MatchTaskManager FizzRegistry SubnetGovernor Arbiter MarketLens SlarkLicense SlarkRegistry \
+    ChallengeManager ChallengeRules Measurements RewardRules StakeRewards LicenseRewards Penalties EraManager Timelock \
+    NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
+    ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
+    AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
+/// Those of them that a market has only if its plan says so.
+pub(crate) const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
+    SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
+const NOT_IN_BOOK: [&str; 4] = ["FirstBalances", "TestDollar", "DevDollar", "RestakingSource"];
+const MAX_BOOK_BYTES: usize = 64 << 10;
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Names of the contracts that an address book can have.
+pub(crate) fn names_in_book() -> impl Iterator<Item = &'static str> {
+    IN_BOOK.split_whitespace()
+}
+
+/// Names of all contracts that the script deploys.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    names_in_book().chain(NOT_IN_BOOK)
+}
+
+/// A contract's key in the address book.
+pub(crate) fn key_of(name: &str) -> String {
+    name[..1].to_lowercase() + &name[1..]
+}
+
+pub(crate) fn address_of(deployer: Address, name: &str) -> Address {
+    FACTORY.create2(keccak256((deployer, keccak256(name)).abi_encode()), PROXY_HASH).create(1)
+}
+
+/// The book with all that this account can deploy on the chain of the first RPC that answers, whether it is there or not.
+pub async fn book_before_deployment(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
+    let mut failure = Error::new(ErrorKind::Usage, "say which chain with --rpc URL");
+    for url in rpc {
+        let id = async { ProviderBuilder::new().connect(url.as_str()).await?.get_chain_id().await };
+        if let Ok(Ok(id)) = tokio::time::timeout(TIMEOUT, id).await {
+            // With 0 a client would look for a start that there may not be yet.
+            return Ok(AddressBook { start_block: 1, ..book_with(id, deployer, names_in_book())? });
+        }
+        failure = Error::new(ErrorKind::Rpc, format!("{} does not answer", redacted(url)))
+            .hint("is the chain running, and the URL right?");
+    }
+    Err(failure)
+}
+
+/// The book of a market by its deployer's address or by an HTTP URL; `None` if the text is neither.
+pub async fn find_book(rpc: &[Url], text: &str) -> Result<Option<AddressBook>> {
+    let is_address = text.len() == 42 && text.get(..2).is_some_and(|start| start.eq_ignore_ascii_case("0x"));
+    if is_address && !text.contains(['.', '/']) {
+        let deployer =
+            iono_primitives::parse_address(text).map_err(|error| Error::new(ErrorKind::Usage, error))?;
+        return Ok(Some(read_book(rpc, deployer).await?));
+    }
+    match text.parse::<Url>().ok().filter(|url| matches!(url.scheme(), "http" | "https")) {
+        Some(url) => Ok(Some(download_book(url).await?)),
+        None => Ok(None),
+    }
+}
+
+/// Those of the names that have code on the chain.
+pub(crate) async fn deployed(
+    chain: &Chain,
+    deployer: Address,
+    names: impl Iterator<Item = &'static str>,
+) -> Result<Vec<&'static str>> {
+    let read = async |name| {
+        let code = chain.rpc.get_code_at(address_of(deployer, name)).await;
+        Ok::<_, Error>(
+            (!code.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?.is_empty()).then_some(name),
+        )
+    };
+    let reads: Vec<_> = names.map(read).collect();
+    let found: Vec<_> = stream::iter(reads).buffered(CONCURRENT_READS).try_collect().await?;
+    Ok(found.into_iter().flatten().collect())
+}
+
+async fn read_book(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
+    let chain = Chain::connect(rpc, book_before_deployment(rpc, deployer).await?).await?;
+    let (id, names) = (chain.book.chain_id, deployed(&chain, deployer, names_in_book()).await?);
+    let mut book = book_with(id, deployer, names.into_iter()).map_err(|_| {
+        Error::new(
+            ErrorKind::NotFound,
+            format!("{deployer} has deployed no market on chain {id}, or only a part"),
+        )
+        .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
+    })?;
+    book.tokens =
+        Tokens::load(&chain).await?.0.into_iter().map(|token| (token.symbol, token.asset)).collect();
+    Ok(book)
+}
+
+async fn download_book(url: Url) -> Result<AddressBook> {
+    let doing = format!("cannot get an address book from {}", redacted(&url));
+    let download = async {
+        let client =
+            reqwest::Client::builder().timeout(TIMEOUT).https_only(url.scheme() == "https").build()?;
+        iono_chain::read_body(client.get(url).send().await?.error_for_status()?, MAX_BOOK_BYTES).await
+    };
+    let body = download.await.map_err(reqwest::Error::without_url).or_fail(ErrorKind::Setup, &doing)?;
+    let body =
+        body.ok_or_else(|| Error::new(ErrorKind::Setup, format!("{doing}: the answer is too long for one")))?;
+    let json = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body);
+    serde_json::from_slice(json).or_hint(
+        ErrorKind::Setup,
+        doing,
+        "the URL has to be that of the raw JSON file",
+    )
+}
+
+fn book_with(
+    chain_id: u64,
+    deployer: Address,
+    names: impl Iterator<Item = &'static str>,
+) -> Result<AddressBook> {
+    let mut book: Map<String, Value> =
+        names.map(|name| (key_of(name), json!(address_of(deployer, name)))).collect();
+    let rest = [("chainId", json!(chain_id)), ("startBlock", json!(0)), ("deployer", json!(deployer))];
+    book.extend(rest.map(|(key, value)| (key.to_owned(), value)));
+    serde_json::from_value(book.into()).or_fail(ErrorKind::NotFound, "a contract is missing")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_those_of_the_script_and_addresses_those_of_the_releases() {
+        let script = include_str!("../../../../contracts/script/AddressBook.sol");
+        let list = script.split("memory names = [").nth(1).unwrap().split(']').next().unwrap();
+        assert!(list.split('"').skip(1).step_by(2).eq(names_in_book()));
+        let book =
+            book_with(1, address!("f39fd6e51aad88f6f4ce6ab8827279cfffb92266"), names_in_book()).unwrap();
+        assert_eq!(book.escrow, address!("1cc5e3be8c2bc3842e73f782a56d0c2434f18dae"));
+        assert!(names_in_book().all(|name| book.name_of(address_of(book.deployer.unwrap(), name)).is_some()));
+    }
+}

@@ -1,0 +1,200 @@
+//! A function's folder: its settings, its code and its secrets.
+
+mod plan;
+
+use std::collections::BTreeSet;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_image_registry::DigestLookup;
+use iono_manifest::{MAX_TEXT_BYTES, Secret};
+use iono_runner_api::File;
+
+use crate::definition::{Code, Definition, FORMAT};
+use crate::manifest::Secrets;
+use crate::settings::{FILE, SecretFiles, Settings, Text, TriggerSettings};
+pub(crate) use plan::{Plan, join_fee};
+
+const DEFAULT_NODES: usize = 4;
+
+/// What `iono fn deploy` and `iono fn try` read.
+#[derive(Debug, Clone)]
+pub struct Project {
+    folder: PathBuf,
+    settings: Settings,
+    name: String,
+}
+
+impl Project {
+    /// Reads `function.yaml`, or that file in a folder.
+    pub fn open(path: &Path) -> Result<Self> {
+        let file = if path.is_dir() { path.join(FILE) } else { path.to_owned() };
+        if !file.exists() {
+            return Err(Error::new(ErrorKind::Usage, format!("there is no {}", file.display()))
+                .hint("`iono fn new NAME` writes one; --dir names another folder"));
+        }
+        let settings = Settings::read(&file)?;
+        let name = settings.name.as_ref().map_or("", |name| &name.0);
+        let (name, folder) = (check_name(name)?, file.parent().unwrap_or(Path::new("")).join("."));
+        Ok(Self { folder, settings, name })
+    }
+
+    /// A database with the default settings.
+    pub fn database(name: &str, size_mib: u32) -> Result<Self> {
+        let settings = Settings { database: true, memory: Some(size_mib), ..Settings::default() };
+        Ok(Self { folder: PathBuf::new(), settings, name: check_name(name)? })
+    }
+
+    /// The function's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Sets the number of nodes in place of the file's.
+    pub fn set_nodes(&mut self, nodes: usize) {
+        self.settings.nodes = Some(nodes);
+    }
+
+    /// The command of the key `build`.
+    #[must_use]
+    pub fn build_command(&self) -> Option<&str> {
+        self.settings.build.as_deref()
+    }
+
+    /// Runs that command, with its output on stderr.
+    pub async fn build(&self) -> Result<()> {
+        let Some(command) = self.build_command() else { return Ok(()) };
+        let mut shell = tokio::process::Command::new("sh");
+        shell.args(["-c", command]).current_dir(&self.folder).stdin(Stdio::null()).stdout(std::io::stderr());
+        let status = shell.status().await.or_fail(ErrorKind::Setup, "cannot start sh for the build")?;
+        if status.success() {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Manifest, format!("the build ended with {status}"))
+            .hint("its output is above"))
+    }
+
+    pub(crate) fn nodes(&self) -> Result<usize> {
+        let nodes = self.settings.nodes.unwrap_or(DEFAULT_NODES);
+        if (1..=iono_rounds::MAX_NODES).contains(&nodes) {
+            return Ok(nodes);
+        }
+        Err(invalid(format!("`nodes`: 1 to {} are possible, not {nodes}", iono_rounds::MAX_NODES)))
+    }
+
+    /// The files of [`Definition::files`], in their order.
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        self.settings.code.iter().chain(&self.settings.files).map(|file| self.folder.join(file)).collect()
+    }
+
+    /// With prices of zero, and an image as it is written.
+    pub(crate) fn definition(&self) -> Result<Definition> {
+        let s = &self.settings;
+        let mut files = self.paths().into_iter().map(|path| hash_file(&path));
+        let code = match (&s.code, &s.image, s.database, s.files.is_empty()) {
+            (Some(_), None, false, true) => Code::Wasm(files.next().expect("`code` is the first path")?),
+            (None, Some(image), false, true) => {
+                Code::Container { image: image.clone(), port: s.port.unwrap_or(8_080) }
+            }
+            (None, None, true, true) => Code::Database,
+            (None, None, false, false) => Code::Storage(files.collect::<Result<_>>()?),
+            _ => return Err(invalid("it needs exactly one of `code`, `image`, `database` and `files`")),
+        };
+        let cpu = s.cpu.as_ref().map_or(Ok(1_000), |cpu| cpu.decimal("cpu", 3)).map_err(invalid)?;
+        let definition = Definition {
+            format: FORMAT,
+            runner: iono_runner_api::VERSION,
+            code,
+            seconds: s.time.as_ref().map_or(Ok(10), |time| time.seconds("time")).map_err(invalid)?,
+            memory_mib: s.memory.unwrap_or(128),
+            cpu_millis: cpu.try_into().unwrap_or(u32::MAX),
+            hosts: s.hosts.iter().map(|host| host.trim().to_ascii_lowercase()).collect(),
+            secrets: s.secrets.keys().cloned().collect(),
+            deviation: s.deviation.as_ref().map(Text::deviation).transpose().map_err(invalid)?,
+            confirmations: s.confirmations.unwrap_or(1),
+            second_price: 0,
+            request_price: 0,
+            triggers: s
+                .triggers
+                .iter()
+                .map(TriggerSettings::trigger)
+                .collect::<Result<_, _>>()
+                .map_err(invalid)?,
+        };
+        Definition::decode(&definition.encode()).map_err(invalid)
+    }
+
+    /// The secrets of each node.
+    pub(crate) fn secrets(&self) -> Result<Vec<Secrets>> {
+        let nodes = self.nodes()?;
+        let of_node = |node: usize| {
+            let read = |(name, files): (&String, &SecretFiles)| {
+                let file = match files {
+                    SecretFiles::Shared(file) => file,
+                    SecretFiles::ByNode(files) if files.len() == nodes => &files[node],
+                    SecretFiles::ByNode(files) => {
+                        return Err(invalid(format!("`{name}` has {} files for {nodes} nodes", files.len())));
+                    }
+                };
+                Ok((name.clone(), read_secret(&self.folder.join(file))?))
+            };
+            self.settings.secrets.iter().map(read).collect()
+        };
+        (0..nodes).map(of_node).collect()
+    }
+
+    /// Adds the registry's digest to an image, so that its owner cannot change the code unseen.
+    async fn pin(&self, image: &mut String) -> Result<()> {
+        if image.contains('@') || self.settings.unpinned {
+            return Ok(());
+        }
+        let own = BTreeSet::from([image.split('/').next().unwrap_or_default().to_owned()]);
+        let why = match iono_image_registry::resolve_digest(image, None, &own).await {
+            Ok(DigestLookup::Digest(digest)) => {
+                *image = format!("{image}@{digest}");
+                return Ok(());
+            }
+            Ok(DigestLookup::Unknown(why)) => why,
+            Err(error) => error.to_string(),
+        };
+        Err(Error::new(ErrorKind::Manifest, format!("cannot find the digest of {image}: {why}")).hint(
+            "push it to a public registry; `unpinned: true` takes whatever providers have under this name",
+        ))
+    }
+}
+
+pub(crate) fn invalid(why: impl std::fmt::Display) -> Error {
+    Error::new(ErrorKind::Manifest, format!("{FILE}: {why}"))
+}
+
+/// A name in small letters.
+pub(crate) fn check_name(name: &str) -> Result<String> {
+    let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    if is_word && name.len() <= 32 && name.starts_with(|first: char| first.is_ascii_alphabetic()) {
+        return Ok(name.to_ascii_lowercase());
+    }
+    let why = format!("`{}` is no name for a function", name.escape_debug());
+    Err(Error::new(ErrorKind::Usage, why)
+        .hint("`name` has up to 32 letters, digits and dashes, a letter first"))
+}
+
+fn hash_file(path: &Path) -> Result<File> {
+    let mut hasher = blake3::Hasher::new();
+    let read = std::fs::File::open(path).and_then(|file| hasher.update_reader(file).map(drop));
+    read.or_fail(ErrorKind::Manifest, format_args!("cannot read {}", path.display()))?;
+    Ok(File { hash: hasher.finalize().to_hex().to_string(), bytes: hasher.count() })
+}
+
+/// Text in UTF-8 or UTF-16, without its last line end.
+fn read_secret(path: &Path) -> Result<Secret> {
+    let (mut bytes, limit) = (Vec::new(), MAX_TEXT_BYTES as u64 + 1);
+    let read = std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
+    read.or_fail(ErrorKind::Manifest, format_args!("cannot read the secret {}", path.display()))?;
+    let text = iono_manifest::decode_text(&bytes).ok().filter(|_| bytes.len() < MAX_TEXT_BYTES);
+    let text =
+        text.ok_or_else(|| invalid(format!("{} is no text below {MAX_TEXT_BYTES} bytes", path.display())))?;
+    Ok(Secret::new(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n'])))
+}

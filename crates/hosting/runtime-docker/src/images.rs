@@ -1,0 +1,254 @@
+//! Finds or fetches images and pins them. A container is created from the engine's image id, never from a tag that
+//! may move. A tenant can use an image from a registry only if that registry would serve it to the tenant.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bollard::auth::DockerCredentials;
+use bollard::models::ImageInspect;
+use bollard::query_parameters::CreateImageOptionsBuilder;
+use futures::TryStreamExt;
+use iono_image_registry::DigestLookup;
+use iono_primitives::LeaseId;
+use iono_runtime::{EventKind, LeaseLocks, PullPolicy, RuntimeError, Service};
+
+use crate::engine::{Engine, http_status, to_runtime_error};
+use crate::events::Events;
+use crate::fetched_images::{FetchedImages, Hold};
+use crate::image_space::ImageSpace;
+
+/// How long an image counts as public after its registry served it without a login.
+const PUBLIC_CHECK_TTL: Duration = Duration::from_secs(3_600);
+/// How often free disk space is checked while an image is fetched.
+const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// An image on the node.
+#[derive(Debug, Clone)]
+pub(crate) struct Image {
+    pub(crate) id: String,
+    /// The registry's digest, or the image id if it came from no registry.
+    pub(crate) digest: String,
+    /// Built or loaded on this machine by its owner.
+    is_local: bool,
+    /// The user that its process runs as; empty for root.
+    pub(crate) user: String,
+    /// Names of the environment variables that it sets.
+    pub(crate) variables: Vec<String>,
+    /// Directories that it declares as volumes, in order.
+    pub(crate) volumes: Vec<String>,
+    bytes: u64,
+    _hold: Hold,
+}
+
+impl Image {
+    fn new(image: ImageInspect, hold: impl FnOnce(&str) -> Hold) -> Self {
+        let id = image.id.unwrap_or_default();
+        let repo = image.repo_digests.unwrap_or_default().into_iter().next();
+        // With containerd's image store all images have digests; `identity` tells which ones were pulled.
+        let fetched = image.identity.map(|identity| identity.pull.is_some_and(|pull| !pull.is_empty()));
+        let digest = repo.and_then(|repo| repo.split_once('@').map(|(_, digest)| digest.to_owned()));
+        let config = image.config.unwrap_or_default();
+        let mut volumes = config.volumes.unwrap_or_default();
+        volumes.sort();
+        Self {
+            is_local: digest.is_none() || fetched == Some(false),
+            digest: digest.unwrap_or_else(|| id.clone()),
+            user: config.user.unwrap_or_default(),
+            variables: config
+                .env
+                .iter()
+                .flatten()
+                .filter_map(|line| Some(line.split_once('=')?.0.to_owned()))
+                .collect(),
+            volumes,
+            bytes: image.size.and_then(|size| u64::try_from(size).ok()).unwrap_or(0),
+            _hold: hold(&id),
+            id,
+        }
+    }
+}
+
+/// Finds and fetches images.
+#[derive(Debug)]
+pub(crate) struct Images {
+    engine: Arc<Engine>,
+    events: Arc<Events>,
+    lease_locks: Arc<LeaseLocks>,
+    fetched: Arc<FetchedImages>,
+    space: Arc<ImageSpace>,
+    private_registries: BTreeSet<String>,
+}
+
+impl Images {
+    pub(crate) fn new(
+        engine: Arc<Engine>,
+        events: Arc<Events>,
+        lease_locks: Arc<LeaseLocks>,
+        fetched: Arc<FetchedImages>,
+        space: Arc<ImageSpace>,
+        private_registries: BTreeSet<String>,
+    ) -> Self {
+        Self { engine, events, lease_locks, fetched, space, private_registries }
+    }
+
+    /// The image of a service: the pinned one if it still exists, otherwise the one on the node or at the
+    /// registry, depending on the pull policy. `manifest_changed` when the manifest is not the one that was
+    /// applied before.
+    pub(crate) async fn get(
+        &self,
+        lease: LeaseId,
+        service: &Service,
+        pinned: Option<&str>,
+        manifest_changed: bool,
+    ) -> Result<Image, RuntimeError> {
+        let always_pull = service.pull == PullPolicy::Always;
+        if let Some(id) = pinned.filter(|_| !(always_pull && manifest_changed))
+            && let Some(image) = self.inspect(id).await?
+        {
+            return Ok(image);
+        }
+        let local = self.inspect(&service.image).await?;
+        if let Some(image) = local.clone().filter(|image| !always_pull && self.is_public(image)) {
+            return Ok(image);
+        }
+        let unavailable =
+            |reason: String| RuntimeError::ImageUnavailable { image: service.image.clone(), reason };
+        if local.is_none() && service.pull == PullPolicy::Never {
+            return Err(unavailable("it is not on the node and the pull policy is `never`".to_owned()));
+        }
+        let login = service.credentials.as_ref();
+        let found =
+            iono_image_registry::resolve_digest(&service.image, login, &self.private_registries).await?;
+        if let Some(image) = local {
+            let is_public = self.fetched.public_check_age(&image.id).is_some();
+            match found {
+                DigestLookup::Digest(digest) if !always_pull || digest == image.digest => {
+                    if login.is_none() && self.fetched.contains(&image.id) {
+                        self.fetched.add(&image.id, true)?;
+                    }
+                    return Ok(image);
+                }
+                // While the registry is unreachable, public images can still be used.
+                DigestLookup::Unknown(_) if !always_pull && is_public => return Ok(image),
+                DigestLookup::Unknown(why) if service.pull == PullPolicy::Never => {
+                    return Err(unavailable(format!("its registry does not say who may have it: {why}")));
+                }
+                _ => {}
+            }
+        }
+        self.events.log.emit(
+            lease,
+            Some((&service.name, 0)),
+            EventKind::Pulling,
+            format!("fetching {}", service.image),
+        );
+        let pulled = tokio::select! {
+            pulled = self.pull(service) => pulled,
+            () = self.lease_locks.wait_for_removal(lease) => {
+                Err(RuntimeError::Refused("the lease is being removed".to_owned()))
+            }
+        };
+        pulled.map_err(|error| match error {
+            error @ (RuntimeError::Unreachable(_) | RuntimeError::NoSpace(_)) => error,
+            other => unavailable(error_text(other)),
+        })
+    }
+
+    /// Whether an image on the node can be used without asking its registry.
+    fn is_public(&self, image: &Image) -> bool {
+        image.is_local
+            || self.fetched.public_check_age(&image.id).is_some_and(|since| since < PUBLIC_CHECK_TTL)
+    }
+
+    async fn inspect(&self, name: &str) -> Result<Option<Image>, RuntimeError> {
+        match self.engine.docker()?.inspect_image(name).await {
+            Ok(image) => Ok(Some(Image::new(image, |id| self.fetched.hold(id)))),
+            Err(error) if http_status(&error) == Some(404) => Ok(None),
+            Err(error) => Err(to_runtime_error(error)),
+        }
+    }
+
+    /// Fetches an image, which must not exceed the limit for all images.
+    async fn pull(&self, service: &Service) -> Result<Image, RuntimeError> {
+        let before = self.inspect(&service.image).await?;
+        let (max_bytes, disk) = self.space.limit().await?;
+        if self.space.is_disk_low(&disk) {
+            self.fetched.evict(0).await?;
+        }
+        let too_large = || {
+            let text =
+                format!("it is larger than the {} MiB that this provider has for images", max_bytes >> 20);
+            Err(RuntimeError::Refused(text))
+        };
+        let options = CreateImageOptionsBuilder::default().from_image(&with_tag(&service.image)).build();
+        let credentials = service.credentials.as_ref().map(|login| DockerCredentials {
+            username: Some(login.username.expose().to_owned()),
+            password: Some(login.password.expose().to_owned()),
+            serveraddress: (!login.host.is_empty()).then(|| login.host.clone()),
+            ..Default::default()
+        });
+        let progress = self.engine.docker()?.create_image(Some(options), None, credentials);
+        let mut progress = std::pin::pin!(progress);
+        let mut disk_check = tokio::time::interval(DISK_CHECK_INTERVAL);
+        // Sizes of its compressed layers; unpacked they take more.
+        let mut layers: HashMap<String, u64> = HashMap::new();
+        loop {
+            tokio::select! {
+                step = progress.try_next() => {
+                    let Some(step) = step.map_err(to_runtime_error)? else { break };
+                    let size = step.progress_detail.and_then(|detail| u64::try_from(detail.total?).ok());
+                    layers.extend(step.id.zip(size));
+                    if layers.values().sum::<u64>() > max_bytes {
+                        return too_large();
+                    }
+                }
+                _ = disk_check.tick() => if self.space.is_disk_low(&disk) {
+                    let text = format!("the disk of {} is full; {} was not fetched", disk.display(), service.image);
+                    return Err(RuntimeError::NoSpace(text));
+                }
+            }
+        }
+        let image = self.inspect(&service.image).await?;
+        let image =
+            image.ok_or_else(|| RuntimeError::NotFound("it was fetched, but is not there".to_owned()))?;
+        // An image that was here before may be the owner's.
+        if before.is_none_or(|before| before.id != image.id) {
+            self.fetched.add(&image.id, service.credentials.is_none())?;
+            if image.bytes > max_bytes {
+                self.fetched.remove(&image.id).await?;
+                return too_large();
+            }
+        }
+        Ok(image)
+    }
+}
+
+fn error_text(error: RuntimeError) -> String {
+    match error {
+        RuntimeError::Engine(text) | RuntimeError::NotFound(text) | RuntimeError::Refused(text) => text,
+        other => other.to_string(),
+    }
+}
+
+/// The reference with a tag: without one the engine would fetch all tags that there are.
+fn with_tag(image: &str) -> String {
+    let name = image.rsplit('/').next().unwrap_or(image);
+    if name.contains(':') || name.contains('@') { image.to_owned() } else { format!("{image}:latest") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_tag;
+    use rstest::rstest;
+
+    #[rstest]
+    #[case("nginx", "nginx:latest")]
+    #[case("nginx:1", "nginx:1")]
+    #[case("host:5000/nginx", "host:5000/nginx:latest")]
+    #[case("host:5000/nginx:1", "host:5000/nginx:1")]
+    #[case("nginx@sha256:00", "nginx@sha256:00")]
+    fn adds_the_tag_that_is_meant(#[case] image: &str, #[case] expected: &str) {
+        assert_eq!(with_tag(image), expected);
+    }
+}

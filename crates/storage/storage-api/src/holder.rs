@@ -1,0 +1,194 @@
+//! Requests to a holder, for one vault.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use futures::{Stream, StreamExt as _, stream};
+use iono_metered::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
+use iono_metered::{Code, Refusal};
+use iono_usage::SignedVoucher;
+use iono_vault::{
+    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SigningKey, decode, encode,
+};
+use parking_lot::Mutex;
+use reqwest::{Body, Method};
+use tokio::time::Instant;
+
+use crate::meter::{Meter, Reading};
+use crate::types::{Attach, HolderState, Offer};
+
+/// Has the signed grant of an upload, in Base64.
+pub const GRANT_HEADER: &str = "iono-grant";
+/// For an upload without progress. Longer than a holder waits for the next one in the pipeline.
+const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
+const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
+/// Hashing a shorter proof takes less time than a switch of threads.
+const LONG_PROOF_BYTES: usize = 128 << 10;
+
+/// Reads the value of [`GRANT_HEADER`].
+pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
+    Ok(decode(&STANDARD.decode(value).map_err(|_| Code::Invalid.because("the grant is no Base64"))?)?)
+}
+
+/// A holder; cheap to clone.
+#[derive(Clone)]
+pub struct Holder {
+    /// Where it is.
+    pub endpoint: Endpoint,
+    vault: B256,
+    peer: Peer,
+    key: Arc<SigningKey>,
+    pub(crate) meter: Arc<Meter>,
+}
+
+impl Holder {
+    /// Connects at the first request.
+    pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, Refusal> {
+        let (peer, key) = (dialer.peer(&endpoint)?, Arc::clone(&dialer.secret));
+        let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
+        Ok(Self { endpoint, vault, peer, key, meter })
+    }
+
+    /// Its terms for a new vault.
+    pub async fn offer(&self) -> Result<Offer, Refusal> {
+        self.peer.get("offer").await
+    }
+
+    /// Has it keep the vault. It can be repeated.
+    pub async fn attach(&self, attach: &Attach) -> Result<HolderState, Refusal> {
+        self.peer.post(&self.path(""), attach, PATIENCE).await
+    }
+
+    /// What it has of the vault.
+    pub async fn state(&self) -> Result<HolderState, Refusal> {
+        self.peer.get(&self.path("")).await
+    }
+
+    /// A page of the commits after a number; they are not checked.
+    pub async fn commits(&self, after: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
+        self.peer.get(&self.path(&format!("/commits?after={after}"))).await
+    }
+
+    /// One commit; it is not checked.
+    pub async fn commit(&self, number: u64) -> Result<Signed<Commit>, Refusal> {
+        self.peer.get(&self.path(&format!("/commits/{number}"))).await
+    }
+
+    /// Gives it commits that follow each other, and returns its checked statement about the last.
+    pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, Refusal> {
+        let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PATIENCE).await?;
+        let custody = signed.verify(&self.endpoint.key)?;
+        if custody.vault != self.vault
+            || custody.head.map(|head| head.hash) != commits.last().map(Signed::hash)
+        {
+            return Err(Code::Invalid.because("it acknowledged another commit"));
+        }
+        Ok(signed)
+    }
+
+    /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that
+    /// are freed or released.
+    pub async fn roots(&self, after: B256, is_unused: bool) -> Result<Vec<B256>, Refusal> {
+        self.peer.get(&self.path(&format!("/pieces?after={after}&unused={is_unused}"))).await
+    }
+
+    /// A verified range of a piece. A receipt for it follows.
+    pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
+        let mut reading = Reading(&self.meter, piece.sent_bytes(&range));
+        self.fetch(piece, range, "").await.inspect_err(|_| reading.1 = 0)
+    }
+
+    /// Verifies the block with this byte. It is free for the indexer.
+    pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), Refusal> {
+        self.fetch(piece, at..at + 1, "&audit=true").await.map(drop)
+    }
+
+    /// Signs now for all that has been read.
+    pub async fn send_receipt(&self) -> Result<(), Refusal> {
+        self.meter.send().await
+    }
+
+    /// A page of the last receipts of later sessions, in their order; they are not checked.
+    pub async fn receipts(&self, after: Session) -> Result<Vec<Signed<Receipt>>, Refusal> {
+        self.peer.get(&self.path(&format!("/receipts?after={}", after.0))).await
+    }
+
+    /// Tells it that at most a page of pieces is no longer needed there.
+    pub async fn release(&self, roots: &[B256]) -> Result<(), Refusal> {
+        self.peer.post(&self.path("/releases"), &roots, PATIENCE).await
+    }
+
+    /// Sends a piece to this holder, which passes it on to the `next`. Returns for each of them, this one first,
+    /// whether it has signed that it has the piece.
+    pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, Refusal> {
+        let holders: Vec<_> = [self].into_iter().chain(next).map(|holder| holder.endpoint.clone()).collect();
+        let grant = Grant {
+            vault: self.vault,
+            piece,
+            holders: holders.clone(),
+            signed_at: iono_identity::unix_now(),
+        };
+        let grant = Signed::new(&grant, &self.key);
+        let starts = (0..data.len()).step_by(UPLOAD_CHUNK_BYTES);
+        let chunks = stream::iter(starts)
+            .map(move |start| data.slice(start..data.len().min(start + UPLOAD_CHUNK_BYTES)));
+        let statements = self.upload(&grant, piece, chunks, UPLOAD_PATIENCE).await?;
+        let expected = Custody { vault: self.vault, head: None, pieces: vec![piece] };
+        let has_signed = |holder: &Endpoint| {
+            statements
+                .iter()
+                .take(Grant::MAX_HOLDERS)
+                .any(|signed| signed.verify(&holder.key).as_ref() == Ok(&expected))
+        };
+        Ok(holders.iter().map(has_signed).collect())
+    }
+
+    /// Sends a piece as it comes, and gives up when nothing has moved for `patience`. The statements are not checked.
+    pub async fn upload(
+        &self,
+        grant: &Signed<Grant>,
+        piece: Piece,
+        chunks: impl Stream<Item = Bytes> + Send + 'static,
+        patience: Duration,
+    ) -> Result<Vec<Signed<Custody>>, Refusal> {
+        let moved_at = Arc::new(Mutex::new(Instant::now()));
+        let noted = Arc::clone(&moved_at);
+        let chunks = chunks.inspect(move |_| *noted.lock() = Instant::now()).map(Ok::<_, std::io::Error>);
+        let request = self.peer.request(Method::PUT, &self.path("/pieces"));
+        let request =
+            request.header(GRANT_HEADER, STANDARD.encode(encode(grant))).header("content-length", piece.size);
+        let mut sending = std::pin::pin!(request.body(Body::wrap_stream(chunks)).send());
+        loop {
+            let deadline = *moved_at.lock() + patience;
+            if deadline <= Instant::now() {
+                return Err(too_slow());
+            }
+            if let Ok(response) = tokio::time::timeout_at(deadline, &mut sending).await {
+                return Ok(decode(&read_answer(response, 8 << 10).await?)?);
+            }
+        }
+    }
+
+    /// Pays rent.
+    pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), Refusal> {
+        self.peer.post(&self.path("/vouchers"), voucher, PATIENCE).await
+    }
+
+    async fn fetch(&self, piece: Piece, range: Range<u32>, more: &str) -> Result<Bytes, Refusal> {
+        let path =
+            self.path(&format!("/pieces/{}?start={}&end={}{more}", piece.root, range.start, range.end));
+        let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
+        let is_long = proof.len() >= LONG_PROOF_BYTES;
+        let verify = move || piece.verify(&proof, &range);
+        Ok(if is_long { tokio::task::spawn_blocking(verify).await? } else { verify() }?.into())
+    }
+
+    fn path(&self, rest: &str) -> String {
+        format!("vaults/{}{rest}", self.vault)
+    }
+}

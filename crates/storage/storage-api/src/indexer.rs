@@ -1,0 +1,67 @@
+//! Requests to an indexer, for one vault.
+
+use std::time::Duration;
+
+use alloy::primitives::{Address, B256};
+use iono_metered::Refusal;
+use iono_metered::peer::{Dialer, Peer, printable};
+use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::types::{Acknowledgements, IndexerInfo, SliceCount, VaultState};
+
+/// It may wait for holders meanwhile.
+const COMMIT_PATIENCE: Duration = Duration::from_secs(60);
+
+/// An indexer; cheap to clone.
+#[derive(Clone)]
+pub struct Indexer {
+    /// Where it is.
+    pub endpoint: Endpoint,
+    vault: B256,
+    peer: Peer,
+}
+
+impl Indexer {
+    /// Connects at the first request.
+    pub fn new(dialer: &Dialer, endpoint: &Endpoint, vault: B256) -> Result<Self, Refusal> {
+        Ok(Self { peer: dialer.peer(endpoint)?, endpoint: endpoint.clone(), vault })
+    }
+
+    /// Who it is, and whether it works for this owner.
+    pub async fn info(&self, owner: Address) -> Result<IndexerInfo, Refusal> {
+        self.peer.get(&format!("indexer?owner={owner}")).await
+    }
+
+    /// Has it manage the vault; it then finds or chooses the holders. It can be repeated.
+    pub async fn register(&self, descriptor: &SignedDescriptor) -> Result<(), Refusal> {
+        self.post("", descriptor).await
+    }
+
+    /// Holders and health.
+    pub async fn state(&self) -> Result<VaultState, Refusal> {
+        let state: VaultState = self.get("").await?;
+        Ok(VaultState { problem: state.problem.as_deref().map(printable), ..state })
+    }
+
+    /// Counts all slices, which takes longer.
+    pub async fn slices(&self) -> Result<SliceCount, Refusal> {
+        self.get("/slices").await
+    }
+
+    /// Appends a commit if it continues the journal, and has holders sync it. It can be repeated.
+    pub async fn append(&self, commit: &Signed<Commit>) -> Result<Acknowledgements, Refusal> {
+        self.post("/commits", commit).await
+    }
+
+    /// Reads a record; `path` follows that of the vault.
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
+        self.peer.get(&format!("vaults/{}{path}", self.vault)).await
+    }
+
+    /// Sends a record; `path` follows that of the vault.
+    pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Refusal> {
+        self.peer.post(&format!("vaults/{}{path}", self.vault), body, COMMIT_PATIENCE).await
+    }
+}

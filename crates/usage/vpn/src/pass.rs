@@ -1,0 +1,83 @@
+//! A pass of this machine, with its channel and its exit.
+
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use alloy::signers::local::PrivateKeySigner;
+use iono_client::token::Token;
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::{Code, Refusal};
+use iono_usage::{Channel, UsageBook};
+use iono_vault::SigningKey;
+use reqwest::{Method, RequestBuilder};
+
+use crate::exits;
+use crate::folder::{Folder, Record};
+use crate::wire::Usage;
+
+/// For a transaction to reach the RPC of the other side.
+pub(crate) const LAG: Duration = Duration::from_secs(45);
+pub(crate) const POLL: Duration = Duration::from_millis(500);
+
+/// A pass of this machine.
+#[derive(Clone)]
+pub struct Pass {
+    pub(crate) client: Client,
+    pub(crate) book: UsageBook,
+    pub(crate) folder: Folder,
+    pub(crate) record: Record,
+    pub(crate) signer: PrivateKeySigner,
+    exit: Peer,
+}
+
+impl Pass {
+    pub(crate) fn new(client: &Client, folder: Folder, record: Record) -> Result<Self> {
+        let signer =
+            PrivateKeySigner::from_bytes(&record.secret).or_fail(ErrorKind::Setup, "the pass has no key")?;
+        let exit = exits::connect(&record.endpoint, &SigningKey::of_pass(&signer))?;
+        Ok(Self { client: client.clone(), book: UsageBook::of(client)?, folder, record, signer, exit })
+    }
+
+    /// That of its fund.
+    #[must_use]
+    pub fn id(&self) -> B256 {
+        self.record.fund
+    }
+
+    /// Has the exit read the channel, and take the pass if it is new there.
+    pub(crate) async fn refresh(&self) -> Result<Usage, Refusal> {
+        Peer::json(self.request(Method::PUT, "").json(&self.record.terms), PATIENCE).await
+    }
+
+    pub(crate) async fn usage(&self) -> Result<Usage, Refusal> {
+        match Peer::json(self.request(Method::GET, ""), PATIENCE).await {
+            Err(Refusal { code: Code::UnknownPass, .. }) => self.refresh().await,
+            answer => answer,
+        }
+    }
+
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.exit.request(method, &format!("passes/{}{path}", self.id()))
+    }
+
+    pub(crate) fn failure(&self, refusal: &Refusal) -> Error {
+        exits::failure(self.record.provider, refusal)
+    }
+
+    pub(crate) async fn channel(&self) -> Result<Option<Channel>> {
+        self.book.channel(&self.record.terms.channel(self.id())).await
+    }
+
+    pub(crate) async fn token(&self) -> Result<Token> {
+        Ok(self.client.tokens().await?.by_id(self.record.token)?.clone())
+    }
+
+    pub(crate) async fn require_owner(&self) -> Result<()> {
+        if self.client.address().await? == self.record.owner {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Refused, format!("the pass belongs to {}", self.record.owner))
+            .hint("nothing was sent; use the key or wallet that bought it"))
+    }
+}

@@ -1,0 +1,141 @@
+//! One connection of a program: SOCKS5 on this side, Shadowsocks to the exit.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+
+use iono_metered::peer::PATIENCE;
+use shadowsocks::context::SharedContext;
+use shadowsocks::relay::socks5::{
+    Address, Command, HandshakeRequest, HandshakeResponse, Reply, SOCKS5_AUTH_METHOD_NONE,
+    SOCKS5_AUTH_METHOD_NOT_ACCEPTABLE, TcpRequestHeader, TcpResponseHeader,
+};
+use shadowsocks::{ProxyClientStream, ServerConfig};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::counter::Counter;
+
+/// The largest chunk of the cipher.
+const BUFFER_BYTES: usize = 0x3fff;
+/// For a program's first bytes, which then travel with the address.
+const FIRST_BYTES: Duration = Duration::from_millis(100);
+/// How long an exit may go on sending for a program that is gone.
+const DRAIN: Duration = Duration::from_secs(5);
+/// And how much: what the sockets of both ends hold.
+const DRAIN_BYTES: usize = 8 << 20;
+
+pub(super) struct Relay {
+    pub(super) context: SharedContext,
+    pub(super) server: ServerConfig,
+    pub(super) exit: (String, u16),
+    pub(super) counter: Counter,
+    /// New connections are refused.
+    pub(super) is_stopped: AtomicBool,
+}
+
+impl Relay {
+    pub(super) async fn serve(self: Arc<Self>, mut program: TcpStream) {
+        // The program sees its connection end. Nothing is logged, since that would name what it visits.
+        if let Ok(Ok((exit, target))) = timeout(PATIENCE, self.connect(&mut program)).await {
+            let _ = self.copy(program, exit, target).await;
+        }
+    }
+
+    async fn connect(&self, program: &mut TcpStream) -> io::Result<(TcpStream, Address)> {
+        if !HandshakeRequest::read_from(program).await?.methods.contains(&SOCKS5_AUTH_METHOD_NONE) {
+            HandshakeResponse::new(SOCKS5_AUTH_METHOD_NOT_ACCEPTABLE).write_to(program).await?;
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        HandshakeResponse::new(SOCKS5_AUTH_METHOD_NONE).write_to(program).await?;
+        let request = TcpRequestHeader::read_from(program).await?;
+        let exit = match request.command {
+            Command::TcpConnect if self.is_stopped.load(Relaxed) => Err(Reply::ConnectionNotAllowed),
+            Command::TcpConnect => {
+                TcpStream::connect(&self.exit).await.map_err(|_| Reply::NetworkUnreachable)
+            }
+            _ => Err(Reply::CommandNotSupported),
+        };
+        let reply = exit.as_ref().map_or_else(|reply| *reply, |_| Reply::Succeeded);
+        TcpResponseHeader::new(reply, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)).into())
+            .write_to(program)
+            .await?;
+        Ok((exit.map_err(|_| io::ErrorKind::ConnectionRefused)?, request.address))
+    }
+
+    /// It reads to the end of what the exit sends, also for a program that is gone: then both have the same count.
+    async fn copy(&self, mut program: TcpStream, exit: TcpStream, target: Address) -> io::Result<()> {
+        program.set_nodelay(true)?;
+        exit.set_nodelay(true)?;
+        let (_watched, is_gone) = (self.counter.watch(&exit)?, Notify::new());
+        let exit = ProxyClientStream::from_stream(Arc::clone(&self.context), exit, &self.server, target);
+        let ((from_exit, mut to_exit), (from_program, to_program)) =
+            (tokio::io::split(exit), program.split());
+        let up = async {
+            let is_cut = tokio::select! {
+                sent = self.upload(from_program, &mut to_exit) => sent.is_err(),
+                () = is_gone.notified() => true,
+            };
+            let _ = to_exit.shutdown().await;
+            if !is_cut {
+                is_gone.notified().await;
+            }
+            tokio::time::sleep(DRAIN).await;
+        };
+        tokio::select! {
+            received = self.download(from_exit, to_program, &is_gone) => received,
+            () = up => Ok(()),
+        }
+    }
+
+    async fn upload(
+        &self,
+        mut from: impl AsyncRead + Unpin,
+        to: &mut (impl AsyncWrite + Unpin),
+    ) -> io::Result<()> {
+        let mut buffer = vec![0; BUFFER_BYTES];
+        let room = BUFFER_BYTES - Address::max_serialized_len();
+        let first = timeout(FIRST_BYTES, from.read(&mut buffer[..room])).await.unwrap_or(Ok(0))?;
+        // Also without bytes, since some servers speak first.
+        self.counter.add(to.write(&buffer[..first]).await?);
+        loop {
+            let read = from.read(&mut buffer).await?;
+            if read == 0 {
+                return Ok(());
+            }
+            to.write_all(&buffer[..read]).await?;
+            self.counter.add(read);
+        }
+    }
+
+    async fn download(
+        &self,
+        mut from: impl AsyncRead + Unpin,
+        mut to: impl AsyncWrite + Unpin,
+        is_gone: &Notify,
+    ) -> io::Result<()> {
+        let (mut buffer, mut passes_on, mut drained) = (vec![0; BUFFER_BYTES], true, 0);
+        loop {
+            let read = from.read(&mut buffer).await?;
+            drained += if passes_on { 0 } else { read };
+            if read == 0 || drained > DRAIN_BYTES {
+                return Ok(());
+            }
+            self.counter.add(read);
+            if passes_on {
+                passes_on = tokio::select! {
+                    biased;
+                    written = to.write_all(&buffer[..read]) => written.is_ok(),
+                    () = self.counter.until_discarding() => false,
+                };
+                if !passes_on {
+                    is_gone.notify_one();
+                }
+            }
+        }
+    }
+}

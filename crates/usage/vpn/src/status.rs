@@ -1,0 +1,125 @@
+//! A pass in whole tokens and words, from the chain and from its exit.
+
+use alloy::primitives::{Address, B256};
+use iono_client::time::format_timestamp;
+use iono_client::{Amount, Result};
+use iono_metered::{Refusal, is_lasting};
+use iono_usage::Channel;
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::devices::DeviceRow;
+use crate::pass::Pass;
+use crate::terms::Mode;
+use crate::wire::{State, Usage};
+
+/// What `iono vpn status` shows.
+#[derive(Debug, Clone, Serialize, TS)]
+pub struct PassStatus {
+    /// The id of its fund.
+    #[ts(as = "String")]
+    pub pass: B256,
+    /// Who has paid for it.
+    #[ts(as = "String")]
+    pub owner: Address,
+    /// Whose exit it is for.
+    pub provider: u32,
+    /// Who signs the bill.
+    pub mode: Mode,
+    /// Whether traffic flows.
+    pub state: State,
+    /// Why not, and what to do.
+    pub reason: Option<String>,
+    /// The symbol of its token.
+    pub token: String,
+    /// Of a gigabyte.
+    pub price: Amount,
+    /// The most that it can cost.
+    pub limit: Amount,
+    /// By the exit's count, or what the exit has redeemed if that is more.
+    pub cost: Amount,
+    /// What the exit has redeemed.
+    pub paid: Amount,
+    /// By the exit's count; `None` if it does not answer.
+    pub used_bytes: Option<u64>,
+    /// What the limit buys.
+    pub limit_bytes: u64,
+    /// Without those of `iono vpn socks`.
+    pub devices: Vec<DeviceRow>,
+}
+
+impl Pass {
+    /// It also tells the exit of a payment that it has missed.
+    pub async fn status(&self) -> Result<PassStatus> {
+        let (terms, (token, channel)) = (&self.record.terms, tokio::try_join!(self.token(), self.channel())?);
+        let (limit, paid) = channel.as_ref().map(|channel| (channel.limit, channel.paid)).unwrap_or_default();
+        let mut usage = self.usage().await;
+        if usage.as_ref().is_ok_and(|usage| usage.limit < terms.bytes_for(limit)) {
+            usage = self.refresh().await.or(usage);
+        }
+        let (state, reason) = explain(channel.as_ref(), &usage);
+        let used_bytes = usage.as_ref().ok().map(|usage| usage.used);
+        Ok(PassStatus {
+            pass: self.id(),
+            owner: self.record.owner,
+            provider: self.record.provider,
+            mode: terms.mode,
+            state,
+            reason,
+            token: token.symbol.clone(),
+            price: token.amount(terms.price),
+            limit: token.amount(limit),
+            cost: token.amount(terms.cost(used_bytes.unwrap_or(0)).min(limit).max(paid)),
+            paid: token.amount(paid),
+            used_bytes,
+            limit_bytes: terms.bytes_for(limit),
+            devices: self.device_rows(usage.as_ref().map_or(&[], |usage| &usage.devices))?,
+        })
+    }
+}
+
+impl State {
+    /// Why no traffic flows, and what to do; `None` if it does.
+    #[must_use]
+    pub fn reason(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Active => return None,
+            Self::LimitReached => "the limit is reached: `iono vpn top-up` raises it",
+            Self::Unsigned => {
+                "the exit has counted more than this machine has signed: run `iono vpn socks`, and if that does not \
+                 help, add --accept-count to pay the difference"
+            }
+            Self::NoChain => {
+                "the exit cannot read the pass on the chain: wait, or end it with `iono vpn close`"
+            }
+            Self::ExitFailing => "the exit is restoring its tunnels or its firewall: wait",
+            Self::Ended => "the pass has ended: `iono vpn close` returns the unused money",
+            Self::Unknown => "the exit has stopped the traffic: `iono vpn close` returns the unused money",
+        })
+    }
+}
+
+fn explain(channel: Option<&Channel>, usage: &Result<Usage, Refusal>) -> (State, Option<String>) {
+    let state = match (channel, usage) {
+        (None, _) => {
+            return (
+                State::Unknown,
+                Some("the chain does not show it yet; after a day `iono vpn close` deletes it".to_owned()),
+            );
+        }
+        (Some(channel), _) if !channel.closed && !channel.closesAt.is_zero() => {
+            let end = format_timestamp(channel.closesAt.saturating_to::<u64>().saturating_mul(1_000));
+            return (State::Ended, Some(format!("its notice ends at {end}: run `iono vpn close` then")));
+        }
+        (Some(channel), _) if !is_lasting(channel) => State::Ended,
+        (_, Ok(usage)) => usage.state,
+        (_, Err(refusal)) => {
+            let reason = format!(
+                "the exit does not serve it ({refusal}). If this machine is in its tunnel, leave that and ask again; \
+                 otherwise `iono vpn close` returns the unused money"
+            );
+            return (State::Unknown, Some(reason));
+        }
+    };
+    (state, state.reason().map(str::to_owned))
+}
