@@ -4,6 +4,10 @@
 //! A provider implements [`LeaseService`] (the operations), `iono_identity::Access` (access rights) and [`Audit`]
 //! (the access log), and starts a [`Server`]. With a [`ChallengeService`] it also answers Slark operators. Tenants
 //! and operators use [`Client`].
+//!
+//! ```no_run
+#![doc = include_str!("../examples/ask_provider.rs")]
+//! ```
 
 pub mod audit;
 mod batches;

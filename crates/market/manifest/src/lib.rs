@@ -7,6 +7,10 @@
 //!
 //! Files in ICL 1.0 and in Akash's SDL 2.0 and 2.1 work unchanged. `docs/manifest.md` specifies the format, the
 //! canonical form and the hash.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/plan_order.rs")]
+//! ```
 
 mod canonical;
 mod deployment;
