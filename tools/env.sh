@@ -1,4 +1,5 @@
 # Paths of caches and tools for all scripts here. Source it; it writes no files.
+# shellcheck shell=bash
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 IONO_CACHE=${IONO_CACHE:-$HOME/.cache/ionosphere}
 export ROOT IONO_CACHE

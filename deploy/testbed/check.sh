@@ -1,4 +1,5 @@
 # Sourced by `cluster`: checks what tests rely on: pods, DNS, logs, exec, volumes and network policies.
+# shellcheck shell=bash
 
 check() {
   local space=testbed-check
@@ -48,7 +49,9 @@ Y
 }
 
 busybox_image() {
-  [ -z "$(ctr --address "$SOCKET" --namespace k8s.io images ls -q | grep '/testbed/busybox:1$')" ] || return 0
+  local images
+  images=$(ctr --address "$SOCKET" --namespace k8s.io images ls -q)
+  ! grep -q '/testbed/busybox:1$' <<<"$images" || return 0
   local root
   root=$(mktemp -d)
   mkdir -p "$root/bin" "$root/etc"

@@ -1,4 +1,5 @@
 # Sourced by `cluster` and `api-server`: starts and stops etcd, the API server and the controllers.
+# shellcheck shell=bash
 
 # etcd and the API server alone: objects are stored, but no controller acts on them.
 start_api() {

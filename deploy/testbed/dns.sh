@@ -1,5 +1,6 @@
 # Sourced by `cluster`: DNS for pods. A hosts file with all Services is kept up to date and served at the node's
 # address. Names outside the cluster are not resolved.
+# shellcheck shell=bash
 
 start_dns() {
   touch "$RUN/names"

@@ -1,4 +1,5 @@
 # Sourced by `cluster`: installs Debian's packages, and conda-forge's build of Kubernetes once for all clones.
+# shellcheck shell=bash
 
 # gojq runs at each change of a pod, and starts much faster than jq.
 install_packages() {

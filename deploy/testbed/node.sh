@@ -1,4 +1,5 @@
 # Sourced by `cluster`: the only node, with its own containerd beside Docker's.
+# shellcheck shell=bash
 
 SOCKET=$RUN/containerd.sock
 

@@ -1,5 +1,6 @@
 # Sourced by `cluster` and `api-server`: a certificate authority, and a certificate and kubeconfig for each process.
 # Each one has the name that Kubernetes' own roles are bound to, and thus only the permissions it needs.
+# shellcheck shell=bash
 
 make_certificates() {
   local pki=$RUN/pki

@@ -1,6 +1,7 @@
 # Sourced by `cluster`: enforces network policies with iptables. Whenever a policy, pod or namespace changes, all rules
 # are computed again, one chain for each pod and direction (policy.jq), and replaced atomically. Unknown pods are
 # blocked, so that a new pod cannot send before its policies are in force.
+# shellcheck shell=bash
 
 start_policy() {
   start policy bash -c "$(declare -f follow_policies changes enforce list_objects); RUN=$RUN; API_PORT=$API_PORT; HERE=$HERE; PODS=$PODS

@@ -1,5 +1,7 @@
 # Sourced by `cluster` and `api-server`: common settings, and functions that start and stop processes. $RUN is the
 # folder of one cluster, $API_PORT and $ETCD_PORT are its ports.
+# The other parts read the variables that are set here.
+# shellcheck shell=bash disable=SC2034
 
 TESTBED=$IONO_CACHE/kubernetes
 VERSION=1.34.3

@@ -1,6 +1,7 @@
 # Sourced by `cluster`: small and large persistent volumes without a storage class. Each has its own file system, which
 # enforces its size. They are `local` volumes, since `fsGroup` does not apply to `hostPath`. A released volume is
 # emptied and made available again. Volumes of the class `growing` are in memory, where they can be resized.
+# shellcheck shell=bash
 
 SMALL=12 # of 16 MiB
 LARGE=8  # of 1 GiB

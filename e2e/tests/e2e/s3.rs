@@ -28,9 +28,11 @@ fn boto3(step: &str, servers: &[S3Server; 2]) -> String {
 }
 
 /// Prints the bytes of the slices that are not freed, by the owner's index.
-const SLICES: &str = "python3 -c 'import sqlite3, sys
-print(*sqlite3.connect(sys.argv[1]).execute(\"SELECT SUM(size) FROM slices WHERE NOT is_freed\").fetchone())' \
-$IONO_HOME/storage/*/index.db";
+const SLICES: &str = concat!(
+    "python3 '",
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/e2e/slice_bytes.py' $IONO_HOME/storage/*/index.db"
+);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stock_clients_work_through_two_servers_and_a_restart() {
