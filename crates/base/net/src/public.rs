@@ -1,7 +1,13 @@
-//! Keeps connections to endpoints that strangers have registered out of this machine and its private networks.
+//! Keeps connections to endpoints that strangers have named out of this machine and its private networks.
 
-use std::io;
+use std::error::Error;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::{fmt, io};
+
+use crate::networks::{DOCUMENTATION_NETWORKS, is_in_private_network};
+
+#[cfg(test)]
+mod tests;
 
 /// IPv4 networks that the internet does not route (IANA's special-purpose registry), with their prefix lengths.
 pub const RESERVED_V4: [([u8; 4], u32); 13] = [
@@ -30,27 +36,31 @@ pub fn is_public(address: IpAddr) -> bool {
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
-    let is_in = |(network, bits): &([u8; 4], u32)| {
-        (address.to_bits() ^ u32::from_be_bytes(*network)).leading_zeros() >= *bits
-    };
-    !RESERVED_V4.iter().any(is_in)
+    let is_for_examples = DOCUMENTATION_NETWORKS.iter().any(|network| network.contains(address));
+    !is_for_examples && !is_in_private_network(address)
 }
 
 fn is_public_v6(address: Ipv6Addr) -> bool {
-    let inner = |high: u16, low: u16| Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low));
+    let embedded = |high: u16, low: u16| Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low));
     match address.segments() {
-        // NAT64 and 6to4 lead to an IPv4 address.
-        [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => is_public_v4(inner(high, low)),
-        // Protocols such as Teredo, and documentation.
-        [0x2001, 0..0x200 | 0xdb8, ..] | [0x3fff, ..] => false,
+        // A NAT64 gateway (RFC 6052) forwards to the IPv4 address in the last 32 bits.
+        [0x64, 0xff9b, 0, 0, 0, 0, high, low] => is_public_v4(embedded(high, low)),
+        // 6to4 (RFC 3056) forwards to the IPv4 address after its prefix.
+        [0x2002, high, low, ..] => is_public_v4(embedded(high, low)),
+        // These belong to protocols such as Teredo (RFC 2928).
+        [0x2001, 0..0x200, ..] => false,
+        // These are for examples (RFC 3849 and 9637).
+        [0x2001, 0xdb8, ..] | [0x3fff, ..] => false,
+        // Only 2000::/3 is assigned to the internet (RFC 4291).
         [first, ..] => (0x2000..0x4000).contains(&first),
     }
 }
 
-/// The public addresses of a name, with port 0. Connect to these, since the name may change them at any time.
+/// Returns the public addresses of a name, with port 0. Connect to these and not to the name, since its owner can
+/// point it to a private address at any time.
 ///
 /// # Errors
-/// When the name is unknown, or has only other addresses.
+/// When the name is unknown, or with a [`PrivateAddress`] when it has no public address.
 pub async fn resolve_public(name: &str) -> io::Result<Vec<SocketAddr>> {
     let found = tokio::net::lookup_host((name, 0)).await?;
     let public: Vec<SocketAddr> = found.filter(|address| is_public(address.ip())).collect();
@@ -61,38 +71,51 @@ pub async fn resolve_public(name: &str) -> io::Result<Vec<SocketAddr>> {
 /// that is unknown here is left to the proxy.
 ///
 /// # Errors
-/// When it is not public.
+/// With a [`PrivateAddress`] when it is not public.
 pub async fn refuse_private(host: &str, is_proxied: bool) -> io::Result<()> {
     let is_private = match host.trim_matches(['[', ']']).parse() {
         Ok(address) => !is_public(address),
-        Err(_) if is_proxied => {
-            let found = tokio::net::lookup_host((host, 0)).await;
-            found.is_ok_and(|mut found| found.any(|address| !is_public(address.ip())))
-        }
+        Err(_) if is_proxied => has_private_address(host).await,
         Err(_) => false,
     };
     if is_private { Err(refusal(host)) } else { Ok(()) }
 }
 
-fn refusal(host: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::PermissionDenied, format!("{host} is no public address"))
+async fn has_private_address(name: &str) -> bool {
+    let Ok(mut found) = tokio::net::lookup_host((name, 0)).await else { return false };
+    found.any(|address| !is_public(address.ip()))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn refusal(host: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::PermissionDenied, PrivateAddress { host: host.to_owned() })
+}
 
-    #[test]
-    fn only_addresses_of_the_internet_are_public() {
-        let public = "1.1.1.1 100.63.255.255 100.128.0.0 172.15.255.255 172.32.0.0 223.255.255.255 \
-                      2606:4700::1 2001:4860::1 ::ffff:1.1.1.1 64:ff9b::101:101 2002:101:101::";
-        let others = "0.0.0.0 10.1.2.3 100.64.0.0 100.127.255.255 127.0.0.2 169.254.1.1 172.16.0.0 172.31.255.255 \
-                      192.168.0.1 198.19.0.1 224.0.0.1 255.255.255.255 :: ::1 ::10.0.0.1 fc00::1 fd12::1 fe80::1 \
-                      ff02::1 ::ffff:127.0.0.1 64:ff9b::a00:1 64:ff9b:1::1 2002:c0a8:1:: 2001::1 2001:db8::1";
-        for (addresses, expected) in [(public, true), (others, false)] {
-            for address in addresses.split(' ') {
-                assert_eq!(address.parse().map(is_public), Ok(expected), "{address}");
-            }
+/// A host was refused because it is not public.
+#[derive(Debug)]
+pub struct PrivateAddress {
+    /// The name or address that was refused.
+    pub host: String,
+}
+
+impl PrivateAddress {
+    /// Finds this refusal among an error and its causes.
+    #[must_use]
+    pub fn cause_of<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a Self> {
+        if let Some(refusal) = error.downcast_ref::<Self>() {
+            return Some(refusal);
+        }
+        // The `source` of an `io::Error` skips the error that it wraps.
+        match error.downcast_ref::<io::Error>() {
+            Some(wrapper) => Self::cause_of(wrapper.get_ref()?),
+            None => Self::cause_of(error.source()?),
         }
     }
 }
+
+impl fmt::Display for PrivateAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is no public address", self.host)
+    }
+}
+
+impl Error for PrivateAddress {}

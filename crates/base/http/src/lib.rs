@@ -1,0 +1,20 @@
+//! What the HTTP servers and clients of all programs share.
+//!
+//! - A [`Server`] accepts connections within its [`ConnectionLimits`], and serves an axum router on each
+//!   [`Connection`], with or without TLS.
+//! - An [`ErrorResponse`] tells a client why its request failed.
+//! - The [`PublicResolver`] keeps a client away from private addresses.
+
+mod admission;
+mod connection;
+mod error_response;
+mod protocol;
+mod resolver;
+mod server;
+
+pub use self::admission::{ConnectionLimits, WhenFull};
+pub use self::connection::{Connection, TlsConnection};
+pub use self::error_response::ErrorResponse;
+pub use self::protocol::{Http1, Http2, Protocol};
+pub use self::resolver::PublicResolver;
+pub use self::server::Server;
