@@ -12,10 +12,10 @@ use iono_client::{Client, Error, ErrorKind, Result, allowance};
 
 use crate::voucher::VoucherDomain;
 
-/// Entries in an answer of `fundsOf` and `channelsOf`.
-const PAGE: usize = 100;
-/// A fund's id can be shortened to this many digits.
-const SHORTEST_ID: usize = 4;
+/// The most entries in one answer of `fundsOf` or `channelsOf`. A shorter answer is the last.
+const PAGE_SIZE: usize = 100;
+/// The fewest digits to which a user may shorten a fund's id.
+const MIN_ID_DIGITS: usize = 4;
 
 /// The id that a fund has, or will have.
 #[must_use]
@@ -31,17 +31,16 @@ pub struct UsageBook {
 }
 
 impl UsageBook {
-    /// Fails if the market has none.
+    /// Finds the contract in the client's address book. Fails if the market has none.
     pub fn of(client: &Client) -> Result<Self> {
         let chain = client.chain();
-        let at = chain.book.usage_book.ok_or_else(|| {
-            Error::new(ErrorKind::Setup, "billing by use is unavailable: the address book names no UsageBook")
-                .hint(
-                    "the market's deployer adds it with `iono admin deploy`, which writes the book anew; \
-                 a market of the first release cannot have it",
-                )
-        })?;
-        Ok(Self { client: client.clone(), contract: IUsageBook::new(at, chain.rpc.clone()) })
+        let Some(address) = chain.book.usage_book else {
+            let message = "billing by use is unavailable: the address book names no UsageBook";
+            let hint = "the market's deployer adds it with `iono admin deploy`, which writes the book anew; \
+                        a market of the first release cannot have it";
+            return Err(Error::new(ErrorKind::Setup, message).hint(hint));
+        };
+        Ok(Self { client: client.clone(), contract: IUsageBook::new(address, chain.rpc.clone()) })
     }
 
     /// The contract's address.
@@ -50,7 +49,7 @@ impl UsageBook {
         *self.contract.address()
     }
 
-    /// Signs and checks its vouchers.
+    /// The domain that signs and checks vouchers for this contract.
     #[must_use]
     pub fn vouchers(&self) -> VoucherDomain {
         VoucherDomain::new(self.client.chain().book.chain_id, *self.contract.address())
@@ -63,13 +62,13 @@ impl UsageBook {
             let call = self.contract.fundsOf(owner, U256::from(all.len()));
             let page = call.call().await.or_call("cannot list the funds")?;
             all.extend(&page);
-            if page.len() < PAGE {
+            if page.len() < PAGE_SIZE {
                 return Ok(all);
             }
         }
     }
 
-    /// Any fund by its whole id, or one of the account by the first digits.
+    /// Finds any fund by its whole id, or a fund of the account by the first digits of its id.
     pub async fn find(&self, text: &str) -> Result<B256> {
         let text = text.trim().to_ascii_lowercase();
         let digits = text.strip_prefix("0x").unwrap_or(&text);
@@ -77,8 +76,9 @@ impl UsageBook {
             return Ok(id);
         }
         let hint = "`iono usage list` shows your funds";
-        if digits.len() < SHORTEST_ID || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-            let message = format!("a fund is named by {SHORTEST_ID} or more hexadecimal digits of its id");
+        let is_hexadecimal = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        if digits.len() < MIN_ID_DIGITS || !is_hexadecimal {
+            let message = format!("a fund is named by {MIN_ID_DIGITS} or more hexadecimal digits of its id");
             return Err(Error::new(ErrorKind::Usage, message).hint(hint));
         }
         let mut funds = self.funds_of(self.client.address().await?).await?;
@@ -86,15 +86,15 @@ impl UsageBook {
         match funds[..] {
             [only] => Ok(only),
             [] => Err(Error::new(ErrorKind::NotFound, format!("you have no fund {digits}")).hint(hint)),
-            _ => Err(Error::new(
-                ErrorKind::Usage,
-                format!("{} of your funds begin with {digits}", funds.len()),
-            )
-            .hint("write more digits; `iono usage list --json` has all")),
+            _ => {
+                let message = format!("{} of your funds begin with {digits}", funds.len());
+                let hint = "write more digits; `iono usage list --json` has all";
+                Err(Error::new(ErrorKind::Usage, message).hint(hint))
+            }
         }
     }
 
-    /// Fails if there is no such fund.
+    /// Reads a fund. Fails if there is no such fund.
     pub async fn fund(&self, id: B256) -> Result<Fund> {
         let fund = self.contract.fundOf(id).call().await.or_call("cannot read the fund")?;
         if fund.owner.is_zero() {
@@ -109,7 +109,7 @@ impl UsageBook {
         loop {
             let call = self.contract.channelsOf(fund, U256::from(all.len()));
             let page = call.call().await.or_call("cannot list the channels")?;
-            let is_last = page.len() < PAGE;
+            let is_last = page.len() < PAGE_SIZE;
             all.extend(page);
             if is_last {
                 return Ok(all);
@@ -117,10 +117,11 @@ impl UsageBook {
         }
     }
 
-    /// `None` if it was never opened.
+    /// Reads a channel. Returns `None` if it was never opened.
     pub async fn channel(&self, key: &ChannelKey) -> Result<Option<Channel>> {
         let channel = self.contract.channelOf(key.clone()).call().await.or_call("cannot read the channel")?;
-        Ok(Some(channel).filter(|channel| !channel.signer.is_zero()))
+        let was_opened = !channel.signer.is_zero();
+        Ok(was_opened.then_some(channel))
     }
 
     /// Creates a fund of the account with a first deposit, both or neither. Its id is [`fund_id`].
@@ -135,8 +136,8 @@ impl UsageBook {
         let create = IUsageBook::createCall { token: U256::from(token.id), salt, settings };
         let calls = vec![encoded(&create), encoded(&IUsageBook::depositCall { fund, amount })];
         let doing = format!("create a fund with {}", token.show(amount));
-        self.pay_in(token, amount, self.step("create_fund", doing, &IUsageBook::multicallCall { calls }))
-            .await
+        let step = self.step("create_fund", doing, &IUsageBook::multicallCall { calls });
+        self.pay_in(token, amount, step).await
     }
 
     /// Creates a fund of the account whose whole deposit is reserved in one channel, all or nothing.
@@ -147,15 +148,16 @@ impl UsageBook {
         (key, signer): (ChannelKey, Address),
         limit: U96,
     ) -> Result<Vec<StepReceipt>> {
-        let (amount, settings) = (U256::from(limit), FundSettings::default());
+        let amount = U256::from(limit);
+        let settings = FundSettings::default();
         let calls = vec![
             encoded(&IUsageBook::createCall { token: U256::from(token.id), salt, settings }),
             encoded(&IUsageBook::depositCall { fund: key.fund, amount }),
             encoded(&IUsageBook::openCall { key, signer, limit }),
         ];
         let doing = format!("reserve {}", token.show(amount));
-        self.pay_in(token, amount, self.step("open_channel", doing, &IUsageBook::multicallCall { calls }))
-            .await
+        let step = self.step("open_channel", doing, &IUsageBook::multicallCall { calls });
+        self.pay_in(token, amount, step).await
     }
 
     /// Deposits `amount` and raises the channel to `limit`, both or neither.
@@ -171,17 +173,17 @@ impl UsageBook {
             encoded(&IUsageBook::raiseCall { key, limit }),
         ];
         let doing = format!("reserve {} more", token.show(amount));
-        self.pay_in(token, amount, self.step("raise_channel", doing, &IUsageBook::multicallCall { calls }))
-            .await
+        let step = self.step("raise_channel", doing, &IUsageBook::multicallCall { calls });
+        self.pay_in(token, amount, step).await
     }
 
     /// Moves whole tokens, such as `12.5`, from the account into anybody's fund.
     pub async fn top_up(&self, fund: B256, amount: &str) -> Result<Vec<StepReceipt>> {
         let token = self.token_of(&self.fund(fund).await?).await?;
         let amount = token.parse(amount)?;
-        let call = IUsageBook::depositCall { fund, amount };
-        self.pay_in(&token, amount, self.step("deposit", format!("deposit {}", token.show(amount)), &call))
-            .await
+        let doing = format!("deposit {}", token.show(amount));
+        let step = self.step("deposit", doing, &IUsageBook::depositCall { fund, amount });
+        self.pay_in(&token, amount, step).await
     }
 
     /// Reserves money of a fund for a payee, as its owner or manager.
@@ -192,14 +194,14 @@ impl UsageBook {
 
     /// Reserves more in a channel.
     pub async fn raise(&self, key: ChannelKey, limit: U96) -> Result<StepReceipt> {
-        self.client
-            .send(self.step("raise_channel", "raise a channel", &IUsageBook::raiseCall { key, limit }))
-            .await
+        let call = IUsageBook::raiseCall { key, limit };
+        self.client.send(self.step("raise_channel", "raise a channel", &call)).await
     }
 
     /// Pays what the vouchers add to their payees' ledgers.
     pub async fn redeem(&self, vouchers: Vec<SignedVoucher>) -> Result<StepReceipt> {
-        self.client.send(self.step("redeem", "redeem vouchers", &IUsageBook::redeemCall { vouchers })).await
+        let call = IUsageBook::redeemCall { vouchers };
+        self.client.send(self.step("redeem", "redeem vouchers", &call)).await
     }
 
     /// Names the manager and the standby of the account's fund.
@@ -210,26 +212,30 @@ impl UsageBook {
 
     /// The token that a fund holds.
     pub async fn token_of(&self, fund: &Fund) -> Result<Token> {
-        Ok(self.client.tokens().await?.by_id(fund.token.saturating_to())?.clone())
+        let tokens = self.client.tokens().await?;
+        tokens.by_id(fund.token.saturating_to()).cloned()
     }
 
     pub(crate) fn step(&self, name: &'static str, doing: impl Into<String>, call: &impl SolCall) -> Step {
         Step::new(name, doing, *self.contract.address(), call)
     }
 
+    /// Sends a step that takes `amount` from the account, after an approval if the contract needs one.
     async fn pay_in(&self, token: &Token, amount: U256, step: Step) -> Result<Vec<StepReceipt>> {
         if amount.is_zero() {
             return Err(Error::new(ErrorKind::Usage, "the amount is zero"));
         }
-        let (chain, sender, mut sent) = (self.client.chain(), self.client.sender().await?, Vec::new());
+        let chain = self.client.chain();
+        let sender = self.client.sender().await?;
         token.require_balance(chain, sender.address(), amount).await?;
+        let mut sent = Vec::new();
         allowance::approve(chain, &sender, token, *self.contract.address(), amount, &mut sent).await?;
         sent.push(sender.send_last(step).await?);
         Ok(sent)
     }
 }
 
-/// A part of a `multicall`.
+/// Encodes a call as a part of a `multicall`.
 pub(crate) fn encoded(call: &impl SolCall) -> Bytes {
     call.abi_encode().into()
 }

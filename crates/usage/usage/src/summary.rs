@@ -4,6 +4,8 @@ use std::fmt;
 
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{Address, B256, U256};
+use iono_bindings::Channel;
+use iono_client::token::Token;
 use iono_client::{Amount, Result};
 use serde::Serialize;
 
@@ -22,7 +24,10 @@ pub enum Payee {
 
 impl From<U160> for Payee {
     fn from(number: U160) -> Self {
-        u32::try_from(number).map_or_else(|_| Self::Account(number.into()), Self::Provider)
+        match u32::try_from(number) {
+            Ok(provider) => Self::Provider(provider),
+            Err(_) => Self::Account(number.into()),
+        }
     }
 }
 
@@ -54,7 +59,7 @@ pub struct FundSummary {
     pub standby: Option<Address>,
     /// What the manager may reserve in a day.
     pub daily_limit: Amount,
-    /// Those that are not closed.
+    /// The channels that are not closed.
     pub channels: Vec<ChannelSummary>,
 }
 
@@ -71,37 +76,45 @@ pub struct ChannelSummary {
     pub limit: Amount,
     /// What was redeemed.
     pub paid: Amount,
-    /// The part of that for traffic.
+    /// The part of `paid` that was for traffic.
     pub traffic: Amount,
     /// Unix seconds at which its notice ends.
     pub closes_at: Option<u64>,
 }
 
-impl UsageBook {
-    /// Reads a fund and its channels.
-    pub async fn summary(&self, id: B256) -> Result<FundSummary> {
-        let (fund, channels) = (self.fund(id).await?, self.channels(id).await?);
-        let token = self.token_of(&fund).await?;
-        let named = |address: Address| Some(address).filter(|address| !address.is_zero());
-        let open = channels.iter().filter(|channel| !channel.closed).map(|channel| ChannelSummary {
+impl ChannelSummary {
+    fn new(channel: &Channel, token: &Token) -> Self {
+        let has_notice = !channel.closesAt.is_zero();
+        Self {
             channel: channel_id(&channel.key),
             payee: channel.key.payee.into(),
             signer: channel.signer,
             limit: token.amount(channel.limit),
             paid: token.amount(channel.paid),
             traffic: token.amount(channel.traffic),
-            closes_at: Some(channel.closesAt.saturating_to()).filter(|time| *time != 0),
-        });
+            closes_at: has_notice.then(|| channel.closesAt.saturating_to()),
+        }
+    }
+}
+
+impl UsageBook {
+    /// Reads a fund and its channels.
+    pub async fn summary(&self, id: B256) -> Result<FundSummary> {
+        let fund = self.fund(id).await?;
+        let channels = self.channels(id).await?;
+        let token = self.token_of(&fund).await?;
+        let unless_zero = |address: Address| (!address.is_zero()).then_some(address);
+        let open = channels.iter().filter(|channel| !channel.closed);
         Ok(FundSummary {
             fund: id,
             token: token.symbol.clone(),
             free: token.amount(fund.free),
             reserved: token.amount(fund.reserved),
             paid: token.amount(channels.iter().map(|channel| channel.paid).sum()),
-            manager: named(fund.settings.manager),
-            standby: named(fund.settings.standby),
+            manager: unless_zero(fund.settings.manager),
+            standby: unless_zero(fund.settings.standby),
             daily_limit: token.amount(U256::from(fund.settings.dailyLimit)),
-            channels: open.collect(),
+            channels: open.map(|channel| ChannelSummary::new(channel, &token)).collect(),
         })
     }
 }

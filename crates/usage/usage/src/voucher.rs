@@ -1,5 +1,8 @@
 //! Signs and checks vouchers, with the same results as `UsageBook.sol`. No I/O.
 
+#[cfg(test)]
+mod tests;
+
 use alloy::primitives::aliases::U96;
 use alloy::primitives::{Address, B256, Signature, U256, keccak256};
 use alloy::signers::SignerSync as _;
@@ -8,9 +11,12 @@ use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domai
 use iono_bindings::{Channel, ChannelKey, SignedVoucher};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 
-const BP: u64 = 10_000;
-/// The foundation's part, in bp.
-const FEE: u64 = 50;
+/// The whole of an amount, in basis points.
+const WHOLE_BP: u64 = 10_000;
+/// The foundation's fee on each payment, in basis points.
+const FEE_BP: u64 = 50;
+/// What the fee leaves of a payment, in basis points.
+const AFTER_FEE_BP: u64 = WHOLE_BP - FEE_BP;
 
 alloy::sol! {
     struct Voucher {
@@ -29,7 +35,7 @@ pub fn channel_id(key: &ChannelKey) -> B256 {
 /// What is left of all that a channel has paid after the foundation's fee.
 #[must_use]
 pub fn net_of(paid: U256) -> U256 {
-    part(paid, U256::ZERO, U256::from(BP - FEE))
+    share_of(paid, U256::from(AFTER_FEE_BP))
 }
 
 /// What a voucher adds to the ledgers, in the token's smallest unit.
@@ -48,15 +54,18 @@ pub struct Payment {
 pub struct VoucherDomain(Eip712Domain);
 
 impl VoucherDomain {
-    /// That of the `UsageBook` at this address.
+    /// The domain of the `UsageBook` at this address.
     #[must_use]
     pub fn new(chain_id: u64, book: Address) -> Self {
-        Self(
-            eip712_domain! { name: "Ionosphere UsageBook", version: "1", chain_id: chain_id, verifying_contract: book, },
-        )
+        Self(eip712_domain! {
+            name: "Ionosphere UsageBook",
+            version: "1",
+            chain_id: chain_id,
+            verifying_contract: book,
+        })
     }
 
-    /// A voucher for all that the channel owes since it was opened, of which `traffic` is for traffic.
+    /// Signs a voucher for all that the channel owes since it was opened, of which `traffic` is for traffic.
     pub fn sign(
         &self,
         signer: &PrivateKeySigner,
@@ -64,47 +73,65 @@ impl VoucherDomain {
         total: U96,
         traffic: U96,
     ) -> Result<SignedVoucher> {
-        let signature = signer.sign_hash_sync(&self.hash(&key, total, traffic));
-        let signature = signature.or_fail(ErrorKind::Setup, "cannot sign a voucher")?.as_bytes().into();
-        Ok(SignedVoucher { key, total, traffic, signature })
+        let hash = self.hash(&key, total, traffic);
+        let signature = signer.sign_hash_sync(&hash).or_fail(ErrorKind::Setup, "cannot sign a voucher")?;
+        Ok(SignedVoucher { key, total, traffic, signature: signature.as_bytes().into() })
     }
 
     /// What the voucher would pay from a channel of `owner`'s fund. A payee checks each one before it relies on it:
     /// nothing above the channel's limit is paid.
     pub fn check(&self, voucher: &SignedVoucher, channel: &Channel, owner: Address) -> Result<Payment> {
-        let signer = self.signer_of(voucher).filter(|_| voucher.key == channel.key);
-        if signer != Some(channel.signer) && signer != Some(owner) {
+        let signer = self.signer_of(voucher);
+        let may_sign = signer == Some(channel.signer) || signer == Some(owner);
+        if voucher.key != channel.key || !may_sign {
             let id = channel_id(&channel.key);
             let message = format!("the voucher is not signed for channel {id} by its signer or owner");
             return Err(Error::new(ErrorKind::Refused, message));
         }
-        let total = U256::from(voucher.total).min(channel.limit);
-        if channel.closed || total <= channel.paid {
-            return Ok(Payment::default());
-        }
-        let increase = total - channel.paid;
-        let traffic =
-            U256::from(voucher.traffic).clamp(channel.traffic, channel.traffic.saturating_add(increase));
-        let kept = part(total, channel.paid, U256::from(BP - FEE));
-        let pooled = part(traffic, channel.traffic, channel.poolShare).min(kept);
-        Ok(Payment { net: kept - pooled, fee: increase - kept, pooled })
+        Ok(payment(channel, U256::from(voucher.total), U256::from(voucher.traffic)))
     }
 
-    /// The contract takes only the one form of a signature that has a low `s` and a `v` of 27 or 28.
+    /// Who has signed a voucher, or `None` if the contract would refuse the signature.
     fn signer_of(&self, voucher: &SignedVoucher) -> Option<Address> {
         let signature = Signature::from_raw(&voucher.signature).ok()?;
+        // The contract takes only the one form of a signature that has a low `s` and a `v` of 27 or 28.
+        if signature.normalized_s().as_bytes() != voucher.signature[..] {
+            return None;
+        }
         let hash = self.hash(&voucher.key, voucher.total, voucher.traffic);
-        let is_canonical = signature.normalized_s().as_bytes() == voucher.signature[..];
-        signature.recover_address_from_prehash(&hash).ok().filter(|_| is_canonical)
+        signature.recover_address_from_prehash(&hash).ok()
     }
 
     fn hash(&self, key: &ChannelKey, total: U96, traffic: U96) -> B256 {
-        Voucher { channel: channel_id(key), total: U256::from(total), traffic: U256::from(traffic) }
-            .eip712_signing_hash(&self.0)
+        let voucher =
+            Voucher { channel: channel_id(key), total: U256::from(total), traffic: U256::from(traffic) };
+        voucher.eip712_signing_hash(&self.0)
     }
 }
 
-/// As `Bill.part`: a difference of two amounts that were rounded down.
-fn part(from: U256, to: U256, bp: U256) -> U256 {
-    from.saturating_mul(bp) / U256::from(BP) - to.saturating_mul(bp) / U256::from(BP)
+/// What a channel pays for a valid voucher that states these totals.
+fn payment(channel: &Channel, stated_total: U256, stated_traffic: U256) -> Payment {
+    let total = stated_total.min(channel.limit);
+    if channel.closed || total <= channel.paid {
+        return Payment::default();
+    }
+    let increase = total - channel.paid;
+    let after_fee = share_of_increase(channel.paid, total, U256::from(AFTER_FEE_BP));
+
+    // The total for traffic never falls, and it grows by no more than is paid now.
+    let traffic = stated_traffic.clamp(channel.traffic, channel.traffic.saturating_add(increase));
+    let pooled = share_of_increase(channel.traffic, traffic, channel.poolShare).min(after_fee);
+
+    Payment { net: after_fee - pooled, fee: increase - after_fee, pooled }
+}
+
+/// A share of what a total has grown by, as `Bill.part` computes it. Rounding the two totals, and not their
+/// difference, makes many small payments add up to the same as one large payment.
+fn share_of_increase(before: U256, after: U256, share_bp: U256) -> U256 {
+    share_of(after, share_bp) - share_of(before, share_bp)
+}
+
+/// A share of an amount, rounded down.
+fn share_of(amount: U256, share_bp: U256) -> U256 {
+    amount.saturating_mul(share_bp) / U256::from(WHOLE_BP)
 }

@@ -22,7 +22,8 @@ async fn channel(devnet: &Devnet, signer: &PrivateKeySigner) -> (UsageBook, Chan
     devnet.mint(owner.address(), LIMIT.into()).await.unwrap();
     let client = Client::builder([devnet.anvil.url().parse().unwrap()], devnet.book.clone());
     let client = client.signer(owner.clone()).connect().await.unwrap();
-    let (book, tokens) = (UsageBook::of(&client).unwrap(), client.tokens().await.unwrap());
+    let book = UsageBook::of(&client).unwrap();
+    let tokens = client.tokens().await.unwrap();
     book.create(&tokens.0[1], B256::ZERO, FundSettings::default(), U256::from(LIMIT)).await.unwrap();
     let key = ChannelKey { fund: fund_id(owner.address(), 1, B256::ZERO), payee: U160::ONE, salt: U96::MAX };
     book.open(key.clone(), signer.address(), U96::from(LIMIT)).await.unwrap();
@@ -32,19 +33,24 @@ async fn channel(devnet: &Devnet, signer: &PrivateKeySigner) -> (UsageBook, Chan
 fn paid_by(receipt: &StepReceipt) -> Payment {
     let mut charges = receipt.logs.iter().filter_map(|log| log.log_decode::<IEscrow::Charged>().ok());
     let mut next = || charges.next().map(|log| (log.data().net, log.data().fee)).unwrap_or_default();
-    let ((net, fee), (pooled, _)) = (next(), next());
+    let (net, fee) = next();
+    let (pooled, _) = next();
     Payment { net, fee, pooled }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rust_and_solidity_pay_the_same_for_random_vouchers() {
-    let (devnet, signer) = (Devnet::start().await.unwrap(), PrivateKeySigner::random());
-    let ((book, key), owner) = (channel(&devnet, &signer).await, devnet.anvil.key(1));
-    let (mut random, mut total, mut sum) = (StdRng::seed_from_u64(1), 0_u64, U256::ZERO);
+    let devnet = Devnet::start().await.unwrap();
+    let signer = PrivateKeySigner::random();
+    let (book, key) = channel(&devnet, &signer).await;
+    let owner = devnet.anvil.key(1);
+    let mut random = StdRng::seed_from_u64(1);
+    let mut total = 0_u64;
+    let mut sum = U256::ZERO;
     while total < LIMIT + 2_000 {
         total = (total + [1, 30, 4_000][random.random_range(0..3)]).saturating_sub(random.random_range(0..3));
-        let (traffic, by) =
-            (random.random_range(0..=total * 2), [&signer, &owner][random.random_range(0..2)]);
+        let traffic = random.random_range(0..=total * 2);
+        let by = [&signer, &owner][random.random_range(0..2)];
         let voucher = book.vouchers().sign(by, key.clone(), U96::from(total), U96::from(traffic)).unwrap();
         let before = book.channel(&key).await.unwrap().unwrap();
         let expected = book.vouchers().check(&voucher, &before, owner.address()).unwrap();
@@ -57,10 +63,13 @@ async fn rust_and_solidity_pay_the_same_for_random_vouchers() {
 /// A payee that took one of these would work for nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn both_refuse_other_signers_and_other_forms_of_a_signature() {
-    let (devnet, signer) = (Devnet::start().await.unwrap(), PrivateKeySigner::random());
-    let ((book, key), owner) = (channel(&devnet, &signer).await, devnet.anvil.key(1).address());
+    let devnet = Devnet::start().await.unwrap();
+    let signer = PrivateKeySigner::random();
+    let (book, key) = channel(&devnet, &signer).await;
+    let owner = devnet.anvil.key(1).address();
     let sign = |by| book.vouchers().sign(by, key.clone(), U96::ONE, U96::ZERO).unwrap();
-    let (stranger, mut voucher) = (PrivateKeySigner::random(), sign(&signer));
+    let stranger = PrivateKeySigner::random();
+    let mut voucher = sign(&signer);
     let good = Signature::from_raw(&voucher.signature).unwrap();
     let forms = [
         sign(&stranger).signature,
