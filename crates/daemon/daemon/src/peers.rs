@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use hyper_util::client::proxy::matcher::Matcher;
 use iono_chain::read_body;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use iono_http::PublicResolver;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Body, Client, RequestBuilder, StatusCode, redirect};
 use serde::{Deserialize, Serialize};
@@ -28,8 +28,6 @@ struct PublicOnly {
     proxies: Matcher,
 }
 
-struct PublicResolver;
-
 /// An operator's answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
@@ -47,14 +45,6 @@ pub enum Answer {
 #[derive(Deserialize)]
 struct Refusal {
     error: String,
-}
-
-impl Resolve for PublicResolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        Box::pin(
-            async move { Ok(Box::new(iono_net::resolve_public(name.as_str()).await?.into_iter()) as Addrs) },
-        )
-    }
 }
 
 impl Peers {

@@ -3,9 +3,7 @@
 
 use std::net::IpAddr;
 
-use iono_runtime::isolation::is_private;
 use reqwest::Url;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
 
 /// Maximum number of redirects; registries use one or two.
@@ -26,8 +24,12 @@ pub(super) enum AllowedAddresses {
 pub(super) struct PrivateAddress(pub(super) String);
 
 impl PrivateAddress {
-    /// The message of the `PrivateAddress` that made a request fail, if there is one.
+    /// Returns the message for the tenant, if a request failed because a host is private.
     pub(super) fn cause_of(error: &reqwest::Error) -> Option<String> {
+        if let Some(unresolved) = iono_net::PrivateAddress::cause_of(error) {
+            return Some(Self(unresolved.host.clone()).to_string());
+        }
+        // A redirect that was refused has this type among its causes.
         let mut cause: Option<&(dyn std::error::Error + 'static)> = Some(error);
         while let Some(error) = cause {
             if let Some(private) = error.downcast_ref::<Self>() {
@@ -46,9 +48,9 @@ impl PrivateAddress {
 pub(super) fn refuse_private(url: &Url) -> Result<(), PrivateAddress> {
     let host = url.host_str().unwrap_or_default();
     let bare = host.trim_start_matches('[').trim_end_matches(']');
-    let is_inside =
-        host == "localhost" || host.ends_with(".localhost") || bare.parse::<IpAddr>().is_ok_and(is_private);
-    if is_inside { Err(PrivateAddress(host.to_owned())) } else { Ok(()) }
+    let is_this_machine = host == "localhost" || host.ends_with(".localhost");
+    let is_private = bare.parse::<IpAddr>().is_ok_and(|address| !iono_net::is_public(address));
+    if is_this_machine || is_private { Err(PrivateAddress(host.to_owned())) } else { Ok(()) }
 }
 
 /// Follows redirects to hosts that [`refuse_private`] accepts.
@@ -60,25 +62,10 @@ pub(super) fn redirect_policy() -> Policy {
     })
 }
 
-/// A resolver that returns only public addresses.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PublicResolver;
-
-impl Resolve for PublicResolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        Box::pin(async move {
-            let found: Vec<_> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
-            let public: Vec<_> = found.into_iter().filter(|address| !is_private(address.ip())).collect();
-            if public.is_empty() {
-                return Err(PrivateAddress(name.as_str().to_owned()).into());
-            }
-            Ok(Box::new(public.into_iter()) as Addrs)
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use iono_http::PublicResolver;
+
     use super::*;
 
     #[test]
@@ -90,6 +77,7 @@ mod tests {
             "https://10.0.0.1",
             "https://[::1]:5000",
             "https://2130706433",
+            "https://[2002:c0a8:1::]",
         ] {
             assert!(refused(private), "{private}");
         }

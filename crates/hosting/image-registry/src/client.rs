@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use http::header::{ACCEPT, WWW_AUTHENTICATE};
 use http::{HeaderMap, Method, StatusCode};
+use iono_http::PublicResolver;
 use reqwest::{Client, RequestBuilder, Response, Url};
 use serde_json::Value;
 
-use super::allowed_addresses::{AllowedAddresses, PublicResolver, redirect_policy, refuse_private};
+use super::allowed_addresses::{AllowedAddresses, redirect_policy, refuse_private};
 
 /// Host names of Docker Hub: two that images use, and that of its registry.
 const DOCKER_HUB_HOSTS: [&str; 3] = ["docker.io", "index.docker.io", "registry-1.docker.io"];

@@ -2,8 +2,8 @@
 //! creates a network, it deletes its jump to `DOCKER-USER` and inserts it again. A connection that began in between
 //! would pass the rules of the filter table, and stay open.
 
+use iono_net::PRIVATE_NETWORKS;
 use iono_runtime::RuntimeError;
-use iono_runtime::isolation::PRIVATE_NETWORKS;
 
 use super::iptables::{has_rule, restore};
 

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use iono_runtime::isolation::is_private;
+use iono_net::is_in_private_network;
 
 /// Files that list them. If the first one names only loopback addresses, the engine uses the second.
 const RESOLV_CONF_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
@@ -16,7 +16,7 @@ pub(crate) fn private() -> Vec<Ipv4Addr> {
 fn private_in(files: &[&Path]) -> Vec<Ipv4Addr> {
     let servers = files.iter().map(|file| servers(&std::fs::read_to_string(file).unwrap_or_default()));
     let mut servers = servers.into_iter().find(|servers| !servers.is_empty()).unwrap_or_default();
-    servers.retain(|server| is_private((*server).into()));
+    servers.retain(|server| is_in_private_network(*server));
     servers
 }
 

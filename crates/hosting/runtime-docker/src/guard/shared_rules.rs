@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
-use iono_runtime::isolation::PRIVATE_NETWORKS;
+use iono_net::PRIVATE_NETWORKS;
 use iono_runtime::{RuntimeError, disk_error};
 
 use super::iptables::{delete_rule, has_rule, insert_rule, make_chain, remove_chain, restore};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use iono_net::is_in_private_network;
 use iono_runtime::RuntimeError;
-use iono_runtime::isolation::is_private;
 use k8s_openapi::api::core::v1::{Endpoints, Node};
 use kube::api::{Api, ListParams};
 use tokio::sync::Mutex;
@@ -60,7 +60,7 @@ fn public_cidrs(nodes: &[Node], servers: Option<&Endpoints>) -> BTreeSet<String>
     let public = hosts.chain(of_pods).filter_map(|(address, bits): (&str, u32)| {
         let address: Ipv4Addr = address.parse().ok()?;
         // Private addresses are blocked in any case.
-        (!is_private(address.into())).then(|| format!("{address}/{bits}"))
+        (!is_in_private_network(address)).then(|| format!("{address}/{bits}"))
     });
     public.collect()
 }

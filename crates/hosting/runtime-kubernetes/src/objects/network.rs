@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use iono_runtime::isolation::PRIVATE_NETWORKS;
+use iono_net::PRIVATE_NETWORKS;
 use iono_runtime::{Port, Protocol, RuntimeError, Service as Workload};
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::api::networking::v1::{
@@ -90,8 +90,9 @@ fn internet(context: &Context<'_>) -> NetworkPolicySpec {
     if context.workload.services.iter().any(|service| service.sealed) {
         return NetworkPolicySpec { policy_types: Some(vec!["Egress".to_owned()]), ..all_pods() };
     }
-    let own = context.existing.cluster_cidrs.iter().map(String::as_str);
-    let except: Vec<&str> = PRIVATE_NETWORKS.into_iter().chain(own).collect();
+    let private = PRIVATE_NETWORKS.map(|network| network.to_string());
+    let own = &context.existing.cluster_cidrs;
+    let except: Vec<&str> = private.iter().chain(own).map(String::as_str).collect();
     egress_policy(all_pods(), vec![block("0.0.0.0/0", &except)], Vec::new())
 }
 
