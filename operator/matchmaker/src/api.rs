@@ -11,7 +11,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use iono_daemon::server::{self, Limits, refuse};
+use iono_daemon::server::{self, Limits};
+use iono_http::ErrorResponse;
 use iono_quorum::SignedShare;
 use iono_telemetry::Shutdown;
 use serde_json::json;
@@ -45,35 +46,41 @@ pub(crate) fn serve(
     server::serve(listen, "shares", routes, LIMITS, shutdown)
 }
 
-async fn receive_share(State(shared): State<Shared>, Json(share): Json<SignedShare>) -> Response {
+async fn receive_share(
+    State(shared): State<Shared>,
+    Json(share): Json<SignedShare>,
+) -> Result<Response, ErrorResponse> {
+    let busy = |message| ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message);
     let (answer, reply) = oneshot::channel();
     if shared.inbox.try_send((share, answer)).is_err() {
-        return refuse(StatusCode::SERVICE_UNAVAILABLE, "busy", "too many shares are waiting: try again");
+        return Err(busy("too many shares are waiting: try again"));
     }
     match tokio::time::timeout(REPLY_TIMEOUT, reply).await {
         Ok(Ok(reply)) => to_response(reply),
-        _ => refuse(StatusCode::SERVICE_UNAVAILABLE, "busy", "no answer in time: try again"),
+        _ => Err(busy("no answer in time: try again")),
     }
 }
 
-fn to_response(reply: ShareReply) -> Response {
-    let (status, error, message) = match reply {
-        ShareReply::Accepted => {
-            return (StatusCode::ACCEPTED, Json(json!({ "state": "taken" }))).into_response();
-        }
-        ShareReply::Duplicate => return Json(json!({ "state": "known" })).into_response(),
+fn to_response(reply: ShareReply) -> Result<Response, ErrorResponse> {
+    match reply {
+        ShareReply::Accepted => Ok((StatusCode::ACCEPTED, Json(json!({ "state": "taken" }))).into_response()),
+        ShareReply::Duplicate => Ok(Json(json!({ "state": "known" })).into_response()),
         ShareReply::NotMember => {
-            (StatusCode::FORBIDDEN, "not_member", "this operator is not in the set, or was ejected".into())
+            let message = "this operator is not in the set, or was ejected";
+            Err(ErrorResponse::new(StatusCode::FORBIDDEN, "not_member", message))
         }
         ShareReply::UnknownTask => {
-            (StatusCode::NOT_FOUND, "unknown_task", "no order waits for this block and set here".into())
+            let message = "no order waits for this block and set here";
+            Err(ErrorResponse::new(StatusCode::NOT_FOUND, "unknown_task", message))
         }
         ShareReply::OtherRoot => {
-            (StatusCode::CONFLICT, "other_root", "the results here are others; show yours".into())
+            let message = "the results here are others; show yours";
+            Err(ErrorResponse::new(StatusCode::CONFLICT, "other_root", message))
         }
-        ShareReply::InvalidShare(reason) => (StatusCode::BAD_REQUEST, "bad_share", reason),
-    };
-    refuse(status, error, &message)
+        ShareReply::InvalidShare(reason) => {
+            Err(ErrorResponse::new(StatusCode::BAD_REQUEST, "bad_share", &reason))
+        }
+    }
 }
 
 async fn tasks(State(shared): State<Shared>) -> Response {

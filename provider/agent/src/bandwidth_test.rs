@@ -6,9 +6,9 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
+use iono_http::ErrorResponse;
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 
@@ -33,17 +33,20 @@ pub(crate) struct TransferSize {
     mebibytes: u32,
 }
 
-fn busy() -> Response {
-    (StatusCode::TOO_MANY_REQUESTS, "a measurement is under way; try again in a moment\n").into_response()
+fn busy() -> ErrorResponse {
+    ErrorResponse::text(StatusCode::TOO_MANY_REQUESTS, "a measurement is under way; try again in a moment\n")
 }
 
 /// `GET /v1/source?mebibytes=N`: sends N MiB.
-pub(crate) async fn source(State(lock): State<TestLock>, Query(size): Query<TransferSize>) -> Response {
+pub(crate) async fn source(
+    State(lock): State<TestLock>,
+    Query(size): Query<TransferSize>,
+) -> Result<Body, ErrorResponse> {
     if !(1..=MAX_MIB).contains(&size.mebibytes) {
         let problem = format!("{} MiB are not sent; ask for 1 to {MAX_MIB}\n", size.mebibytes);
-        return (StatusCode::BAD_REQUEST, problem).into_response();
+        return Err(ErrorResponse::text(StatusCode::BAD_REQUEST, problem));
     }
-    let Ok(permit) = lock.0.try_acquire_owned() else { return busy() };
+    let permit = lock.0.try_acquire_owned().map_err(|_| busy())?;
     let block = Bytes::from(vec![0x5a_u8; BLOCK_BYTES]);
     let blocks = (size.mebibytes as usize * (1 << 20)) / BLOCK_BYTES;
     let body = stream::repeat_with(move || {
@@ -51,23 +54,23 @@ pub(crate) async fn source(State(lock): State<TestLock>, Query(size): Query<Tran
         let _held = &permit;
         Ok::<_, std::convert::Infallible>(block.clone())
     });
-    Body::from_stream(body.take(blocks).take_until(tokio::time::sleep(TRANSFER_TIMEOUT))).into_response()
+    Ok(Body::from_stream(body.take(blocks).take_until(tokio::time::sleep(TRANSFER_TIMEOUT))))
 }
 
 /// `POST /v1/sink`: accepts up to [`MAX_MIB`] MiB and returns the number of received bytes.
-pub(crate) async fn sink(State(lock): State<TestLock>, body: Body) -> Response {
-    let Ok(_permit) = lock.0.try_acquire_owned() else { return busy() };
+pub(crate) async fn sink(State(lock): State<TestLock>, body: Body) -> Result<String, ErrorResponse> {
+    let _permit = lock.0.try_acquire_owned().map_err(|_| busy())?;
     let most = MAX_MIB as usize * (1 << 20);
     let taken = body.into_data_stream().try_fold(0_usize, |taken, chunk| async move {
         let taken = taken + chunk.len();
         if taken > most { Err(axum::Error::new("too much")) } else { Ok(taken) }
     });
     match tokio::time::timeout(TRANSFER_TIMEOUT, taken).await {
-        Ok(Ok(taken)) => taken.to_string().into_response(),
+        Ok(Ok(taken)) => Ok(taken.to_string()),
         Ok(Err(_)) => {
             let problem = format!("broken off, or more than {MAX_MIB} MiB\n");
-            (StatusCode::PAYLOAD_TOO_LARGE, problem).into_response()
+            Err(ErrorResponse::text(StatusCode::PAYLOAD_TOO_LARGE, problem))
         }
-        Err(_) => (StatusCode::REQUEST_TIMEOUT, "too slow\n").into_response(),
+        Err(_) => Err(ErrorResponse::text(StatusCode::REQUEST_TIMEOUT, "too slow\n")),
     }
 }

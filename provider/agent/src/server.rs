@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use iono_http::ErrorResponse;
 use iono_telemetry::Shutdown;
 use tokio::net::TcpListener;
 
@@ -38,9 +39,9 @@ pub(crate) async fn serve(
     Ok(())
 }
 
-async fn report(State(monitor): State<Arc<MachineMonitor>>) -> Response {
+async fn report(State(monitor): State<Arc<MachineMonitor>>) -> Result<Response, ErrorResponse> {
     match monitor.report() {
-        Some(report) => Json(report).into_response(),
-        None => (StatusCode::SERVICE_UNAVAILABLE, "the machine is being measured\n").into_response(),
+        Some(report) => Ok(Json(report).into_response()),
+        None => Err(ErrorResponse::text(StatusCode::SERVICE_UNAVAILABLE, "the machine is being measured\n")),
     }
 }

@@ -10,6 +10,7 @@ use axum::body::{Bytes, HttpBody as _};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
 use iono_challenge::{RequestSignature, Route};
+use iono_net::client_of;
 use iono_slots::now;
 
 use crate::node::Node;
@@ -18,8 +19,10 @@ use crate::slot::{ActiveSlot, Use};
 
 /// Longest body that anybody may send.
 const SHORT_BODY: usize = 64 << 10;
-/// Longer bodies without a signature that are read at the same time: from one address, and from all.
-const UNSIGNED_BODIES: (usize, usize) = (2, 4);
+/// The largest number of longer bodies without a signature that are read at the same time.
+const MAX_UNSIGNED_BODIES: usize = 4;
+/// The largest number of those from one IPv4 address or IPv6 network.
+const MAX_UNSIGNED_BODIES_PER_CLIENT: usize = 2;
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A member of a slot's set that has signed a request.
@@ -85,11 +88,14 @@ pub(crate) async fn read_unsigned(
     }
     let limit = open.iter().filter(|slot| !slot.has_rules_3()).map(|slot| needs(slot)).max();
     let limit = limit.ok_or_else(|| unauthorised("a long body needs an operator's signature in the head"))?;
-    let address = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0.ip());
-    let (bodies, (each, all)) = (&node.limits.unsigned_bodies, UNSIGNED_BODIES);
-    let _permits = bodies.acquire(address, each).zip(bodies.acquire(None, all)).ok_or_else(|| {
+    let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
+    let client = peer.map(|ConnectInfo(peer)| client_of(peer.ip()));
+    let bodies = &node.limits.unsigned_bodies;
+    let busy = || {
         Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "other long bodies are being read; try again")
-    })?;
+    };
+    let _of_client = bodies.acquire(client, MAX_UNSIGNED_BODIES_PER_CLIENT).ok_or_else(busy)?;
+    let _of_all = bodies.acquire(None, MAX_UNSIGNED_BODIES).ok_or_else(busy)?;
     read(request, limit).await
 }
 

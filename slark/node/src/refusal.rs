@@ -2,10 +2,10 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use iono_daemon::server::refuse;
+use iono_http::ErrorResponse;
 use serde::de::DeserializeOwned;
 
-/// A status, a code for programs and a message for people.
+/// A status, a code for programs and a message for people. Each one that is sent is counted in the metrics.
 pub(crate) struct Refusal {
     status: StatusCode,
     error: &'static str,
@@ -33,7 +33,7 @@ impl Refusal {
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         metrics::counter!("iono_slark_refusals_total", "error" => self.error).increment(1);
-        refuse(self.status, self.error, &self.message)
+        ErrorResponse::new(self.status, self.error, &self.message).into_response()
     }
 }
 

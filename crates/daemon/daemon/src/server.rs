@@ -1,4 +1,4 @@
-//! HTTP server for other operators. It is public, so requests are limited in size, number, rate and time.
+//! HTTP server for other operators. It is public, so requests are limited in size, rate and time.
 
 use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU32;
@@ -9,20 +9,24 @@ use anyhow::{Context as _, Result};
 use axum::extract::{ConnectInfo, DefaultBodyLimit, Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn_with_state};
-use axum::response::{IntoResponse, Response};
-use axum::{Json, Router};
-use axum_server::Handle;
+use axum::response::Response;
+use axum::{Extension, Router};
 use governor::{DefaultKeyedRateLimiter, Quota};
-use hyper_util::rt::TokioTimer;
+use iono_http::{Connection, ConnectionLimits, ErrorResponse, Http1, Protocol, Server};
+use iono_net::client_of;
 use iono_telemetry::Shutdown;
-use serde_json::json;
+use iono_time::Periodic;
+use tokio::net::TcpListener;
 use tower_http::timeout::TimeoutLayer;
 
-/// Requests of one IP address.
+/// The average rate of requests of one IPv4 address or IPv6 network.
 const MAX_REQUESTS_PER_SECOND: NonZeroU32 = NonZeroU32::new(50).expect("not zero");
+/// The number of requests that such a client may send at once.
 const MAX_BURST: NonZeroU32 = NonZeroU32::new(500).expect("not zero");
-/// For reading the headers.
+/// The time in which the head of a request must arrive.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+const PROTOCOL: Protocol =
+    Protocol::Http1Or2(Http1 { header_timeout: HEADER_TIMEOUT, max_buffer_bytes: None });
 /// Interval at which the rate limiter drops addresses without recent requests.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -33,7 +37,7 @@ type RateLimiter = Arc<DefaultKeyedRateLimiter<IpAddr>>;
 pub struct Limits {
     /// Largest body of a request, unless its route has a limit of its own.
     pub body_bytes: usize,
-    /// For receiving and answering a request.
+    /// The time in which a request must be received and answered.
     pub request_timeout: Duration,
 }
 
@@ -51,6 +55,7 @@ pub fn serve(
     let listener = std::net::TcpListener::bind(listen)
         .with_context(|| format!("cannot listen at {listen} for other operators' {what}"))?;
     listener.set_nonblocking(true)?;
+    let mut server = Server::new(TcpListener::from_std(listener)?, ConnectionLimits::NONE);
     let quota = Quota::per_second(MAX_REQUESTS_PER_SECOND).allow_burst(MAX_BURST);
     let rate_limiter: RateLimiter = Arc::new(DefaultKeyedRateLimiter::keyed(quota));
     let routes = routes
@@ -59,29 +64,21 @@ pub fn serve(
         // The outermost layer, so that bodies above the rate limit are not read.
         .layer(from_fn_with_state(rate_limiter.clone(), limit_rate));
 
-    let handle = Handle::new();
-    let mut server = axum_server::from_tcp(listener)?.handle(handle.clone());
-    server.http_builder().http1().timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
-    let token = shutdown.token();
-    shutdown.spawn(what, async move {
-        let serving = server.serve(routes.into_make_service_with_connect_info::<SocketAddr>());
-        let cleanup = async {
-            loop {
-                tokio::time::sleep(CLEANUP_INTERVAL).await;
-                rate_limiter.retain_recent();
-            }
-        };
-        tokio::select! {
-            served = serving => {
-                if let Err(error) = served {
-                    tracing::error!(%error, "{what} are no longer taken");
-                }
-            }
-            () = cleanup => {}
-            () = token.cancelled() => handle.shutdown(),
-        }
+    let serve_connection = move |connection: Connection| {
+        let routes = routes.clone().layer(Extension(ConnectInfo(connection.peer)));
+        connection.serve(routes, PROTOCOL)
+    };
+    shutdown.spawn_cancellable(what, async move {
+        tokio::join!(server.serve_with(serve_connection), forget_idle_clients(&rate_limiter));
     });
     Ok(())
+}
+
+async fn forget_idle_clients(rate_limiter: &RateLimiter) {
+    let mut rounds = Periodic::starting_after_pause(CLEANUP_INTERVAL);
+    while rounds.next().await {
+        rate_limiter.retain_recent();
+    }
 }
 
 async fn limit_rate(
@@ -89,15 +86,9 @@ async fn limit_rate(
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     request: Request,
     next: Next,
-) -> Response {
-    if rate_limiter.check_key(&peer.ip()).is_err() {
-        return refuse(StatusCode::TOO_MANY_REQUESTS, "too_many", "slower, please");
+) -> Result<Response, ErrorResponse> {
+    if rate_limiter.check_key(&client_of(peer.ip())).is_err() {
+        return Err(ErrorResponse::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "slower, please"));
     }
-    next.run(request).await
-}
-
-/// A refusal with a code for programs and a message for people.
-#[must_use]
-pub fn refuse(status: StatusCode, error: &str, message: &str) -> Response {
-    (status, Json(json!({ "error": error, "message": message }))).into_response()
+    Ok(next.run(request).await)
 }

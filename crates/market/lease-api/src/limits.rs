@@ -1,5 +1,6 @@
 //! Limits on sizes, times, connections, request rates and open streams. Authenticated callers are limited per
 //! wallet. Before that, only a generous limit per address applies, which protects the signature check.
+//! The addresses of one IPv6 /64 count as one.
 
 use std::hash::Hash;
 use std::net::IpAddr;
@@ -10,7 +11,7 @@ use governor::clock::DefaultClock;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
 use http::StatusCode;
-use iono_net::{Counts, Permit};
+use iono_net::{Counts, Permit, client_of};
 use iono_primitives::WalletId;
 
 use crate::ApiError;
@@ -97,14 +98,14 @@ impl Limiter {
     }
 
     pub(crate) fn check_address(&self, address: IpAddr) -> Result<(), ApiError> {
-        check(&self.addresses, &address, NonZeroU32::MIN, "this address")
+        check(&self.addresses, &client_of(address), NonZeroU32::MIN, "this address")
     }
 
     /// Counts a request about a challenge that transfers `bytes`.
     pub(crate) fn check_challenge(&self, address: IpAddr, bytes: u64) -> Result<(), ApiError> {
         let mebibytes = u32::try_from(bytes.div_ceil(1 << 20)).unwrap_or(u32::MAX);
         let weight = NonZeroU32::MIN.saturating_add(mebibytes);
-        check(&self.challenges, &address, weight, "this address about challenges")
+        check(&self.challenges, &client_of(address), weight, "this address about challenges")
     }
 
     pub(crate) fn check_wallet(&self, wallet: WalletId) -> Result<(), ApiError> {
@@ -186,6 +187,16 @@ mod tests {
         limiter.check_challenge(first, 0).unwrap();
         limiter.check_challenge(second, 16 << 20).unwrap();
         limiter.check_address(first).unwrap();
+    }
+
+    #[test]
+    fn an_ipv6_network_counts_as_one_address() {
+        let one = NonZeroU32::MIN;
+        let limiter = Limiter::new(&Limits { address_rate: one, address_burst: one, ..Limits::default() });
+        let is_allowed = |address: &str| limiter.check_address(address.parse().unwrap()).is_ok();
+        assert!(is_allowed("2001:db8::1"));
+        assert!(!is_allowed("2001:db8::2"));
+        assert!(is_allowed("2001:db8:0:1::1"));
     }
 
     #[test]

@@ -1,11 +1,10 @@
 //! Accepts light nodes' connections. Handshakes are limited in number, per address and in time, and nothing is
 //! stored about clients that fail them.
 
-use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use iono_identity::Pin;
-use iono_net::Counts;
+use iono_net::{Counts, client_of};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -33,7 +32,7 @@ pub(super) async fn run(shared: Arc<Shared>, listener: TcpListener) {
         // It has none when the client has closed the connection already.
         let Ok(address) = stream.peer_addr() else { continue };
         let max_per_address = shared.limits.handshakes_per_address;
-        let Some(address_permit) = handshakes.acquire(network_of(address.ip()), max_per_address) else {
+        let Some(address_permit) = handshakes.acquire(client_of(address.ip()), max_per_address) else {
             continue;
         };
         // Further connections wait in the kernel's accept queue, which is bounded too.
@@ -109,12 +108,4 @@ fn get_or_create_session(shared: &Shared, pin: Pin) -> Option<Arc<Session>> {
     let new = Session::new(pin, Arc::clone(&shared.limits));
     sessions.insert(pin, Arc::clone(&new));
     Some(new)
-}
-
-/// What connections are counted by: the address, or for IPv6 its /64 network.
-pub(super) fn network_of(ip: IpAddr) -> IpAddr {
-    match ip.to_canonical() {
-        IpAddr::V6(ip) => Ipv6Addr::from_bits(ip.to_bits() & !u128::from(u64::MAX)).into(),
-        v4 @ IpAddr::V4(_) => v4,
-    }
 }

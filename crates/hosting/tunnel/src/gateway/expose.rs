@@ -4,12 +4,11 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use iono_net::Counts;
+use iono_net::{Counts, client_of};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::accept::network_of;
 use super::{Gateway, Session, udp};
 use crate::TunnelError;
 use crate::wire::{EndReason, Open, Purpose};
@@ -138,7 +137,7 @@ impl Visitors {
         // It has none when the client has closed the connection already.
         let visitor = stream.peer_addr().ok()?;
         let permit = Arc::clone(&self.permits).try_acquire_owned().ok()?;
-        let address_permit = self.by_address.acquire(network_of(visitor.ip()), self.max_per_address)?;
+        let address_permit = self.by_address.acquire(client_of(visitor.ip()), self.max_per_address)?;
         // Without it, Nagle's algorithm delays small answers.
         stream.set_nodelay(true).ok()?;
         let (session, port_closed) = (Arc::clone(&self.session), self.port_closed.clone());
