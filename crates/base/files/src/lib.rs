@@ -1,5 +1,7 @@
-//! Atomic replacement of small files: after a crash either the old or the new content is complete. Also finds the
-//! libraries of programs.
+//! Atomic writes of files: after a crash a file has either its old or its new content, completely. When a function
+//! has returned, the new content is on the disk.
+//!
+//! The crate also finds the libraries that a program needs, so that it can be copied into a container.
 
 mod program;
 
@@ -10,6 +12,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 pub use program::{opencl_libraries, shared_libraries};
+use tempfile::NamedTempFile;
+
+/// The mode of a file that only its owner may read and write.
+pub const OWNER_ONLY: u32 = 0o600;
 
 /// Replaces `path` by a file with this content and mode. The folder must exist.
 ///
@@ -28,62 +34,57 @@ pub fn replace_with(
     mode: u32,
     write: impl FnOnce(&mut File) -> io::Result<()>,
 ) -> io::Result<()> {
-    let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
-    let folder = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let permissions = Permissions::from_mode(mode);
-    // A random name, since several processes may replace the same file. It is hidden, so that nobody who lists the folder
-    // takes what a crash leaves for the file, and removed when something fails.
-    let mut prefix = OsString::from(".");
-    prefix.push(name);
-    let mut temporary =
-        tempfile::Builder::new().prefix(&prefix).permissions(permissions.clone()).tempfile_in(folder)?;
-    // The process's umask may have removed bits.
-    temporary.as_file().set_permissions(permissions)?;
+    let mut temporary = temporary_beside(path, mode)?;
     write(temporary.as_file_mut())?;
     temporary.as_file().sync_all()?;
     temporary.persist(path)?;
-    // The new name is on the disk once the folder is.
+    sync_folder(folder_of(path))
+}
+
+/// Creates `path` with this content and mode, unless it exists. Of several processes that try at the same time, one
+/// succeeds. The folder must exist.
+///
+/// # Errors
+/// [`io::ErrorKind::AlreadyExists`] when there is a file, which is then unchanged. Others when the disk refuses.
+pub fn create_new(path: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
+    let mut temporary = temporary_beside(path, mode)?;
+    temporary.as_file_mut().write_all(content)?;
+    temporary.as_file().sync_all()?;
+    temporary.persist_noclobber(path)?;
+    sync_folder(folder_of(path))
+}
+
+/// Writes a folder's list of names to the disk. Until then, a power failure can undo a rename or a new link.
+///
+/// # Errors
+/// When the folder cannot be opened, or the disk refuses.
+pub fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests {
-    use std::fs;
+/// Creates an empty file in the folder of `path`, which is removed again if it is dropped.
+fn temporary_beside(path: &Path, mode: u32) -> io::Result<NamedTempFile> {
+    let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
+    // The name ends randomly, since several processes may write the same file. It is hidden, so that nobody who lists
+    // the folder takes what a crash leaves for the file itself.
+    let mut prefix = OsString::from(".");
+    prefix.push(name);
+    let permissions = Permissions::from_mode(mode);
+    let temporary = tempfile::Builder::new()
+        .prefix(&prefix)
+        .permissions(permissions.clone())
+        .tempfile_in(folder_of(path))?;
+    // The process's umask may have removed bits.
+    temporary.as_file().set_permissions(permissions)?;
+    Ok(temporary)
+}
 
-    use super::*;
-
-    #[test]
-    fn content_and_mode_are_replaced_together() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("key.json");
-        fs::write(&path, "old").unwrap();
-        replace(&path, 0o600, b"new").unwrap();
-        assert_eq!(fs::read(&path).unwrap(), b"new");
-        assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
-    }
-
-    #[test]
-    fn the_temporary_file_is_hidden() {
-        let folder = tempfile::tempdir().unwrap();
-        let list = |_: &mut File| {
-            let names = fs::read_dir(&folder)?.map(|entry| Ok(entry?.file_name()));
-            let names = names.collect::<io::Result<Vec<_>>>()?;
-            assert!(matches!(&names[..], [name] if name.to_str().unwrap().starts_with(".12")), "{names:?}");
-            Ok(())
-        };
-        replace_with(&folder.path().join("12"), 0o600, list).unwrap();
-    }
-
-    #[test]
-    fn a_failed_write_changes_nothing() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("state");
-        replace(&path, 0o644, b"old").unwrap();
-        let full = |file: &mut File| file.write_all(b"ne").and(Err(io::ErrorKind::StorageFull.into()));
-        assert_eq!(replace_with(&path, 0o644, full).unwrap_err().kind(), io::ErrorKind::StorageFull);
-        assert_eq!(fs::read(&path).unwrap(), b"old");
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+fn folder_of(path: &Path) -> &Path {
+    match path.parent() {
+        Some(folder) if !folder.as_os_str().is_empty() => folder,
+        _ => Path::new("."),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,8 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const OPENCL_LIBRARIES: [&str; 5] =
-    ["libOpenCL.so.1", "libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1"];
+/// The loader of OpenCL, and the libraries that NVIDIA's driver links to.
+const OPENCL_LIBRARIES: &[&str] =
+    &["libOpenCL.so.1", "libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1"];
 
 /// The shared libraries of a program, with the loader itself; none for a static one.
 ///
@@ -27,7 +28,7 @@ pub fn opencl_libraries(program: &Path) -> io::Result<Vec<PathBuf>> {
     let folder = linked.iter().find(|path| path.ends_with("libc.so.6")).and_then(|path| path.parent());
     let folder =
         folder.ok_or_else(|| io::Error::other("it is not linked to glibc: build it without `crt-static`"))?;
-    let paths = OPENCL_LIBRARIES.map(|name| folder.join(name));
+    let paths: Vec<PathBuf> = OPENCL_LIBRARIES.iter().map(|name| folder.join(name)).collect();
     if let Some(missing) = paths.iter().find(|path| !path.exists()) {
         return Err(io::Error::other(format!(
             "there is no {}: install ocl-icd-libopencl1",

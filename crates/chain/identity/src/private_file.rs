@@ -1,9 +1,10 @@
 //! Files that only their owner may read. They are written atomically and have mode 0600 from the start.
 
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 
+use iono_files::OWNER_ONLY;
 use zeroize::Zeroizing;
 
 use crate::IdentityError;
@@ -28,15 +29,11 @@ pub(crate) fn write(path: &Path, content: &[u8], existing: Existing) -> Result<(
         std::fs::create_dir_all(parent).map_err(fail)?;
         std::fs::set_permissions(parent, std::fs::Permissions::from_mode(0o700)).map_err(fail)?;
     }
-    // `tempfile` creates files with mode 0600.
-    let mut file = tempfile::NamedTempFile::new_in(parent).map_err(fail)?;
-    file.write_all(content).map_err(fail)?;
-    file.as_file().sync_all().map_err(fail)?;
-    let persisted = match existing {
-        Existing::Replace => file.persist(path),
-        Existing::Keep => file.persist_noclobber(path),
+    let written = match existing {
+        Existing::Replace => iono_files::replace(path, OWNER_ONLY, content),
+        Existing::Keep => iono_files::create_new(path, OWNER_ONLY, content),
     };
-    persisted.map(drop).map_err(|error| fail(error.error))
+    written.map_err(fail)
 }
 
 /// Reads a small text file into memory that is wiped when dropped.

@@ -1,11 +1,12 @@
 //! The files that OpenSSH needs: the server's key, `known_hosts`, and an entry for each host.
 
 use std::fs::DirBuilder;
-use std::io::{self, Write as _};
+use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_files::OWNER_ONLY;
 use russh::keys::PrivateKey;
 use russh::keys::ssh_key::LineEnding;
 use russh::keys::ssh_key::private::Ed25519Keypair;
@@ -47,11 +48,12 @@ impl SshFolder {
             if !path.exists() {
                 DirBuilder::new().recursive(true).mode(0o700).create(self.0.join("hosts"))?;
                 let key = PrivateKey::from(Ed25519Keypair::from_seed(&rand::random()));
-                let mut file = tempfile::NamedTempFile::new_in(&self.0)?;
-                file.write_all(key.to_openssh(LineEnding::LF).map_err(io::Error::other)?.as_bytes())?;
-                file.as_file().sync_data()?;
-                // If another process was faster, its key counts.
-                drop(file.persist_noclobber(&path));
+                let text = key.to_openssh(LineEnding::LF).map_err(io::Error::other)?;
+                match iono_files::create_new(&path, OWNER_ONLY, text.as_bytes()) {
+                    // Another process was faster, and its key counts.
+                    Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+                    created => created?,
+                }
             }
             PrivateKey::from_openssh(std::fs::read(&path)?).map_err(io::Error::other)
         };
@@ -105,7 +107,7 @@ impl SshFolder {
                 .map(|folder| DirBuilder::new().recursive(true).mode(0o700).create(folder))
                 .transpose()?;
             // Below a `Host` line it would count for that host only.
-            iono_files::replace(&path, 0o600, &[include.as_bytes(), b"\n\n", &old].concat())
+            iono_files::replace(&path, OWNER_ONLY, &[include.as_bytes(), b"\n\n", &old].concat())
         };
         let doing = format_args!("cannot change {}", user_config.display());
         add().or_hint(ErrorKind::Setup, doing, format_args!("make this its first line: {include}"))?;
@@ -115,7 +117,7 @@ impl SshFolder {
 
 fn write(path: &Path, text: &str) -> Result<()> {
     let folder = path.parent().map(std::fs::create_dir_all).transpose();
-    let written = folder.and_then(|_| iono_files::replace(path, 0o600, text.as_bytes()));
+    let written = folder.and_then(|_| iono_files::replace(path, OWNER_ONLY, text.as_bytes()));
     written.or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))
 }
 
