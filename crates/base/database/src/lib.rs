@@ -1,6 +1,8 @@
-//! Storage of a daemon: a cache of the chain, the journal of its transactions and its own documents. One trait,
-//! [`Store`], is implemented for SQLite (the default) and Postgres. All but the journal can be lost and read again
-//! from the chain.
+//! Databases: the store that every daemon has, and the way to open and migrate a database with tables of its own.
+//!
+//! # A daemon's store
+//! A [`Store`] has a cache of the chain, the journal of the daemon's transactions, and JSON documents. It lies in
+//! SQLite (the default) or Postgres. The cache can be lost, since it is read again from the chain.
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), iono_database::StoreError> {
@@ -9,86 +11,49 @@
 //! let orders: Vec<iono_database::Document> = store.documents("order").await?;
 //! # Ok(()) }
 //! ```
+//!
+//! # A database with its own tables
+//! A [`Schema`] lists the SQL that creates the tables, and the SQL that leads from each version to the next. Opening a
+//! database runs what it lacks, and refuses one that a newer program has written. Use [`sqlite`] for a file, and
+//! [`any`] if the operator may choose Postgres instead.
+//!
+//! ```no_run
+//! # use std::{path::Path, time::Duration};
+//! use iono_database::Schema;
+//! use iono_database::sqlite::{self, Durability, Options};
+//!
+//! const OPTIONS: Options = Options {
+//!     durability: Durability::SyncEveryCommit,
+//!     busy_timeout: Duration::from_secs(30),
+//!     max_connections: 4,
+//! };
+//! const SCHEMA: Schema = Schema {
+//!     first_version: 1,
+//!     create: &["CREATE TABLE passes (id BLOB PRIMARY KEY)"],
+//!     migrations: &["ALTER TABLE passes ADD COLUMN used_bytes BIGINT NOT NULL DEFAULT 0"],
+//! };
+//!
+//! # async fn example() -> Result<(), iono_database::OpenError> {
+//! let pool = sqlite::open(Path::new("passes.db"), OPTIONS, SCHEMA).await?;
+//! let mut writing = sqlite::begin_write(&pool).await?;
+//! sqlx::query("DELETE FROM passes WHERE used_bytes = 0").execute(&mut *writing).await?;
+//! writing.commit().await?;
+//! # Ok(()) }
+//! ```
 
-mod error;
-mod model;
-mod postgres;
-mod sql;
-mod sqlite;
+pub mod any;
+mod schema;
+pub mod sqlite;
+mod store;
 
-use std::sync::Arc;
+pub use schema::{OpenError, Schema};
+pub use store::{
+    Batch, BlockRef, Change, Document, Intent, IntentState, LogQuery, SharedStore, Store, StoreError,
+    StoredLog, connect,
+};
 
-use alloy::primitives::Address;
-use async_trait::async_trait;
-
-pub use error::StoreError;
-pub use model::{Batch, BlockRef, Change, Document, Intent, IntentState, LogQuery, StoredLog};
-
-/// A store that many tasks share.
-pub type SharedStore = Arc<dyn Store>;
-
-/// The interface of both databases. Every method is one transaction: it takes effect completely or not at all.
-#[async_trait]
-pub trait Store: Send + Sync + 'static {
-    /// Binds a new store to one deployment (such as chain id and a contract's address) and refuses any other
-    /// later, so that a cache never has data of two chains.
-    async fn bind_chain(&self, identity: &str) -> Result<(), StoreError>;
-
-    /// Binds a new store to one kind of daemon and refuses any other later: they would share cursor and documents.
-    async fn bind_role(&self, role: &str) -> Result<(), StoreError>;
-    /// Locks the store against other daemons until it is dropped: [`StoreError::Busy`] when another one has
-    /// claimed it. Commands that run beside a daemon need no claim.
-    async fn claim(&self) -> Result<(), StoreError>;
-
-    /// The last block that was applied.
-    async fn cursor(&self) -> Result<Option<BlockRef>, StoreError>;
-    /// Applied blocks that are still stored, highest first.
-    async fn blocks(&self) -> Result<Vec<BlockRef>, StoreError>;
-    /// Applies a range of blocks: their logs, their hashes, and the caller's own changes. Idempotent, since it may
-    /// have been written although it returned an error (when the connection to the database broke) or the process
-    /// was killed. A power failure may undo the last of these transactions completely, the cursor included: the
-    /// chain is then read again from there.
-    async fn apply(&self, batch: &Batch<'_>) -> Result<(), StoreError>;
-    /// Deletes blocks and logs above `to`, and makes the caller's own changes.
-    async fn rollback(&self, to: u64, changes: &[Change]) -> Result<(), StoreError>;
-    /// Stored logs in the chain's order.
-    async fn logs(&self, query: &LogQuery) -> Result<Vec<StoredLog>, StoreError>;
-    /// Deletes logs of blocks below `block`; returns their number.
-    async fn prune_logs(&self, block: u64) -> Result<u64, StoreError>;
-
-    /// Stores an intent unless its key exists already; returns the stored one in both cases.
-    async fn record_intent(&self, intent: &Intent) -> Result<Intent, StoreError>;
-    /// Replaces the stored intent of the same key.
-    async fn update_intent(&self, intent: &Intent) -> Result<(), StoreError>;
-    /// One intent.
-    async fn intent(&self, key: &str) -> Result<Option<Intent>, StoreError>;
-    /// Intents of a sender that are not final yet, lowest nonce first and those without one last.
-    async fn open_intents(&self, sender: Address) -> Result<Vec<Intent>, StoreError>;
-    /// Deletes an intent, so that its key can be used again.
-    async fn forget_intent(&self, key: &str) -> Result<(), StoreError>;
-
-    /// One document.
-    async fn document(&self, namespace: &str, key: &str) -> Result<Option<Document>, StoreError>;
-    /// All documents of a namespace by key.
-    async fn documents(&self, namespace: &str) -> Result<Vec<Document>, StoreError>;
-    /// Makes changes, all or none of them.
-    async fn change(&self, changes: &[Change]) -> Result<(), StoreError>;
-}
-
-/// Opens the store of a `role`, such as "provider", and brings its schema up to date. `url` is `sqlite:PATH`
-/// (created if missing), `sqlite::memory:` or `postgres://…`.
-///
-/// # Errors
-/// [`StoreError`] when the URL is none of these, the database does not answer, its schema is newer than this
-/// program, or it belongs to a daemon of another kind.
-pub async fn connect(url: &str, role: &str) -> Result<SharedStore, StoreError> {
-    let store: SharedStore = if let Some(path) = url.strip_prefix("sqlite:") {
-        Arc::new(sqlite::Sqlite::open(path.strip_prefix("//").unwrap_or(path)).await?)
-    } else if url.starts_with("postgres://") || url.starts_with("postgresql://") {
-        Arc::new(postgres::Postgres::open(url).await?)
-    } else {
-        return Err(StoreError::UnknownDatabase);
-    };
-    store.bind_role(role).await?;
-    Ok(store)
+/// Converts a number for a column, whose integers have a sign. A larger one becomes the largest that fits.
+#[must_use]
+pub fn integer(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
 }

@@ -110,7 +110,8 @@ async fn applies_and_rolls_back(store: SharedStore, _: &str) {
 async fn applying_again_replaces(store: SharedStore, _: &str) {
     let first = Batch { blocks: &[block(10)], logs: &[log(10, 0, 1)], ..Batch::default() };
     store.apply(&first).await.unwrap();
-    let (blocks, logs) = ([block(11), block(12)], [log(11, 0, 1), log(12, 0, 1)]);
+    let blocks = [block(11), block(12)];
+    let logs = [log(11, 0, 1), log(12, 0, 1)];
     store.apply(&Batch { from: 11, blocks: &blocks, logs: &logs, ..Batch::default() }).await.unwrap();
     // Another and shorter fork of the same blocks, applied twice.
     for _ in 0..2 {
@@ -124,7 +125,8 @@ async fn applying_again_replaces(store: SharedStore, _: &str) {
 
 async fn applies_all_or_nothing(store: SharedStore, _: &str) {
     let put = Change::put("n", "k", &1).unwrap();
-    let (logs, changes) = ([log(1, 0, 1), log(1, 0, 1)], std::slice::from_ref(&put));
+    let logs = [log(1, 0, 1), log(1, 0, 1)];
+    let changes = std::slice::from_ref(&put);
     let twice = Batch { logs: &logs, changes, ..Batch::default() };
     store.apply(&twice).await.unwrap_err();
     let conflict = Change::Put { namespace: "n".into(), key: "k".into(), body: json!(2), version: Some(7) };
@@ -270,7 +272,8 @@ async fn other_addresses_are_refused() {
 async fn a_daemon_that_lost_its_claim_on_postgres_writes_nothing() {
     let server = Postgres::start().unwrap();
     let url = server.database("claimed").unwrap();
-    let (first, second) = (connect(&url, ROLE).await.unwrap(), connect(&url, ROLE).await.unwrap());
+    let first = connect(&url, ROLE).await.unwrap();
+    let second = connect(&url, ROLE).await.unwrap();
     first.claim().await.unwrap();
     // As after a network failure: the server drops the first daemon's connection.
     let fail = "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory'";
@@ -282,7 +285,8 @@ async fn a_daemon_that_lost_its_claim_on_postgres_writes_nothing() {
     iono_testkit::eventually("the second's claim", Duration::from_secs(30), disconnect_and_claim)
         .await
         .unwrap();
-    let refused = || async { matches!(first.change(&[put()]).await, Err(StoreError::Busy(_))).then_some(()) };
+    let refused =
+        || async { matches!(first.change(&[put()]).await, Err(StoreError::ClaimLost)).then_some(()) };
     iono_testkit::eventually("a refusal", Duration::from_secs(60), refused).await.unwrap();
     second.change(&[put()]).await.unwrap();
 }
@@ -303,7 +307,8 @@ async fn no_lock_is_left_in_a_postgres_session() {
 async fn postgres_is_reached_over_tls() {
     let server = Postgres::start().unwrap();
     let certificate = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let (used, foreign) = (certificate(), certificate());
+    let used = certificate();
+    let foreign = certificate();
     server.encrypt(&used.cert.pem(), &used.signing_key.serialize_pem()).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let url = |mode: &str, trusted: &rcgen::CertifiedKey<rcgen::KeyPair>| {

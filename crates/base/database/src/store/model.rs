@@ -6,7 +6,7 @@ use alloy::primitives::{Address, B256, Bytes, Log, LogData};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::StoreError;
+use super::error::StoreError;
 
 /// A block by number and hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -30,15 +30,19 @@ pub struct StoredLog {
     pub log: Log,
 }
 
+/// The columns `block`, `log_index`, `tx`, `address`, `topics` and `data` of the table `logs`.
+type LogRow = (i64, i64, Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>);
+
 impl StoredLog {
     /// All stored bytes concatenated: transaction (32), contract (20), topics, data.
     pub(crate) fn packed(&self) -> Vec<u8> {
         let topics: Vec<[u8; 32]> = self.log.topics().iter().map(|topic| topic.0).collect();
-        let (transaction, address) = (self.transaction.as_slice(), self.log.address.as_slice());
+        let transaction = self.transaction.as_slice();
+        let address = self.log.address.as_slice();
         [transaction, address, topics.as_flattened(), &self.log.data.data].concat()
     }
 
-    pub(crate) fn from_row(row: (i64, i64, Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>)) -> Result<Self, StoreError> {
+    pub(crate) fn from_row(row: LogRow) -> Result<Self, StoreError> {
         let (block, index, transaction, address, topics, data) = row;
         let corrupt = || StoreError::Corrupt {
             what: format!("logs, block {block}, log {index}"),
@@ -122,7 +126,8 @@ impl Change {
     /// # Errors
     /// [`StoreError::Corrupt`] when `body` cannot be JSON, such as a map whose keys are no strings.
     pub fn put<T: Serialize>(namespace: &str, key: impl ToString, body: &T) -> Result<Self, StoreError> {
-        let (namespace, key) = (namespace.to_owned(), key.to_string());
+        let namespace = namespace.to_owned();
+        let key = key.to_string();
         let body = serde_json::to_value(body).map_err(|error| StoreError::Corrupt {
             what: format!("{namespace}/{key}"),
             reason: error.to_string(),

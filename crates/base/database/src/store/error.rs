@@ -2,6 +2,14 @@
 
 use sqlx::migrate::MigrateError;
 
+/// Why a daemon cannot write to a Postgres database.
+pub(super) const CLAIMED: &str = "another daemon has claimed the database";
+
+const POSTGRES_DISK_FULL: &str = "53100";
+const SQLITE_BUSY: u32 = 5;
+const SQLITE_LOCKED: u32 = 6;
+const SQLITE_FULL: u32 = 13;
+
 /// A failure of a store. Nothing was written when a method returns one.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
@@ -46,6 +54,9 @@ pub enum StoreError {
     /// Another process has locked or claimed the store.
     #[error("the store is locked by another process ({0}); one daemon per store")]
     Busy(String),
+    /// Another daemon claimed the Postgres database while the connection of this one was broken.
+    #[error("the store is locked by another process ({CLAIMED}); one daemon per store")]
+    ClaimLost,
     /// A document has another version than the caller expected.
     #[error("{namespace}/{key} was changed by someone else meanwhile; read it again")]
     Conflict {
@@ -72,15 +83,23 @@ pub enum StoreError {
 
 impl From<sqlx::Error> for StoreError {
     fn from(error: sqlx::Error) -> Self {
-        let code = error.as_database_error().and_then(|e| e.code().map(std::borrow::Cow::into_owned));
-        // SQLite: 13 FULL, 5 BUSY, 6 LOCKED and their extended codes (low byte); Postgres: 53100 disk_full.
-        let sqlite = code.as_deref().and_then(|code| code.parse::<u32>().ok()).filter(|code| *code < 10_000);
-        match (code.as_deref(), sqlite.map(|code| code & 0xff)) {
-            (Some("53100"), _) | (_, Some(13)) => Self::DiskFull(error.to_string()),
-            (_, Some(5 | 6)) => Self::Busy(error.to_string()),
+        let code = error.as_database_error().and_then(|error| error.code()).unwrap_or_default();
+        if code == POSTGRES_DISK_FULL {
+            return Self::DiskFull(error.to_string());
+        }
+        match primary_sqlite_code(&code) {
+            Some(SQLITE_FULL) => Self::DiskFull(error.to_string()),
+            Some(SQLITE_BUSY | SQLITE_LOCKED) => Self::Busy(error.to_string()),
             _ => Self::Database(error),
         }
     }
+}
+
+/// The primary code of an error of SQLite, which is the low byte of its extended code. The codes of Postgres have
+/// five digits, and give `None`.
+fn primary_sqlite_code(code: &str) -> Option<u32> {
+    let extended: u32 = code.parse().ok()?;
+    (extended < 10_000).then_some(extended & 0xff)
 }
 
 impl From<MigrateError> for StoreError {

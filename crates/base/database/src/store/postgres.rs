@@ -1,4 +1,6 @@
-//! Postgres, for machines with many daemons. Locks belong to transactions and never to sessions, since poolers
+//! The store in Postgres, for machines with many daemons.
+//!
+//! Locks belong to transactions and never to sessions, since poolers
 //! such as PgBouncer give one session to several clients.
 
 use std::str::FromStr as _;
@@ -8,27 +10,37 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use async_trait::async_trait;
+use iono_time::Backoff;
 use parking_lot::Mutex;
 use sqlx::PgPool;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use tokio::task::JoinSet;
 
-use crate::model::{Batch, BlockRef, Change, Document, Intent, LogQuery, StoredLog};
-use crate::sql::{IntentRow, ROWS_PER_INSERT, implement_store, migrator, to_document, to_i64, to_intent};
-use crate::{Store, StoreError};
+use super::Store;
+use super::error::{CLAIMED, StoreError};
+use super::model::{Batch, BlockRef, Change, Document, Intent, LogQuery, StoredLog};
+use super::sql::{
+    IntentRow, MigrationStep, ROWS_PER_INSERT, implement_store, migrator, put_statement, to_block,
+    to_document, to_i64, to_intent,
+};
 
-/// Name and SQL of each migration, in order.
-const MIGRATIONS: [(&str, &str); 1] = [("init", include_str!("../migrations/postgres/0001_init.sql"))];
+/// The steps of the schema, in order.
+const MIGRATIONS: &[MigrationStep] =
+    &[MigrationStep { name: "init", sql: include_str!("../../migrations/postgres/0001_init.sql") }];
 
-/// Keys of advisory locks, which are local to a database.
+const MAX_CONNECTIONS: u32 = 8;
+/// How long a query waits for a connection.
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Key of the advisory lock that is held during migrations. Such locks are local to a database.
 const MIGRATION_LOCK: i64 = 0x696f_6e6f_0001;
+/// Key of the advisory lock that is a daemon's claim.
 const CLAIM_LOCK: i64 = 0x696f_6e6f_0002;
 /// Interval of queries in the transaction that holds the claim, so that its connection is not closed as idle.
 const CLAIM_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
-/// Wait between attempts to claim the database again after the connection broke.
-const CLAIM_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// Attempts to claim the database again after the connection broke.
+const CLAIM_RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
-pub(crate) struct Postgres {
+pub(crate) struct PostgresStore {
     pool: PgPool,
     /// Another daemon claimed the database after the connection broke.
     claim_lost: Arc<AtomicBool>,
@@ -38,13 +50,13 @@ pub(crate) struct Postgres {
 
 type Transaction = sqlx::Transaction<'static, sqlx::Postgres>;
 
-impl Postgres {
+impl PostgresStore {
     pub(crate) async fn open(url: &str) -> Result<Self, StoreError> {
         // PgBouncer refuses this setting, which the library sends by default.
         let options = PgConnectOptions::from_str(url)?.extra_float_digits(None);
         let pool = PgPoolOptions::new()
-            .max_connections(8)
-            .acquire_timeout(Duration::from_secs(10))
+            .max_connections(MAX_CONNECTIONS)
+            .acquire_timeout(ACQUIRE_TIMEOUT)
             .connect_with(options)
             .await?;
         let mut transaction = pool.begin().await?;
@@ -52,7 +64,7 @@ impl Postgres {
             .bind(MIGRATION_LOCK)
             .execute(&mut *transaction)
             .await?;
-        migrator(&MIGRATIONS).set_locking(false).run(&mut *transaction).await?;
+        migrator(MIGRATIONS).set_locking(false).run(&mut *transaction).await?;
         transaction.commit().await?;
         Ok(Self { pool, claim_lost: Arc::default(), claim: Mutex::default() })
     }
@@ -66,18 +78,15 @@ impl Postgres {
     }
 
     fn ensure_claim(&self) -> Result<(), StoreError> {
-        if self.claim_lost.load(SeqCst) { Err(StoreError::Busy(CLAIMED.to_owned())) } else { Ok(()) }
+        if self.claim_lost.load(SeqCst) { Err(StoreError::ClaimLost) } else { Ok(()) }
     }
 
     async fn acquire_claim(&self) -> Result<(), StoreError> {
         let claim = try_claim(&self.pool).await?.ok_or_else(|| StoreError::Busy(CLAIMED.to_owned()))?;
-        let (pool, claim_lost) = (self.pool.clone(), Arc::clone(&self.claim_lost));
-        self.claim.lock().spawn(hold_claim(claim, pool, claim_lost));
+        self.claim.lock().spawn(hold_claim(claim, self.pool.clone(), Arc::clone(&self.claim_lost)));
         Ok(())
     }
 }
-
-const CLAIMED: &str = "another daemon has claimed the database";
 
 /// Opens a transaction that holds the claim until it ends; `None` when another daemon has it.
 async fn try_claim(pool: &PgPool) -> Result<Option<Transaction>, sqlx::Error> {
@@ -106,6 +115,7 @@ async fn hold_claim(mut claim: Transaction, pool: PgPool, claim_lost: Arc<Atomic
             tokio::time::sleep(CLAIM_KEEPALIVE_INTERVAL).await;
         }
         drop(claim);
+        let mut retries = CLAIM_RETRY.start();
         claim = loop {
             match try_claim(&pool).await {
                 Ok(Some(claim)) => break claim,
@@ -113,10 +123,10 @@ async fn hold_claim(mut claim: Transaction, pool: PgPool, claim_lost: Arc<Atomic
                 // While the database does not answer, no daemon can write.
                 Err(_) => {}
             }
-            tokio::time::sleep(CLAIM_RETRY_DELAY).await;
+            retries.wait().await;
         };
         claim_lost.store(false, SeqCst);
     }
 }
 
-implement_store!(Postgres, sqlx::Postgres, "BEGIN");
+implement_store!(PostgresStore, sqlx::Postgres, "BEGIN");

@@ -1,14 +1,15 @@
 //! The SQL statements of both databases. SQLite and Postgres accept all of them (numbered parameters, upserts);
 //! only the beginning of a writing transaction differs, so one macro generates both implementations.
 
+use alloy::primitives::B256;
 use serde_json::Value;
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 
-use crate::StoreError;
-use crate::model::{Document, Intent, IntentState};
+use super::error::StoreError;
+use super::model::{BlockRef, Document, Intent, IntentState};
 
-/// Rows per INSERT: six parameters each, well below SQLite's 32,766.
+/// Rows in one INSERT. Each has at most four parameters, and SQLite allows 32,766 in a statement.
 pub(crate) const ROWS_PER_INSERT: usize = 1_000;
 
 /// The databases' integers are signed.
@@ -21,14 +22,21 @@ pub(crate) fn parse_json(what: &str, text: &str) -> Result<Value, StoreError> {
         .map_err(|error| StoreError::Corrupt { what: what.to_owned(), reason: error.to_string() })
 }
 
-/// Runs the migrations that a database does not have yet; the database stores their checksums.
-pub(crate) fn migrator(steps: &[(&'static str, &'static str)]) -> Migrator {
-    let migrations = (1..).zip(steps).map(|(version, (name, sql))| {
-        Migration::new(version, (*name).into(), MigrationType::Simple, sql.into_sql_str(), false)
+/// One step of the store's schema. The database keeps the checksum of each, so a released one must never change.
+pub(crate) struct MigrationStep {
+    pub(crate) name: &'static str,
+    pub(crate) sql: &'static str,
+}
+
+/// Runs the steps that a database does not have yet. The first step makes version 1.
+pub(crate) fn migrator(steps: &[MigrationStep]) -> Migrator {
+    let migrations = (1..).zip(steps).map(|(version, step)| {
+        Migration::new(version, step.name.into(), MigrationType::Simple, step.sql.into_sql_str(), false)
     });
     Migrator::with_migrations(migrations.collect())
 }
 
+/// The columns `key`, `sender`, `state`, `nonce` and `body` of the table `journal`.
 pub(crate) type IntentRow = (String, Vec<u8>, String, Option<i64>, String);
 
 pub(crate) fn to_intent(row: IntentRow) -> Result<Intent, StoreError> {
@@ -47,11 +55,39 @@ pub(crate) fn to_document((key, version, body): (String, i64, String)) -> Result
     Ok(Document { version: version.cast_unsigned(), body, key })
 }
 
+pub(crate) fn to_block((number, hash): (i64, Vec<u8>)) -> Result<BlockRef, StoreError> {
+    let hash = B256::try_from(hash.as_slice()).map_err(|_| StoreError::Corrupt {
+        what: format!("blocks, {number}"),
+        reason: "the hash has another length".to_owned(),
+    })?;
+    Ok(BlockRef { number: number.cast_unsigned(), hash })
+}
+
+/// The statement that writes a document if it has the expected version; see [`crate::Change::Put`]. Its parameters
+/// are namespace, key and body, and the expected version if that is above 0.
+pub(crate) fn put_statement(expected_version: Option<u64>) -> &'static str {
+    match expected_version {
+        None => {
+            "INSERT INTO documents (namespace, key, version, body) VALUES ($1, $2, 1, $3) \
+             ON CONFLICT (namespace, key) DO UPDATE \
+             SET version = documents.version + 1, body = excluded.body"
+        }
+        Some(0) => {
+            "INSERT INTO documents (namespace, key, version, body) VALUES ($1, $2, 1, $3) \
+             ON CONFLICT (namespace, key) DO NOTHING"
+        }
+        Some(_) => {
+            "UPDATE documents SET version = version + 1, body = $3 \
+             WHERE namespace = $1 AND key = $2 AND version = $4"
+        }
+    }
+}
+
 /// Implements [`crate::Store`] for `$store`, a struct with `pool` of sqlx's `$db`, whose writing transactions
 /// begin with `$begin`. The struct has three methods of its own: `begin_unsynced` for transactions that need not
 /// wait for the disk, `acquire_claim`, and `ensure_claim`, which fails once another daemon has the claim.
 macro_rules! implement_store {
-    ($store:ty, $db:ty, $begin:literal) => {
+    ($store:ty, $db:ty, $begin:expr) => {
         impl $store {
             async fn begin(&self) -> Result<sqlx::Transaction<'static, $db>, StoreError> {
                 self.ensure_claim()?;
@@ -93,39 +129,25 @@ macro_rules! implement_store {
                 changes: &[Change],
             ) -> Result<(), StoreError> {
                 for change in changes {
-                    let (namespace, key) = match change {
+                    match change {
                         Change::Delete { namespace, key } => {
                             sqlx::query("DELETE FROM documents WHERE namespace = $1 AND key = $2")
                                 .bind(namespace)
                                 .bind(key)
                                 .execute(&mut **transaction)
                                 .await?;
-                            continue;
                         }
-                        Change::Put { namespace, key, .. } => (namespace, key),
-                    };
-                    let Change::Put { body, version, .. } = change else { continue };
-                    let statement = match version {
-                        None => {
-                            "INSERT INTO documents (namespace, key, version, body) VALUES ($1, $2, 1, $3) \
-                             ON CONFLICT (namespace, key) DO UPDATE \
-                             SET version = documents.version + 1, body = excluded.body"
+                        Change::Put { namespace, key, body, version } => {
+                            let statement = put_statement(*version);
+                            let mut query = sqlx::query(statement).bind(namespace).bind(key).bind(body.to_string());
+                            if let Some(version) = version.filter(|version| *version > 0) {
+                                query = query.bind(to_i64(version)?);
+                            }
+                            let written = query.execute(&mut **transaction).await?;
+                            if written.rows_affected() == 0 {
+                                return Err(StoreError::Conflict { namespace: namespace.clone(), key: key.clone() });
+                            }
                         }
-                        Some(0) => {
-                            "INSERT INTO documents (namespace, key, version, body) VALUES ($1, $2, 1, $3) \
-                             ON CONFLICT (namespace, key) DO NOTHING"
-                        }
-                        Some(_) => {
-                            "UPDATE documents SET version = version + 1, body = $3 \
-                             WHERE namespace = $1 AND key = $2 AND version = $4"
-                        }
-                    };
-                    let mut query = sqlx::query(statement).bind(namespace).bind(key).bind(body.to_string());
-                    if let Some(version) = version.filter(|version| *version > 0) {
-                        query = query.bind(to_i64(version)?);
-                    }
-                    if query.execute(&mut **transaction).await?.rows_affected() == 0 {
-                        return Err(StoreError::Conflict { namespace: namespace.clone(), key: key.clone() });
                     }
                 }
                 Ok(())
@@ -185,8 +207,8 @@ macro_rules! implement_store {
                                 substr(column3, 53, column4), substr(column3, 53 + column4) FROM (",
                     );
                     query.push_values(rows, |mut row, (block, index, log)| {
-                        let topics: i32 = log.log.topics().iter().map(|_| 32).sum();
-                        row.push_bind(block).push_bind(index).push_bind(log.packed()).push_bind(topics);
+                        let topic_bytes: i32 = log.log.topics().iter().map(|_| 32).sum();
+                        row.push_bind(block).push_bind(index).push_bind(log.packed()).push_bind(topic_bytes);
                     });
                     query.push(") AS packed");
                     query.build().execute(&mut *transaction).await?;
@@ -223,7 +245,7 @@ macro_rules! implement_store {
                 );
                 sql.push_bind(to_i64(*query.blocks.start())?);
                 // Callers pass u64::MAX for "to the end".
-                sql.push(" AND ").push_bind(i64::try_from(*query.blocks.end()).unwrap_or(i64::MAX));
+                sql.push(" AND ").push_bind($crate::integer(*query.blocks.end()));
                 if let Some(address) = query.address {
                     sql.push(" AND address = ").push_bind(address.to_vec());
                 }
@@ -327,14 +349,6 @@ macro_rules! implement_store {
                 Self::make_changes(&mut transaction, changes).await?;
                 Ok(transaction.commit().await?)
             }
-        }
-
-        fn to_block((number, hash): (i64, Vec<u8>)) -> Result<BlockRef, StoreError> {
-            let hash = alloy::primitives::B256::try_from(hash.as_slice()).map_err(|_| StoreError::Corrupt {
-                what: format!("blocks, {number}"),
-                reason: "the hash has another length".to_owned(),
-            })?;
-            Ok(BlockRef { number: number.cast_unsigned(), hash })
         }
     };
 }
