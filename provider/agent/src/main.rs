@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use clap::Parser;
 use iono_hardware::AGENT_PORT;
-use iono_telemetry::{Health, LogFormat, Shutdown, TelemetryConfig};
+use iono_telemetry::{LogFormat, Process, TelemetryConfig};
 use monitor::MachineMonitor;
 
 /// Time for running requests to finish on shutdown.
@@ -63,9 +63,9 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
 async fn main() -> Result<()> {
     let cli = Cli::parse();
     let telemetry = TelemetryConfig { format: cli.log, listen: cli.metrics, ..TelemetryConfig::default() };
-    iono_telemetry::init(&telemetry)?;
-    let (health, shutdown) = (Health::default(), Shutdown::on_signals()?);
-    iono_telemetry::serve(&telemetry, &health, &shutdown).await?;
+    let process = Process::start(&telemetry, &[])?;
+    process.serve_health().await?;
+    let Process { health, shutdown, .. } = process;
     reach::validate(&cli.reach)?;
     let machine = health.check("machine");
     let monitor = Arc::new(MachineMonitor::new(cli.scratch, cli.reach));

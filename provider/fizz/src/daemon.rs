@@ -24,7 +24,7 @@ use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::{Owner, Vault};
 use iono_runtime_docker::DockerRuntime;
-use iono_telemetry::{Health, Shutdown, check_fail_points};
+use iono_telemetry::Process;
 use tokio_util::sync::CancellationToken;
 
 use crate::gateway_checks::GatewayChecks;
@@ -47,9 +47,9 @@ pub fn fail_points() -> Vec<&'static [&'static str]> {
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
 pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
-    check_fail_points(&fail_points())?;
-    iono_telemetry::init(&config.telemetry)?;
-    let (health, shutdown) = (Health::default(), Shutdown::on_signals()?);
+    let process = Process::start(&config.telemetry, &fail_points())?;
+    let health = process.health.clone();
+    let shutdown = process.shutdown.clone();
     let gateway = config.gateway.clone().context("the settings have no [gateway]")?;
     let tunnel = health.check("gateway");
     let checks =
@@ -63,7 +63,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
-    iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
+    process.serve_health().await?;
     let identity = ServerIdentity::load_or_create(&key_path(&config.data_dir))?;
 
     let Some(pins) = gateway_keys::follow(&reader, &store, &gateway, &shutdown.token()).await? else {
@@ -186,7 +186,8 @@ fn manifests_key(data_dir: &Path) -> Result<[u8; 32]> {
     let path = data_dir.join("manifests.key");
     let context = || format!("cannot use {}", path.display());
     if !path.exists() {
-        iono_files::replace(&path, 0o600, &rand::random::<[u8; 32]>()).with_context(context)?;
+        iono_files::create_new(&path, iono_files::OWNER_ONLY, &rand::random::<[u8; 32]>())
+            .with_context(context)?;
     }
     let secret = std::fs::read(&path).with_context(context)?;
     Ok(keccak256([b"ionosphere/fizz/manifests".as_slice(), &secret].concat()).0)

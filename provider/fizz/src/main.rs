@@ -10,8 +10,5 @@ use iono_host::program;
 #[tokio::main]
 async fn main() -> ExitCode {
     let cli = Cli::parse();
-    if rustls::crypto::aws_lc_rs::default_provider().install_default().is_err() {
-        return program::exit_code(Err(anyhow::anyhow!("a TLS provider is installed already")));
-    }
-    program::exit_code(commands::run(cli).await)
+    iono_daemon::program::run(async { program::exit_code(commands::run(cli).await) }).await
 }

@@ -23,7 +23,8 @@ use iono_lease_api::{ChallengeService, FunctionService, LightNodes, Server};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::EventKind;
-use iono_telemetry::{Check, Health, Shutdown, check_fail_points};
+use iono_telemetry::{Check, Health, Process, Shutdown};
+use iono_time::Backoff;
 
 use crate::acme::Issuer;
 use crate::bidding::engine::BidEngine;
@@ -37,16 +38,16 @@ use crate::{backend, gas, hot_key, pins, registration, settlement, stake, versio
 /// Time for open requests and pending transactions when the daemon shuts down.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// Delay between attempts to read the registered pin.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// Runs until SIGTERM or SIGINT.
 ///
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
 pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
-    check_fail_points(&backend::all_fail_points())?;
-    iono_telemetry::init(&config.telemetry)?;
-    let (health, shutdown) = (Health::default(), Shutdown::on_signals()?);
+    let process = Process::start(&config.telemetry, &backend::all_fail_points())?;
+    let health = process.health.clone();
+    let shutdown = process.shutdown.clone();
     // All checks exist from the start, so that the daemon is ready only when each has passed.
     let checks = Checks::new(&health);
 
@@ -59,7 +60,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         Sender::start(&rpc, store.clone(), hot_key.clone(), &config.chain.sender, &health, &shutdown).await?;
     store.claim().await?;
     // The key's lock comes first, so that a second daemon reports the lock and not an address in use.
-    iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
+    process.serve_health().await?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     let reader = ChainReader::new(&rpc, book.clone());
     let Some(me) = registration::find_provider(
@@ -326,6 +327,7 @@ async fn tls_key(
     shutdown: &Shutdown,
 ) -> Result<Option<ServerIdentity>> {
     let token = shutdown.token();
+    let mut retries = RETRY.start().until(&token);
     loop {
         match pins::serving_identity(&config.data_dir, sender, reader, me).await {
             Ok(identity) => return Ok(Some(identity)),
@@ -336,9 +338,8 @@ async fn tls_key(
             Err(pins::PinError::Read(error)) => tracing::warn!(%error, "waiting for the chain"),
             Err(error) => return Err(error.into()),
         }
-        tokio::select! {
-            () = tokio::time::sleep(RETRY_DELAY) => {}
-            () = token.cancelled() => return Ok(None),
+        if !retries.wait().await {
+            return Ok(None);
         }
     }
 }

@@ -97,7 +97,8 @@ mod tests {
     #[test]
     fn healthy_only_when_every_check_passes() {
         let health = Health::default();
-        let (rpc, store) = (health.check("rpc"), health.check("store"));
+        let rpc = health.check("rpc");
+        let store = health.check("store");
         assert!(!health.is_ok());
         rpc.ok();
         store.ok();

@@ -3,27 +3,27 @@
 //!
 //! ```no_run
 //! # async fn daemon() -> Result<(), Box<dyn std::error::Error>> {
-//! use iono_telemetry::{Health, Shutdown, TelemetryConfig};
+//! use iono_telemetry::{Process, TelemetryConfig};
 //!
-//! let config = TelemetryConfig::default();
-//! iono_telemetry::init(&config)?;
-//! let (health, shutdown) = (Health::default(), Shutdown::on_signals()?);
-//! let rpc = health.check("rpc");
-//! iono_telemetry::serve(&config, &health, &shutdown).await?;
-//! rpc.ok();
-//! shutdown.drain(std::time::Duration::from_secs(10)).await;
-//! shutdown.outcome()?;
+//! let process = Process::start(&TelemetryConfig::default(), &[])?;
+//! let rpc = process.health.check("rpc");
+//! process.serve_health().await?;
+//! process.shutdown.spawn_cancellable("rpc", async move { rpc.ok() });
+//! process.shutdown.drain(std::time::Duration::from_secs(10)).await;
+//! process.shutdown.outcome()?;
 //! # Ok(()) }
 //! ```
 
 mod failpoint;
 mod health;
 mod logs;
+mod process;
 mod server;
 mod shutdown;
 
 pub use failpoint::{UnknownFailPoint, check_fail_points, fail_point};
 pub use health::{Check, Health};
 pub use logs::{LogFormat, TelemetryConfig, TelemetryError, init};
+pub use process::{Process, StartError};
 pub use server::serve;
 pub use shutdown::{Shutdown, TaskPanicked};

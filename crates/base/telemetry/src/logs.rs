@@ -1,12 +1,11 @@
 //! Configuration and start of logs and metrics.
 
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
-
-use std::sync::OnceLock;
 
 /// The `[telemetry]` table of a daemon's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

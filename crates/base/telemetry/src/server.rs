@@ -10,10 +10,15 @@ use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
+use iono_time::Periodic;
 use serde_json::json;
 
+use crate::health::Health;
 use crate::logs::{TelemetryConfig, TelemetryError, metrics};
-use crate::{Health, Shutdown};
+use crate::shutdown::Shutdown;
+
+/// Pause between two drains of the histograms.
+const DRAIN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Starts the server, which runs until shutdown. Returns the bound address, or `None` when none is configured.
 ///
@@ -34,29 +39,27 @@ pub async fn serve(
         .route("/metrics", get(render))
         .with_state((health.clone(), shutdown.clone()));
 
-    let token = shutdown.token();
-    shutdown.spawn("telemetry", async move {
-        // The recorder's histograms must be drained regularly, even if nothing reads the metrics.
-        let upkeep = async {
-            let mut ticks = tokio::time::interval(Duration::from_secs(5));
-            loop {
-                ticks.tick().await;
-                if let Some(handle) = metrics() {
-                    handle.run_upkeep();
-                }
-            }
-        };
+    shutdown.spawn_cancellable("telemetry", async move {
         tokio::select! {
             served = axum::serve(listener, app) => {
                 if let Err(error) = served {
                     tracing::error!(%error, "metrics and health are no longer served");
                 }
             }
-            () = upkeep => {}
-            () = token.cancelled() => {}
+            () = drain_histograms() => {}
         }
     });
     Ok(Some(bound))
+}
+
+/// The recorder keeps every sample of a histogram until it is drained, also if nothing reads the metrics.
+async fn drain_histograms() {
+    let mut rounds = Periodic::starting_now(DRAIN_INTERVAL);
+    while rounds.next().await {
+        if let Some(handle) = metrics() {
+            handle.run_upkeep();
+        }
+    }
 }
 
 async fn readyz(State((health, shutdown)): State<(Health, Shutdown)>) -> impl IntoResponse {
@@ -77,7 +80,8 @@ mod tests {
     #[tokio::test]
     async fn readiness_follows_the_checks_and_liveness_does_not() {
         let config = TelemetryConfig { listen: "127.0.0.1:0".parse().ok(), ..TelemetryConfig::default() };
-        let (health, shutdown) = (Health::default(), Shutdown::new());
+        let health = Health::default();
+        let shutdown = Shutdown::new();
         crate::init(&config).unwrap();
         let rpc = health.check("rpc");
         let address = serve(&config, &health, &shutdown).await.unwrap().unwrap();

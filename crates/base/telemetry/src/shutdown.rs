@@ -4,11 +4,14 @@ use std::future::Future;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::failpoint::panic_if_armed;
+
+/// The exit status by which shells mark a program that was interrupted.
+const INTERRUPTED_STATUS: i32 = 130;
 
 /// The daemon ended because the task with this name panicked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -37,22 +40,15 @@ impl Shutdown {
     /// When no signal handler can be installed.
     pub fn on_signals() -> std::io::Result<Self> {
         let shutdown = Self::new();
-        let (mut terminate, mut interrupt) =
-            (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        let mut signals = EndSignals::listen()?;
         let token = shutdown.token.clone();
         tokio::spawn(async move {
-            for first in [true, false] {
-                tokio::select! {
-                    _ = terminate.recv() => {}
-                    _ = interrupt.recv() => {}
-                }
-                if first {
-                    tracing::info!("asked to end; finishing what is in hand");
-                    token.cancel();
-                }
-            }
+            signals.next().await;
+            tracing::info!("asked to end; finishing what is in hand");
+            token.cancel();
+            signals.next().await;
             tracing::warn!("asked to end again; ending at once");
-            std::process::exit(130);
+            std::process::exit(INTERRUPTED_STATUS);
         });
         Ok(shutdown)
     }
@@ -77,7 +73,8 @@ impl Shutdown {
     /// Spawns a task that [`Shutdown::drain`] waits for. If it panics, the shutdown begins: the supervisor then
     /// restarts the daemon, instead of leaving it running without that task.
     pub fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let (token, first_panic) = (self.token.clone(), self.first_panic.clone());
+        let token = self.token.clone();
+        let first_panic = self.first_panic.clone();
         let inner = tokio::spawn(async move {
             panic_if_armed(name);
             task.await;
@@ -90,6 +87,14 @@ impl Shutdown {
                 first_panic.get_or_init(|| TaskPanicked(name));
                 token.cancel();
             }
+        });
+    }
+
+    /// Like [`Shutdown::spawn`], for a task that may be dropped wherever it waits when the shutdown begins.
+    pub fn spawn_cancellable(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        let token = self.token();
+        self.spawn(name, async move {
+            token.run_until_cancelled(task).await;
         });
     }
 
@@ -114,6 +119,25 @@ impl Shutdown {
     }
 }
 
+/// The two signals that ask a daemon to end.
+struct EndSignals {
+    terminate: Signal,
+    interrupt: Signal,
+}
+
+impl EndSignals {
+    fn listen() -> std::io::Result<Self> {
+        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
+    }
+
+    async fn next(&mut self) {
+        tokio::select! {
+            _ = self.terminate.recv() => {}
+            _ = self.interrupt.recv() => {}
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -123,6 +147,7 @@ mod tests {
         let shutdown = Shutdown::new();
         let token = shutdown.token();
         shutdown.spawn("polite", async move { token.cancelled().await });
+        shutdown.spawn_cancellable("endless", std::future::pending());
         shutdown.begin();
         assert!(shutdown.drain(Duration::from_secs(60)).await);
         assert_eq!(shutdown.outcome(), Ok(()));

@@ -1,7 +1,8 @@
-//! Findings of a daemon's `check` command, and the checks that all daemons of operators need.
+//! Findings of a daemon's `check` command, and the checks that all daemons need.
 
 use std::fmt::{self, Display};
 
+use alloy::consensus::constants::GWEI_TO_WEI;
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
@@ -88,7 +89,7 @@ impl Findings {
     /// Checks that an account can pay for gas.
     pub async fn check_gas_money(&mut self, rpc: &Rpc, account: Address, low_gwei: u64) {
         let balance = rpc.provider().get_balance(account).await.map_err(Into::into).and_then(|balance| {
-            let low = U256::from(low_gwei) * U256::from(1_000_000_000_u64);
+            let low = U256::from(low_gwei) * U256::from(GWEI_TO_WEI);
             ensure!(balance >= low, "{balance} wei are too few: send gas money to {account}");
             Ok(balance)
         });
@@ -99,8 +100,11 @@ impl Findings {
 impl Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, finding) in self.0.iter().enumerate() {
-            let (end, state) = (if index == 0 { "" } else { "\n" }, if finding.ok { "ok" } else { "FAIL" });
-            write!(f, "{end}{state:4} {:13} {}", finding.name, finding.detail)?;
+            if index > 0 {
+                writeln!(f)?;
+            }
+            let state = if finding.ok { "ok" } else { "FAIL" };
+            write!(f, "{state:4} {:13} {}", finding.name, finding.detail)?;
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use anyhow::Result;
 use iono_bindings::AddressBook;
 use iono_chain::{ChainConfig, Follower, Rpc, Sender};
 use iono_database::SharedStore;
-use iono_telemetry::{Check, Health, Shutdown, check_fail_points};
+use iono_telemetry::{Check, Health, Process, Shutdown};
 
 use crate::follow::{ChainHandler, follow};
 use crate::settings::Settings;
@@ -20,7 +20,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct Daemon {
     /// Addresses of the contracts.
     pub book: AddressBook,
-    /// No other daemon uses it.
+    /// The daemon's store, which it has claimed against other daemons.
     pub store: SharedStore,
     /// The chain's endpoints.
     pub rpc: Rpc,
@@ -43,11 +43,10 @@ impl Daemon {
     /// # Errors
     /// When a setting is wrong, or another process uses the key or the store.
     pub async fn start(settings: &impl Settings, fail_points: &[&str]) -> Result<Self> {
-        check_fail_points(&[fail_points, iono_chain::FAIL_POINTS])?;
-        iono_telemetry::init(settings.telemetry())?;
-        let (health, shutdown) = (Health::default(), Shutdown::on_signals()?);
-        let follower_check = health.check("follower");
-        iono_telemetry::serve(settings.telemetry(), &health, &shutdown).await?;
+        let process = Process::start(settings.telemetry(), &[fail_points, iono_chain::FAIL_POINTS])?;
+        let follower_check = process.health.check("follower");
+        process.serve_health().await?;
+        let Process { health, shutdown, .. } = process;
 
         let chain = settings.chain().clone();
         let mut book = chain.address_book()?;
@@ -56,7 +55,7 @@ impl Daemon {
         let rpc = Rpc::connect(&chain, book.chain_id, health.check("rpc"))?;
         let sender =
             Sender::start(&rpc, store.clone(), key.clone(), &chain.sender, &health, &shutdown).await?;
-        // After the lock of the key, whose error names the other process.
+        // The sender has locked the key by now. That comes first, since its error names the other process.
         store.claim().await?;
         iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
         Ok(Self { book, store, rpc, sender, key, health, follower_check, shutdown, chain })
@@ -68,8 +67,9 @@ impl Daemon {
     /// # Errors
     /// When the store cannot be read, or a task panicked.
     pub async fn run<H: ChainHandler>(self, contracts: Vec<Address>, handler: H) -> Result<()> {
-        let (store, start) = (self.store.clone(), self.book.start_block);
-        let follower = Follower::new(&self.rpc, store, &self.chain, start, contracts).await?;
+        let first_block = self.book.start_block;
+        let follower =
+            Follower::new(&self.rpc, self.store.clone(), &self.chain, first_block, contracts).await?;
         let follower = if H::KEEPS_ALL_LOGS { follower.with_added_contracts() } else { follower };
         let task = follow(follower, handler, self.follower_check.clone(), self.shutdown.clone());
         self.shutdown.spawn("follower", task);

@@ -2,7 +2,7 @@
 //! relay can provide: the contract verifies it.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use alloy::contract::Error as ContractError;
 use alloy::eips::BlockId;
@@ -157,8 +157,10 @@ impl Drand {
 
 /// The first round that is published more than the delay after a block; must match `DrandRandomness.roundOf`.
 fn round_of(network: &Network, timestamp: u64) -> u64 {
-    let (genesis, period): (u64, u64) = (network.genesis.to(), network.period.to());
+    let genesis: u64 = network.genesis.to();
+    let period: u64 = network.period.to();
     match (timestamp + network.delay.to::<u64>()).checked_sub(genesis) {
+        // Round 1 is published at the genesis, so `since / period + 1` is the newest one by then.
         Some(since) => since / period + 2,
         None => 1,
     }
@@ -166,9 +168,8 @@ fn round_of(network: &Network, timestamp: u64) -> u64 {
 
 /// Time until a round is published, by this machine's clock.
 fn time_until(network: &Network, round: u64) -> Duration {
-    let out = network.genesis.to::<u64>() + (round - 1) * network.period.to::<u64>();
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Duration::from_secs(out).saturating_sub(now)
+    let published_at = network.genesis.to::<u64>() + (round - 1) * network.period.to::<u64>();
+    Duration::from_secs(published_at).saturating_sub(iono_time::since_unix_epoch())
 }
 
 #[cfg(test)]

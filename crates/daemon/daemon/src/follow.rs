@@ -6,9 +6,10 @@ use std::time::Duration;
 use anyhow::Result;
 use iono_chain::{ChainError, Follower, Update};
 use iono_telemetry::{Check, Shutdown};
+use iono_time::Backoff;
 
-/// Wait after an update failed.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The wait after an update has failed.
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// What a daemon does with the chain's updates.
 pub trait ChainHandler: Send + 'static {
@@ -39,6 +40,7 @@ pub(crate) async fn follow(
     shutdown: Shutdown,
 ) {
     let token = shutdown.token();
+    let mut retries = RETRY.start().until(&token);
     while let Some(update) = token.run_until_cancelled(next_update(&mut follower, &mut handler)).await {
         let applied = match update {
             Ok(update) => handler.apply(&mut follower, &update).await.map(|()| update),
@@ -52,7 +54,7 @@ pub(crate) async fn follow(
             Ok(_) => {}
             Err(error) => {
                 check.fail(error.to_string());
-                token.run_until_cancelled(tokio::time::sleep(RETRY_DELAY)).await;
+                retries.wait().await;
             }
         }
     }

@@ -38,7 +38,7 @@ impl KeysConfig {
         let file = self.passphrase_file.as_ref().context("set keys.passphrase_file")?;
         if !file.exists() {
             let passphrase = alloy::hex::encode(alloy::primitives::B256::random());
-            iono_files::replace(file, 0o600, passphrase.as_bytes())
+            iono_files::replace(file, iono_files::OWNER_ONLY, passphrase.as_bytes())
                 .with_context(|| format!("cannot write {}", file.display()))?;
         }
         Ok(keystore::create(&self.hot_key, &PassphraseSource::File(file.clone()).read()?).await?)

@@ -68,7 +68,8 @@ impl<S: Settings> Options<S> {
     }
 }
 
-/// Installs the TLS provider, runs the program, and prints its error.
+/// The body of a daemon's `main`: installs the TLS provider and runs the program. An error is printed, and makes the
+/// exit code 1.
 pub async fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
     let outcome = match rustls::crypto::aws_lc_rs::default_provider().install_default() {
         Ok(()) => program.await,

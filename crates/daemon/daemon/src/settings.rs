@@ -1,4 +1,4 @@
-//! The settings that all daemons of operators have, and how a configuration is loaded.
+//! The settings that all daemons have, and how a configuration is loaded.
 
 use std::path::Path;
 

@@ -9,17 +9,14 @@ pub mod sources;
 
 use std::process::ExitCode;
 
-/// The exit code for the outcome of a command, whose error is printed.
-#[must_use]
-pub fn exit_code(outcome: anyhow::Result<()>) -> ExitCode {
+/// The exit code for the outcome of a command. Failed checks are no error to print, since their list was printed.
+///
+/// # Errors
+/// Any other error of the command.
+pub fn exit_code(outcome: anyhow::Result<()>) -> anyhow::Result<ExitCode> {
     match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            // The list of checks was printed.
-            if !error.is::<checks::ChecksFailed>() {
-                output::message(&format!("error: {error:#}"));
-            }
-            ExitCode::FAILURE
-        }
+        Ok(()) => Ok(ExitCode::SUCCESS),
+        Err(error) if error.is::<checks::ChecksFailed>() => Ok(ExitCode::FAILURE),
+        Err(error) => Err(error),
     }
 }
