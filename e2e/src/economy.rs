@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use iono_bindings::{IERC20, IEscrow, IStakingManager, ISwapReserve};
 use iono_testkit::deviations::BLOCK_SECONDS;
 use iono_testkit::{Devnet, eventually};
+use iono_time::DAY;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -15,7 +16,6 @@ use crate::market::TEST_TIMEOUT;
 use crate::network::DOLLAR;
 use crate::{Iono, Network};
 
-const DAY: u64 = 86_400;
 const SPON: i128 = 10_i128.pow(18);
 const DOLLARS: i128 = 1_000_000;
 /// Both nodes are needed for a result, so both are paid for each call.

@@ -13,6 +13,7 @@ use iono_identity::{Passphrase, bls_keystore};
 use iono_primitives::OrderId;
 use iono_quorum::SignedShare;
 use iono_testkit::{MatchResults, events, free_port};
+use iono_time::DAY;
 
 use crate::cli::number;
 use crate::{Iono, Matchmaker, Network};
@@ -20,7 +21,7 @@ use crate::{Iono, Matchmaker, Network};
 /// Whole SPON that each operator stakes.
 pub const STAKE: u64 = 10_000;
 /// Length of an era in seconds. An operator that enters belongs to the set from the next era on.
-const ERA_SECONDS: u64 = 86_400;
+const ERA_SECONDS: u64 = DAY;
 
 /// One operator.
 pub struct Operator {

@@ -9,6 +9,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{AddressBook, IAccessManager, IERC20};
 use iono_testkit::{Anvil, Devnet, events, forge_environment};
+use iono_time::DAY;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
@@ -98,7 +99,7 @@ async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
     );
     assert_eq!(user.json(&["gov", "committee", "list"])["powers"][2]["committee"], 3);
 
-    devnet.anvil.advance(180 * 86_400).await.unwrap();
+    devnet.anvil.advance(180 * DAY).await.unwrap();
     let supply = user.json(&["admin", "supply", "--release"]);
     let millions = |lock: &Value| (lock["held"].as_str().unwrap().parse::<f64>().unwrap() / 1e6).round();
     assert_eq!(supply["total"], "550000000");

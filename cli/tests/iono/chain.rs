@@ -9,6 +9,7 @@ use alloy::primitives::{Bytes, U256};
 use alloy::providers::Provider;
 use iono_bindings::{IERC20, IEscrow};
 use iono_testkit::{Devnet, eventually};
+use iono_time::DAY;
 
 use crate::person::{HELLO, Person, market, quick_market};
 use crate::test_provider::{Behaviour, TestProvider, compile_and_deploy};
@@ -345,7 +346,7 @@ async fn providers_and_stakes_are_seen_and_changed() {
     let message = admin.fails(7, &["stake", "withdraw"]);
     assert!(message.contains("nothing has unbonded yet"), "{message}");
     admin.fails(5, &["stake", "withdraw", &started["request"].to_string()]);
-    devnet.anvil.advance(8 * 86_400).await.unwrap();
+    devnet.anvil.advance(8 * DAY).await.unwrap();
     let shown = admin.run(&["stake", "show"]).stdout;
     assert!(shown.contains("withdrawable now"), "{shown}");
     assert_eq!(admin.json(&["stake", "withdraw"])["withdrawn"], "25");

@@ -4,9 +4,10 @@ use alloy::primitives::{B256, keccak256};
 use alloy::sol_types::SolValue as _;
 use iono_bindings::IFunctionBook;
 use iono_testkit::Devnet;
+use iono_time::DAY;
 use serde_json::{Value, json};
 
-use crate::gov::{DAY, pass, voters};
+use crate::gov::{pass, voters};
 use crate::person::{Person, quick_market};
 
 fn run(person: &Person, line: &str) -> Value {

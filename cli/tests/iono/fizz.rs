@@ -2,11 +2,11 @@
 //! subnet's terms (SP-35, SP-38).
 
 use iono_testkit::{Devnet, ProviderSetup};
+use iono_time::DAY;
 use serde_json::json;
 
 use crate::person::{Person, quick_market};
 
-const DAY: u64 = 86_400;
 pub(crate) const PIN: &str = "sha256//OS22D2qmIsWPV20w+R2dxauA8Ez77586kniuqu0ayw0=";
 const OFFER: [&str; 10] =
     ["--cpu", "4", "--memory", "8Gi", "--storage", "50Gi", "--core", "0.01", "--memory-gib", "0.002"];

@@ -1,5 +1,7 @@
 //! `iono admin foundation`: delegates to a new provider and reclaims the stake (SP-4).
 
+use iono_time::DAY;
+
 use crate::person::{Person, quick_market};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,13 +38,13 @@ async fn the_foundation_delegates_and_takes_back_when_the_promise_ends() {
     admin.fails(7, &["admin", "foundation", "reclaim", "2", "all"]);
     admin.fails(7, &["admin", "foundation", "withdraw"]);
 
-    devnet.anvil.advance(180 * 86_400).await.unwrap();
+    devnet.anvil.advance(180 * DAY).await.unwrap();
     assert_eq!(admin.json(&["admin", "foundation", "show"])["delegations"][0]["reclaimable"], true);
     let started = admin.json(&["admin", "foundation", "reclaim", "1", "all"]);
     assert_eq!(started["tokens"], "500", "{started}");
     let request = started["request"].to_string();
     ann.fails(5, &["admin", "foundation", "withdraw", &request]);
-    devnet.anvil.advance(8 * 86_400).await.unwrap();
+    devnet.anvil.advance(8 * DAY).await.unwrap();
     // Anyone may withdraw to the foundation.
     assert_eq!(ann.json(&["admin", "foundation", "withdraw"])["withdrawn"], "500");
     let shown = admin.json(&["admin", "foundation", "show"]);

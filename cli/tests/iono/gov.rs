@@ -4,13 +4,12 @@ use alloy::primitives::{Address, U256};
 use alloy::sol_types::{SolCall as _, SolValue as _};
 use iono_bindings::{IERC20, INetworkGovernor, IProviderRegistry, ProviderRecord};
 use iono_testkit::{Devnet, ProviderSetup};
+use iono_time::DAY;
 use serde_json::json;
 
 use crate::person::{Person, quick_market};
 use crate::test_provider::compile_and_deploy;
 use crate::tokens::DAI;
-
-pub(crate) const DAY: u64 = 86_400;
 
 /// Ann has 3% of all SPON in the pools of two providers; Bob owns the first, with 1%.
 pub(crate) async fn voters(devnet: &Devnet) -> (Person, Person) {

@@ -8,10 +8,9 @@ use iono_bindings::{
 };
 use iono_primitives::Rate;
 use iono_testkit::{Devnet, ProviderSetup};
+use iono_time::HOUR;
 
 use crate::person::{Person, quick_market};
-
-const HOUR: u64 = 3_600;
 
 fn spon(whole: u64) -> U256 {
     U256::from(whole) * U256::from(10).pow(U256::from(18))

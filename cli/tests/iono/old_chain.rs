@@ -69,7 +69,7 @@ async fn orders_of_others(devnet: &Devnet, count: u64) {
 
 /// Ann has leases in three wallets, is a delegate of another, stakes with three of five providers, and owns a license.
 async fn old_market(blocks: u64, orders: u64, endpoint: &str) -> Devnet {
-    let devnet = Devnet::start_on(Anvil::chosen(iono_identity::unix_now()).await.unwrap()).await.unwrap();
+    let devnet = Devnet::start_on(Anvil::chosen(iono_time::unix_now()).await.unwrap()).await.unwrap();
     let (anvil, book, ann) = (&devnet.anvil, &devnet.book, devnet.anvil.key(ANN));
     let hot = anvil.key(FIRST_HOT_KEY);
     for number in 1..=5 {

@@ -6,11 +6,10 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bls::SecretKey;
 use iono_testkit::Devnet;
+use iono_time::DAY;
 use serde_json::json;
 
 use crate::person::{Person, quick_market};
-
-const DAY: u64 = 86_400;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_owner_takes_a_seat_and_leaves_it() {

@@ -5,11 +5,11 @@ use std::process::{Child, Command, Stdio};
 
 use alloy::primitives::U256;
 use iono_testkit::free_port;
+use iono_time::DAY;
 use serde_json::{Value, json};
 
 use crate::eras::after_an_era;
 use crate::fizz::{PIN, gateway};
-use crate::gov::DAY;
 use crate::person::{Person, quick_market, repository};
 use crate::slark::register;
 

@@ -9,11 +9,10 @@ use iono_matching::{Bid, Weights};
 use iono_primitives::{OrderId, Rate};
 use iono_quorum::{Anchor, Domain, MerkleTree, Roster, rank};
 use iono_testkit::{Devnet, ProviderSetup};
+use iono_time::DAY;
 use serde_json::json;
 
 use crate::person::{Person, quick_market};
-
-const DAY: u64 = 86_400;
 
 /// Creates an order with one bid and mines until its bidding is over.
 async fn order(devnet: &Devnet, hot: &PrivateKeySigner) -> OrderId {

@@ -1,9 +1,9 @@
 //! Limits on slashes and minting, and seized stake that is frozen and given back (SP-51, SP-52).
 
 use iono_testkit::ProviderSetup;
+use iono_time::DAY;
 use serde_json::json;
 
-use crate::gov::DAY;
 use crate::person::{Person, quick_market};
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,11 +8,10 @@ use iono_identity::{Passphrase, bls_keystore};
 use iono_primitives::ProviderId;
 use iono_slots::Deployment;
 use iono_testkit::{Devnet, ProviderSetup, match_results};
+use iono_time::DAY;
 use serde_json::{Value, json};
 
 use crate::person::{Person, quick_market};
-
-const DAY: u64 = 86_400;
 
 /// Registers a new BLS key; returns the operator's number and the key.
 pub(crate) async fn register(person: &Person) -> (String, SecretKey) {

@@ -7,6 +7,7 @@ use iono_measurements::{GpuEntry, GpuOutcome, Report, ResponseEntry};
 use iono_primitives::ProviderId;
 use iono_puzzle_gpu::{Speed, VERSION};
 use iono_testkit::{Devnet, ProviderSetup, SlarkQuorum};
+use iono_time::DAY;
 use serde_json::json;
 
 use crate::person::Person;
@@ -80,7 +81,7 @@ async fn speeds_are_shown_with_the_median_of_their_model_and_their_age() {
         "{first}"
     );
 
-    devnet.anvil.advance(8 * 86_400).await.unwrap();
+    devnet.anvil.advance(8 * DAY).await.unwrap();
     devnet.anvil.mine(1).await.unwrap();
     assert!(shown("5")["gpu_check"].is_null(), "it is older than seven eras");
 }

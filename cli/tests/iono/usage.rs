@@ -7,6 +7,7 @@ use alloy::primitives::{B256, U256};
 use iono_bindings::IUsageBook;
 use iono_testkit::guide::{BOOK, Guide, RPC};
 use iono_testkit::paths;
+use iono_time::DAY;
 use iono_usage::{ChannelKey, FundSettings, fund_id};
 use serde_json::json;
 
@@ -29,7 +30,7 @@ async fn the_manual_pays_a_voucher_and_gets_the_rest_back() {
     assert_eq!((&fund["paid"], &fund["channels"][0]["payee"]), (&json!("2"), &json!({"provider": 1})));
     let id = fund["fund"].as_str().unwrap()[2..10].to_uppercase();
     assert_eq!(ann.json(&["usage", "close", &id])["transactions"], json!([]));
-    devnet.anvil.advance(3 * 86_400).await.unwrap();
+    devnet.anvil.advance(3 * DAY).await.unwrap();
     let closed = ann.json(&["usage", "close", &id]);
     assert_eq!((&closed["withdrawn"], &closed["repeat_at"]), (&json!("3"), &json!(null)));
 }
@@ -66,6 +67,6 @@ async fn only_the_owner_closes_a_fund_and_its_manager_cannot_delay_that() {
     assert_eq!(ann.json(&["usage", "close", &id, "--dry-run"])["transactions"].as_array().unwrap().len(), 4);
     assert_eq!(ann.json(&["usage", "close", &id])["withdrawn"], "28.99");
     assert!(devnet.send(&manager, book, open(101)).await.unwrap_err().to_string().contains("NotManager"));
-    devnet.anvil.advance(3 * 86_400).await.unwrap();
+    devnet.anvil.advance(3 * DAY).await.unwrap();
     assert_eq!(ann.json(&["usage", "close", &id])["withdrawn"], "1.01");
 }

@@ -1,10 +1,9 @@
 //! A chain with eras of 24 minutes. What operators commit to counts from the next era on, so the chain is set up in its
 //! past, and its clock is set to the present shortly before an era begins.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use anyhow::{Result, ensure};
 use iono_testkit::{Anvil, Devnet};
+use iono_time::unix_now;
 
 use crate::Network;
 
@@ -17,13 +16,9 @@ const SET_UP_SECONDS: u64 = 180;
 /// Earnings of the last seconds that a provider does not get yet: a slot, its report, and some room.
 const HOLDBACK_SECONDS: u64 = 150;
 
-fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
-}
-
 /// Deploys the contracts on a chain whose clock is two eras behind the next era's start.
 pub(super) async fn network_with_short_eras() -> Result<Network> {
-    let next_era = (now() + SET_UP_SECONDS).next_multiple_of(SLOT_SECONDS);
+    let next_era = (unix_now() + SET_UP_SECONDS).next_multiple_of(SLOT_SECONDS);
     let anvil = Anvil::started_at(next_era - 2 * ERA_SECONDS).await?;
     let parameters = [
         ("ERA_LENGTH", ERA_SECONDS.to_string()),
@@ -38,7 +33,8 @@ pub(super) async fn network_with_short_eras() -> Result<Network> {
 
 /// Sets the chain's clock to the present.
 pub(super) async fn enter_present(network: &Network) -> Result<()> {
-    let (chain, present) = (network.anvil.now().await?, now());
+    let chain = network.anvil.now().await?;
+    let present = unix_now();
     ensure!(chain < present, "the chain's clock is ahead");
     network.anvil.set_time(present).await
 }

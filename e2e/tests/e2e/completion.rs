@@ -35,7 +35,7 @@ async fn a_detached_job_ends_its_billing_and_leaves_its_outputs_for_a_day() {
     assert!(tenant.expect_failure(&["jobs", "fetch", &job]).await.unwrap().1.contains("cannot write into"));
     let kept_until =
         async || tenant.json(&["status", &lease.to_string()]).await.unwrap()["volumes_kept_until"].as_u64();
-    assert!(kept_until().await > Some(iono_identity::unix_now() + 23 * 3_600));
+    assert!(kept_until().await > Some(iono_time::unix_now() + 23 * 3_600));
     local(dir, "rm out").await.unwrap();
     let (code, stdout, stderr) = ended(tenant.command(&["jobs", "fetch", &job])).await.unwrap();
     assert_eq!(

@@ -11,12 +11,13 @@ use iono_bindings::IEraManager::{EraClosed, LicenseEraApplied};
 use iono_e2e::guide_machine::GuideMachine;
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Network, ProviderPlan, TestProvider, hello, http};
-use iono_identity::{keystore, unix_now};
+use iono_identity::keystore;
 use iono_slots::Deployment;
 use iono_testkit::guide::Guide;
 use iono_testkit::{
     Anvil, Devnet, SlotClock, binary, events, eventually, forge_environment, free_port, repo_root,
 };
+use iono_time::unix_now;
 
 /// What the deployer changes in the plan: the chain, and a 24th of each delay.
 const EDITS: &str = r#"/^chain_id/d; s/"1d"/"1h"/; s/"3h"/"450s"/; s/"7d"/"7h"/; s/"14d"/"14h"/"#;

@@ -8,9 +8,10 @@ use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_functions::contract::{max_share, shares};
 use iono_functions::wire::{self, SignedCall};
-use iono_identity::{Pin, unix_now};
+use iono_identity::Pin;
 use iono_rounds::{Account, Call, Domain, Kind, Outcome, Signature, sign};
 use iono_testkit::eventually;
+use iono_time::unix_now;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_gets_what_the_reports_add_up_to_despite_replays_and_a_restart() {

@@ -15,8 +15,9 @@ use iono_e2e::cli::number;
 use iono_e2e::engine::Engine;
 use iono_e2e::{Iono, Network, ProviderPlan, TestProvider, hello};
 use iono_identity::client::UnsignedIdentity;
-use iono_identity::{Domain, IdentityRequest, Pin, unix_now};
+use iono_identity::{Domain, IdentityRequest, Pin};
 use iono_primitives::{LeaseId, WalletId};
+use iono_time::unix_now;
 use stock::{Refused, Shown, StockShell, Target, copied_authorisation, plain_certificate, python_websockets};
 
 /// Longest time until an open shell ends: a block, the provider's polling interval, and reserve for a busy

@@ -10,11 +10,12 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Network, ProviderPlan, hello, http};
 use iono_identity::keystore;
 use iono_testkit::eventually;
+use iono_time::DAY;
 
 const SPON: u64 = 10_u64.pow(18);
 /// Seconds that are longer than any lease's holdback, and than the unbonding time of stake.
-const HOLDBACK: u64 = 2 * 86_400;
-const UNBONDING: u64 = 30 * 86_400;
+const HOLDBACK: u64 = 2 * DAY;
+const UNBONDING: u64 = 30 * DAY;
 
 fn files_in(folder: &Path) -> Vec<String> {
     let mut found = Vec::new();

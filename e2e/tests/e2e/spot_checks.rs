@@ -7,6 +7,7 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, examples};
 use iono_primitives::LeaseState;
 use iono_testkit::{docker, events, eventually};
+use iono_time::DAY;
 use nix::sys::signal::Signal;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -18,7 +19,7 @@ async fn a_node_checks_within_its_budget_and_closes_its_leases_also_after_a_kill
     client.faucet("1000", Some("SPON")).await.unwrap();
     network.sell_licenses(1).await.unwrap();
     let mut node = network.slark_node("slark").await.unwrap();
-    network.anvil.advance(86_400).await.unwrap();
+    network.anvil.advance(DAY).await.unwrap();
     let sizes = [("size: 64Mi", "size: 192Mi"), ("size: 128Mi", "size: 256Mi")];
     let manifest = examples::adapt(network.dir(), "hello", "checked", &sizes).unwrap();
     let (parsed, options) = (Manifest::from_file(&manifest).unwrap(), OrderOptions::default());

@@ -8,9 +8,9 @@ use iono_e2e::storage::{PRICE, StorageNetwork, files_in};
 use iono_e2e::storage_recovery::{SECRET, bytes_lost, run_scenario};
 use iono_testkit::eventually;
 use iono_testkit::guide::Guide;
+use iono_time::DAY;
 use serde_json::Value;
 
-const DAY: u64 = 86_400;
 const WAIT: Duration = Duration::from_secs(120);
 
 async fn network(holders: u32, silence: u64) -> StorageNetwork {

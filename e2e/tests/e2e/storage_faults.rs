@@ -6,11 +6,11 @@ use iono_e2e::Network;
 use iono_e2e::storage::{PRICE, StorageNetwork};
 use iono_e2e::storage_recovery::bytes_lost;
 use iono_testkit::{Postgres, eventually};
+use iono_time::DAY;
 use serde_json::Value;
 
 use crate::storage::{amount, write};
 
-const DAY: u64 = 86_400;
 const WAIT: Duration = Duration::from_secs(120);
 
 async fn status_when(storage: &StorageNetwork, what: &str, is_it: impl Fn(&Value) -> bool) -> Value {

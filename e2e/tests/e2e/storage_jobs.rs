@@ -8,6 +8,7 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::{Network, hello};
 use iono_testkit::eventually;
+use iono_time::DAY;
 use serde_json::{Value, json};
 
 use crate::storage::{amount, write};
@@ -47,7 +48,7 @@ async fn a_job_reads_and_writes_a_bucket_and_a_short_deposit_stops_uploads() {
     assert!(message.contains("not in their bucket"), "{message}");
 
     // Rent goes on meanwhile.
-    storage.network.anvil.advance(30 * 86_400).await.unwrap();
+    storage.network.anvil.advance(30 * DAY).await.unwrap();
     let is_paid = |status: &Value| amount(&status["holders"][0]["earned"]) > 0.039;
     let paid = async || storage.storage(&["status"]).await.ok().filter(is_paid);
     eventually("the rent", TEST_TIMEOUT, paid).await.unwrap();

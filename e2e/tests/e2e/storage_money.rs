@@ -12,6 +12,7 @@ use iono_bindings::{IEscrow, IUsageBook};
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
 use iono_testkit::Proxy;
+use iono_time::DAY;
 
 use self::accounts::*;
 use crate::storage::{amount, write};

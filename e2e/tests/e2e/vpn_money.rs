@@ -7,6 +7,7 @@ use iono_e2e::cli::text;
 use iono_e2e::vpn::scenario::dollars_of;
 use iono_e2e::vpn::{PAYOUT, SITE, WAIT};
 use iono_testkit::eventually;
+use iono_time::DAY;
 
 use crate::storage_money::accounts::sql_in;
 use crate::vpn::start;
@@ -74,7 +75,7 @@ async fn a_lying_or_vanished_exit_gains_at_most_what_the_mode_allows() {
     assert_eq!(net.status(&abandoned).await.unwrap()["state"], "unknown");
     let waiting = net.vpn("close").await.unwrap();
     assert_eq!((dollars(&waiting, "/withdrawn"), dollars(&waiting, "/reserved")), (0.0, 4.0));
-    net.network.anvil.advance(3 * 86_400).await.unwrap();
+    net.network.anvil.advance(3 * DAY).await.unwrap();
     assert_eq!(dollars(&net.vpn("close").await.unwrap(), "/withdrawn"), 4.0);
     assert_eq!(net.vpn("status").await.unwrap(), serde_json::json!([]));
 }

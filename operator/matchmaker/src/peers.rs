@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use iono_daemon::peers::{Answer, Peers, is_temporary};
 use iono_quorum::{ShareResult, SignedShare};
+use iono_time::Backoff;
 use tokio::time::Instant;
 
 /// How long sending one share is retried; afterwards the next aggregator gets it.
 const SEND_TIMEOUT: Duration = Duration::from_secs(15);
 /// For one attempt.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The shortest and the longest wait between retries.
-const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+/// The waits before a share is sent again.
+const RETRY: Backoff = Backoff::doubling(Duration::from_millis(100), Duration::from_secs(1));
 
 /// Sends a share to an aggregator and retries until its turn has certainly passed. If the aggregator has computed
 /// another root, it also gets our results, so that the wrong one can be proven.
@@ -22,7 +23,8 @@ pub(crate) async fn send_share(
     mut share: SignedShare,
     results: Vec<ShareResult>,
 ) {
-    let (end, mut delay) = (Instant::now() + SEND_TIMEOUT, RETRY_DELAY.0);
+    let end = Instant::now() + SEND_TIMEOUT;
+    let mut retries = RETRY.start();
     while Instant::now() < end {
         let reason = match peers.post(endpoint, "/v1/shares", &share).await {
             Ok(Answer::Taken(_)) => {
@@ -42,8 +44,7 @@ pub(crate) async fn send_share(
             Err(error) => format!("{error:#}"),
         };
         tracing::debug!(aggregator, reason, "our share was not taken yet");
-        tokio::time::sleep(delay).await;
-        delay = (delay * 2).min(RETRY_DELAY.1);
+        retries.wait().await;
     }
     metrics::counter!("iono_matchmaker_shares_lost_total").increment(1);
     tracing::info!(aggregator, "did not take our share; the next in turn gets it");

@@ -10,6 +10,7 @@ use iono_bindings::{AddressBook, IOperatorRegistry, IStakingManager};
 use iono_bls::PublicKey;
 use iono_chain::{Rpc, Sender};
 use iono_database::{Change, Document, SharedStore};
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// Least time and blocks between two checks.
@@ -29,17 +30,16 @@ pub(crate) struct StakeSync {
 impl StakeSync {
     /// Runs until the token is cancelled.
     pub(crate) async fn run(self, token: CancellationToken) {
-        loop {
+        let mut rounds = Periodic::starting_now(self.rpc.interval(CHECK_INTERVAL)).until(&token);
+        while rounds.next().await {
             if let Err(error) = self.sync_if_changed().await {
                 tracing::debug!(
                     error = format!("{error:#}"),
                     "the stake cannot be brought up to date; trying again"
                 );
             }
-            tokio::select! {
-                () = tokio::time::sleep(self.rpc.interval(CHECK_INTERVAL)) => {}
-                () = token.cancelled() => return,
-            }
+            // The interval follows the measured time between blocks.
+            rounds.set_pause(self.rpc.interval(CHECK_INTERVAL));
         }
     }
 

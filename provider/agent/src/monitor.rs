@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use iono_hardware::{AddressCheck, Benchmark, Condition, MachineInfo, Report, SystemRoot, is_mount_point};
 use iono_telemetry::Check;
+use iono_time::Periodic;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -14,7 +15,7 @@ use crate::reach;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(20);
 /// Interval of the benchmarks, which use the processors and the disk for a second or two.
-const MEASURE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+const MEASURE_INTERVAL: Duration = Duration::from_secs(iono_time::DAY);
 
 /// A volume that this program's image declares. If the node mounts one there, it does so for tenants' images as
 /// well.
@@ -44,7 +45,7 @@ impl MachineMonitor {
     /// The latest observation with the current condition; `None` before the first one.
     pub(crate) fn report(&self) -> Option<Report> {
         let Observation { machine, reach, unlimited_image_volumes } = self.latest.lock().clone()?;
-        let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        let clock = iono_time::since_unix_epoch().as_millis();
         Some(Report {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             clock: u64::try_from(clock).unwrap_or(u64::MAX),
@@ -84,7 +85,8 @@ fn record_metrics(MachineInfo { hardware, measured, .. }: &MachineInfo, reach: &
 /// Refreshes the state until the token is cancelled.
 pub(crate) async fn run(monitor: Arc<MachineMonitor>, check: Check, token: CancellationToken) {
     let mut measured: Option<Instant> = None;
-    loop {
+    let mut rounds = Periodic::starting_now(REFRESH_INTERVAL).until(&token);
+    while rounds.next().await {
         let is_due = measured.is_none_or(|at| at.elapsed() >= MEASURE_INTERVAL);
         match monitor.refresh(is_due).await {
             Ok(()) => {
@@ -92,10 +94,6 @@ pub(crate) async fn run(monitor: Arc<MachineMonitor>, check: Check, token: Cance
                 measured = if is_due { Some(Instant::now()) } else { measured };
             }
             Err(error) => check.fail(format!("the machine cannot be looked at: {error:#}")),
-        }
-        tokio::select! {
-            () = tokio::time::sleep(REFRESH_INTERVAL) => {}
-            () = token.cancelled() => return,
         }
     }
 }

@@ -51,7 +51,7 @@ async fn a_report_matches_the_machine() {
     assert!(report["measured"]["compute"].as_u64().unwrap() > 0, "{report}");
     assert!(report["measured"]["write"].as_u64().unwrap() > 0, "{report}");
     assert!(report["condition"]["memory_free"].as_u64().unwrap() > 1 << 20);
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_millis();
+    let now = iono_time::since_unix_epoch().as_millis();
     assert!(now.abs_diff(u128::from(report["clock"].as_u64().unwrap())) < 60_000);
     let unreached = report["reach"][0]["problem"].as_str().unwrap();
     assert!(unreached.contains("refused"), "{unreached}");

@@ -11,6 +11,7 @@ use iono_host::market::stale_light_nodes::StaleLightNodes;
 use iono_host::node::HostNode;
 use iono_host::pricing::AnnouncedPrices;
 use iono_host::startup::DAEMON_NAMESPACE;
+use iono_time::Periodic;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +33,8 @@ pub(crate) async fn run(node: Arc<HostNode>, token: CancellationToken) {
     });
     adopt(&node, known);
     let mut is_stale = false;
-    loop {
+    let mut rounds = Periodic::starting_now(POLL_INTERVAL).until(&token);
+    while rounds.next().await {
         is_stale |= match node.take_stale_light_nodes() {
             StaleLightNodes::All => true,
             StaleLightNodes::Only(changed) => changed.contains(&node.host_id.light_node),
@@ -46,10 +48,6 @@ pub(crate) async fn run(node: Arc<HostNode>, token: CancellationToken) {
                 }
                 Err(error) => tracing::warn!(%error, "the announced prices cannot be read; trying again"),
             }
-        }
-        tokio::select! {
-            () = tokio::time::sleep(POLL_INTERVAL) => {}
-            () = token.cancelled() => return,
         }
     }
 }

@@ -9,11 +9,12 @@ use iono_host::config::Gateway;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_identity::Pin;
+use iono_time::{Backoff, Periodic};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Delay between attempts to read the keys at the start.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 /// Least time and blocks until the keys are read again.
 const REFRESH_INTERVAL: (Duration, u32) = (Duration::from_secs(30), 15);
 
@@ -32,6 +33,7 @@ pub(crate) async fn follow(
         let (current, next) = reader.pins(provider).await?;
         Ok::<_, ReadError>(vec![current, next])
     };
+    let mut retries = RETRY.start().until(token);
     let first = loop {
         match (read(reader.clone()).await, &known) {
             (Ok(keys), _) => break keys,
@@ -41,22 +43,18 @@ pub(crate) async fn follow(
             }
             (Err(error), None) => tracing::warn!(%error, "waiting for the chain"),
         }
-        tokio::select! {
-            () = tokio::time::sleep(RETRY_DELAY) => {}
-            () = token.cancelled() => return Ok(None),
+        if !retries.wait().await {
+            return Ok(None);
         }
     };
     store.change(&[Change::put(DAEMON_NAMESPACE, "gateway_keys", &first)?]).await?;
     // A key that is not set is zero, which matches no TLS key.
     let pins = |keys: &[B256]| keys.iter().copied().map(Pin).collect::<Vec<_>>();
     let (sender, receiver) = watch::channel(pins(&first));
-    let (reader, token) = (reader.clone(), token.clone());
+    let reader = reader.clone();
+    let mut rounds = Periodic::starting_after_pause(reader.interval(REFRESH_INTERVAL)).until(token);
     tokio::spawn(async move {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(reader.interval(REFRESH_INTERVAL)) => {}
-                () = token.cancelled() => return,
-            }
+        while rounds.next().await {
             if let Ok(keys) = read(reader.clone()).await {
                 let keys = pins(&keys);
                 sender.send_if_modified(|known| {
@@ -65,6 +63,8 @@ pub(crate) async fn follow(
                     changed
                 });
             }
+            // The interval follows the measured time between blocks.
+            rounds.set_pause(reader.interval(REFRESH_INTERVAL));
         }
     });
     Ok(Some(receiver))

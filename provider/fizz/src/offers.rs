@@ -12,8 +12,8 @@ use iono_host::pricing::{MAX_SCRIPT_TIME, PriceRequest};
 use iono_host::program::lost_order::mark_lost;
 use iono_host::reason::Reason;
 use iono_host::subnet::{Answer, LightNodeMessage, LightNodeOffer};
-use iono_identity::unix_now;
 use iono_primitives::OrderId;
+use iono_time::unix_now;
 
 use crate::gateway_client::GatewayClient;
 use crate::owner_activity::OwnerActivity;

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use iono_identity::unix_now;
 use iono_router::{Certificate, Certificates};
+use iono_time::unix_now;
 
 use crate::config::Config;
 

@@ -73,7 +73,7 @@ impl EndedLeases {
 
     fn write(&self, lease: LeaseId, record: &EndedLease) -> std::io::Result<()> {
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.dir)?;
-        iono_files::replace(&self.file(lease), 0o600, &serde_json::to_vec(record)?)
+        iono_files::replace(&self.file(lease), iono_files::OWNER_ONLY, &serde_json::to_vec(record)?)
     }
 
     /// The record of a lease, unless it is missing or expired.

@@ -10,6 +10,7 @@ use iono_bindings::TokenWord;
 use iono_chain::{ChainError, Follower, Update};
 use iono_primitives::TokenId;
 use iono_telemetry::Check;
+use iono_time::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::events::{self, MarketEvent};
@@ -19,7 +20,7 @@ use crate::market::state::apply::PendingRefresh;
 use crate::node::HostNode;
 
 /// Wait before a failed read or write is repeated.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 /// Interval in blocks at which old logs are deleted.
 const PRUNE_INTERVAL_BLOCKS: u64 = 1_000;
 /// Time without a new block after which the RPC is probed.
@@ -30,6 +31,7 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
     // What has to be read again once the head is reached.
     let mut pending = PendingRefresh::default();
     let mut pruned = 0;
+    let mut retries = RETRY.start().until(&token);
     loop {
         let update = tokio::select! {
             next = next_update(&node, &mut follower, &mut pending, &check) => next,
@@ -54,9 +56,8 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
             Err(error) => {
                 tracing::error!(error, "the chain cannot be followed; trying again");
                 check.fail(error);
-                tokio::select! {
-                    () = tokio::time::sleep(RETRY_DELAY) => {}
-                    () = token.cancelled() => return,
+                if !retries.wait().await {
+                    return;
                 }
             }
         }

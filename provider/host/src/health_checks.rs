@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use iono_identity::unix_now;
 use iono_runtime::{Capabilities, Limit};
 use iono_telemetry::Check;
+use iono_time::{Periodic, unix_now};
 use nix::sys::statvfs::statvfs;
 use tokio_util::sync::CancellationToken;
 
@@ -25,16 +25,14 @@ const ISOLATION_RETRY_DELAY: Duration = Duration::from_secs(600);
 /// Runs until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, disk: Check, clock: Check, token: CancellationToken) {
     let mut isolation = Isolation::default();
-    loop {
+    let mut rounds = Periodic::starting_now(STARTUP_INTERVAL).until(&token);
+    while rounds.next().await {
         check_disks(&node, &disk).await;
         check_clock(&node, &clock);
         check_gpus(&node).await;
         update_machines(&node).await;
         isolation.check(&node).await;
-        tokio::select! {
-            () = tokio::time::sleep(if node.view().caught_up { CHECK_INTERVAL } else { STARTUP_INTERVAL }) => {}
-            () = token.cancelled() => return,
-        }
+        rounds.set_pause(if node.view().caught_up { CHECK_INTERVAL } else { STARTUP_INTERVAL });
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use iono_database::SharedStore;
 use iono_primitives::{LeaseId, LeaseState};
+use iono_time::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::host_id::HostId;
@@ -15,7 +16,7 @@ use crate::market::state::MarketState;
 /// Blocks within which an order is usually resolved after bidding closed; until then it may still be won.
 const RESOLVE_BLOCKS: u64 = 64;
 /// Wait before the chain is read again.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// The block to follow the chain from. On an empty store, the leases of `host_id` are added to `market` as well.
 /// Waits until the chain answers; `None` when the daemon is stopped in the meantime.
@@ -32,6 +33,7 @@ pub async fn find(
     if let Some(oldest) = store.blocks().await?.last() {
         return Ok(Some(oldest.number.max(reader.address_book().start_block)));
     }
+    let mut retries = RETRY.start().until(token);
     loop {
         match read(reader, host_id).await {
             Ok((first, leases)) => {
@@ -41,9 +43,8 @@ pub async fn find(
             }
             Err(error) => tracing::warn!(%error, "waiting for the chain"),
         }
-        tokio::select! {
-            () = tokio::time::sleep(RETRY_DELAY) => {}
-            () = token.cancelled() => return Ok(None),
+        if !retries.wait().await {
+            return Ok(None);
         }
     }
 }

@@ -8,7 +8,7 @@ use alloy::primitives::Address;
 use anyhow::{Context as _, Result};
 use iono_bindings::AddressBook;
 use iono_database::{Change, SharedStore};
-use iono_identity::unix_now;
+use iono_time::unix_now;
 
 /// Store namespace for the daemon's own data.
 pub const DAEMON_NAMESPACE: &str = "self";

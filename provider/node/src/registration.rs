@@ -10,12 +10,13 @@ use iono_host::market::reader::ChainReader;
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_primitives::ProviderId;
 use iono_telemetry::Check;
+use iono_time::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::hot_key;
 
 /// Delay while the registry cannot be read or does not know this provider.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// This provider's id, from the store or the registry. Waits while the registry cannot be read or does not know
 /// the hot key; `None` when the daemon shuts down meanwhile.
@@ -39,6 +40,7 @@ pub async fn find_provider(
         check.ok();
         return Ok(Some(me));
     }
+    let mut retries = RETRY.start().until(stop);
     loop {
         match reader.profile_of(hot_key).await {
             Ok(profile) if profile.id != 0 => {
@@ -59,9 +61,8 @@ pub async fn find_provider(
             )),
             Err(error) => check.fail(error.to_string()),
         }
-        tokio::select! {
-            () = tokio::time::sleep(RETRY_DELAY) => {}
-            () = stop.cancelled() => return Ok(None),
+        if !retries.wait().await {
+            return Ok(None);
         }
     }
 }

@@ -7,10 +7,10 @@ use alloy::primitives::U256;
 use iono_bindings::{IEscrow, ILeaseBook, TokenWord};
 use iono_chain::{SendError, Sender};
 use iono_database::{Change, StoreError};
-use iono_identity::unix_now;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, ProviderId, TokenId};
 use iono_telemetry::fail_point;
+use iono_time::{Periodic, unix_now};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
@@ -67,11 +67,8 @@ pub struct CashedOut {
 
 /// Works until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(CHECK_INTERVAL) => {}
-            () = token.cancelled() => return,
-        }
+    let mut rounds = Periodic::starting_after_pause(CHECK_INTERVAL).until(&token);
+    while rounds.next().await {
         if node.view().caught_up
             && let Err(error) = run_due(&node, &sender).await
         {

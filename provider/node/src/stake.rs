@@ -11,10 +11,13 @@ use iono_bindings::{IStakingManager, ProfileWord};
 use iono_chain::{SendError, Sender};
 use iono_host::market::reader::ReadError;
 use iono_host::node::HostNode;
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// Least time and blocks between two comparisons of profile and stake.
 const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
+/// The pause while the daemon does not know its profile yet.
+const STARTUP_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
@@ -26,7 +29,8 @@ enum SyncError {
 
 /// Works until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
-    loop {
+    let mut rounds = Periodic::starting_now(STARTUP_INTERVAL).until(&token);
+    while rounds.next().await {
         let view = node.view();
         let wait = if view.caught_up && view.profile.id != 0 {
             if let Err(error) = sync_profile(&node, &sender, &view.profile).await {
@@ -34,12 +38,9 @@ pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) 
             }
             node.reader.interval(CHECK_INTERVAL)
         } else {
-            Duration::from_secs(1)
+            STARTUP_INTERVAL
         };
-        tokio::select! {
-            () = tokio::time::sleep(wait) => {}
-            () = token.cancelled() => return,
-        }
+        rounds.set_pause(wait);
     }
 }
 

@@ -10,10 +10,10 @@ use iono_chain::{MinedTransaction, SendError, Sender};
 use iono_host::market::lease::LeaseFacts;
 use iono_host::quote;
 use iono_host::transactor::{LeaseAction, LeaseActionError, LeaseTransactor};
-use iono_identity::unix_now;
 use iono_lease_api::SignedQuote;
 use iono_primitives::{CloseReason, LeaseId};
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 
 /// Sends lease actions with the hot key.
 pub struct HotKeyTransactor {

@@ -10,6 +10,7 @@ use anyhow::Result;
 use iono_bindings::{AddressBook, IProviderRegistry, IRewardRules, ISlarkRegistry, revert_from_call};
 use iono_chain::Sender;
 use iono_primitives::ProviderId;
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// Grows by one with each release; docs/compatibility.md lists them.
@@ -26,11 +27,11 @@ pub async fn run(
     token: CancellationToken,
 ) {
     let work = async {
-        loop {
+        let mut rounds = Periodic::starting_now(CHECK_INTERVAL);
+        while rounds.next().await {
             if let Err(error) = announce(&chain, &book, me, &sender).await {
                 tracing::warn!(error = format!("{error:#}"), "cannot announce the version; trying again");
             }
-            tokio::time::sleep(CHECK_INTERVAL).await;
         }
     };
     token.run_until_cancelled(work).await;

@@ -11,6 +11,7 @@ use iono_bindings::ISlarkRegistry;
 use iono_challenge::SLOTS_PER_ERA;
 use iono_slots::now;
 use iono_telemetry::{Check, fail_point};
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;
@@ -41,12 +42,12 @@ impl AnchorKeeper {
     /// Runs until the token is cancelled.
     pub(crate) async fn run(self, token: CancellationToken) {
         let interval = CHECK_INTERVAL.min(Duration::from_secs(self.node.deployment.slots.length()));
-        loop {
+        let mut rounds = Periodic::starting_now(interval).until(&token);
+        while rounds.next().await {
             let Some(renewed) = token.run_until_cancelled(self.renew()).await else { return };
             if let Err(error) = renewed {
                 tracing::debug!(error = format!("{error:#}"), "cannot commit to secrets now; trying again");
             }
-            token.run_until_cancelled(tokio::time::sleep(interval)).await;
         }
     }
 

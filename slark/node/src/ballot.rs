@@ -6,6 +6,7 @@ use alloy::primitives::Bytes;
 use anyhow::Result;
 use iono_challenge::{Ballot, SlotPlan};
 use iono_daemon::peers::{Answer, is_temporary};
+use iono_time::Backoff;
 
 use crate::node::Node;
 use crate::observation::load_observations;
@@ -15,7 +16,7 @@ use crate::slot::ActiveSlot;
 
 /// If none of so many providers answers, this machine's own network has failed.
 const NEVER_ALL_DOWN: usize = 3;
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 
 /// Makes the ballot from what was stored during the slot. Without secrets it is empty, which still shows that the
 /// submitter can be reached.
@@ -51,6 +52,7 @@ pub(crate) async fn send_ballot(node: &Node, slot: &ActiveSlot, turn: u64, ballo
     } else {
         PeerRequest::post_json("/v1/ballots", ballot)
     };
+    let mut retries = RETRY.start();
     loop {
         match request.send(node, slot, submitter).await {
             Ok(Answer::Taken(_)) => {
@@ -63,6 +65,6 @@ pub(crate) async fn send_ballot(node: &Node, slot: &ActiveSlot, turn: u64, ballo
             Ok(Answer::Refused { error, .. }) => tracing::debug!(submitter, error, "not yet"),
             Err(error) => tracing::debug!(submitter, error = format!("{error:#}"), "cannot be reached"),
         }
-        tokio::time::sleep(RETRY_DELAY).await;
+        retries.wait().await;
     }
 }

@@ -59,10 +59,7 @@ pub(crate) fn start(
             tokio::time::sleep(INTERVAL).await;
         }
     };
-    let token = shutdown.token();
-    shutdown.spawn("eras", async move {
-        token.run_until_cancelled(follow).await;
-    });
+    shutdown.spawn_cancellable("eras", follow);
     receiver
 }
 

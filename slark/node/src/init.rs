@@ -12,8 +12,6 @@ use serde::Serialize;
 pub(crate) const TEMPLATE: &str = include_str!("../../../deploy/slark.toml");
 /// Folder of the template's files.
 const FOLDER: &str = "/etc/ionosphere";
-/// Only the owner may read these files.
-const PRIVATE: u32 = 0o600;
 
 /// What there is after `slark init`.
 #[derive(Debug, Serialize)]
@@ -62,7 +60,8 @@ fn passphrase_beside(keystore: &Path) -> Result<Passphrase> {
 }
 
 fn write_private(path: &Path, content: &[u8]) -> Result<()> {
-    iono_files::replace(path, PRIVATE, content).with_context(|| format!("cannot write {}", path.display()))
+    iono_files::replace(path, iono_files::OWNER_ONLY, content)
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 impl fmt::Display for Initialised {
@@ -97,7 +96,11 @@ mod tests {
         assert_eq!(hex::encode_prefixed(secret.public_key().to_bytes()), made.public_key);
         for file in std::fs::read_dir(folder.path().join("new")).unwrap() {
             let file = file.unwrap();
-            assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, PRIVATE, "{file:?}");
+            assert_eq!(
+                file.metadata().unwrap().permissions().mode() & 0o777,
+                iono_files::OWNER_ONLY,
+                "{file:?}"
+            );
         }
 
         let refused = run(&path, false).await.unwrap_err().to_string();

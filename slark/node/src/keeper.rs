@@ -17,6 +17,7 @@ use iono_database::LogQuery;
 use iono_rewards::Proven;
 use iono_slots::now;
 use iono_telemetry::fail_point;
+use iono_time::Periodic;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -50,8 +51,8 @@ impl Keeper {
         let era_seconds = self.node.deployment.slots.length() * SLOTS_PER_ERA;
         let mut wait = Wait::new(now(), self.progress());
         let keep = async {
-            loop {
-                sleep(POLL).await;
+            let mut rounds = Periodic::starting_after_pause(POLL);
+            while rounds.next().await {
                 if !self.has_work() {
                     wait = Wait::new(now(), self.progress());
                     continue;

@@ -11,6 +11,7 @@ use iono_daemon::peers::Peers;
 use iono_rewards::Ledger;
 use iono_slots::Deployment;
 use iono_telemetry::fail_point;
+use iono_time::Backoff;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -28,7 +29,7 @@ use crate::upkeep::Upkeep;
 use crate::{FAIL_POINTS, api, eras, settlement, spot_check};
 
 /// Wait before the deployment's rules are read again.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// Runs until SIGTERM or SIGINT.
 pub(crate) async fn run(config: Config) -> Result<()> {
@@ -95,13 +96,14 @@ pub(crate) async fn run(config: Config) -> Result<()> {
 /// Reads the deployment's rules, also during an outage of the RPC; `None` when the daemon is asked to end.
 async fn read_deployment(daemon: &Daemon) -> Result<Option<Arc<Deployment>>> {
     let Daemon { book, rpc, follower_check, shutdown, .. } = daemon;
+    let mut retries = RETRY.start();
     while !shutdown.is_draining() {
         match Deployment::read(book.clone(), rpc.provider()).await {
             Ok(deployment) => return Ok(Some(Arc::new(deployment))),
             Err(error) if book.challenge_manager.is_none() => return Err(error),
             Err(error) => follower_check.fail(format!("{error:#}")),
         }
-        tokio::time::sleep(RETRY_DELAY).await;
+        retries.wait().await;
     }
     Ok(None)
 }

@@ -11,6 +11,7 @@ use iono_bindings::ILeaseBook;
 use iono_primitives::LeaseId;
 use iono_slots::now;
 use iono_telemetry::fail_point;
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;
@@ -21,12 +22,12 @@ const MAX_LEASES: usize = 50;
 
 /// Runs until the token is cancelled.
 pub(crate) async fn run(node: Arc<Node>, token: CancellationToken) {
-    loop {
+    let mut rounds = Periodic::starting_now(CHECK_INTERVAL).until(&token);
+    while rounds.next().await {
         let Some(settled) = token.run_until_cancelled(settle_due(&node)).await else { return };
         if let Err(error) = settled {
             tracing::warn!(error = format!("{error:#}"), "leases cannot be settled now; trying again");
         }
-        token.run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL)).await;
     }
 }
 

@@ -10,12 +10,13 @@ use iono_bindings::Quorum;
 use iono_bls::Signature;
 use iono_daemon::peers::{Answer, is_temporary};
 use iono_quorum::{OperatorSet, SharePool};
+use iono_time::Backoff;
 
 use crate::node::Node;
 use crate::proposal::ReportShare;
 
 /// Wait before an operator is asked again.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 
 /// What all operators are asked.
 pub(crate) struct SignatureRequest {
@@ -90,6 +91,7 @@ async fn ask<F: Future<Output = Result<Answer>>>(
     operator: u32,
     send: &impl Fn(u32) -> F,
 ) -> Option<(u32, Signature)> {
+    let mut retries = RETRY.start();
     loop {
         match send(operator).await {
             Ok(Answer::Taken(body)) => {
@@ -107,6 +109,6 @@ async fn ask<F: Future<Output = Result<Answer>>>(
                 return None;
             }
         }
-        tokio::time::sleep(RETRY_DELAY).await;
+        retries.wait().await;
     }
 }

@@ -12,6 +12,7 @@ use anyhow::Result;
 use iono_bindings::{IArbiter, IChallengeManager, IFunctionJudge, ISlarkRegistry};
 use iono_challenge::{ProviderResult, keep_alive_digest};
 use iono_slots::now;
+use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;
@@ -68,11 +69,11 @@ impl Upkeep {
                 );
                 return std::future::pending().await;
             }
-            loop {
+            let mut rounds = Periodic::starting_now(CHECK_INTERVAL);
+            while rounds.next().await {
                 if let Err(error) = self.send_due().await {
                     tracing::warn!(error = format!("{error:#}"), "cannot read what is due; trying again");
                 }
-                tokio::time::sleep(CHECK_INTERVAL).await;
             }
         };
         token.run_until_cancelled(work).await;

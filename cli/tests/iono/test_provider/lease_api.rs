@@ -182,7 +182,7 @@ impl LeaseService for ProviderState {
             oldRate: U80::from(words.rate),
             specHash: keccak256(&request.spec),
             rate: U80::from(rate.0),
-            expiry: U40::from(iono_identity::unix_now() + 300),
+            expiry: U40::from(iono_time::unix_now() + 300),
         };
         let domain = eip712_domain! {
             name: "Ionosphere LeaseBook",

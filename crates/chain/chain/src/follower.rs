@@ -8,6 +8,7 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
+use iono_time::{Backoff, Retries};
 
 use crate::ListedBlocks;
 use crate::coverage::{Coverage, Restart};
@@ -21,8 +22,8 @@ use crate::reorg::{is_on_chain, last_common_block};
 use crate::store_binding::bind_store;
 use crate::{ChainError, Rpc};
 
-/// The shortest and the longest wait between retries during an outage.
-const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+/// The waits between attempts during an outage.
+const RETRY: Backoff = Backoff::doubling(Duration::from_millis(50), Duration::from_secs(5));
 /// Blocks at the head that are read one by one; older ones are read by ranges first, with fewer requests. Logs of
 /// this depth count as indexed.
 const NEAR_HEAD_BLOCKS: u64 = FIRST_RECHECK_DEPTH;
@@ -76,7 +77,7 @@ pub struct Follower {
     cursor: Option<BlockRef>,
     final_ranges: FinalRanges,
     recheck: Recheck,
-    retry_delay: Duration,
+    retries: Retries,
     /// An update that reaches the head was returned at least once.
     reported_head: bool,
     /// Whether the metrics show this follower's position.
@@ -113,7 +114,7 @@ impl Follower {
             seen: None,
             cursor,
             recheck: Recheck::new(config.finality_depth, rpc.heads().clone()),
-            retry_delay: RETRY_DELAY.0,
+            retries: RETRY.start(),
             reported_head: false,
             is_shown: true,
             unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
@@ -170,11 +171,11 @@ impl Follower {
         loop {
             match self.read_next().await {
                 Ok(Some(update)) => {
-                    self.retry_delay = RETRY_DELAY.0;
+                    self.retries = RETRY.start();
                     self.reported_head |= update.is_caught_up();
                     return Ok(update);
                 }
-                Ok(None) => self.retry_delay = RETRY_DELAY.0,
+                Ok(None) => self.retries = RETRY.start(),
                 Err(FollowError::Store(error)) => return Err(error),
                 Err(FollowError::Fetch(error)) => {
                     match error {
@@ -185,8 +186,7 @@ impl Follower {
                         }
                         FetchError::Rpc(error) => tracing::debug!(%error, "the RPC failed; trying again"),
                     }
-                    tokio::time::sleep(self.retry_delay).await;
-                    self.retry_delay = (self.retry_delay * 2).min(RETRY_DELAY.1);
+                    self.retries.wait().await;
                 }
             }
         }

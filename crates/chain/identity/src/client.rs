@@ -8,6 +8,7 @@ use alloy::primitives::{Address, B256, Bytes};
 use alloy::signers::Signer;
 use alloy_dyn_abi::TypedData;
 use iono_primitives::{LeaseId, WalletId};
+use iono_time::unix_now;
 use rcgen::{
     CertificateParams, CustomExtension, DnType, ExtendedKeyUsagePurpose, KeyPair, PKCS_ECDSA_P256_SHA256,
 };
@@ -18,7 +19,7 @@ use zeroize::Zeroizing;
 
 use crate::authorisation::{EXTENSION_OID, Envelope};
 use crate::private_file::{self, Existing};
-use crate::{Authorisation, Domain, IdentityError, Pin, unix_now};
+use crate::{Authorisation, Domain, IdentityError, Pin};
 
 /// Default lifetime of an authorisation, and the maximum that providers accept by default.
 pub const LIFETIME: Duration = Duration::from_secs(24 * 3_600);

@@ -36,8 +36,6 @@ pub use server::ServerIdentity;
 pub use session::Session;
 pub use tls::{client_config, peer_client_config, peer_server_config, server_config};
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 /// Why a key, certificate or keystore could not be created, read or used.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
@@ -89,9 +87,4 @@ impl IdentityError {
     }
 }
 
-/// The system's clock in unix seconds. Used for authorisations, with a tolerance of two minutes; leases use chain
-/// time.
-#[must_use]
-pub fn unix_now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
-}
+pub use iono_time::unix_now;

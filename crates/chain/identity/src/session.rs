@@ -4,10 +4,11 @@
 use std::time::Duration;
 
 use iono_primitives::LeaseId;
+use iono_time::unix_now;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::{Authenticator, Caller, Need, Refusal, unix_now};
+use crate::{Authenticator, Caller, Need, Refusal};
 
 /// How often access is checked without a notification of a change, since delegations expire.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(30);

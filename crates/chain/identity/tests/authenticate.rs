@@ -24,7 +24,6 @@ use rcgen::{CertificateParams, CustomExtension, KeyPair};
 const DOMAIN: Domain = Domain { chain_id: 31_337, lease_access: Address::repeat_byte(0xac) };
 const WALLET: u64 = 1;
 const LEASE: LeaseId = LeaseId(10);
-const HOUR: Duration = Duration::from_secs(3_600);
 
 struct World {
     access: Arc<MemoryAccess>,
@@ -50,7 +49,7 @@ fn request() -> IdentityRequest {
         lease: None,
         write: true,
         nonce: 0,
-        lifetime: HOUR,
+        lifetime: Duration::from_hours(1),
     }
 }
 
@@ -152,7 +151,7 @@ async fn clocks_may_differ_by_two_minutes() {
     }
     assert_eq!(results, [Err("not_yet_valid"), Ok(()), Ok(()), Ok(()), Err("expired")]);
 
-    let long = IdentityRequest { lifetime: 25 * HOUR, ..request() };
+    let long = IdentityRequest { lifetime: Duration::from_hours(25), ..request() };
     let long = ClientIdentity::issue(&world.owner, &long).await.unwrap();
     assert_eq!(world.code(&long, LEASE, Need::Read).await, "too_long");
 }

@@ -70,7 +70,7 @@ impl SavedFile {
     pub(crate) fn write(&self, content: &impl Serialize) -> Result<(), SavedFileError> {
         serde_json::to_vec_pretty(content)
             .map_err(io::Error::from)
-            .and_then(|bytes| iono_files::replace(&self.path, 0o600, &bytes))
+            .and_then(|bytes| iono_files::replace(&self.path, iono_files::OWNER_ONLY, &bytes))
             .map_err(|source| SavedFileError::Unusable { file: self.clone(), source })
     }
 }

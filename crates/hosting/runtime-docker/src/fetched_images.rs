@@ -43,7 +43,7 @@ impl FetchedImages {
         let path = self.file(id);
         let text = if public { now().to_string() } else { String::new() };
         fs::create_dir_all(&self.dir)
-            .and_then(|()| iono_files::replace(&path, 0o600, text.as_bytes()))
+            .and_then(|()| iono_files::replace(&path, iono_files::OWNER_ONLY, text.as_bytes()))
             .map_err(|error| disk_error("write", &path, &error))
     }
 

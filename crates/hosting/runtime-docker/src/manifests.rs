@@ -93,7 +93,7 @@ impl Manifests {
 
     fn write_file(&self, lease: LeaseId, sealed: &[u8]) -> std::io::Result<()> {
         create_private(&self.dir)?;
-        iono_files::replace(&self.file(lease), 0o600, sealed)
+        iono_files::replace(&self.file(lease), iono_files::OWNER_ONLY, sealed)
     }
 
     /// See [`iono_runtime::Runtime::load_manifest`].

@@ -4,18 +4,23 @@
 use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bollard::models::{Ipam, IpamConfig, Network, NetworkCreateRequest};
 use bollard::query_parameters::ListNetworksOptions;
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
 use iono_telemetry::fail_point;
+use iono_time::Backoff;
 use parking_lot::Mutex;
 
 use crate::config::{DockerConfig, Egress};
 use crate::engine::labels::Container;
 use crate::engine::{Engine, http_status, ignore_missing, to_runtime_error};
 use crate::subnets::Ipv4Network;
+
+/// The engine frees a container's address a moment after it has reported the container as removed.
+const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_millis(20)).attempts(51);
 
 /// A lease's network, existing or planned.
 #[derive(Debug, Clone, Copy)]
@@ -135,18 +140,11 @@ impl Networks {
         self.forget(lease);
         let docker = self.engine.docker()?;
         let name = self.engine.names.network(lease);
-        let mut result = docker.remove_network(&name).await;
-        // The engine frees a container's address a moment after it reported the container as removed.
-        for _ in 0..50 {
-            match &result {
-                Err(error) if error.to_string().contains("has active endpoints") => {
-                    tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-                    result = docker.remove_network(&name).await;
-                }
-                _ => break,
-            }
-        }
-        ignore_missing(result)
+        let remove = || docker.remove_network(&name);
+        // The engine has no code for this refusal.
+        let removed =
+            REMOVAL_RETRY.retry(remove, |error| error.to_string().contains("has active endpoints")).await;
+        ignore_missing(removed)
     }
 
     /// Drops what is known of the lease's network, so that the engine is asked again.

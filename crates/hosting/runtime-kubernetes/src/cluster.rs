@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
+use iono_time::Periodic;
 use k8s_openapi::NamespaceResourceScope;
 use kube::api::Api;
 use kube::{Config, Resource};
@@ -72,8 +73,8 @@ impl Cluster {
 
     /// Probes the API server forever, so that tasks waiting on the cache get an error when it stops answering.
     pub(crate) async fn probe_regularly(&self) {
-        loop {
-            tokio::time::sleep(PROBE_INTERVAL).await;
+        let mut rounds = Periodic::starting_after_pause(PROBE_INTERVAL);
+        while rounds.next().await {
             if let Err(error) = self.probe().await {
                 tracing::debug!(%error, "the cluster is unreachable");
             }

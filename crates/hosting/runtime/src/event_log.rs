@@ -2,7 +2,6 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::{Stream, StreamExt};
 use iono_primitives::LeaseId;
@@ -31,7 +30,7 @@ impl Default for EventLog {
 /// Milliseconds since 1970.
 #[must_use]
 pub fn now() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);
+    let since = iono_time::since_unix_epoch();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 

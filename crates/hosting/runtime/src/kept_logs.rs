@@ -80,7 +80,7 @@ impl KeptLogs {
         let dir = self.dir(lease);
         let path = dir.join(format!("{service}.jsonl"));
         fs::create_dir_all(&dir)
-            .and_then(|()| iono_files::replace(&path, 0o600, text.as_bytes()))
+            .and_then(|()| iono_files::replace(&path, iono_files::OWNER_ONLY, text.as_bytes()))
             .map_err(|error| disk_error("write", &path, &error))
     }
 

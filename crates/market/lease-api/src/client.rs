@@ -17,13 +17,13 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use axum::body::Body;
-use backon::{ExponentialBuilder, Retryable as _};
 use bytes::Bytes;
 use futures::StreamExt as _;
 use http::{Method, Request, Response, Uri, header};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use iono_identity::{ClientIdentity, Pin, client_config};
 use iono_primitives::{LeaseId, LightNodeId, OrderId};
+use iono_time::Backoff;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;
@@ -36,6 +36,8 @@ use crate::types::*;
 
 /// Retries after transient errors.
 const RETRIES: usize = 3;
+/// The wait before the first retry. Each further one is twice as long.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(300);
 /// For a small response. Longer than the provider's own timeout, so that its error message arrives.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(90);
 /// Maximum size of a small response, in bytes, since the provider is not trusted.
@@ -130,11 +132,8 @@ impl Client {
         Self { seat: Some(format!("Bearer {}", alloy::hex::encode_prefixed(signature))), ..self }
     }
 
-    fn retry_policy(&self) -> ExponentialBuilder {
-        ExponentialBuilder::default()
-            .with_min_delay(Duration::from_millis(300))
-            .with_max_times(self.retries)
-            .with_jitter()
+    fn backoff(&self) -> Backoff {
+        Backoff::doubling(FIRST_RETRY_DELAY, Duration::MAX).attempts(1 + self.retries).with_jitter()
     }
 
     /// Gets the provider's offer and state.
@@ -170,7 +169,7 @@ impl Client {
                 .body(manifest.canonical().clone().into());
             self.answer(request).await
         };
-        send.retry(self.retry_policy()).when(ClientError::is_transient).await
+        self.backoff().retry(send, ClientError::is_transient).await
     }
 
     /// Gets the manifest as it was sent.
@@ -181,7 +180,7 @@ impl Client {
     pub async fn get_manifest(&self, lease: LeaseId) -> Result<SaltedManifest, ClientError> {
         let path = format!("leases/{lease}/manifest");
         let send = async || self.send_and_read(self.request(Method::GET, &path).body(Body::empty())).await;
-        let response = send.retry(self.retry_policy()).when(ClientError::is_transient).await?;
+        let response = self.backoff().retry(send, ClientError::is_transient).await?;
         let salt = response.headers().get(SALT_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());
         let salt =
             salt.ok_or_else(|| ClientError::Malformed(format!("the header {SALT_HEADER} is missing")))?;
@@ -235,7 +234,7 @@ impl Client {
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         let send = async || self.answer(self.request(Method::GET, path).body(Body::empty())).await;
-        send.retry(self.retry_policy()).when(ClientError::is_transient).await
+        self.backoff().retry(send, ClientError::is_transient).await
     }
 
     fn request(&self, method: Method, path: &str) -> http::request::Builder {

@@ -2,9 +2,10 @@
 
 use std::sync::{Arc, OnceLock};
 
-use iono_identity::{Authenticator, Caller, Pin, Refusal, Session, unix_now};
+use iono_identity::{Authenticator, Caller, Pin, Refusal, Session};
 use iono_net::Permit;
 use iono_primitives::{LeaseId, WalletId};
+use iono_time::unix_now;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum_server::Handle;
 use hyper_util::rt::TokioTimer;
 use iono_identity::{Authenticator, IdentityError, ServerIdentity, server_config};
+use iono_time::Periodic;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -154,11 +155,8 @@ impl Server {
 }
 
 async fn cleanup(shared: Arc<Shared>) {
-    let mut every = tokio::time::interval(CLEANUP_INTERVAL);
-    loop {
-        tokio::select! {
-            _ = every.tick() => shared.limiter.remove_idle(),
-            () = shared.draining.cancelled() => return,
-        }
+    let mut rounds = Periodic::starting_now(CLEANUP_INTERVAL).until(&shared.draining);
+    while rounds.next().await {
+        shared.limiter.remove_idle();
     }
 }

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::aliases::U96;
 use iono_bindings::{EmissionStep, SplitStep};
+use iono_time::{WEEK, YEAR};
 
 use crate::math::{SPON, mul_div};
 
-const WEEK: u64 = 7 * 86_400;
-const YEAR: u64 = 365 * 86_400;
 /// Seconds of one of STASpace's blocks.
 const BLOCK: u64 = 15;
 /// STASpace's periods: thousands of blocks, and hundredths of a token for each block's miner, stakers and developers.

@@ -5,7 +5,7 @@
 
 use std::ffi::OsString;
 use std::sync::LazyLock;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// The clock may be set while a task waits, so it is read again after this time.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30);
@@ -16,7 +16,7 @@ static CLOCK_FILE: LazyLock<Option<OsString>> = LazyLock::new(|| std::env::var_o
 
 fn since_epoch() -> Duration {
     let Some(file) = &*CLOCK_FILE else {
-        return SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        return iono_time::since_unix_epoch();
     };
     let seconds = std::fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok());
     Duration::from_secs(seconds.expect("IONO_CLOCK_FILE names no file with unix seconds; only tests set it"))

@@ -59,7 +59,7 @@ pub(super) async fn replay(
     documents: &mut Documents,
 ) -> Result<()> {
     // An exit stops all passes while the latest block is older than a day.
-    let now = iono_identity::unix_now();
+    let now = iono_time::unix_now();
     market.anvil.advance(now.saturating_sub(market.anvil.now().await?)).await?;
 
     let internet = Internet::start(market.dir()).await?;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
 use iono_testkit::http::metric;
+use iono_time::DAY;
 use serde_json::Value;
 
 use crate::storage::write;

@@ -13,11 +13,11 @@ use iono_e2e::storage::StorageNetwork;
 use iono_e2e::storage_recovery::bytes_lost;
 use iono_testkit::deviations::VAULT_DAILY_LIMIT;
 use iono_testkit::eventually;
+use iono_time::DAY;
 use serde_json::Value;
 
 use crate::storage::{amount, write};
 
-pub(crate) const DAY: u64 = 86_400;
 pub(crate) const MEGABYTE: usize = 1_000_000;
 /// Four dollars for a megabyte and 30 days, so a holder's credit of a dollar lasts a week.
 pub(crate) const PRICE: &str = "4000000";

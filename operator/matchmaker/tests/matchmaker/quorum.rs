@@ -6,10 +6,11 @@ use iono_bindings::{IMatchTaskManager, IOperatorRegistry, IOrderBook};
 use iono_primitives::OrderState;
 use iono_quorum::SignedShare;
 use iono_testkit::{events, eventually};
+use iono_time::DAY;
 use nix::sys::signal::Signal;
 
 use crate::support::TIMEOUT;
-use crate::support::quorum::{DAY, LONG_QUORUM_WAIT, Quorum, STAKE};
+use crate::support::quorum::{LONG_QUORUM_WAIT, Quorum, STAKE};
 
 #[tokio::test]
 async fn a_batch_is_submitted_in_the_first_possible_block() {
@@ -162,7 +163,7 @@ async fn a_set_that_changes_between_signing_and_submission_still_matches() {
     quorum.operators[0].wait_until_signed(&quorum, order).await;
     // The first operator leaves the set and a new era begins before the others sign.
     quorum.exit(&quorum.operators[0]).await;
-    quorum.net().anvil.advance(86_400).await.unwrap();
+    quorum.net().anvil.advance(DAY).await.unwrap();
     for daemon in &daemons[2..] {
         daemon.signal(Signal::SIGCONT).unwrap();
     }

@@ -11,7 +11,8 @@ use iono_host::market::reader::ChainReader;
 use iono_host::program::checks::{self, CheckResult, check_result, failed, passed};
 use iono_host::program::sources;
 use iono_host::{engine, machine};
-use iono_identity::{Pin, ServerIdentity, unix_now};
+use iono_identity::{Pin, ServerIdentity};
+use iono_time::unix_now;
 
 use crate::cli::Common;
 use crate::daemon;

@@ -1,20 +1,15 @@
 //! The life of a light node: its gateway bids for it, it serves through the tunnel only, its leases are paused
 //! while it is away, and they continue under the same addresses.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use alloy::primitives::B256;
 use alloy::providers::Provider as _;
 use iono_bindings::{FizzOffer, IFizzRegistry};
 use iono_lease_api::{Client, LogQuery, PausedReason};
 use iono_primitives::{LeaseState, Resources};
 use iono_testkit::eventually;
+use iono_time::unix_now;
 
 use crate::common::{Subnet, TEST_TIMEOUT};
-
-fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn from_an_order_to_http_200_and_back_to_nothing() {
@@ -53,14 +48,14 @@ async fn from_an_order_to_http_200_and_back_to_nothing() {
     assert!(wrong.provider().await.is_err());
 
     // The light node is lost: visitors are refused, and the tenant does not pay from then on.
-    let lost = now();
+    let lost = unix_now();
     light.kill().await.unwrap();
     let paused = subnet.until_state(lease, LeaseState::Paused).await;
     assert!(!subnet.is_served(&ordered).await);
     assert!((lost.saturating_sub(20)..=lost + 2).contains(&paused.stopped_at), "{lost}: {paused:?}");
 
     // The light node is back: same URL and port, billing continues, and no second was billed meanwhile.
-    let back = now();
+    let back = unix_now();
     let light = subnet.light_node().await;
     subnet.until_served(&ordered).await;
     let active = subnet.until_state(lease, LeaseState::Active).await;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use iono_identity::unix_now;
 use iono_lease_api::{CrashWarning, Problem};
 use iono_manifest::{Protocol, Service};
 use iono_runtime::{ObservedLease, ObservedService, Replica, ReplicaState, now};
+use iono_time::unix_now;
 
 use crate::config::Leases;
 use crate::lease::crashes::{self, CrashingService};

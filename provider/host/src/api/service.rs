@@ -7,7 +7,6 @@ mod quotes;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use iono_identity::unix_now;
 use iono_lease_api::{
     ApiError, BidAnswer, ByteStream, DownloadRequest, EventQuery, EventStream, FilePath, FileUpload,
     LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream, ManifestReceipt, NetworkRequest,
@@ -17,6 +16,7 @@ use iono_lease_api::{
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_runtime::archive;
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};

@@ -34,7 +34,7 @@ pub fn status(
     let now = node.view().head.timestamp;
     let runs = matches!(state, LeaseState::Active | LeaseState::Paused);
     let seconds_left = if runs { words.end.saturating_sub(now) } else { 0 };
-    let kept = known.as_ref().filter(|known| ending::is_kept(known, iono_identity::unix_now()));
+    let kept = known.as_ref().filter(|known| ending::is_kept(known, iono_time::unix_now()));
     LeaseStatus {
         lease,
         state,

@@ -12,6 +12,7 @@ use iono_chain::{Follower, Update};
 use iono_challenge::{Network, ProviderResult};
 use iono_database::{Change, StoreError, StoredLog};
 use iono_slots::{Deployment, Snapshots, first_block_since, now, read_seed, sleep_until};
+use iono_time::Backoff;
 
 use super::Challenges;
 use super::assignment::Assignment;
@@ -20,7 +21,7 @@ use super::record::{drop_results, put_result};
 use super::slot::ActiveSlot;
 
 /// Wait after the store failed.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 /// Seconds between reads of the chain while the plan of the present slot is known.
 const PAUSE: (u64, u64) = (1, 60);
 
@@ -69,6 +70,7 @@ impl ChainFollower {
 
     /// Runs for ever.
     pub(super) async fn run(mut self) {
+        let mut retries = RETRY.start();
         loop {
             self.priority.update(&mut self.follower).await;
             let applied = match self.follower.next().await {
@@ -82,7 +84,7 @@ impl ChainFollower {
                         error = format!("{error:#}"),
                         "challenges are not up to date; trying again"
                     );
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    retries.wait().await;
                 }
             }
         }

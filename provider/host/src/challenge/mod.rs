@@ -43,6 +43,7 @@ use iono_chain::{Follower, Rpc};
 use iono_database::SharedStore;
 use iono_runtime::Runtime;
 use iono_slots::{Deployment, now};
+use iono_time::Backoff;
 use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -55,7 +56,7 @@ use record::{ChallengeReport, latest};
 use slot::ActiveSlot;
 
 /// Wait before the deployment's rules are read again.
-const RETRY_DELAY: Duration = Duration::from_secs(5);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(5));
 
 /// Opens the container engine for challenges. Their containers have an owner of their own ([`container::owner`]),
 /// so that they are no leases for anybody. It is only open while a challenge runs, since a runtime watches its
@@ -125,6 +126,7 @@ impl Challenges {
     }
 
     async fn follow(self: Arc<Self>, rpc: Rpc) {
+        let mut retries = RETRY.start();
         loop {
             match self.open_follower(&rpc).await {
                 Ok(follower) => {
@@ -135,7 +137,7 @@ impl Challenges {
                 Err(error) => {
                     let error = format!("{error:#}");
                     tracing::warn!(error, "challenges cannot be answered yet; trying again");
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    retries.wait().await;
                 }
             }
         }

@@ -1,7 +1,6 @@
 //! The routes of the lease API for Slark operators.
 
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use alloy::primitives::{B256, Bytes, keccak256};
 use async_trait::async_trait;
@@ -70,7 +69,7 @@ impl ChallengeService for Challenges {
         if let Some(current) = self.present_slot(slot)? {
             current.assignment.check_seat(operator)?;
         }
-        let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let clock = iono_time::since_unix_epoch();
         let free = self.node.free_beside_leases().percent_of(&self.node.offer());
         Ok(Heartbeat {
             signature: self.receipt(slot, operator, nonce, B256::ZERO)?,

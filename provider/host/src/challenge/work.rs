@@ -10,6 +10,7 @@ use iono_puzzle_client::{connect, solve};
 use iono_runtime::Runtime;
 use iono_slots::{now, sleep_until};
 use iono_telemetry::fail_point;
+use iono_time::Backoff;
 
 use super::Challenges;
 use super::container::{self, RunnerSource};
@@ -19,7 +20,7 @@ use crate::challenge_room::Needs;
 /// Wait before the offered capacity is looked at again.
 const CAPACITY_RETRY: Duration = Duration::from_secs(1);
 /// Wait before the engine is asked again to remove a container.
-const REMOVAL_RETRY: Duration = Duration::from_secs(5);
+const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_secs(5));
 
 impl Challenges {
     /// Works on the challenge of a slot until all operators have asked about the solution. When the daemon ends
@@ -114,8 +115,9 @@ pub(super) async fn fail(slot: &ActiveSlot, code: &'static str, message: String)
 /// Removes the container of a slot, however often that fails.
 pub(super) async fn remove(runtime: &dyn Runtime, slot: u64) {
     fail_point("host.challenge.before_removal");
+    let mut retries = REMOVAL_RETRY.start();
     while let Err(error) = runtime.remove(LeaseId(slot)).await {
         tracing::warn!(slot, %error, "the challenge's container cannot be removed yet; trying again");
-        tokio::time::sleep(REMOVAL_RETRY).await;
+        retries.wait().await;
     }
 }

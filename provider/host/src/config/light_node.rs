@@ -82,7 +82,7 @@ fn default_ask() -> u8 {
 }
 
 fn default_check_every() -> Seconds {
-    Seconds::secs(86_400)
+    Seconds::secs(iono_time::DAY)
 }
 
 /// When a light node takes no new leases, so that its owner can use the machine. Running leases continue.

@@ -12,6 +12,7 @@ use iono_primitives::{GpuModel, LeaseId};
 use iono_puzzle_gpu::RUNNER_PORT;
 use iono_puzzle_gpu::client::{CardTask, REPLY_TIMEOUT, RemoteCard, RunnerError};
 use iono_runtime::{EndpointUpdater, Port, Protocol, PullPolicy, Runtime, Service, ServiceLimits, Workload};
+use iono_time::Backoff;
 use parking_lot::Mutex;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
@@ -27,7 +28,7 @@ const PROGRAM: &str = "slark-gpu-runner";
 /// Among the workloads of challenges, which have the numbers of slots; no slot is so late.
 const WORKLOAD: LeaseId = LeaseId(u32::MAX as u64);
 /// Wait before the engine is asked again to remove the containers.
-const REMOVAL_RETRY: Duration = Duration::from_secs(5);
+const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_secs(5));
 
 /// A card in its container.
 pub(super) type Card = RemoteCard<BufReader<TcpStream>>;
@@ -114,9 +115,10 @@ pub(super) async fn start(runtime: &dyn Runtime, config: &Config, cards: &[Gpu])
 
 /// Removes the containers. Tries again until the token is cancelled.
 pub(super) async fn remove(runtime: &dyn Runtime, token: &CancellationToken) {
+    let mut retries = REMOVAL_RETRY.start().until(token);
     while let Err(error) = runtime.remove(WORKLOAD).await {
         tracing::warn!(%error, "the containers of a check of GPUs cannot be removed yet");
-        if token.run_until_cancelled(tokio::time::sleep(REMOVAL_RETRY)).await.is_none() {
+        if !retries.wait().await {
             return;
         }
     }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use iono_identity::unix_now;
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{CloseReason, LeaseId};
 use iono_router::{PortLease, RouterError};
 use iono_runtime::{EndpointUpdater, RuntimeError, Workload};
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 
 use super::used_ports::UsedPorts;
 use super::{ending, routes};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use iono_identity::unix_now;
 use iono_manifest::{LeaseManifest, Service};
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
+use iono_time::unix_now;
 
 use crate::market::lease::{Lease, LeaseFacts};
 use crate::node::HostNode;

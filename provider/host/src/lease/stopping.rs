@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use iono_identity::unix_now;
 use iono_manifest::LeaseManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::EventKind;
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 
 use super::actions::{self, StepError};
 use super::ending::{

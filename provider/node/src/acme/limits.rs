@@ -4,10 +4,9 @@
 use std::collections::BTreeMap;
 
 use iono_primitives::LeaseId;
+use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
-const HOUR: u64 = 3_600;
-const DAY: u64 = 24 * HOUR;
 const MAX_ORDERS_IN_THREE_HOURS: usize = 200;
 /// So one lease cannot use up the orders of all.
 const MAX_ORDERS_OF_LEASE_IN_THREE_HOURS: usize = 20;

@@ -13,10 +13,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use iono_host::config::{Acme, Public};
 use iono_host::node::HostNode;
-use iono_identity::unix_now;
 use iono_primitives::LeaseId;
 use iono_router::Certificate;
 use iono_runtime::EventKind;
+use iono_time::{Periodic, unix_now};
 use tokio_util::sync::CancellationToken;
 
 use crate::gateway::Gateway;
@@ -60,9 +60,9 @@ impl Issuer {
     /// Runs until the token is cancelled.
     pub(crate) async fn run(mut self, token: CancellationToken) {
         let work = async {
-            loop {
+            let mut rounds = Periodic::starting_now(POLL_INTERVAL);
+            while rounds.next().await {
                 self.step().await;
-                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         token.run_until_cancelled(work).await;

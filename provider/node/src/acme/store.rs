@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use alloy::primitives::keccak256;
 use anyhow::{Context as _, Result};
 use instant_acme::AccountCredentials;
-use iono_identity::unix_now;
 use iono_router::Certificate;
+use iono_time::unix_now;
 use serde::de::DeserializeOwned;
 
 use super::limits::RateLimits;
@@ -41,7 +41,7 @@ impl Store {
     }
 
     fn write(&self, name: &str, bytes: &[u8]) -> Result<()> {
-        iono_files::replace(&self.0.join(name), 0o600, bytes)
+        iono_files::replace(&self.0.join(name), iono_files::OWNER_ONLY, bytes)
             .context("the provider cannot write its certificates")
     }
 

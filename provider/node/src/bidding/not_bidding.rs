@@ -4,8 +4,8 @@
 use iono_host::bid_decision::eligible;
 use iono_host::node::HostNode;
 use iono_host::reason::Reason;
-use iono_identity::unix_now;
 use iono_matching::eligibility::MachineKind;
+use iono_time::unix_now;
 
 /// The reason; `None` while this provider bids.
 #[must_use]

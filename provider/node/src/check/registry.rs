@@ -4,10 +4,11 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, ProviderRecord};
-use iono_identity::{Pin, ServerIdentity, unix_now};
+use iono_identity::{Pin, ServerIdentity};
 use iono_matching::eligibility::MachineKind;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{Attributes, ProviderId, Region, Resources};
+use iono_time::unix_now;
 
 use crate::pins;
 use iono_host::bid_decision::eligible;

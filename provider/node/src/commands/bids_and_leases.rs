@@ -4,9 +4,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Result;
 use iono_bindings::LeaseWords;
-use iono_identity::unix_now;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseState, OrderId, ProviderId};
+use iono_time::unix_now;
 use serde::Serialize;
 
 use super::as_text;

@@ -7,9 +7,9 @@ use anyhow::{Result, ensure};
 use futures::future::join_all;
 use iono_bindings::LeaseWords;
 use iono_database::{SharedStore, StoreError};
-use iono_identity::unix_now;
 use iono_primitives::{CloseReason, LeaseId, LeaseState, ProviderId};
 use iono_runtime::{ObservedLease, Runtime, RuntimeError};
+use iono_time::{DAY, unix_now};
 use serde_json::json;
 
 use crate::cli::Common;
@@ -24,7 +24,7 @@ use iono_host::program::{output, sources};
 
 /// A lease that cannot be read from the chain counts as ended so many seconds after its last known end: its tenant
 /// may have extended it.
-const OFFLINE_GRACE_PERIOD: u64 = 7 * 86_400;
+const OFFLINE_GRACE_PERIOD: u64 = 7 * DAY;
 
 /// Store and engine of a provider whose daemon is not running, and cannot start meanwhile.
 pub(super) struct StoppedProvider {

@@ -8,9 +8,10 @@ use iono_host::market::lease::LeaseFacts;
 use iono_host::quote;
 use iono_host::subnet::GatewayMessage;
 use iono_host::transactor::LeaseAction;
-use iono_identity::{Pin, unix_now};
+use iono_identity::Pin;
 use iono_lease_api::SignedQuote;
 use iono_primitives::{LeaseId, LeaseState, LightNodeId};
+use iono_time::unix_now;
 
 use super::Gateway;
 

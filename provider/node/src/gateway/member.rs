@@ -13,7 +13,8 @@ use iono_tunnel::ExposedPort;
 const MAX_ACTIONS_PER_HOUR: usize = 120;
 /// Quotes that it may request within an hour: each is for a tenant.
 const MAX_QUOTES_PER_HOUR: usize = 1_200;
-const HOUR: Duration = Duration::from_secs(3_600);
+/// How long a use counts against an hourly limit.
+const LIMIT_WINDOW: Duration = Duration::from_secs(iono_time::HOUR);
 
 /// One light node.
 pub(super) struct Member {
@@ -112,7 +113,7 @@ impl HourlyLimit {
 
     /// Whether another request is allowed; if so, it counts.
     pub(super) fn allow(&mut self) -> bool {
-        while self.used.front().is_some_and(|at| at.elapsed() >= HOUR) {
+        while self.used.front().is_some_and(|at| at.elapsed() >= LIMIT_WINDOW) {
             self.used.pop_front();
         }
         let left = self.used.len() < self.max;
@@ -164,7 +165,7 @@ mod tests {
     fn a_limit_is_used_up_and_recovers_after_an_hour() {
         let mut limit = HourlyLimit::new(2);
         assert!(limit.allow() && limit.allow() && !limit.allow());
-        limit.used[0] = Instant::now().checked_sub(HOUR).unwrap();
+        limit.used[0] = Instant::now().checked_sub(LIMIT_WINDOW).unwrap();
         assert!(limit.allow() && !limit.allow());
     }
 }

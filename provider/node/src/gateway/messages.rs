@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use iono_host::subnet::{GatewayMessage, HTTP, LightNodeMessage, VERSION};
-use iono_identity::{Pin, unix_now};
+use iono_identity::Pin;
 use iono_primitives::LightNodeId;
+use iono_time::unix_now;
 use iono_tunnel::Event;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;

@@ -15,6 +15,7 @@ use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::market::stale_light_nodes::StaleLightNodes;
 use iono_identity::Pin;
 use iono_primitives::{LightNodeId, ProviderId};
+use iono_time::Periodic;
 use parking_lot::RwLock;
 
 use super::Gateway;
@@ -133,7 +134,8 @@ impl NodeRegistryCache {
 impl Gateway {
     /// Keeps the cache up to date.
     pub(super) async fn follow_registry(self: Arc<Self>) {
-        loop {
+        let mut rounds = Periodic::starting_now(REFRESH_INTERVAL).until(&self.token);
+        while rounds.next().await {
             let wait = match self.refresh_registry().await {
                 Ok(true) => REFRESH_INTERVAL,
                 Ok(false) => STARTUP_INTERVAL,
@@ -142,10 +144,7 @@ impl Gateway {
                     RETRY_DELAY
                 }
             };
-            tokio::select! {
-                () = tokio::time::sleep(wait) => {}
-                () = self.token.cancelled() => return,
-            }
+            rounds.set_pause(wait);
         }
     }
 

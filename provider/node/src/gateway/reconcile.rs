@@ -9,8 +9,8 @@ use futures::StreamExt as _;
 use iono_host::lease::actions;
 use iono_host::market::lease::{Lease, LeaseFacts};
 use iono_host::transactor::LeaseAction;
-use iono_identity::unix_now;
 use iono_primitives::{LeaseState, LightNodeId};
+use iono_time::{Periodic, unix_now};
 
 use super::Gateway;
 
@@ -70,11 +70,8 @@ impl Gateway {
     pub(super) async fn reconcile_leases(self: Arc<Self>) {
         // A light node that has not connected since the start counts as lost from then on.
         let start = unix_now();
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(RECONCILE_INTERVAL) => {}
-                () = self.token.cancelled() => return,
-            }
+        let mut rounds = Periodic::starting_after_pause(RECONCILE_INTERVAL).until(&self.token);
+        while rounds.next().await {
             let features = self.common_features();
             self.node.change_view(|view| view.light_node_features = features);
             if !self.node.view().caught_up {

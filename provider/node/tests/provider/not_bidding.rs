@@ -3,10 +3,9 @@
 use alloy::primitives::U256;
 use iono_bindings::IStakingManager;
 use iono_testkit::eventually;
+use iono_time::DAY;
 
 use crate::common::{Market, TEST_TIMEOUT};
-
-const DAY: u64 = 86_400;
 
 impl Market {
     /// Waits until the status of bidding contains this text.

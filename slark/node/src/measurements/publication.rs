@@ -10,6 +10,7 @@ use iono_bindings::{IMeasurements, Quorum};
 use iono_daemon::peers::{Answer, is_temporary};
 use iono_measurements::{Ballot, Report};
 use iono_slots::{now, sleep_until};
+use iono_time::Backoff;
 
 use super::api::{BALLOTS, REPORTS};
 use super::round::Round;
@@ -21,7 +22,7 @@ use crate::signatures::collect_with;
 const TURNS: u64 = 4;
 /// Interval at which the number of ballots is looked at.
 const POLL: Duration = Duration::from_millis(200);
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// Takes part in each turn, until one begins after the measurements were published.
 pub(super) async fn take_turns(node: &Node, round: &Arc<Round>, ballot: &Ballot) {
@@ -62,13 +63,16 @@ async fn is_published(node: &Node, round: &Round) -> bool {
 /// Sends the ballot until the submitter takes or refuses it.
 async fn send_ballot(node: &Node, round: &Round, submitter: u32, ballot: &Ballot) {
     let request = PeerRequest::post_json(BALLOTS, ballot);
+    let mut retries = RETRY.start();
     loop {
         match request.send(node, &round.slot, submitter).await {
             Ok(Answer::Taken(_)) => return,
             Ok(Answer::Refused { status, error }) if !is_temporary(status) => {
                 return tracing::info!(submitter, %status, error, "did not take our measurements");
             }
-            Ok(Answer::Refused { .. }) | Err(_) => tokio::time::sleep(RETRY_DELAY).await,
+            Ok(Answer::Refused { .. }) | Err(_) => {
+                retries.wait().await;
+            }
         }
     }
 }

@@ -1,12 +1,13 @@
 //! What spot checks have spent in a day. The most that a check may cost is stored before its order is sent, so no crash
 //! lets the node spend more.
+//!
+//! Days begin at midnight UTC.
 
 use alloy::primitives::{Address, U256};
 use iono_database::{Change, SharedStore, StoreError};
+use iono_time::DAY;
 use serde::{Deserialize, Serialize};
 
-/// Seconds; days begin at midnight UTC.
-pub(super) const DAY: u64 = 86_400;
 /// Its keys are the addresses of tokens.
 const NAMESPACE: &str = "spot-check-budget";
 

@@ -16,11 +16,11 @@ use iono_client::order::{Price, ProviderFilter};
 use iono_client::{Client, ErrorKind, OrderOptions, PendingOrder};
 use iono_primitives::ProviderId;
 use iono_slots::{now, sleep};
+use iono_time::DAY;
 use rand::seq::SliceRandom as _;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use self::budget::DAY;
 use self::leftovers::close_leftovers;
 pub(crate) use self::settings::Settings;
 use crate::node::Node;

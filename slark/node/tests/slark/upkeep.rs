@@ -13,6 +13,7 @@ use iono_bls::SecretKey;
 use iono_challenge::Outcome;
 use iono_testkit::slark_quorum::result;
 use iono_testkit::{ProviderSetup, SlarkQuorum, events};
+use iono_time::DAY;
 
 use crate::support::Market;
 
@@ -38,7 +39,7 @@ async fn a_node_finishes_what_anybody_may_send() {
     let punish = IPenalties::punishCall { provider, bp, reporter, harms: vec![], evidence: String::new() };
     net.send(&admin, book.penalties.unwrap(), punish).await.unwrap();
 
-    net.anvil.advance(15 * 86_400).await.unwrap();
+    net.anvil.advance(15 * DAY).await.unwrap();
     let quorum = SlarkQuorum::begin(net, keys.into()).await.unwrap();
     let down: Vec<_> = (1..=900).map(|provider| result(provider, Outcome::Down)).collect();
     quorum.end_slot(&down).await.unwrap();

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use alloy::providers::{Provider, ProviderBuilder, WsConnect};
 use iono_database::BlockRef;
+use iono_time::Backoff;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use url::Url;
 
 use crate::header::BlockHeader;
 
-/// The shortest and the longest wait before the WebSocket is opened again.
-const RECONNECT_DELAY: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(60));
+/// The waits before the WebSocket is opened again.
+const RECONNECT: Backoff = Backoff::doubling(Duration::from_secs(3), Duration::from_secs(60));
 
 /// Opens at its first use. Without a URL it never announces anything.
 pub(super) struct Socket {
@@ -54,7 +55,7 @@ impl Drop for Socket {
 }
 
 async fn announce(url: Url, announced: watch::Sender<Option<BlockHeader>>) {
-    let mut delay = RECONNECT_DELAY.0;
+    let mut retries = RECONNECT.start();
     loop {
         // alloy's own reconnection gives up after some retries; this loop does not.
         let connected = ProviderBuilder::new()
@@ -66,7 +67,7 @@ async fn announce(url: Url, announced: watch::Sender<Option<BlockHeader>>) {
                 Ok(mut headers) => {
                     while let Ok(header) = headers.recv().await {
                         announced.send_replace(Some((&header).into()));
-                        delay = RECONNECT_DELAY.0;
+                        retries = RECONNECT.start();
                     }
                     announced.send_replace(None);
                 }
@@ -76,7 +77,6 @@ async fn announce(url: Url, announced: watch::Sender<Option<BlockHeader>>) {
             },
             Err(error) => tracing::debug!(%error, "the WebSocket does not open; polling goes on"),
         }
-        tokio::time::sleep(delay).await;
-        delay = (2 * delay).min(RECONNECT_DELAY.1);
+        retries.wait().await;
     }
 }

@@ -13,12 +13,12 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolError as _;
 use alloy::transports::{RpcError, TransportError};
 use iono_bindings::{DecodedRevert, revert_from_rpc};
+use iono_time::unix_now;
 
 use super::fees::Fees;
 use super::gas::Guarded_TooLittleGas;
 use super::job::{Attempt, Job};
 use super::nonce::transaction_with_nonce;
-use super::now;
 use super::refusal::{ALREADY_KNOWN, NONCE_USED, message_contains};
 use crate::Rpc;
 
@@ -121,7 +121,8 @@ impl Account {
         gas: u64,
         fees: Fees,
     ) -> Result<Bytes, alloy::signers::Error> {
-        let mut attempt = Attempt { hash: B256::ZERO, gas, max_fee: fees.max_fee, tip: fees.tip, at: now() };
+        let mut attempt =
+            Attempt { hash: B256::ZERO, gas, max_fee: fees.max_fee, tip: fees.tip, at: unix_now() };
         let (hash, raw) = self.sign(job, nonce, &attempt)?;
         attempt.hash = hash;
         job.attempts.push(attempt);

@@ -17,6 +17,7 @@ use futures::future::{OptionFuture, try_join_all};
 use iono_bindings::DecodedRevert;
 use iono_database::{Intent, IntentState, StoreError};
 use iono_telemetry::{Check, Health};
+use iono_time::Backoff;
 
 use super::Shared;
 use super::account::{Account, Nonces};
@@ -92,8 +93,11 @@ impl Worker {
 
     pub(super) async fn run(mut self) {
         let token = self.shared.shutdown.token();
-        let (mut changes, mut heads) = (self.shared.changed.subscribe(), self.heads.subscribe());
-        let (mut retry_delay, mut has_changed) = (self.poll, false);
+        let mut changes = self.shared.changed.subscribe();
+        let mut heads = self.heads.subscribe();
+        let backoff = Backoff::doubling(self.poll, MAX_WAIT);
+        let mut retries = backoff.start();
+        let mut has_changed = false;
         while !token.is_cancelled() {
             changes.mark_unchanged();
             heads.mark_unchanged();
@@ -102,12 +106,11 @@ impl Worker {
                     TickError::Store(error) => self.journal.fail(error.to_string()),
                     error => tracing::debug!(%error, "sending is interrupted; trying again"),
                 }
-                tokio::time::sleep(retry_delay).await;
-                retry_delay = (retry_delay * 2).min(MAX_WAIT);
+                retries.wait().await;
                 continue;
             }
             self.journal.ok();
-            retry_delay = self.poll;
+            retries = backoff.start();
             // Some chains mine a transaction at once.
             let wait = if has_changed { self.poll } else { self.heads.interval() };
             has_changed = tokio::select! {

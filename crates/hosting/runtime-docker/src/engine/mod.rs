@@ -55,7 +55,7 @@ impl Engine {
 
     /// The client for requests that take as long as a tenant's copy, or as its process needs to stop.
     pub(crate) fn docker_without_timeout(&self) -> Result<Docker, RuntimeError> {
-        Ok(self.docker()?.clone().with_timeout(Duration::from_secs(365 * 86_400)))
+        Ok(self.docker()?.clone().with_timeout(Duration::from_secs(iono_time::YEAR)))
     }
 
     /// What the engine says about itself and its machine.

@@ -10,12 +10,13 @@ use bollard::query_parameters::{
 };
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
+use iono_time::Backoff;
 
 use super::labels::{Container, kind_filter};
 use super::{Engine, http_status, ignore_missing, to_runtime_error};
 
-/// Attempts, 20 ms apart, while the engine still holds a name.
-const MAX_NAME_TRIES: u32 = 100;
+/// The attempts to create a container while the engine still holds its name.
+const NAME_RETRY: Backoff = Backoff::constant(Duration::from_millis(20)).attempts(101);
 
 impl Engine {
     /// The containers of a lease, or of all leases. `with_size` selects running containers only and adds the size
@@ -87,15 +88,15 @@ impl Engine {
         body: ContainerCreateBody,
     ) -> Result<String, RuntimeError> {
         let docker = self.docker()?;
-        let mut tries = 0;
+        let mut retries = NAME_RETRY.start();
         loop {
             let options = CreateContainerOptionsBuilder::default().name(name).build();
             match docker.create_container(Some(options), body.clone()).await {
                 Ok(made) => return Ok(made.id),
-                Err(error) if http_status(&error) == Some(409) && tries < MAX_NAME_TRIES => {
-                    tries += 1;
+                Err(error) if http_status(&error) == Some(409) => {
+                    let Some(delay) = retries.next_delay() else { return Err(to_runtime_error(error)) };
                     self.remove_container(name).await?;
-                    tokio::time::sleep(Duration::from_millis(20)).await;
+                    tokio::time::sleep(delay).await;
                 }
                 Err(error) => return Err(to_runtime_error(error)),
             }

@@ -81,7 +81,7 @@ impl ApiConnection {
     fn save_identity(&self, id: &str) -> Result<(), RuntimeError> {
         let write = || {
             fs::create_dir_all(self.identity_file.parent().unwrap_or(&self.identity_file))?;
-            iono_files::replace(&self.identity_file, 0o600, id.as_bytes())
+            iono_files::replace(&self.identity_file, iono_files::OWNER_ONLY, id.as_bytes())
         };
         write().map_err(|error| disk_error("write", &self.identity_file, &error))
     }

@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use iono_primitives::LeaseId;
 use iono_runtime::error::with_causes;
+use iono_time::Backoff;
 use k8s_openapi::api::core::v1::{Container, Node, Pod, PodSpec, PodStatus};
 use kube::api::Api;
 use kube::runtime::WatchStreamExt;
@@ -30,7 +31,7 @@ use crate::snapshot::Terminations;
 /// dead.
 const WATCH_TIMEOUT_SECONDS: u32 = 30;
 /// Delay before a broken watch is reopened; short, since the provider places no bids in the meantime.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 
 /// A change of a pod.
 #[derive(Debug)]
@@ -56,6 +57,7 @@ impl Watches<'_> {
     /// a new epoch begins.
     pub(super) async fn run(&self, mut writers: StoreWriters) {
         let mut epochs = self.state.epochs();
+        let mut retries = RETRY.start();
         loop {
             let epoch = *epochs.borrow_and_update();
             match self.api.client().await {
@@ -67,7 +69,7 @@ impl Watches<'_> {
                     tracing::error!(%error, "the cluster's configuration cannot be used");
                     let broken = Some(WatchStatus::Broken(error.to_string()));
                     self.state.record(epoch, "objects", broken, &HashSet::new());
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    retries.wait().await;
                 }
             }
         }
@@ -175,6 +177,7 @@ where
     K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     async move {
+        let mut retries = RETRY.start();
         loop {
             // Managed fields are as large as the rest of the object, and unused here.
             let events = watcher(api.clone(), config.clone()).modify(move |object| {
@@ -196,7 +199,7 @@ where
             tracing::debug!(kind, why, "a watch broke");
             state.record(epoch, kind, Some(WatchStatus::Broken(why)), &HashSet::new());
             // The watch starts with a new list: a resumed one would stay silent until the next change.
-            tokio::time::sleep(RETRY_DELAY).await;
+            retries.wait().await;
         }
     }
     .boxed()

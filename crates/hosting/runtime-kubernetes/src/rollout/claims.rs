@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
+use iono_time::Backoff;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
@@ -31,16 +32,12 @@ async fn patch_claim(
     patch: &Value,
 ) -> Result<(), RuntimeError> {
     let start = Instant::now();
-    loop {
-        match requests::merge(claims, claim, patch).await {
-            Err(RuntimeError::Refused(text))
-                if text.contains("exceeded quota") && start.elapsed() < QUOTA_TIMEOUT =>
-            {
-                tokio::time::sleep(QUOTA_TIMEOUT / 60).await;
-            }
-            answer => return ignore_not_found(answer),
-        }
-    }
+    let is_transient = |error: &RuntimeError| {
+        let is_over_quota = matches!(error, RuntimeError::Refused(text) if text.contains("exceeded quota"));
+        is_over_quota && start.elapsed() < QUOTA_TIMEOUT
+    };
+    let merge = || requests::merge(claims, claim, patch);
+    ignore_not_found(Backoff::constant(QUOTA_TIMEOUT / 60).retry(merge, is_transient).await)
 }
 
 /// The volumes of a StatefulSet that is being updated.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use iono_primitives::LeaseId;
 use iono_runtime::{ByteStream, RuntimeError, now, shell_copy};
+use iono_time::DAY;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
@@ -21,7 +22,7 @@ use crate::snapshot::Controller;
 /// For pulling the image and attaching the volumes.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// A pod that a killed provider has left ends after this time.
-const LIFETIME: Duration = Duration::from_secs(86_400);
+const LIFETIME: Duration = Duration::from_secs(DAY);
 
 /// Deletes the pod when it is dropped.
 struct Reader {

@@ -4,8 +4,9 @@ use std::path::Path;
 
 use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
-use iono_identity::{Domain, IdentityRequest, unix_now};
+use iono_identity::{Domain, IdentityRequest};
 use iono_primitives::{LeaseId, WalletId};
+use iono_time::unix_now;
 
 use crate::fake::{DOMAIN, LEASE, WALLET, World, request};
 use crate::stock::{Refused, Shown, Target, copied_authorisation, plain_certificate, python_websockets};

@@ -18,10 +18,10 @@ use iono_matching::Bid;
 use iono_primitives::{OrderId, Rate, WalletId};
 use iono_quorum::{Member, OperatorSet};
 use iono_testkit::{Devnet, MatchResults, ProviderSetup, match_results};
+use iono_time::DAY;
 
 const OPERATORS: u8 = 7;
 const STAKE: u64 = 10_000;
-const DAY: u64 = 86_400;
 const GAS: u64 = 600_000;
 
 /// A market with three providers and seven operators.

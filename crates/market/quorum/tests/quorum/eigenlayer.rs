@@ -9,6 +9,7 @@ use alloy::sol_types::{SolCall as _, SolValue as _};
 use iono_bindings::{IDevDollar, IERC20, IOperatorRegistry};
 use iono_bls::SecretKey;
 use iono_testkit::{Anvil, Devnet, match_results, repo_root};
+use iono_time::DAY;
 
 alloy::sol! {
     struct Details { address unused; address approver; uint32 optOutBlocks; }
@@ -36,8 +37,6 @@ const EIGENLAYER: &str = "node_modules/eigenlayer-contracts/out/";
 const PROXY: &str = "node_modules/@openzeppelin/contracts/build/contracts/ERC1967Proxy.json";
 /// Whole SPON of the operator.
 const STAKE: u64 = 10_000;
-/// Seconds.
-const DAY: u64 = 86_400;
 
 /// EigenLayer's contracts, and the future address of its strategy. The strategy is deployed after the market,
 /// whose token it needs.

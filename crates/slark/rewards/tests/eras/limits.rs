@@ -5,6 +5,7 @@ use iono_bindings::{Harm, IArbiter, ILeaseBook, IPenalties, IProviderRegistry, I
 use iono_primitives::Resources;
 use iono_rewards::math::{self, SPON};
 use iono_testkit::{SlarkQuorum, events};
+use iono_time::DAY;
 
 use crate::market::{market, rules};
 use crate::records::report;
@@ -65,7 +66,7 @@ async fn sp50_an_outdated_provider_earns_nothing_and_pays_for_an_outage() {
         let call = IProviderRegistry::announceVersionCall { provider: U256::from(provider), version };
         net.send(&setups[provider - 1].hot, net.book.provider_registry, call).await.unwrap();
     }
-    net.anvil.advance(12 * 86_400).await.unwrap();
+    net.anvil.advance(12 * DAY).await.unwrap();
     let quorum = SlarkQuorum::of_one(&net, &net.admin()).await.unwrap();
     for expected in [[(1, 0); 3], [(2, 0), (0, 1), (0, 1)]] {
         report(&quorum, &["v."; 3]).await;
@@ -88,7 +89,7 @@ async fn the_harms_of_an_expired_record_are_carried_over() {
     let mut seized = Vec::new();
     for _ in 0..4 {
         report(&quorum, &["v"]).await;
-        net.anvil.advance(86_400).await.unwrap();
+        net.anvil.advance(DAY).await.unwrap();
         seized.push(quorum.close_reported().await.unwrap().providers[0].record.seized);
     }
     assert_eq!(seized, [0, 100 * SPON, 0, 0]);

@@ -10,6 +10,7 @@ use iono_primitives::{Attributes, Rate, Resources};
 use iono_rewards::math::SPON;
 use iono_testkit::SlarkQuorum;
 use iono_testkit::slark_quorum::result;
+use iono_time::DAY;
 
 use crate::market::market;
 
@@ -60,7 +61,7 @@ async fn sp49_sp50_sp51_hours_outages_and_harms() {
     }
     let cheat = &era.providers[7].record;
     assert_eq!((cheat.seized, &cheat.harms[..]), (100 * SPON, &[Harm { lease: 4, secs: 2 * 3_600 }][..]));
-    net.anvil.advance(7 * 86_400).await.unwrap();
+    net.anvil.advance(7 * DAY).await.unwrap();
     let ledger = quorum.ledger().await.unwrap();
     for release in ledger.seizures.due(net.anvil.now().await.unwrap(), 7 * 86_400) {
         net.send(&net.admin(), net.book.penalties.unwrap(), release).await.unwrap();

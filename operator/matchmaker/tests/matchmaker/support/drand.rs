@@ -12,13 +12,14 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use iono_bls::Signature;
 use iono_testkit::{Anvil, Devnet, repo_root};
+use iono_time::DAY;
 use serde_json::{Value, json};
 
 const FIXTURE: &str = "contracts/test/verify/fixtures/quicknet.json";
 /// Number of the fixture's first round.
 const FIRST_ROUND: u64 = 1000;
 /// Seconds between rounds: more than any test moves the chain's clock.
-const PERIOD: u64 = 7 * 86_400;
+const PERIOD: u64 = 7 * DAY;
 /// Unix seconds of the chain's first block.
 const CHAIN_START: u64 = 1_700_000_000;
 

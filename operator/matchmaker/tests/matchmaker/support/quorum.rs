@@ -14,6 +14,7 @@ use iono_identity::{Passphrase, bls_keystore};
 use iono_primitives::{OrderId, Rate};
 use iono_quorum::{Results, Roster, SignedShare, TURN_BLOCKS, aggregators};
 use iono_testkit::{Daemon, Devnet, MatchResults, ProviderSetup, eventually, free_port, http, match_results};
+use iono_time::DAY;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
@@ -27,7 +28,6 @@ const SLOW_BLOCKS: Duration = Duration::from_secs(4);
 pub(crate) const LONG_QUORUM_WAIT: &str = "[keeper]\nquorum_blocks = 50\n";
 /// Blocks in which an order takes bids. Each transaction has a block of its own, also a late one of an operator.
 const BID_BLOCKS: u8 = 6;
-pub(crate) const DAY: u64 = 86_400;
 
 /// A registered operator with the configuration of its daemon.
 pub(crate) struct Operator {

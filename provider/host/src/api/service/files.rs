@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use futures::StreamExt as _;
-use iono_identity::unix_now;
 use iono_lease_api::{ApiError, ByteStream, DownloadRequest, FilePath, FileUpload, UploadState};
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::upload::Upload;
 use iono_runtime::{ReplicaShell, VolumeKind, Workload, archive};
+use iono_time::unix_now;
 
 use super::LeaseApiService;
 use crate::api::stream::{self, api_error};

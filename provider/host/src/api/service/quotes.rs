@@ -1,8 +1,8 @@
 //! Prices new terms of a lease for its tenant (SP-23).
 
-use iono_identity::unix_now;
 use iono_lease_api::{ApiError, QuoteRequest, SignedQuote};
 use iono_primitives::{LeaseId, LeaseState, Rate, Region, TokenId};
+use iono_time::unix_now;
 
 use super::LeaseApiService;
 use crate::market::lease::LeaseFacts;

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
-use iono_identity::unix_now;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::ObservedLease;
 use iono_telemetry::Check;
+use iono_time::unix_now;
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

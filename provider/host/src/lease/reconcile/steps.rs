@@ -5,11 +5,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
-use iono_identity::unix_now;
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ObservedLease, RuntimeError};
+use iono_time::{Backoff, Retries, unix_now};
 
 use super::Reconciler;
 use crate::lease::actions::{self, StepError};
@@ -22,17 +21,14 @@ use crate::transactor::LeaseAction;
 /// Longest wait after failures.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// Waits after failures in a row; each is twice as long as the one before.
-const RETRY_DELAYS: ExponentialBuilder = ExponentialBuilder::new()
-    .with_min_delay(Duration::from_secs(2))
-    .with_max_delay(MAX_RETRY_DELAY)
-    .without_max_times();
+const RETRY: Backoff = Backoff::doubling(Duration::from_secs(2), MAX_RETRY_DELAY);
 
 /// Progress of the steps of one lease.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     pub(super) busy: bool,
     /// The next waits; `None` after a success.
-    retry_delays: Option<ExponentialBackoff>,
+    retries: Option<Retries>,
     not_before: Option<Instant>,
     /// Replica addresses that the router has, by service; `None` when they have to be set again.
     routed: Option<HashMap<String, Vec<IpAddr>>>,
@@ -220,12 +216,12 @@ impl Reconciler {
         progress.routed = None;
         match done {
             Ok(()) | Err(StepError::Replaced | StepError::Ending) => {
-                progress.retry_delays = None;
+                progress.retries = None;
                 progress.not_before = None;
             }
             Err(error) => {
-                let delays = progress.retry_delays.get_or_insert_with(|| RETRY_DELAYS.build());
-                let wait = delays.next().unwrap_or(MAX_RETRY_DELAY);
+                let retries = progress.retries.get_or_insert_with(|| RETRY.start());
+                let wait = retries.next_delay().unwrap_or(MAX_RETRY_DELAY);
                 progress.not_before = Some(Instant::now() + wait);
                 tracing::warn!(%lease, ?step, %error, again_in = wait.as_secs(), "a step failed");
             }

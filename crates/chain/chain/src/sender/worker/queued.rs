@@ -10,13 +10,13 @@ use futures::future::{join_all, try_join_all};
 use iono_bindings::revert_from_rpc;
 use iono_database::{Intent, IntentState};
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 
 use super::{TickError, Worker};
 use crate::sender::account::{Broadcast, Nonces};
 use crate::sender::fees::Fees;
 use crate::sender::gas::{GUARDED_GAS, gas_limit};
 use crate::sender::job::Job;
-use crate::sender::now;
 use crate::sender::refusal::{INSUFFICIENT_FUNDS, message_contains};
 
 /// Intents that are simulated and broadcast together.
@@ -190,7 +190,8 @@ impl Worker {
         }
         tracing::warn!(%address, nonce = gap, "nothing uses this nonce and others wait for it; filling it");
         let body = Job::new(address, Bytes::new()).to_json()?;
-        let (key, state) = (format!("gap:{gap}:{}", now()), IntentState::Queued);
+        let key = format!("gap:{gap}:{}", unix_now());
+        let state = IntentState::Queued;
         let filler = Intent { key, sender: address, state, nonce: None, body };
         Ok(self.shared.record(filler).await?)
     }

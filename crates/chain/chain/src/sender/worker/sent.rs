@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 use alloy::rpc::types::TransactionReceipt;
 use iono_database::{Intent, IntentState};
 use iono_telemetry::fail_point;
+use iono_time::unix_now;
 
 use super::{TickError, Worker};
+use crate::sender::MinedTransaction;
 use crate::sender::account::Nonces;
 use crate::sender::fees::Fees;
 use crate::sender::job::Job;
-use crate::sender::{MinedTransaction, now};
 
 /// Wait for a receipt of ours for a used nonce, before the block's transactions are searched for the one that used
 /// it.
@@ -60,7 +61,7 @@ impl Worker {
             return self.requeue(intent, job).await;
         }
         let Some(last) = job.attempts.last().cloned() else { return self.requeue(intent, job).await };
-        if now().saturating_sub(last.at) >= self.config.bump_after_s {
+        if unix_now().saturating_sub(last.at) >= self.config.bump_after_s {
             let estimate = self.account.fees().await?;
             let paid = Fees { max_fee: last.max_fee, tip: last.tip };
             if let Some(fees) = Fees::replacing(paid, &estimate, &self.config) {
