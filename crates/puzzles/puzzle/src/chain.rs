@@ -1,8 +1,9 @@
 //! Chains of work that can only be done in order, since each step depends on the results of all before it.
 
-use std::time::{Duration, Instant};
+#[cfg(feature = "solve")]
+mod timed;
 
-use nix::sys::resource::{UsageWho, getrusage};
+use std::time::Duration;
 
 use crate::hash::{Hash, hash, numbers};
 use crate::tree::Tree;
@@ -32,27 +33,6 @@ pub(crate) struct Chain {
     pub(crate) busy: Duration,
 }
 
-impl Chain {
-    /// Works until `end`, or until `goes_on` says no for the steps so far, in a thread of its own.
-    pub(crate) fn work<W: Work>(
-        work: &mut W,
-        salt: &Hash,
-        number: usize,
-        end: Instant,
-        goes_on: impl Fn(u64) -> bool,
-    ) -> Self {
-        let salt = chain_salt(salt, number);
-        let mut segments = Tree::default();
-        while Instant::now() < end
-            && goes_on((segments.leaves().len() * W::STEPS) as u64)
-            && let Some(results) = results(work, &segments.next_key(&salt))
-        {
-            segments.push(results.root());
-        }
-        Self { segments, busy: processor_time() }
-    }
-}
-
 /// Each chain has work of its own.
 pub(crate) fn chain_salt(salt: &Hash, number: usize) -> Hash {
     hash(&[b"chain", salt, &number.to_le_bytes()])
@@ -78,12 +58,4 @@ pub(crate) fn leaf(result: u64) -> Hash {
     let mut leaf = Hash::default();
     leaf[..8].copy_from_slice(&result.to_le_bytes());
     leaf
-}
-
-/// Time that the processor gave to this thread.
-fn processor_time() -> Duration {
-    getrusage(UsageWho::RUSAGE_THREAD).map_or(Duration::ZERO, |usage| {
-        let time = usage.user_time() + usage.system_time();
-        Duration::from_micros(time.tv_sec().unsigned_abs() * 1_000_000 + time.tv_usec().unsigned_abs())
-    })
 }

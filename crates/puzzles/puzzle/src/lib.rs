@@ -6,6 +6,11 @@
 //! A machine that lacks a part does less. Each member verifies the answer and looks at the time that it took.
 //!
 //! Puzzles of [`ROUNDS_VERSION`] are asked about in a [`Round`], so that several machines can prove one task together.
+//!
+//! Formats and verification run on any Unix. Solving needs Linux, so `Solver` is part of the feature `solve`.
+
+// The code that builds a proof lies beside the code that verifies it, and only the solver calls it.
+#![cfg_attr(not(feature = "solve"), allow(dead_code))]
 
 mod answer;
 mod chain;
@@ -22,21 +27,24 @@ mod protocol;
 pub mod resource;
 mod round;
 mod size;
+#[cfg(feature = "solve")]
 mod solver;
 mod tree;
 mod verify;
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 pub use answer::{Answer, Commitment};
 pub use error::PuzzleError;
 pub use extent::EXTENT_MIB;
-pub use memory::MissingPart;
 pub use proof::Samples;
 pub use protocol::{RUNNER_PORT, RunnerReply, RunnerRequest};
 pub use round::{Done, MIN_SPEED, Pace, REFERENCE_SPEED, Round};
 pub use size::Size;
-pub use solver::{Solver, WORK_TIME};
+#[cfg(feature = "solve")]
+pub use solver::{MissingPart, Solver};
 pub use verify::{Findings, QUESTIONS, missing, verify, verify_samples};
 
 /// Version of the puzzles that programs of all releases solve.
@@ -45,6 +53,11 @@ pub const VERSION: u16 = 1;
 pub const ROUNDS_VERSION: u16 = 2;
 /// Processor cores that a puzzle of that version uses at most.
 const MAX_CHAINS: u32 = 4_096;
+
+/// How long a machine works for an answer.
+pub const WORK_TIME: Duration = Duration::from_secs(2);
+/// The first who asks waits so long for others.
+const GATHER_TIME: Duration = Duration::from_millis(250);
 
 /// What a provider has to solve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -13,18 +13,24 @@ use crate::chain::{Chain, Work};
 use crate::compute::Compute;
 use crate::disk::{Disk, Reads};
 use crate::hash::{Hash, hash};
-use crate::memory::{Memory, MissingPart, Walk};
+use crate::memory::{Memory, Walk};
 use crate::proof::Proof;
 use crate::round::SHORT_WALK;
-use crate::{Puzzle, PuzzleError, Round};
-
-/// How long a machine works for an answer.
-pub const WORK_TIME: Duration = Duration::from_secs(2);
-/// The first who asks waits so long for others.
-pub(crate) const GATHER_TIME: Duration = Duration::from_millis(250);
+use crate::{GATHER_TIME, Puzzle, PuzzleError, Round, WORK_TIME};
 
 /// For which tasks wait before they look at the walk again.
 const PAUSE: Duration = Duration::from_millis(5);
+
+/// What a machine does that lacks a part of the asked memory, to measure how well that is found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MissingPart {
+    /// It makes the missing part anew whenever it is read.
+    MadeAnew,
+    /// It keeps the missing part on its disk.
+    OnDisk,
+    /// It has no disk either, and makes its blocks anew as well.
+    NoDisk,
+}
 
 /// A solved puzzle, which holds the asked memory and disk space until it is dropped.
 #[derive(Debug)]

@@ -11,8 +11,7 @@ use crate::disk::{Disk, Reads};
 use crate::hash::{below, hash, numbers};
 use crate::memory::{Memory, Walk};
 use crate::proof::Samples;
-use crate::solver::{GATHER_TIME, WORK_TIME};
-use crate::{Done, Puzzle, PuzzleError, Size, resource};
+use crate::{Done, GATHER_TIME, Puzzle, PuzzleError, Size, WORK_TIME, resource};
 
 /// How often to ask until an answer proves everything. A machine that was busy with something else for a moment does
 /// better the next time; one that lacks hardware does not.

@@ -1,4 +1,5 @@
 //! Solved puzzles and their answers, as others see them.
+#![cfg(feature = "solve")]
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
