@@ -13,6 +13,8 @@ use std::time::Duration;
 use alloy::eips::BlockId;
 use alloy::primitives::{B256, U256};
 use alloy::providers::{DynProvider, Provider as _, ProviderBuilder};
+use alloy::sol_types::SolError;
+use futures::future::try_join_all;
 use iono_bindings::{
     AddressBook, IArbiter, IEscrow, IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy,
     IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, errors,
@@ -171,6 +173,28 @@ impl Chain {
         ILeaseAccess::new(self.book.lease_access, self.rpc.clone())
     }
 
+    /// Checks that all contracts of the address book exist. A restarted devnet has the same chain id, but not the
+    /// contracts of the old address book.
+    pub async fn require_contracts(&self) -> Result<()> {
+        let contracts = self.book.contracts();
+        let reads = contracts.iter().map(|(_, address)| self.rpc.get_code_at(*address).into_future());
+        let codes = try_join_all(reads).await.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
+        for ((name, address), code) in contracts.iter().zip(codes) {
+            if code.is_empty() {
+                let why =
+                    format!("the chain has no contract at {address}, which the address book calls {name}");
+                return Err(Error::new(ErrorKind::Setup, why)
+                    .hint("deploy again with `iono admin deploy`, or use the address book of this chain"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the start block of the address book against the chain. Returns whether it had to be corrected.
+    pub async fn verify_start_block(&mut self) -> bool {
+        iono_slots::verify_start_block(&self.rpc, &self.logs, &mut self.book).await
+    }
+
     /// The newest block's number.
     pub async fn block_number(&self) -> Result<u64> {
         self.rpc.get_block_number().await.or_fail(ErrorKind::Rpc, "cannot read the block number")
@@ -269,6 +293,15 @@ pub fn revert_failure(doing: &str, explained: &errors::DecodedRevert) -> Error {
     };
     let failure = Error::new(kind, format!("{doing}: {} [{}]", explained.what, explained.code));
     if explained.hint.is_empty() { failure } else { failure.hint(&explained.hint) }
+}
+
+impl Error {
+    /// Whether a contract has refused with the error `E`.
+    pub fn is_revert<E: SolError>(&self) -> bool {
+        // `revert_failure` puts the name of the contract's error at the end of the message.
+        let name = E::SIGNATURE.split('(').next().unwrap_or_default();
+        self.message.ends_with(&format!("[{name}]"))
+    }
 }
 
 /// Turns a view call's error into an [`Error`].

@@ -4,6 +4,7 @@ pub(crate) mod delegates;
 mod escrow;
 mod faucet;
 pub(crate) mod holdings;
+mod send;
 
 use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, U256};
@@ -16,6 +17,7 @@ use ts_rs::TS;
 pub use self::delegates::{Access, Grant, Granted, Revoked};
 pub use self::escrow::{DepositTarget, Deposited, Transferred, Withdrawn};
 pub use self::faucet::Funded;
+pub use self::send::TokensSent;
 use crate::amount::Amount;
 use crate::chain::{CallContext, Chain, Matches};
 use crate::client::Client;

@@ -201,6 +201,15 @@ pub(crate) fn failure(doing: impl std::fmt::Display, error: ClientError) -> Erro
     }
 }
 
+impl Error {
+    /// Whether a provider has refused a request because the lease is closed.
+    pub fn is_lease_closed(&self) -> bool {
+        // `failure` puts the provider's code at the end of the message. A field for it would break the programs that
+        // construct an `Error`.
+        self.message.ends_with("[lease_closed]")
+    }
+}
+
 /// Turns a lease API's error into an [`Error`].
 pub(crate) trait RemoteContext<T> {
     fn or_remote(self, doing: &str) -> Result<T>;
