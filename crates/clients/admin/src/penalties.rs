@@ -1,0 +1,75 @@
+//! Slashes a provider for misconduct that governance has found (SP-5, SP-52).
+
+use alloy::primitives::{Address, U256};
+use iono_bindings::{Harm, IPenalties};
+use iono_client::chain::CallContext as _;
+use iono_client::eras::deployed;
+use iono_client::leases::lease_words;
+use iono_client::providers::Provider;
+use iono_client::spon::Spon;
+use iono_client::tx::{Step, StepReceipt};
+use iono_client::{Client, Error, ErrorKind, Result};
+use serde::Serialize;
+
+/// Basis points in a whole, and one more. A share that is computed with it lies below what the contract's rounding
+/// can give.
+const ABOVE_WHOLE_BP: u64 = 10_001;
+
+/// What a provider has done, and what it shall lose.
+#[derive(Debug, Clone)]
+pub struct Punishment {
+    /// The provider.
+    pub provider: u32,
+    /// The part of its stake to slash, in basis points.
+    pub bp: u16,
+    /// Who reported it, and gets a share.
+    pub reporter: Option<Address>,
+    /// The leases that were harmed.
+    pub harmed: Vec<Harm>,
+    /// Where everybody can check it.
+    pub evidence: String,
+}
+
+/// What a provider has lost.
+#[derive(Debug, Clone, Serialize)]
+pub struct Punished {
+    /// The provider.
+    pub provider: u32,
+    /// The stake that was taken.
+    pub slashed: Spon,
+    /// Whether the limit on slashes allowed less than was asked for.
+    #[serde(skip)]
+    pub is_limited: bool,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// Slashes a provider, after checking that the harmed leases are its own.
+pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished> {
+    let chain = client.chain();
+    let provider = Provider::load(chain, punishment.provider).await?.id;
+    for harm in &punishment.harmed {
+        if lease_words(chain, harm.lease).await?.provider != provider {
+            let why = format!("provider {provider} has no lease {}", harm.lease);
+            return Err(Error::new(ErrorKind::NotFound, why));
+        }
+    }
+    let stake = chain.staking().slashableOf(U256::from(provider)).call().await;
+    let stake = stake.or_call("cannot read the stake")?;
+
+    let bp = U256::from(punishment.bp);
+    let call = IPenalties::punishCall {
+        provider: U256::from(provider),
+        bp,
+        reporter: punishment.reporter.unwrap_or_default(),
+        harms: punishment.harmed,
+        evidence: punishment.evidence,
+    };
+    let doing = format!("slash provider {provider}");
+    let receipt = client.send(Step::new("punish", doing, deployed(chain.book.penalties)?, &call)).await?;
+
+    let slashed = receipt.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
+    let least_without_limit = stake * bp / U256::from(ABOVE_WHOLE_BP);
+    let is_limited = U256::from(slashed.0) < least_without_limit;
+    Ok(Punished { provider, slashed, is_limited, transactions: vec![receipt] })
+}
