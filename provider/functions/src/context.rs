@@ -1,45 +1,40 @@
 //! What all members of one provider share.
 
-use std::collections::HashMap;
 use std::net::IpAddr;
 use std::num::NonZeroU32;
-use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
 
-use alloy::primitives::{Address, U256};
-use alloy::providers::{DynProvider, Provider as _};
+use alloy::eips::BlockId;
+use alloy::primitives::Address;
+use alloy::providers::DynProvider;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolCall;
-use anyhow::{Context as _, Result};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use iono_bindings::IFunctionBook;
 use iono_chain::{Rpc, SendError, Sender};
 use iono_host::node::HostNode;
-use iono_primitives::LeaseId;
 use iono_rounds::Domain;
 use iono_telemetry::Shutdown;
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::feed::Feed;
-use crate::workload::Workload;
+use crate::prices::Prices;
+use crate::workload::Workloads;
 
-/// How long a gas price is used.
-const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
-/// Reveals that open rounds of signed calls may hold, of up to 1 MiB each.
+/// The most reveals, of up to 1 MiB each, that the open rounds of all signed calls may hold in memory.
 pub(crate) const MAX_REVEALS: usize = 1_024;
-/// Unknown budgets that one address may have read from the chain in a second.
-const BUDGET_READS: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
+/// How many unknown budgets one IP address may make the provider read from the chain in a second.
+const BUDGET_READS_PER_SECOND: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
 
-/// What nodes of functions need of the daemon.
+/// What the nodes of functions need from the provider's daemon.
 pub struct Parts {
-    /// Has the leases.
+    /// The machine, with its leases and its database.
     pub host: Arc<HostNode>,
     /// Reads the chain.
     pub rpc: Rpc,
-    /// Sends with the hot key.
+    /// Sends transactions with the hot key.
     pub sender: Sender,
-    /// The hot key.
+    /// The provider's hot key.
     pub key: PrivateKeySigner,
     /// Ends all tasks.
     pub shutdown: Shutdown,
@@ -48,50 +43,56 @@ pub struct Parts {
 pub(crate) struct Context {
     pub(crate) host: Arc<HostNode>,
     pub(crate) rpc: Rpc,
+    /// The provider's hot key.
     pub(crate) key: PrivateKeySigner,
-    pub(crate) shutdown: Shutdown,
     pub(crate) book: IFunctionBook::IFunctionBookInstance<DynProvider>,
+    /// The chain and the contract that every signature names.
     pub(crate) domain: Domain,
     pub(crate) feed: Feed,
-    /// Versions with the same lease share its workload.
-    pub(crate) workloads: Mutex<HashMap<LeaseId, Weak<Workload>>>,
-    pub(crate) reveals: Arc<Semaphore>,
+    pub(crate) prices: Prices,
+    pub(crate) workloads: Workloads,
+    /// Has a permit for each of [`MAX_REVEALS`].
+    pub(crate) reveal_slots: Arc<Semaphore>,
     pub(crate) budget_reads: DefaultKeyedRateLimiter<IpAddr>,
     sender: Sender,
-    gas_price: Mutex<Option<(Instant, u128)>>,
+    shutdown: Shutdown,
 }
 
 impl Context {
-    pub(crate) fn new(Parts { host, rpc, sender, key, shutdown }: Parts, book: Address) -> Self {
+    pub(crate) fn new(parts: Parts, book: Address) -> Self {
+        let Parts { host, rpc, sender, key, shutdown } = parts;
         Self {
             book: IFunctionBook::new(book, rpc.provider().clone()),
             domain: Domain::new(rpc.chain_id(), book),
             feed: Feed::default(),
-            workloads: Mutex::default(),
-            reveals: Arc::new(Semaphore::new(MAX_REVEALS)),
-            budget_reads: RateLimiter::keyed(Quota::per_second(BUDGET_READS)),
-            gas_price: Mutex::default(),
+            prices: Prices::new(Arc::clone(&host), rpc.clone()),
+            workloads: Workloads::default(),
+            reveal_slots: Arc::new(Semaphore::new(MAX_REVEALS)),
+            budget_reads: RateLimiter::keyed(Quota::per_second(BUDGET_READS_PER_SECOND)),
             host,
             rpc,
             key,
-            shutdown,
             sender,
+            shutdown,
         }
     }
 
     /// Unix seconds by this machine, or by the chain if that is ahead.
     pub(crate) fn now(&self) -> u64 {
-        iono_identity::unix_now().max(self.feed.head().timestamp)
+        iono_time::unix_now().max(self.feed.head().timestamp)
+    }
+
+    /// The newest block whose events the feed has. State that is read at this block fits those events.
+    pub(crate) fn head_block(&self) -> BlockId {
+        self.feed.head().number.into()
     }
 
     /// Runs a task until it ends or the daemon does.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let token = self.shutdown.token();
-        self.shutdown
-            .spawn("functions", async move { token.run_until_cancelled(task).await.unwrap_or_default() });
+        self.shutdown.spawn_cancellable("functions", task);
     }
 
-    /// Sends a call once for `key`, and again if that has failed. It is simulated first.
+    /// Simulates a transaction and sends it. It is sent once for each `key`, and again only after a failure.
     pub(crate) async fn send(&self, key: &str, to: Address, call: impl SolCall) -> Result<(), SendError> {
         let key = format!("function:{key}");
         let sent = self.sender.submit_again(&key, to, call.abi_encode().into()).await;
@@ -101,31 +102,8 @@ impl Context {
         sent.map(drop)
     }
 
-    /// What gas costs now, in a payment token.
-    pub(crate) async fn gas_cost(&self, gas: u64, token: u16) -> Result<U256> {
-        let known = self.gas_price.lock().filter(|(at, _)| at.elapsed() < GAS_PRICE_LIFE);
-        let price = match known {
-            Some((_, price)) => price,
-            None => {
-                let price = self.rpc.provider().get_gas_price().await?;
-                self.gas_price.lock().insert((Instant::now(), price)).1
-            }
-        };
-        self.value_of(U256::from(gas) * U256::from(price), token)
-    }
-
-    /// What wei are worth in a payment token, by `functions.native_price`.
-    pub(crate) fn value_of(&self, wei: U256, token: u16) -> Result<U256> {
-        let dollars =
-            wei.saturating_mul(self.host.config().functions.native_price.0) / U256::from(10_u64.pow(18));
-        self.in_token(dollars, token)
-    }
-
-    /// Of 1e-18 dollars.
-    pub(crate) fn in_token(&self, dollars: U256, token: u16) -> Result<U256> {
-        let word =
-            self.host.view().tokens.get(usize::from(token)).copied().context("the token is not known yet")?;
-        let units = dollars.saturating_mul(U256::from(10).pow(U256::from(word.decimals)));
-        Ok(units / (U256::from(word.price.max(1)) * U256::from(10_u64.pow(10))))
+    /// [Sends](Self::send) a transaction to `FunctionBook`.
+    pub(crate) async fn send_to_book(&self, key: &str, call: impl SolCall) -> Result<(), SendError> {
+        self.send(key, *self.book.address(), call).await
     }
 }

@@ -10,34 +10,44 @@ use alloy::sol_types::SolEventInterface as _;
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_chain::{Follower, Rpc, Update};
+use iono_database::{BlockRef, StoredLog};
 use iono_host::node::HostNode;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+/// How long events are kept.
 const KEPT_TIME: Duration = Duration::from_secs(3_600);
-/// The block time while it is unknown, and the shortest that counts.
-const SHORTEST_BLOCK: Duration = Duration::from_millis(250);
-/// A call may wait for this many confirmations.
-const KEPT_BLOCKS: u64 = 256;
+/// The fewest blocks that are kept, since a call may wait for almost as many confirmations.
+const MIN_KEPT_BLOCKS: u64 = 256;
+/// The block time that is assumed while it is unknown or shorter.
+const MIN_BLOCK_TIME: Duration = Duration::from_millis(250);
+/// After how many blocks old events are removed again.
+const PRUNE_INTERVAL_BLOCKS: u64 = 256;
 
 /// The newest block.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Head {
-    /// 0 until the feed has caught up.
+    /// The block's number, or 0 until the feed has caught up.
     pub(crate) number: u64,
+    /// The block's time in unix seconds.
     pub(crate) timestamp: u64,
-    /// Counts re-orgs. After one, readers begin again.
+    /// The number of re-orgs so far. After one, readers begin again.
     pub(crate) rollbacks: u64,
 }
 
-#[derive(Default)]
-struct Recent {
-    /// By function and block.
-    events: HashMap<B256, BTreeMap<u64, Vec<Arc<Event>>>>,
-    /// The block in which each call ended.
-    ended: HashMap<B256, u64>,
-    hashes: BTreeMap<u64, B256>,
+impl Head {
+    /// The newest block with this many confirmations. A block is its own first confirmation.
+    pub(crate) fn confirmed_block(&self, confirmations: u32) -> u64 {
+        (self.number + 1).saturating_sub(confirmations.into())
+    }
+}
+
+/// An event with the number of its block.
+#[derive(Clone)]
+pub(crate) struct Logged {
+    pub(crate) block: u64,
+    pub(crate) event: Arc<Event>,
 }
 
 #[derive(Default)]
@@ -46,34 +56,54 @@ pub(crate) struct Feed {
     recent: Mutex<Recent>,
 }
 
+#[derive(Default)]
+struct Recent {
+    /// The events of each function, by block.
+    events: HashMap<B256, BTreeMap<u64, Vec<Logged>>>,
+    /// The block in which each call has ended.
+    ended_in: HashMap<B256, u64>,
+    block_hashes: BTreeMap<u64, B256>,
+}
+
 impl Feed {
     pub(crate) fn head(&self) -> Head {
         *self.head.borrow()
+    }
+
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.head().number != 0
     }
 
     pub(crate) fn subscribe(&self) -> watch::Receiver<Head> {
         self.head.subscribe()
     }
 
-    /// A function's events in these blocks, each with its block.
-    pub(crate) fn events(&self, function: B256, blocks: RangeInclusive<u64>) -> Vec<(u64, Arc<Event>)> {
+    /// Waits until the condition holds for the newest block.
+    pub(crate) async fn wait_until(&self, condition: impl FnMut(&Head) -> bool) {
+        drop(self.subscribe().wait_for(condition).await.expect("the feed has the sender"));
+    }
+
+    /// A function's events in these blocks, oldest first.
+    pub(crate) fn events(&self, function: B256, blocks: RangeInclusive<u64>) -> Vec<Logged> {
+        // `BTreeMap::range` panics if a range ends before it starts.
+        if blocks.is_empty() {
+            return Vec::new();
+        }
         let recent = self.recent.lock();
-        let found = recent.events.get(&function).filter(|_| !blocks.is_empty()).map(|all| all.range(blocks));
-        let of_block = |(block, events): (&u64, &Vec<Arc<Event>>)| {
-            events.iter().map(|event| (*block, Arc::clone(event))).collect::<Vec<_>>()
-        };
-        found.into_iter().flatten().flat_map(of_block).collect()
+        let Some(by_block) = recent.events.get(&function) else { return Vec::new() };
+        by_block.range(blocks).flat_map(|(_, events)| events).cloned().collect()
     }
 
+    /// Whether a transaction has ended this call.
     pub(crate) fn has_ended(&self, call: B256) -> bool {
-        self.recent.lock().ended.contains_key(&call)
+        self.recent.lock().ended_in.contains_key(&call)
     }
 
-    pub(crate) fn hash(&self, block: u64) -> Option<B256> {
-        self.recent.lock().hashes.get(&block).copied()
+    pub(crate) fn block_hash(&self, block: u64) -> Option<B256> {
+        self.recent.lock().block_hashes.get(&block).copied()
     }
 
-    /// Forgets all, when it has stopped and has no readers.
+    /// Forgets everything. The feed must have stopped, and have no readers.
     pub(crate) fn clear(&self) {
         *self.recent.lock() = Recent::default();
         self.head.send_replace(Head::default());
@@ -81,17 +111,15 @@ impl Feed {
 
     /// Follows the chain. Fails only if its store in memory does.
     pub(crate) async fn run(&self, host: &HostNode, rpc: &Rpc, book: Address) -> Result<()> {
-        let kept = || {
-            let block_time = rpc.interval((SHORTEST_BLOCK, 1));
-            ((KEPT_TIME.as_millis() / block_time.as_millis()) as u64).max(KEPT_BLOCKS)
-        };
-        let start =
-            host.view().head.number.saturating_sub(kept()).max(host.reader.address_book().start_block);
+        let oldest_kept = host.view().head.number.saturating_sub(kept_blocks(rpc));
+        let start = oldest_kept.max(host.reader.address_book().start_block);
         // The future that opens a store is not `Send`.
         let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
-        let (mut follower, mut rollbacks, mut pruned_at) = (follower.secondary(), 0, start);
+        let mut follower = follower.secondary();
+        let mut rollbacks = 0;
+        let mut pruned_at = start;
         loop {
             let update = follower.next().await?;
             follower.commit(&update, &[]).await?;
@@ -101,69 +129,71 @@ impl Feed {
                     rollbacks += 1;
                 }
                 Update::Blocks { to, timestamp, logs, blocks, .. } => {
-                    self.add(logs, blocks);
-                    if to.number >= pruned_at + KEPT_BLOCKS {
+                    self.recent.lock().add(logs, blocks);
+                    if to.number >= pruned_at + PRUNE_INTERVAL_BLOCKS {
                         pruned_at = to.number;
-                        let first = to.number.saturating_sub(kept());
-                        self.recent.lock().retain(first..=u64::MAX);
-                        store
-                            .prune_logs(
-                                first.min(to.number.saturating_sub(2 * host.config().chain.finality_depth)),
-                            )
-                            .await?;
+                        let oldest_kept = to.number.saturating_sub(kept_blocks(rpc));
+                        self.recent.lock().retain(oldest_kept..=u64::MAX);
+                        // The follower needs the logs of all blocks that a re-org can still replace.
+                        let safely_final = to.number.saturating_sub(2 * host.config().chain.finality_depth);
+                        store.prune_logs(oldest_kept.min(safely_final)).await?;
                     }
-                    if update.is_caught_up() || self.head().number != 0 {
+                    if update.is_caught_up() || self.has_caught_up() {
                         self.head.send_replace(Head { number: to.number, timestamp: *timestamp, rollbacks });
                     }
                 }
             }
         }
     }
+}
 
-    fn add(&self, logs: &[iono_database::StoredLog], blocks: &[iono_database::BlockRef]) {
-        let mut recent = self.recent.lock();
-        recent.hashes.extend(blocks.iter().map(|block| (block.number, block.hash)));
-        for stored in logs {
-            let (Some(function), Ok(decoded)) = (stored.log.topics().get(1), Event::decode_log(&stored.log))
-            else {
-                continue;
-            };
-            if let Event::CallEnded(ended) = &decoded.data {
-                recent.ended.insert(ended.call, stored.block);
-            }
-            recent
-                .events
-                .entry(*function)
-                .or_default()
-                .entry(stored.block)
-                .or_default()
-                .push(Arc::new(decoded.data));
-        }
-    }
+fn kept_blocks(rpc: &Rpc) -> u64 {
+    let block_time = rpc.interval((MIN_BLOCK_TIME, 1));
+    let blocks_in_kept_time = (KEPT_TIME.as_millis() / block_time.as_millis()) as u64;
+    blocks_in_kept_time.max(MIN_KEPT_BLOCKS)
 }
 
 impl Recent {
+    fn add(&mut self, logs: &[StoredLog], blocks: &[BlockRef]) {
+        self.block_hashes.extend(blocks.iter().map(|block| (block.number, block.hash)));
+        for stored in logs {
+            // The first indexed field of an event is its function.
+            let Some(function) = stored.log.topics().get(1) else { continue };
+            let Ok(decoded) = Event::decode_log(&stored.log) else { continue };
+            if let Event::CallEnded(ended) = &decoded.data {
+                self.ended_in.insert(ended.call, stored.block);
+            }
+            let logged = Logged { block: stored.block, event: Arc::new(decoded.data) };
+            let by_block = self.events.entry(*function).or_default();
+            by_block.entry(stored.block).or_default().push(logged);
+        }
+    }
+
     fn retain(&mut self, blocks: RangeInclusive<u64>) {
-        self.events.values_mut().for_each(|events| events.retain(|block, _| blocks.contains(block)));
-        self.events.retain(|_, events| !events.is_empty());
-        self.ended.retain(|_, block| blocks.contains(block));
-        self.hashes.retain(|block, _| blocks.contains(block));
+        for by_block in self.events.values_mut() {
+            by_block.retain(|block, _| blocks.contains(block));
+        }
+        self.events.retain(|_, by_block| !by_block.is_empty());
+        self.ended_in.retain(|_, block| blocks.contains(block));
+        self.block_hashes.retain(|block, _| blocks.contains(block));
     }
 }
 
 /// Where a reader of the feed is.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Cursor {
-    next: u64,
+    next_block: u64,
     rollbacks: u64,
 }
 
 impl Cursor {
-    /// The blocks that have got their confirmations since the last call; all again after a re-org.
+    /// The blocks that have got their confirmations since the last call. At first, and after a re-org, they begin
+    /// at zero.
     pub(crate) fn advance(&mut self, head: Head, confirmations: u32) -> RangeInclusive<u64> {
-        let first = if self.rollbacks == head.rollbacks { self.next } else { 0 };
-        let last = (head.number + 1).saturating_sub(confirmations.into());
-        *self = Self { next: first.max(last + 1), rollbacks: head.rollbacks };
+        let first = if self.rollbacks == head.rollbacks { self.next_block } else { 0 };
+        let last = head.confirmed_block(confirmations);
+        self.next_block = first.max(last + 1);
+        self.rollbacks = head.rollbacks;
         first..=last
     }
 }

@@ -1,24 +1,25 @@
-//! Answers callers, owners and other nodes.
+//! Answers callers, owners and other nodes over the lease API. [`wire`] describes the operations.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::B256;
 use async_trait::async_trait;
 use bytes::Bytes;
-use iono_functions::wire::{self, Item, Private, Request};
+use iono_functions::wire::{self, Item, Private, Request, SignedCall};
 use iono_lease_api::{ApiError, FunctionService};
-use iono_rounds::{Signature, recover};
-use iono_runner_api::RunnerError;
+use iono_rounds::Signature;
+use iono_runner_api::{File, RunnerError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::member::Member;
+use crate::peers::Peer;
+use crate::rounds::SentBy;
 use crate::supervisor::FunctionNodes;
+use crate::workload::Workload;
 
-/// Checked tokens that a member keeps.
-const KEPT_TOKENS: usize = 64;
-/// Items of one request; an honest node's have fewer.
+/// The most items of one request that are read. An honest node sends fewer.
 const MAX_ITEMS: usize = 1_024;
 
 #[async_trait]
@@ -30,106 +31,109 @@ impl FunctionService for FunctionNodes {
         operation: &str,
         body: Bytes,
     ) -> Result<Bytes, ApiError> {
-        let member = self.members.read().get(&version).cloned();
-        let member =
-            member.ok_or_else(|| ApiError::not_found("this provider is no node of that version", ""))?;
+        let Some(member) = self.member(version) else {
+            return Err(ApiError::not_found("this provider is no node of that version", ""));
+        };
         match operation {
-            wire::STATUS => Ok(json(&member.status())),
-            wire::STATEMENT => Ok(json(&member.statement(parse(&body)?))),
-            wire::CALL => {
-                let mut ended = member.accept(parse(&body)?, from, true).await?;
-                let outcome = ended.wait_for(Option::is_some).await.map(|outcome| json(&*outcome));
-                outcome.map_err(|_| {
-                    let hint = "`iono fn show` says which nodes are lost, and `iono fn repair` replaces them";
-                    ApiError::conflict("no_report", "too few nodes took part in time; nothing is paid", hint)
-                })
-            }
-            wire::PRIVATE => {
-                let malformed = |_| ApiError::bad_request("the request is malformed");
-                let (token, _) = postcard::take_from_bytes::<Signature>(&body).map_err(malformed)?;
-                let sender = signer_of(&member, token)?;
-                private(
-                    &member,
-                    from,
-                    sender,
-                    postcard::from_bytes::<Private>(&body).map_err(malformed)?.request,
-                )
-                .await
-            }
+            wire::STATUS => Ok(to_json(&member.status())),
+            wire::STATEMENT => Ok(to_json(&member.accounts.statement(&from_json(&body)?))),
+            wire::CALL => answer_call(&member, from, from_json(&body)?).await,
+            wire::PRIVATE => answer_private(&member, from, &body).await,
             _ => Err(ApiError::not_found("there is no such operation", "docs/rounds.md lists them")),
         }
     }
 }
 
-/// The owner's key or a peer's.
-fn signer_of(member: &Member, token: Signature) -> Result<Address, ApiError> {
-    if let Some((_, sender)) = member.senders.lock().iter().find(|(known, _)| *known == token) {
-        return Ok(*sender);
-    }
-    let (context, state) = (&member.context, member.state());
-    let digest = wire::access_digest(&context.domain, member.version, context.host.host_id.provider.0);
-    let is_known =
-        |key: &Address| *key == state.info.owner || state.peers.iter().any(|(_, peer)| peer.hot_key == *key);
-    let sender = recover(digest, &token).filter(is_known).ok_or_else(not_permitted)?;
-    let mut senders = member.senders.lock();
-    senders.insert(0, (token, sender));
-    senders.truncate(KEPT_TOKENS);
-    Ok(sender)
+/// Runs a signed call and waits for its outcome.
+async fn answer_call(member: &Member, from: IpAddr, signed: SignedCall) -> Result<Bytes, ApiError> {
+    let mut watch = member.signed_calls.accept(signed, from, SentBy::Caller).await?;
+    let Ok(outcome) = watch.wait_for(Option::is_some).await else {
+        let hint = "`iono fn show` says which nodes are lost, and `iono fn repair` replaces them";
+        return Err(ApiError::conflict(
+            "no_report",
+            "too few nodes took part in time; nothing is paid",
+            hint,
+        ));
+    };
+    Ok(to_json(&*outcome))
 }
 
-async fn private(
-    member: &Arc<Member>,
-    from: IpAddr,
-    sender: Address,
-    request: Request,
-) -> Result<Bytes, ApiError> {
-    let state = member.state();
-    let peer = state.peers.iter().find(|(_, peer)| peer.hot_key == sender);
-    let runner =
-        || member.workload().ok_or_else(|| ApiError::unavailable("not_ready", "the lease does not run", 1));
-    let failed = |error: RunnerError| ApiError::conflict("runner", error.to_string(), "");
-    match (request, peer) {
-        (Request::Upload(file, offset, chunk), _) if sender == state.info.owner && member.has_file(&file) => {
-            Ok(binary(&runner()?.runner.put_chunk(&file, offset, chunk.0).await.map_err(failed)?))
+async fn answer_private(member: &Member, from: IpAddr, body: &[u8]) -> Result<Bytes, ApiError> {
+    let malformed = |_| ApiError::bad_request("the request is malformed");
+    // The token comes first in the body, so a stranger's request is refused before the rest is decoded.
+    let (token, _) = postcard::take_from_bytes::<Signature>(body).map_err(malformed)?;
+    let sender = member.access.sender_of(token).ok_or_else(not_permitted)?;
+    let request = postcard::from_bytes::<Private>(body).map_err(malformed)?.request;
+
+    let state = member.version.state();
+    let require_peer = || state.peers.with_key(sender).ok_or_else(not_permitted);
+    match request {
+        Request::Upload(file, offset, chunk) => {
+            if sender != state.info.owner || !is_in_definition(member, &file) {
+                return Err(not_permitted());
+            }
+            let stored_bytes = workload(member)?.runner.put_chunk(&file, offset, chunk.0).await;
+            Ok(to_postcard(&stored_bytes.map_err(runner_failed)?))
         }
-        (Request::Download(hash, offset), Some(_)) => Ok(binary(&alloy::primitives::Bytes(
-            runner()?.runner.chunk(&hash, offset).await.map_err(failed)?,
-        ))),
-        (Request::Total(account, wanted), Some((node, _))) => {
-            Ok(binary(&member.sign_total(account, node, wanted).await))
+        Request::Download(hash, offset) => {
+            require_peer()?;
+            let chunk = workload(member)?.runner.chunk(&hash, offset).await.map_err(runner_failed)?;
+            Ok(to_postcard(&alloy::primitives::Bytes(chunk)))
         }
-        (Request::Items(items), Some((node, peer))) => {
-            let accepted = member.require_ready();
-            peer.note_heard();
-            for item in items.into_iter().take(MAX_ITEMS) {
-                match item {
-                    Item::Packet(call, packet) => member.deliver(node, call, packet),
-                    Item::Call(signed) => {
-                        if let Err(error) = member.accept(signed, from, false).await {
-                            tracing::debug!(version = %member.version, why = error.body.message, "a call is refused");
-                        }
-                    }
+        Request::Total(account, wanted) => {
+            let vote = member.totals.vote(account, require_peer()?.node, wanted).await;
+            Ok(to_postcard(&(vote.total, vote.signature)))
+        }
+        Request::Items(items) => {
+            take_items(member, from, require_peer()?, items).await?;
+            Ok(Bytes::new())
+        }
+    }
+}
+
+/// A node that is not ready takes the items too. Its error only tells the peer not to wait for it.
+async fn take_items(member: &Member, from: IpAddr, peer: &Peer, items: Vec<Item>) -> Result<(), ApiError> {
+    let readiness = member.readiness.require_ready();
+    peer.note_heard();
+    for item in items.into_iter().take(MAX_ITEMS) {
+        match item {
+            Item::Packet(call, packet) => member.rounds.receive(peer.node, call, packet),
+            Item::Call(signed) => {
+                if let Err(error) = member.signed_calls.accept(signed, from, SentBy::Peer).await {
+                    let why = error.body.message;
+                    tracing::debug!(version = %member.version.id, why, "a call is refused");
                 }
             }
-            accepted.map(|()| Bytes::new())
         }
-        _ => Err(not_permitted()),
     }
+    readiness
+}
+
+fn is_in_definition(member: &Member, file: &File) -> bool {
+    member.version.definition.as_ref().is_ok_and(|definition| definition.files().contains(file))
+}
+
+fn workload(member: &Member) -> Result<Arc<Workload>, ApiError> {
+    member.readiness.workload().ok_or_else(|| ApiError::unavailable("not_ready", "the lease does not run", 1))
+}
+
+fn runner_failed(error: RunnerError) -> ApiError {
+    ApiError::conflict("runner", error.to_string(), "")
 }
 
 fn not_permitted() -> ApiError {
     ApiError::forbidden("forbidden", "only the function's owner or its nodes may ask this", "")
 }
 
-fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
+fn from_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
     serde_json::from_slice(body)
         .map_err(|error| ApiError::bad_request(format!("the request is malformed: {error}")))
 }
 
-fn json(value: &impl Serialize) -> Bytes {
+fn to_json(value: &impl Serialize) -> Bytes {
     serde_json::to_vec(value).expect("plain data always becomes JSON").into()
 }
 
-fn binary(value: &impl Serialize) -> Bytes {
+fn to_postcard(value: &impl Serialize) -> Bytes {
     postcard::to_allocvec(value).expect("all lists have a length").into()
 }

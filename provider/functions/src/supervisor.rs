@@ -1,187 +1,239 @@
 //! Starts a member for each version that names one of the provider's leases.
 
+mod pauses;
+
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
+use iono_database::Change;
 use iono_host::runner_source::RunnerSource;
 use iono_primitives::{LeaseId, LeaseState};
+use iono_time::Periodic;
 use parking_lot::RwLock;
 use tokio::task::JoinSet;
 
+use self::pauses::Pauses;
 use crate::context::{Context, Parts};
 use crate::feed::Cursor;
 use crate::member::Member;
 
-const TICK: Duration = Duration::from_millis(500);
-/// The longest wait after a failure to read.
-const MAX_PAUSE: Duration = Duration::from_secs(60);
-/// Documents with the lease of each version that may still owe something.
+/// How often the supervisor looks for new leases and versions.
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+/// The kind of the documents that have the lease of each version that may still owe something.
 const MEMBERS: &str = "function_member";
 
-/// Functions and versions that cannot be read, so that they hold up no other. Each failure doubles the wait.
-#[derive(Default)]
-struct Pauses(HashMap<B256, (Instant, Duration)>);
-
-impl Pauses {
-    /// `None` during the wait, and after a failure.
-    async fn attempt<T>(&mut self, id: B256, read: impl Future<Output = Result<T>>) -> Option<T> {
-        self.0.retain(|_, (at, _)| at.elapsed() < 2 * MAX_PAUSE);
-        let last = self.0.get(&id).copied();
-        if last.is_some_and(|(at, wait)| at.elapsed() < wait) {
-            return None;
-        }
-        let result = read.await;
-        if let Err(error) = &result {
-            tracing::debug!(%id, error = format!("{error:#}"), "a function cannot be read yet");
-            self.0.insert(id, (Instant::now(), last.map_or(TICK, |(_, wait)| MAX_PAUSE.min(2 * wait))));
-        }
-        result.ok()
-    }
+/// All nodes of functions at one provider. It answers their part of the lease API.
+pub struct FunctionNodes {
+    context: Arc<Context>,
+    /// The running members, by the id of their version.
+    members: RwLock<HashMap<B256, Arc<Member>>>,
 }
 
-/// All nodes of functions at one provider.
-pub struct FunctionNodes {
-    pub(crate) context: Arc<Context>,
-    pub(crate) members: RwLock<HashMap<B256, Arc<Member>>>,
+/// The task that starts the members, and the feed that they need.
+struct Supervisor {
+    nodes: Arc<FunctionNodes>,
+    /// The members from before a restart that are not running again yet. `None` until the store has been read.
+    to_resume: Option<Vec<StoredMember>>,
+    /// How far each lease's function has been searched for new versions.
+    cursors: HashMap<LeaseId, Cursor>,
+    pauses: Pauses,
+    /// Has the feed's task while that runs.
+    feed_task: JoinSet<Result<()>>,
+}
+
+struct StoredMember {
+    version: B256,
+    lease: LeaseId,
+}
+
+/// An active lease of this machine whose manifest names a function.
+#[derive(Clone, Copy)]
+struct FunctionLease {
+    id: LeaseId,
+    function: B256,
 }
 
 impl FunctionNodes {
-    /// Starts its tasks. `None` if the market has no functions. Without a function's lease it reads nothing.
+    /// Starts the tasks, which read nothing from the chain until a function has a lease here. `None` if the market
+    /// has no functions.
     #[must_use]
     pub fn start(parts: Parts) -> Option<Arc<Self>> {
         let book = parts.host.reader.address_book().function_book?;
-        let nodes =
-            Arc::new(Self { context: Arc::new(Context::new(parts, book)), members: RwLock::default() });
-        nodes.context.spawn(Arc::clone(&nodes).run());
+        let context = Arc::new(Context::new(parts, book));
+        let nodes = Arc::new(Self { context, members: RwLock::default() });
+        let supervisor = Supervisor {
+            nodes: Arc::clone(&nodes),
+            to_resume: None,
+            cursors: HashMap::new(),
+            pauses: Pauses::default(),
+            feed_task: JoinSet::new(),
+        };
+        nodes.context.spawn(supervisor.run());
         Some(nodes)
     }
 
-    async fn run(self: Arc<Self>) {
-        let (mut cursors, mut stored, mut pauses) = (HashMap::new(), None, Pauses::default());
-        let mut following = JoinSet::<Result<()>>::new();
-        loop {
-            let (context, config) = (&self.context, self.context.host.config());
-            let is_offered = config.functions.enabled && RunnerSource::for_functions(&config).is_ok();
-            context.host.change_view(|view| view.serves_functions = is_offered);
-            context.budget_reads.retain_recent();
-            if stored.is_none() {
-                stored = self
-                    .stored_members()
-                    .await
-                    .inspect_err(|error| tracing::warn!(%error, "the store fails"))
-                    .ok();
-            }
-            let leases = self.function_leases().await;
-            let is_needed = !leases.is_empty()
-                || !self.members.read().is_empty()
-                || stored.as_ref().is_some_and(|stored| !stored.is_empty());
-            if let Some(ended) = following.try_join_next() {
-                ended.expect("the feed does not panic").expect("a store in memory does not fail");
-            }
-            if is_needed && following.is_empty() && context.host.view().caught_up {
-                let context = Arc::clone(context);
-                following.spawn(async move {
-                    context.feed.run(&context.host, &context.rpc, *context.book.address()).await
-                });
-            } else if !is_needed && !following.is_empty() {
-                following.shutdown().await;
-                context.feed.clear();
-                cursors.clear();
-            }
-            if context.feed.head().number != 0
-                && let Some(stored) = &mut stored
-            {
-                for (version, lease) in std::mem::take(stored) {
-                    if pauses.attempt(version, self.resume(version, lease)).await.is_none() {
-                        stored.push((version, lease));
-                    }
-                }
-                cursors.retain(|lease, _| leases.iter().any(|(active, _)| active == lease));
-                for (lease, function) in leases {
-                    let read = self.discover(lease, function, cursors.get(&lease).copied());
-                    cursors.extend(pauses.attempt(function, read).await.map(|cursor| (lease, cursor)));
-                }
-            }
-            tokio::time::sleep(TICK).await;
-        }
+    pub(crate) fn member(&self, version: B256) -> Option<Arc<Member>> {
+        self.members.read().get(&version).cloned()
     }
 
-    async fn stored_members(&self) -> Result<Vec<(B256, LeaseId)>> {
-        let documents = self.context.host.store.documents(MEMBERS).await?;
-        documents.into_iter().map(|one| Ok((one.key.parse()?, serde_json::from_value(one.body)?))).collect()
-    }
-
-    /// Active leases of this machine with their functions.
-    async fn function_leases(&self) -> Vec<(LeaseId, B256)> {
-        let host = &self.context.host;
-        let active: Vec<LeaseId> = {
-            let market = host.market();
-            let own = market
-                .leases()
-                .values()
-                .filter(|lease| lease.state() == LeaseState::Active && host.serves(lease));
-            own.filter(|lease| lease.last_running != 0).map(|lease| lease.id).collect()
-        };
-        let mut found = Vec::new();
-        for lease in active {
-            let manifest = host.manifests.get(lease).await.ok().flatten();
-            let function = manifest.and_then(|sent| iono_functions::manifest::function_of(sent.manifest()));
-            found.extend(function.map(|function| (lease, function)));
-        }
-        found
-    }
-
-    async fn resume(self: &Arc<Self>, version: B256, lease: LeaseId) -> Result<()> {
-        if !self.add(version, lease).await? {
-            self.context.host.store.change(&[iono_database::Change::delete(MEMBERS, version)]).await?;
+    /// Starts a stored member again, or deletes its document if its version no longer names the lease.
+    async fn resume(self: &Arc<Self>, stored: &StoredMember) -> Result<()> {
+        let is_running = self.start_member(stored.version, stored.lease).await?;
+        if !is_running {
+            self.context.host.store.change(&[Change::delete(MEMBERS, stored.version)]).await?;
         }
         Ok(())
     }
 
-    /// Reads a lease's function at first, and after each publication.
-    async fn discover(
-        self: &Arc<Self>,
-        lease: LeaseId,
-        function: B256,
-        known: Option<Cursor>,
-    ) -> Result<Cursor> {
-        let (context, head, mut cursor) =
-            (&self.context, self.context.feed.head(), known.unwrap_or_default());
-        let events = context.feed.events(function, cursor.advance(head, 1));
-        if known.is_none() || events.iter().any(|(_, event)| matches!(**event, Event::Published(_))) {
-            let info = context.book.functionOf(function).block(head.number.into()).call().await?;
-            for version in [info.current, info.next].into_iter().filter(|version| !version.is_zero()) {
-                self.add(version, lease).await?;
+    /// Starts the members of a lease. Its function is read at first, and after each publication.
+    async fn discover(self: &Arc<Self>, lease: FunctionLease, searched: Option<Cursor>) -> Result<Cursor> {
+        let context = &self.context;
+        let head = context.feed.head();
+        let mut cursor = searched.unwrap_or_default();
+        let events = context.feed.events(lease.function, cursor.advance(head, 1));
+        let has_publication = events.iter().any(|logged| matches!(*logged.event, Event::Published(_)));
+        if searched.is_none() || has_publication {
+            let info = context.book.functionOf(lease.function).block(head.number.into()).call().await?;
+            for version in [info.current, info.next] {
+                if !version.is_zero() {
+                    self.start_member(version, lease.id).await?;
+                }
             }
         }
         Ok(cursor)
     }
 
-    /// Returns whether the version has this lease.
-    async fn add(self: &Arc<Self>, version: B256, lease: LeaseId) -> Result<bool> {
+    /// Starts a version's member if the version names this lease. Returns whether it has a member now.
+    async fn start_member(self: &Arc<Self>, version: B256, lease: LeaseId) -> Result<bool> {
         if self.members.read().contains_key(&version) {
             return Ok(true);
         }
         let Some(member) = Member::load(Arc::clone(&self.context), version, lease).await? else {
             return Ok(false);
         };
-        self.context.host.store.change(&[iono_database::Change::put(MEMBERS, version, &lease)?]).await?;
+        let member = Arc::new(member);
+        self.context.host.store.change(&[Change::put(MEMBERS, version, &lease)?]).await?;
         self.members.write().insert(version, Arc::clone(&member));
-        let nodes = Arc::clone(self);
-        self.context.spawn(async move {
-            metrics::gauge!("iono_function_versions").increment(1);
-            let mut changes = member.run().await;
-            changes.push(iono_database::Change::delete(MEMBERS, version));
-            if let Err(error) = nodes.context.host.store.change(&changes).await {
-                tracing::warn!(%version, %error, "an ended version stays in the store until the next start");
-            }
-            nodes.members.write().remove(&version);
-            metrics::gauge!("iono_function_versions").decrement(1);
-        });
+        self.context.spawn(Arc::clone(self).run_member(member));
         Ok(true)
     }
+
+    async fn run_member(self: Arc<Self>, member: Arc<Member>) {
+        let version = member.version.id;
+        metrics::gauge!("iono_function_versions").increment(1);
+        let mut deletions = member.run().await;
+        deletions.push(Change::delete(MEMBERS, version));
+        if let Err(error) = self.context.host.store.change(&deletions).await {
+            tracing::warn!(%version, %error, "an ended version stays in the store until the next start");
+        }
+        self.members.write().remove(&version);
+        metrics::gauge!("iono_function_versions").decrement(1);
+    }
+}
+
+impl Supervisor {
+    async fn run(mut self) {
+        let context = Arc::clone(&self.nodes.context);
+        let mut looks = Periodic::starting_now(LOOK_INTERVAL);
+        while looks.next().await {
+            announce_offer(&context);
+            context.budget_reads.retain_recent();
+            if self.to_resume.is_none() {
+                match stored_members(&context).await {
+                    Ok(stored) => self.to_resume = Some(stored),
+                    Err(error) => tracing::warn!(%error, "the store fails"),
+                }
+            }
+            let leases = function_leases(&context).await;
+            self.run_feed_while_needed(&leases).await;
+            if context.feed.has_caught_up() && self.to_resume.is_some() {
+                self.resume_members().await;
+                self.discover_members(&leases).await;
+            }
+        }
+    }
+
+    /// The feed costs requests to the RPC, so it runs only while the provider has to do with a function.
+    async fn run_feed_while_needed(&mut self, leases: &[FunctionLease]) {
+        let has_members = !self.nodes.members.read().is_empty();
+        let has_stored_members = self.to_resume.as_ref().is_some_and(|stored| !stored.is_empty());
+        let is_needed = !leases.is_empty() || has_members || has_stored_members;
+        if let Some(ended) = self.feed_task.try_join_next() {
+            ended.expect("the feed does not panic").expect("a store in memory does not fail");
+        }
+        let is_running = !self.feed_task.is_empty();
+
+        let context = Arc::clone(&self.nodes.context);
+        if is_needed && !is_running && context.host.view().caught_up {
+            let book = *context.book.address();
+            self.feed_task.spawn(async move { context.feed.run(&context.host, &context.rpc, book).await });
+        } else if !is_needed && is_running {
+            self.feed_task.shutdown().await;
+            context.feed.clear();
+            self.cursors.clear();
+        }
+    }
+
+    async fn resume_members(&mut self) {
+        let mut still_waiting = Vec::new();
+        for stored in self.to_resume.take().unwrap_or_default() {
+            if self.pauses.attempt(stored.version, self.nodes.resume(&stored)).await.is_none() {
+                still_waiting.push(stored);
+            }
+        }
+        self.to_resume = Some(still_waiting);
+    }
+
+    async fn discover_members(&mut self, leases: &[FunctionLease]) {
+        self.cursors.retain(|id, _| leases.iter().any(|lease| lease.id == *id));
+        for lease in leases {
+            let searched = self.cursors.get(&lease.id).copied();
+            let discovery = self.nodes.discover(*lease, searched);
+            if let Some(cursor) = self.pauses.attempt(lease.function, discovery).await {
+                self.cursors.insert(lease.id, cursor);
+            }
+        }
+    }
+}
+
+/// Tells the rest of the daemon whether the provider offers functions. The settings can change while it runs.
+fn announce_offer(context: &Context) {
+    let config = context.host.config();
+    let is_offered = config.functions.enabled && RunnerSource::for_functions(&config).is_ok();
+    context.host.change_view(|view| view.serves_functions = is_offered);
+}
+
+async fn stored_members(context: &Context) -> Result<Vec<StoredMember>> {
+    let mut stored = Vec::new();
+    for document in context.host.store.documents(MEMBERS).await? {
+        stored.push(StoredMember {
+            version: document.key.parse()?,
+            lease: serde_json::from_value(document.body)?,
+        });
+    }
+    Ok(stored)
+}
+
+async fn function_leases(context: &Context) -> Vec<FunctionLease> {
+    let mut found = Vec::new();
+    for id in running_leases(context) {
+        if let Ok(Some(sent)) = context.host.manifests.get(id).await
+            && let Some(function) = iono_functions::manifest::function_of(sent.manifest())
+        {
+            found.push(FunctionLease { id, function });
+        }
+    }
+    found
+}
+
+/// The active leases of this machine that have been reported as running.
+fn running_leases(context: &Context) -> Vec<LeaseId> {
+    let market = context.host.market();
+    let active = market.leases().values().filter(|lease| lease.state() == LeaseState::Active);
+    let running = active.filter(|lease| context.host.serves(lease) && lease.last_running != 0);
+    running.map(|lease| lease.id).collect()
 }

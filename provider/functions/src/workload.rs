@@ -1,9 +1,9 @@
-//! The runner in a lease, and the way out of that lease (SS-11).
+//! The runner in a lease, and the relay of its outbound requests (SS-11).
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use iono_functions::definition::Definition;
 use iono_functions::manifest::RUNNER_SERVICE;
 use iono_functions::standing::FIRST_RATE;
 use iono_host::config::Functions;
@@ -14,74 +14,112 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+/// The provider's workloads. Versions that name the same lease share one.
+#[derive(Default)]
+pub(crate) struct Workloads(Mutex<HashMap<LeaseId, Weak<Workload>>>);
+
 pub(crate) struct Workload {
     pub(crate) runner: Runner,
-    /// Held by the member that applies a database's writes.
-    pub(crate) writing: tokio::sync::Mutex<()>,
-    /// The number of writes that a database has.
-    pub(crate) applied: watch::Sender<u64>,
-    /// With its requests a minute.
-    relay: Mutex<Option<(Option<u32>, JoinSet<()>)>>,
+    /// The member that applies a database's writes holds this lock.
+    pub(crate) writer: tokio::sync::Mutex<()>,
+    /// The number of writes that a database has applied.
+    applied_writes: watch::Sender<u64>,
+    relay: Mutex<Option<Relay>>,
 }
 
-struct InLease(Arc<dyn Runtime>, LeaseId);
+struct Relay {
+    requests_per_minute: Option<u32>,
+    /// Has the relay's task, which ends when this is dropped.
+    _task: JoinSet<()>,
+}
+
+/// Connects to the runner of a sealed lease, which has no network.
+struct LeaseConnector {
+    runtime: Arc<dyn Runtime>,
+    lease: LeaseId,
+}
 
 #[async_trait]
-impl Connector for InLease {
+impl Connector for LeaseConnector {
     async fn connect(&self) -> std::io::Result<Connection> {
-        let connection =
-            self.0.connect(self.1, RUNNER_SERVICE, None, PORT).await.map_err(std::io::Error::other)?;
-        Ok(Box::new(connection))
+        let connection = self.runtime.connect(self.lease, RUNNER_SERVICE, None, PORT).await;
+        Ok(Box::new(connection.map_err(std::io::Error::other)?))
+    }
+}
+
+impl Workloads {
+    /// The lease's workload. It lasts as long as a version holds it.
+    pub(crate) fn open(&self, runtime: &Arc<dyn Runtime>, lease: LeaseId) -> Arc<Workload> {
+        let mut by_lease = self.0.lock();
+        by_lease.retain(|_, workload| workload.strong_count() != 0);
+        if let Some(workload) = by_lease.get(&lease).and_then(Weak::upgrade) {
+            return workload;
+        }
+        let workload = Arc::new(Workload {
+            runner: Runner::new(Arc::new(LeaseConnector { runtime: Arc::clone(runtime), lease })),
+            writer: tokio::sync::Mutex::default(),
+            applied_writes: watch::Sender::default(),
+            relay: Mutex::default(),
+        });
+        by_lease.insert(lease, Arc::downgrade(&workload));
+        workload
     }
 }
 
 impl Workload {
-    pub(crate) fn new(runtime: Arc<dyn Runtime>, lease: LeaseId) -> Self {
-        Self {
-            runner: Runner::new(Arc::new(InLease(runtime, lease))),
-            writing: tokio::sync::Mutex::default(),
-            applied: watch::Sender::default(),
-            relay: Mutex::default(),
-        }
+    pub(crate) fn applied_writes(&self) -> u64 {
+        *self.applied_writes.borrow()
     }
 
-    /// Opens the way out. Versions can share a workload, so only the current one changes its limit.
+    pub(crate) fn set_applied_writes(&self, count: u64) {
+        self.applied_writes.send_replace(count);
+    }
+
+    /// Waits until the database has applied the write with this number.
+    pub(crate) async fn wait_for_write(&self, number: u64) {
+        drop(self.applied_writes.subscribe().wait_for(|applied| *applied >= number).await);
+    }
+
+    /// Relays the function's requests to these hosts. Of the versions that share the workload, only the current one
+    /// may change the limit of a running relay.
     pub(crate) fn relay(
         &self,
-        definition: &Definition,
+        hosts: &[String],
         rules: &Functions,
         is_trusted: bool,
-        is_current: bool,
+        is_current_version: bool,
     ) {
-        let (rate, mut relay) = (rate(&definition.hosts, rules, is_trusted), self.relay.lock());
-        if definition.hosts.is_empty()
-            || relay.as_ref().is_some_and(|(known, _)| *known == rate || !is_current)
+        if hosts.is_empty() {
+            return;
+        }
+        let requests_per_minute = requests_per_minute(hosts, rules, is_trusted);
+        let mut relay = self.relay.lock();
+        if let Some(running) = &*relay
+            && (running.requests_per_minute == requests_per_minute || !is_current_version)
         {
             return;
         }
-        let gate = HostGate::new(definition.hosts.clone(), rate, rules.private_hosts.clone());
+        // The old relay is stopped before the new one starts.
+        *relay = None;
+        let gate = HostGate::new(hosts.to_vec(), requests_per_minute, rules.private_hosts.clone());
         let runner = self.runner.clone();
-        relay.insert((rate, JoinSet::new())).1.spawn(async move { runner.relay(Arc::new(gate)).await });
+        let mut task = JoinSet::new();
+        task.spawn(async move { runner.relay(Arc::new(gate)).await });
+        *relay = Some(Relay { requests_per_minute, _task: task });
     }
 }
 
-/// The limit protects strangers' servers, so those that the provider has listed need none.
-fn rate(hosts: &[String], rules: &Functions, is_trusted: bool) -> Option<u32> {
-    let most = if is_trusted { rules.requests_per_minute } else { FIRST_RATE.min(rules.requests_per_minute) };
-    hosts.iter().any(|host| !rules.private_hosts.contains(host)).then_some(most)
+/// The limit of a function's outbound requests. It protects the servers of strangers, so there is none if the
+/// provider has listed all hosts as its own.
+fn requests_per_minute(hosts: &[String], rules: &Functions, is_trusted: bool) -> Option<u32> {
+    if hosts.iter().all(|host| rules.private_hosts.contains(host)) {
+        None
+    } else if is_trusted {
+        Some(rules.requests_per_minute)
+    } else {
+        Some(rules.requests_per_minute.min(FIRST_RATE))
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// SS-11.
-    #[test]
-    fn a_function_has_ten_requests_a_minute_until_it_is_trusted() {
-        let rules = Functions { private_hosts: vec!["own.test".to_owned()], ..Functions::default() };
-        let hosts = ["own.test".to_owned(), "example.com".to_owned()];
-        assert_eq!(rate(&hosts, &rules, false), Some(10));
-        assert_eq!(rate(&hosts, &rules, true), Some(600));
-        assert_eq!(rate(&hosts[..1], &rules, false), None);
-    }
-}
+mod tests;

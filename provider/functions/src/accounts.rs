@@ -1,0 +1,166 @@
+//! The accounts of calls that have no reserve on the chain: which calls they may start, and what they owe.
+
+mod admission;
+mod budget;
+mod budgets;
+mod ledger;
+mod ledgers;
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+use alloy::primitives::U256;
+use anyhow::Result;
+use iono_functions::contract;
+use iono_functions::wire::{EndedCall, SignedCall, Statement, StatementRequest};
+use iono_lease_api::ApiError;
+use iono_rounds::{Account, Call, Report, recover};
+use parking_lot::Mutex;
+
+use self::admission::{Application, Source};
+use self::budgets::Budgets;
+use self::ledger::Cap;
+pub(crate) use self::ledger::{Ledger, first_open_period};
+use self::ledgers::Ledgers;
+use crate::version::Version;
+
+/// The number of ended calls that a node's status lists.
+const RECENT_CALLS: usize = 50;
+
+/// The number of open calls of each account that has any.
+type OpenCalls = Arc<Mutex<HashMap<Account, usize>>>;
+
+/// All accounts of one version.
+pub(crate) struct Accounts {
+    version: Arc<Version>,
+    pub(crate) budgets: Budgets,
+    pub(crate) ledgers: Ledgers,
+    open_calls: OpenCalls,
+    /// The calls that were counted last, newest first.
+    recent_calls: Mutex<VecDeque<EndedCall>>,
+}
+
+/// An admitted call. It counts as open until this is dropped.
+pub(crate) struct Admission {
+    open_calls: OpenCalls,
+    account: Account,
+}
+
+impl Drop for Admission {
+    fn drop(&mut self) {
+        let mut open_calls = self.open_calls.lock();
+        match open_calls.get_mut(&self.account) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => {
+                open_calls.remove(&self.account);
+            }
+        }
+    }
+}
+
+impl Accounts {
+    pub(crate) async fn load(version: Arc<Version>) -> Result<Self> {
+        Ok(Self {
+            ledgers: Ledgers::load(&version.context.host.store, version.id).await?,
+            budgets: Budgets::new(Arc::clone(&version)),
+            open_calls: OpenCalls::default(),
+            recent_calls: Mutex::default(),
+            version,
+        })
+    }
+
+    /// Whether the account was admitted before, or its budget is known without a request to the chain.
+    pub(crate) fn is_known(&self, account: &Account) -> bool {
+        self.ledgers.contains(account) || self.budgets.is_cached(account)
+    }
+
+    /// Admits a call over HTTP, and keeps its cap for the settlement.
+    pub(crate) async fn admit_signed(&self, signed: &SignedCall) -> Result<Admission, ApiError> {
+        let call = &signed.call;
+        let admission = self.admit(call, Source::Signed { cap: U256::from(signed.cap) }).await?;
+        let cap = Cap { amount: signed.cap, signature: signed.signature };
+        self.ledgers.change(call, self.version.state().node_count(), |ledger| ledger.note_cap(*call, cap));
+        Ok(admission)
+    }
+
+    pub(crate) async fn admit_trigger(&self, call: &Call) -> Result<Admission, ApiError> {
+        self.admit(call, Source::Trigger).await
+    }
+
+    async fn admit(&self, call: &Call, source: Source) -> Result<Admission, ApiError> {
+        let unreachable =
+            |error: anyhow::Error| ApiError::unavailable("chain_unreachable", error.to_string(), 2);
+        let budget = self.budgets.get(call).await.map_err(unreachable)?;
+        let state = self.version.state();
+
+        // An ending call is counted before it ceases to be open. The totals are read under this lock, so such a
+        // call is in at least one of the two.
+        let mut open_calls = self.open_calls.lock();
+        let application = Application {
+            source,
+            epoch: call.account.epoch,
+            budget: &budget,
+            version_id: self.version.id,
+            version: &state.record,
+            me: self.version.me,
+            totals: &self.totals(&call.account),
+            open_calls: open_calls.get(&call.account).copied().unwrap_or(0),
+        };
+        application.decide()?;
+        *open_calls.entry(call.account).or_default() += 1;
+        Ok(Admission { open_calls: Arc::clone(&self.open_calls), account: call.account })
+    }
+
+    /// Adds what the nodes have earned by a call that no transaction pays for.
+    pub(crate) fn count(&self, call: &Call, report: &Report) {
+        if self.ledgers.may_have_counted(call) {
+            return;
+        }
+        let state = self.version.state();
+        let shares = contract::shares(&state.record, call.id(), report.bill, report.paid);
+        self.ledgers.change(call, shares.len(), |ledger| ledger.count(call.time, &shares));
+
+        let ended = EndedCall {
+            call: *call,
+            status: report.status,
+            revealed: report.revealed,
+            paid: report.paid,
+            price: contract::with_owner_fee(&state.record, shares.into_iter().sum()),
+        };
+        let mut recent_calls = self.recent_calls.lock();
+        recent_calls.push_front(ended);
+        recent_calls.truncate(RECENT_CALLS);
+    }
+
+    /// The calls that were counted last, newest first.
+    pub(crate) fn recent_calls(&self) -> Vec<EndedCall> {
+        self.recent_calls.lock().iter().copied().collect()
+    }
+
+    /// What each node has earned from an account, by this node's count.
+    pub(crate) fn totals(&self, account: &Account) -> Vec<U256> {
+        self.ledgers.read(account, Ledger::totals).unwrap_or_else(|| self.no_earnings())
+    }
+
+    /// Tells anybody what the nodes have earned from an account. Only its caller also gets the signed cap.
+    pub(crate) fn statement(&self, request: &StatementRequest) -> Statement {
+        let time = self.version.context.now();
+        let sender = request.token.and_then(|token| recover(self.version.access_digest(), &token));
+        let is_caller = sender == Some(request.account.caller);
+        let of_ledger = |ledger: &Ledger| {
+            let shown_cap = ledger.cap.filter(|_| is_caller);
+            Statement {
+                time,
+                totals: ledger.totals(),
+                before: ledger.totals_before(request.before),
+                cap: shown_cap.map(|cap| (ledger.call, U256::from(cap.amount), cap.signature)),
+            }
+        };
+        let empty = || Statement { time, totals: self.no_earnings(), before: self.no_earnings(), cap: None };
+        self.ledgers.read(&request.account, of_ledger).unwrap_or_else(empty)
+    }
+
+    fn no_earnings(&self) -> Vec<U256> {
+        vec![U256::ZERO; self.version.state().node_count()]
+    }
+}

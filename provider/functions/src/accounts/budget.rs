@@ -1,0 +1,34 @@
+//! A budget as the chain has it.
+
+use alloy::primitives::{B256, U256};
+use iono_bindings::CallBudget;
+
+/// A budget at one block.
+#[derive(Clone)]
+pub(crate) struct Budget {
+    pub(crate) record: CallBudget,
+    /// Whether the function's owner allows the budget's caller to call.
+    pub(super) is_caller_allowed: bool,
+    /// What settlements of this version have paid each node since the last withdrawal.
+    pub(crate) settled: Vec<U256>,
+}
+
+impl Budget {
+    /// Whether the payer has announced a withdrawal.
+    pub(crate) fn has_notice(&self) -> bool {
+        self.record.closesAt != 0
+    }
+
+    /// What a version can settle from: the balance, and the reserve unless that belongs to another version.
+    pub(crate) fn funds_for(&self, version: B256) -> U256 {
+        let record = &self.record;
+        let can_use_reserve = record.reservedFor.is_zero() || record.reservedFor == version;
+        let reserve = if can_use_reserve { record.reserved } else { 0 };
+        U256::from(record.balance) + U256::from(reserve)
+    }
+
+    /// The part of a version's funds that no other version can take.
+    pub(crate) fn reserve_of(&self, version: B256) -> U256 {
+        if self.record.reservedFor == version { U256::from(self.record.reserved) } else { U256::ZERO }
+    }
+}

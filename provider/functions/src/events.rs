@@ -1,0 +1,179 @@
+//! Acts on the function's events in each new block: it starts the rounds of requests, and keeps the version and the
+//! cached budgets up to date.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use iono_bindings::IFunctionBook::{IFunctionBookEvents as Event, Posted, Requested};
+use iono_functions::contract;
+use iono_rounds::{Kind, MAX_NODES, Packet, Signed};
+
+use crate::accounts::Accounts;
+use crate::feed::{Cursor, Head};
+use crate::rounds::{Job, Origin, Rounds};
+use crate::version::{ReadPeers, Version};
+
+/// How often the version, the budgets and the peers' addresses are read again without any event.
+const FULL_READ_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The same while a peer is unreachable, since it may have moved.
+const FULL_READ_INTERVAL_IF_UNREACHABLE: Duration = Duration::from_secs(120);
+/// The most messages that are taken from one post.
+const MAX_POSTED_MESSAGES: usize = 2 * MAX_NODES;
+
+pub(crate) struct EventFollower {
+    version: Arc<Version>,
+    accounts: Arc<Accounts>,
+    rounds: Arc<Rounds>,
+    /// Follows the newest blocks.
+    newest: Cursor,
+    /// Follows the blocks that have the confirmations which a request needs.
+    confirmed: Cursor,
+    /// Whether the version may have changed since it was read. No request starts while this is set.
+    is_stale: bool,
+    /// The unix time at which the function's next version starts. That changes this one without an event.
+    next_version_starts_at: Option<u64>,
+    fully_read_at: Instant,
+}
+
+impl EventFollower {
+    pub(crate) fn new(version: Arc<Version>, accounts: Arc<Accounts>, rounds: Arc<Rounds>) -> Self {
+        Self {
+            version,
+            accounts,
+            rounds,
+            newest: Cursor::default(),
+            confirmed: Cursor::default(),
+            is_stale: false,
+            next_version_starts_at: None,
+            fully_read_at: Instant::now(),
+        }
+    }
+
+    /// Never returns.
+    pub(crate) async fn run(mut self) {
+        let mut heads = self.version.context.feed.subscribe();
+        loop {
+            let head = *heads.borrow_and_update();
+            self.handle(head).await;
+            heads.changed().await.expect("the context has the sender");
+        }
+    }
+
+    async fn handle(&mut self, head: Head) {
+        let blocks = self.newest.advance(head, 1);
+        // The cursor begins at zero at the start, and after a re-org.
+        if *blocks.start() == 0 {
+            self.is_stale = true;
+            self.accounts.budgets.forget_all();
+        }
+        if self.next_version_starts_at.is_some_and(|time| time <= head.timestamp) {
+            self.is_stale = true;
+        }
+        let events = self.version.context.feed.events(self.version.function, blocks);
+        for logged in &events {
+            self.forget_changed_budgets(&logged.event);
+            self.is_stale |= self.may_change_version(&logged.event);
+        }
+
+        if self.is_full_read_due() {
+            // The reserve of an earlier version ends without an event.
+            self.accounts.budgets.forget_all();
+            self.read_version(ReadPeers::Always).await;
+        } else if self.is_stale {
+            self.read_version(ReadPeers::IfOneIsMissing).await;
+        }
+
+        if !self.is_stale {
+            self.start_confirmed_requests(head);
+        }
+        for logged in &events {
+            if let Event::Posted(posted) = &*logged.event {
+                self.receive_posted(posted);
+            }
+        }
+    }
+
+    fn forget_changed_budgets(&self, event: &Event) {
+        let budgets = &self.accounts.budgets;
+        match event {
+            Event::BudgetChanged(changed) => budgets.forget(|account| account.caller == changed.caller),
+            Event::CallerAllowed(changed) => budgets.forget(|account| account.caller == changed.caller),
+            Event::CallsSettled(settled) => {
+                budgets.forget(|account| account.budget(self.version.function) == settled.budget);
+            }
+            // The budget of triggers pays for their reports, and the fees for joining.
+            Event::CallEnded(_) | Event::Joined(_) => budgets.forget(|account| account.kind == Kind::Trigger),
+            _ => {}
+        }
+    }
+
+    fn may_change_version(&self, event: &Event) -> bool {
+        let state = self.version.state();
+        // Only a re-org changes a version that has both a start and an end.
+        let is_final = state.has_started() && state.ends_at().is_some();
+        !is_final && matches!(event, Event::Published(_) | Event::Joined(_) | Event::FunctionClosed(_))
+    }
+
+    fn is_full_read_due(&self) -> bool {
+        let are_all_reachable = self.version.state().peers.unreachable().count() == 0;
+        let interval = if are_all_reachable { FULL_READ_INTERVAL } else { FULL_READ_INTERVAL_IF_UNREACHABLE };
+        self.fully_read_at.elapsed() > interval
+    }
+
+    /// After a failure nothing is noted, so the next block tries again.
+    async fn read_version(&mut self, read_peers: ReadPeers) {
+        let refreshed = self.version.refresh(read_peers).await;
+        let next_start = self.read_start_of_next_version().await;
+        match refreshed.and(next_start) {
+            Ok(starts_at) => {
+                self.is_stale = false;
+                self.next_version_starts_at = starts_at;
+                if read_peers == ReadPeers::Always {
+                    self.fully_read_at = Instant::now();
+                }
+            }
+            Err(error) => tracing::debug!(version = %self.version.id, %error, "the version cannot be read"),
+        }
+    }
+
+    /// `None` unless there is a next version and all its nodes have joined.
+    async fn read_start_of_next_version(&self) -> Result<Option<u64>> {
+        let Some(next) = self.version.state().next_version() else { return Ok(None) };
+        let context = &self.version.context;
+        let record = context.book.versionOf(next).block(context.head_block()).call().await?;
+        Ok(Some(record.startsAt).filter(|time| *time != 0))
+    }
+
+    fn start_confirmed_requests(&mut self, head: Head) {
+        let Ok(definition) = &self.version.definition else { return };
+        let blocks = self.confirmed.advance(head, definition.confirmations);
+        for logged in self.version.context.feed.events(self.version.function, blocks) {
+            if let Event::Requested(request) = &*logged.event
+                && self.is_to_run(request, head)
+            {
+                self.rounds.start(Job {
+                    call: contract::from_request(&request.details),
+                    input: request.input.clone(),
+                    origin: Origin::Request { block: logged.block },
+                });
+            }
+        }
+    }
+
+    fn is_to_run(&self, request: &Requested, head: Head) -> bool {
+        // A request that is overdue by less than its timeout still starts, so that this node expires it.
+        let ignored_from = request.details.time + 2 * self.version.state().timeout_secs();
+        request.details.version == self.version.id
+            && !self.version.context.feed.has_ended(request.call)
+            && head.timestamp < ignored_from
+    }
+
+    fn receive_posted(&self, posted: &Posted) {
+        let Ok(messages) = postcard::from_bytes::<Vec<Signed>>(&posted.messages) else { return };
+        for message in messages.into_iter().take(MAX_POSTED_MESSAGES) {
+            // Anybody can post, so these messages use this node's own room and never a peer's.
+            self.rounds.receive(self.version.me, posted.call, Packet::Message(message));
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The rounds of one version. This file starts them and routes packets to them; [`driver`] runs each.
+
+mod compute;
+mod delivery;
+mod driver;
+mod early;
+mod ending;
+mod inbox;
+mod job;
+mod saved;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use alloy::primitives::B256;
+use anyhow::Result;
+use iono_database::Change;
+use iono_rounds::{Kind, Outcome, Packet};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use self::delivery::Delivery;
+use self::driver::Driver;
+use self::early::EarlyPackets;
+use self::inbox::Inbox;
+pub(crate) use self::job::{Job, Origin, RevealSlots, SentBy};
+use self::saved::SavedReveals;
+use crate::accounts::Accounts;
+use crate::readiness::Readiness;
+use crate::version::Version;
+
+/// How long after its own time a signed call can still start a round.
+pub(crate) const SIGNED_CALL_LIFE_SECS: u64 = 60;
+
+/// Gets a round's outcome. If the round ends without one, the channel closes while it still has `None`.
+pub(crate) type OutcomeWatch = watch::Receiver<Option<Outcome>>;
+
+pub(crate) struct Rounds {
+    version: Arc<Version>,
+    readiness: Arc<Readiness>,
+    accounts: Arc<Accounts>,
+    delivery: Arc<Delivery>,
+    saved_reveals: SavedReveals,
+    table: Mutex<Table>,
+}
+
+/// Says where a packet goes. Its maps have the ids of calls as keys.
+#[derive(Default)]
+struct Table {
+    open: HashMap<B256, OpenRound>,
+    /// Signed calls and triggers that have started, each with the last unix second at which it could come again.
+    /// They must not run twice, since they would be counted twice. The contract itself ends a request only once.
+    started: HashMap<B256, u64>,
+    early: EarlyPackets,
+}
+
+struct OpenRound {
+    inbox: Inbox,
+    outcome: OutcomeWatch,
+}
+
+impl Rounds {
+    pub(crate) async fn load(
+        version: Arc<Version>,
+        readiness: Arc<Readiness>,
+        accounts: Arc<Accounts>,
+    ) -> Result<Self> {
+        Ok(Self {
+            saved_reveals: SavedReveals::load(&version.context.host.store, version.id).await?,
+            delivery: Arc::new(Delivery::new(Arc::clone(&version))),
+            table: Mutex::default(),
+            version,
+            readiness,
+            accounts,
+        })
+    }
+
+    /// Starts a call's round, or finds it if it is open. `None` if it has ended, or not all nodes have joined.
+    pub(crate) fn start(self: &Arc<Self>, job: Job) -> Option<OutcomeWatch> {
+        let call = job.call;
+        let id = call.id();
+        let state = self.version.state();
+        let setup = state.setup(call.account.kind)?;
+
+        let mut table = self.table.lock();
+        if let Some(open) = table.open.get(&id) {
+            return Some(open.outcome.clone());
+        }
+        let remember_until = match call.account.kind {
+            Kind::Request => None,
+            Kind::Trigger => Some(state.deadline(call.time)),
+            Kind::Signed => Some(call.time + SIGNED_CALL_LIFE_SECS),
+        };
+        if let Some(until) = remember_until
+            && table.started.insert(id, until).is_some()
+        {
+            return None;
+        }
+
+        let (inbox, packets) = Inbox::new();
+        if let Some(reveal) = self.saved_reveals.get(id) {
+            inbox.offer(self.version.me, Packet::Message(reveal));
+        }
+        table.early.move_to(&inbox, id);
+        let (outcome_sender, outcome) = watch::channel(None);
+        table.open.insert(id, OpenRound { inbox, outcome: outcome.clone() });
+        let driver = Driver::new(Arc::clone(self), call, setup, packets);
+        self.version.context.spawn(driver.run(job, outcome_sender));
+        Some(outcome)
+    }
+
+    /// The outcome of a call whose round is open.
+    pub(crate) fn watch(&self, call: B256) -> Option<OutcomeWatch> {
+        self.table.lock().open.get(&call).map(|open| open.outcome.clone())
+    }
+
+    /// Whether this signed call or trigger has started before.
+    pub(crate) fn has_started(&self, call: B256) -> bool {
+        self.table.lock().started.contains_key(&call)
+    }
+
+    /// Passes a packet to its round, or keeps it until that starts.
+    pub(crate) fn receive(&self, sender: usize, call: B256, packet: Packet) {
+        let mut table = self.table.lock();
+        if let Some(open) = table.open.get(&call) {
+            open.inbox.offer(sender, packet);
+        } else if !table.started.contains_key(&call) {
+            table.early.keep(sender, call, packet);
+        }
+    }
+
+    /// Forgets the calls that cannot come again after this unix time. Returns the changes that delete their reveals.
+    pub(crate) fn forget_overdue(&self, now: u64) -> Vec<Change> {
+        self.table.lock().started.retain(|_, until| *until >= now);
+        self.saved_reveals.forget_overdue(now)
+    }
+
+    fn close(&self, call: B256) {
+        self.table.lock().open.remove(&call);
+    }
+}

@@ -1,0 +1,225 @@
+//! A round's transactions: its report, its expiry, its messages, and the proof of a false reveal.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::{B256, U256};
+use alloy::sol_types::SolCall;
+use anyhow::{Result, ensure};
+use iono_bindings::{IArbiter, IFunctionBook, IFunctionJudge, SignedReveal};
+use iono_functions::contract::{self, report_gas};
+use iono_rounds::{Body, Call, Kind, NodeSet, Outcome, Round, Signed, quorum};
+use iono_time::HOUR;
+use parking_lot::Mutex;
+
+use crate::feed::Head;
+use crate::version::Version;
+
+/// The nodes take turns to send a transaction, so that only one pays its gas. A turn lasts at least this long.
+const MIN_TURN_TIME: Duration = Duration::from_secs(5);
+/// A turn also lasts at least this many blocks.
+const MIN_TURN_BLOCKS: u32 = 3;
+/// Nobody repays the gas of posted messages, so a version gets only this many posts in an hour.
+const MAX_POSTS_PER_HOUR: usize = 12;
+/// How often a node tries to send the proof of a false reveal.
+const PROOF_ATTEMPTS: u32 = 10;
+const ALL_NODES: NodeSet = NodeSet(u16::MAX);
+
+pub(super) struct Delivery {
+    version: Arc<Version>,
+    /// When this node has posted messages, in unix seconds.
+    post_times: Mutex<Vec<u64>>,
+}
+
+/// What became of a transaction that ends a call.
+enum Sent {
+    Mined,
+    /// The contract knows no such open call.
+    NotOpen,
+}
+
+impl Delivery {
+    pub(super) fn new(version: Arc<Version>) -> Self {
+        Self { version, post_times: Mutex::default() }
+    }
+
+    /// Delivers the report, if there is one. A request that stays open is expired, which frees its reserve.
+    pub(super) async fn end_on_chain(&self, call: &Call, outcome: Option<Outcome>) {
+        let deadline = self.version.state().deadline(call.time);
+        let is_delivered = match outcome {
+            Some(outcome) => self.deliver_report(call, &outcome, deadline).await,
+            None => false,
+        };
+        if !is_delivered && call.account.kind == Kind::Request {
+            self.expire_when_overdue(call, deadline).await;
+        }
+    }
+
+    /// Tries until the call has ended or is overdue. Returns whether this node has delivered the report.
+    async fn deliver_report(&self, call: &Call, outcome: &Outcome, deadline: u64) -> bool {
+        let feed = &self.version.context.feed;
+        let id = call.id();
+        self.wait_for_turn(id, outcome.report.revealed).await;
+        while !feed.has_ended(id) && feed.head().timestamp <= deadline {
+            let fulfil = IFunctionBook::fulfilCall {
+                call: contract::to_call(call),
+                report: contract::to_report(outcome),
+                quorum: contract::to_signatures(&outcome.quorum),
+            };
+            match self.send_if_repaid(&format!("fulfil:{id}"), fulfil, outcome.output.len()).await {
+                Ok(Sent::Mined) => return true,
+                // A request is also not open at an RPC that is late, or during a re-org.
+                Ok(Sent::NotOpen) if call.account.kind == Kind::Request => {}
+                Ok(Sent::NotOpen) => return false,
+                Err(error) => {
+                    tracing::info!(call = %id, error = format!("{error:#}"), "a report is not delivered");
+                }
+            }
+            tokio::time::sleep(self.turn()).await;
+        }
+        false
+    }
+
+    async fn expire_when_overdue(&self, call: &Call, deadline: u64) {
+        let feed = &self.version.context.feed;
+        let id = call.id();
+        feed.wait_until(|head: &Head| head.timestamp > deadline || feed.has_ended(id)).await;
+        self.wait_for_turn(id, ALL_NODES).await;
+        if feed.has_ended(id) {
+            return;
+        }
+        if let Err(error) = self.expire(call).await {
+            tracing::info!(call = %id, error = format!("{error:#}"), "an overdue call is left to its caller");
+        }
+    }
+
+    async fn expire(&self, call: &Call) -> Result<()> {
+        let key = contract::budget_key(self.version.function, &call.account);
+        let budget = self.version.context.book.budgetOf(key).call().await?;
+        // A budget that was withdrawn, or soon can be, repays no gas.
+        ensure!(budget.epoch == call.account.epoch && budget.closesAt == 0, "its budget has its notice");
+        let expire = IFunctionBook::expireCall { call: contract::to_call(call) };
+        self.send_if_repaid(&format!("expire:{}", call.id()), expire, 0).await?;
+        Ok(())
+    }
+
+    /// Fails without sending if the gas could cost more than the version repays.
+    async fn send_if_repaid(
+        &self,
+        key: &str,
+        transaction: impl SolCall,
+        output_bytes: usize,
+    ) -> Result<Sent> {
+        let state = self.version.state();
+        let terms = &state.record.terms;
+        let gas = report_gas(terms.callbackGas, state.node_count(), output_bytes);
+        let cost = self.version.gas_cost(gas).await?;
+        ensure!(cost <= U256::from(terms.gasCap), "gas costs more than the function repays");
+        match self.version.context.send_to_book(key, transaction).await {
+            Ok(()) => Ok(Sent::Mined),
+            Err(error) if error.revert_code() == Some("FunctionBook_NotOpen") => Ok(Sent::NotOpen),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Sends this node's new messages through the chain, if it reaches fewer than a quorum directly. `posted` has
+    /// those that it has sent so far.
+    pub(super) fn post_if_cut_off(&self, call: B256, round: &Round, posted: &mut Vec<Signed>) {
+        let state = self.version.state();
+        let reachable = state.node_count() - state.peers.unreachable().count();
+        if reachable >= quorum(state.node_count()) {
+            return;
+        }
+        let new: Vec<Signed> =
+            round.own_messages().filter(|message| !posted.contains(message)).cloned().collect();
+        if new.is_empty() || !self.take_post_allowance() {
+            return;
+        }
+        let messages = postcard::to_allocvec(&new).expect("all lists have a length").into();
+        posted.extend(new);
+
+        let post = IFunctionBook::postCall { id: self.version.function, call, messages };
+        let key = format!("post:{call}:{}", posted.len());
+        let context = Arc::clone(&self.version.context);
+        self.version.context.spawn(async move {
+            if let Err(error) = context.send_to_book(&key, post).await {
+                tracing::warn!(%error, "messages of a round cannot be posted");
+            }
+        });
+    }
+
+    /// Counts a post, unless the last hour has had too many.
+    fn take_post_allowance(&self) -> bool {
+        let now = self.version.context.now();
+        let mut post_times = self.post_times.lock();
+        post_times.retain(|time| time + HOUR > now);
+        if post_times.len() >= MAX_POSTS_PER_HOUR {
+            return false;
+        }
+        post_times.push(now);
+        true
+    }
+
+    /// Has the node slashed whose reveal does not open its commitment, while it has stake to lose (SS-2).
+    pub(super) async fn prove_false_reveal(&self, call: &Call, message: Signed) {
+        let context = &self.version.context;
+        let id = call.id();
+        let addresses = context.host.reader.address_book();
+        let Body::Reveal(reveal) = message.body else { return };
+        let Some(judge) = addresses.function_judge else { return };
+        let Some(arbiter) = addresses.arbiter else { return };
+        let liar = message.from;
+        let provider = self.version.state().record.nodes[liar].provider;
+        tracing::warn!(call = %id, provider, "a node's reveal does not open its commitment");
+        if liar == self.version.me {
+            return;
+        }
+        let reveal = SignedReveal {
+            commitment: reveal.commitment,
+            appSalt: reveal.app_salt,
+            nodeSalt: reveal.node_salt,
+            answer: reveal.answer.hash(),
+            list: reveal.list_hash(),
+            signature: message.signature.to_vec().into(),
+        };
+        let slash =
+            IFunctionJudge::slashCall { call: contract::to_call(call), node: U256::from(liar), reveal };
+
+        let all_but_liar = NodeSet(!(1 << liar));
+        self.wait_for_turn(id, all_but_liar).await;
+        // A signed call's time can be ahead of the newest block.
+        context.feed.wait_until(|head: &Head| head.timestamp >= call.time).await;
+        let arbiter = IArbiter::new(arbiter, context.rpc.provider());
+        for _ in 0..PROOF_ATTEMPTS {
+            let slashable = arbiter.slashableNow(U256::from(provider)).call().await;
+            if slashable.is_ok_and(|tokens| tokens.is_zero()) {
+                return;
+            }
+            match context.send(&format!("slash:{id}:{liar}"), judge, slash.clone()).await {
+                Ok(()) => {
+                    tracing::info!(call = %id, provider, "a node is slashed");
+                    return;
+                }
+                Err(error) if error.revert_code().is_some() => {
+                    tracing::info!(call = %id, %error, "the judge takes no proof");
+                    return;
+                }
+                Err(_) => tokio::time::sleep(self.turn()).await,
+            }
+        }
+    }
+
+    /// Waits one turn for each of the `candidates` that comes before this node. The call's id says who is first.
+    async fn wait_for_turn(&self, call: B256, candidates: NodeSet) {
+        let node_count = self.version.state().node_count();
+        let first = usize::from(call[1]);
+        let order = (0..node_count).map(|place| (first + place) % node_count);
+        let candidates_in_order = order.filter(|node| candidates.contains(*node));
+        let earlier = candidates_in_order.take_while(|node| *node != self.version.me).count();
+        tokio::time::sleep(self.turn() * earlier as u32).await;
+    }
+
+    fn turn(&self) -> Duration {
+        self.version.context.rpc.interval((MIN_TURN_TIME, MIN_TURN_BLOCKS))
+    }
+}

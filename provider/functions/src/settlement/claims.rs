@@ -1,0 +1,107 @@
+//! When a node claims its earnings from `FunctionBook` for its provider, and when it leaves a version.
+//!
+//! All times are unix seconds.
+
+use iono_time::{DAY, HOUR};
+
+/// The gas of a claim's transaction.
+const CLAIM_GAS: u64 = 120_000;
+/// A node that goes on serving claims only earnings above this multiple of the gas.
+const SERVING_GAS_MULTIPLE: u64 = 10;
+/// How long a node waits after a claim has failed.
+pub(super) const RETRY_SECS: u64 = 20;
+/// How long a node stays after its version has ended. Its peers need its signature to settle.
+const STAY_AFTER_VERSION_SECS: u64 = 3 * HOUR;
+/// How long a node stays after its lease has ended, while the version goes on with the other nodes.
+const STAY_AFTER_LEASE_SECS: u64 = 30 * DAY;
+
+/// The times that say how far a node is in its life.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Lifetime {
+    /// Whether all nodes have joined. A version without that has had no calls.
+    pub(super) has_version_started: bool,
+    /// When the version ends, once it is replaced or closed. That may be in the future.
+    pub(super) version_ends_at: Option<u64>,
+    /// When the node last saw its lease active. Until then, it is when the member started.
+    pub(super) lease_seen_at: u64,
+}
+
+/// How far a node is in its life.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    Serving,
+    /// The version has been given an end, or the lease is not active. The node collects all that pays its gas.
+    Ending,
+    /// The node has stayed long enough for its peers. It claims once more and leaves.
+    Leaving,
+}
+
+impl Lifetime {
+    pub(super) fn stage(&self, now: u64) -> Stage {
+        let is_version_over = self
+            .version_ends_at
+            .is_some_and(|ends_at| !self.has_version_started || now > ends_at + STAY_AFTER_VERSION_SECS);
+        let is_lease_over = now > self.lease_seen_at + STAY_AFTER_LEASE_SECS;
+        let has_lease = self.lease_seen_at == now;
+        if is_version_over || is_lease_over {
+            Stage::Leaving
+        } else if self.version_ends_at.is_some() || !has_lease {
+            Stage::Ending
+        } else {
+            Stage::Serving
+        }
+    }
+}
+
+impl Stage {
+    pub(super) fn is_ending(self) -> bool {
+        self != Self::Serving
+    }
+
+    /// A node claims only if its earnings are above the cost of this much gas.
+    pub(super) fn gas_that_earnings_must_exceed(self) -> u64 {
+        if self.is_ending() { CLAIM_GAS } else { CLAIM_GAS * SERVING_GAS_MULTIPLE }
+    }
+}
+
+/// When a node looks whether its earnings are worth a claim: once a day, when it begins or ceases to end, after
+/// each settlement while it ends, and when it leaves.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ClaimSchedule {
+    next_at: u64,
+    was_ending: bool,
+}
+
+impl ClaimSchedule {
+    pub(super) fn new(now: u64) -> Self {
+        Self { next_at: now + DAY, was_ending: false }
+    }
+
+    /// Whether the node looks at its earnings now. A change of the stage is a reason only once.
+    pub(super) fn take_turn(&mut self, now: u64, stage: Stage) -> bool {
+        if now >= self.next_at || stage == Stage::Leaving {
+            return true;
+        }
+        let has_stage_changed = self.was_ending != stage.is_ending();
+        self.was_ending = stage.is_ending();
+        has_stage_changed
+    }
+
+    pub(super) fn note_settlement(&mut self, now: u64, stage: Stage) {
+        if stage.is_ending() {
+            self.next_at = now;
+        }
+    }
+
+    /// The node has claimed, or has found its earnings too small.
+    pub(super) fn note_success(&mut self, now: u64) {
+        self.next_at = now + DAY;
+    }
+
+    pub(super) fn note_failure(&mut self, now: u64) {
+        self.next_at = now + RETRY_SECS;
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,61 @@
+use super::Stage::{Ending, Leaving, Serving};
+use super::*;
+
+const NOW: u64 = 100 * DAY;
+
+#[test]
+fn a_node_stays_three_hours_after_its_version_and_thirty_days_after_its_lease() {
+    let serving = Lifetime { has_version_started: true, version_ends_at: None, lease_seen_at: NOW };
+    let cases = [
+        (serving, Serving),
+        (Lifetime { has_version_started: false, ..serving }, Serving),
+        (Lifetime { version_ends_at: Some(NOW + 60), ..serving }, Ending),
+        (Lifetime { version_ends_at: Some(NOW - 3 * HOUR), ..serving }, Ending),
+        (Lifetime { version_ends_at: Some(NOW - 3 * HOUR - 1), ..serving }, Leaving),
+        (Lifetime { version_ends_at: Some(NOW), has_version_started: false, ..serving }, Leaving),
+        (Lifetime { lease_seen_at: NOW - 1, ..serving }, Ending),
+        (Lifetime { lease_seen_at: NOW - 30 * DAY, ..serving }, Ending),
+        (Lifetime { lease_seen_at: NOW - 30 * DAY - 1, ..serving }, Leaving),
+    ];
+    for (lifetime, stage) in cases {
+        assert_eq!(lifetime.stage(NOW), stage, "{lifetime:?}");
+    }
+}
+
+#[test]
+fn a_serving_node_claims_daily() {
+    let mut schedule = ClaimSchedule::new(NOW);
+    schedule.note_settlement(NOW, Serving);
+    assert!(!schedule.take_turn(NOW + DAY - 1, Serving));
+    assert!(schedule.take_turn(NOW + DAY, Serving));
+    schedule.note_success(NOW + DAY);
+    assert!(!schedule.take_turn(NOW + DAY + 2, Serving));
+}
+
+#[test]
+fn an_ending_node_claims_at_once_after_each_settlement_and_when_it_leaves() {
+    let mut schedule = ClaimSchedule::new(NOW);
+    assert!(schedule.take_turn(NOW, Ending));
+    schedule.note_success(NOW);
+    assert!(!schedule.take_turn(NOW + 2, Ending));
+
+    schedule.note_settlement(NOW + 4, Ending);
+    assert!(schedule.take_turn(NOW + 4, Ending));
+    schedule.note_success(NOW + 4);
+    assert!(schedule.take_turn(NOW + 6, Leaving));
+}
+
+#[test]
+fn a_failed_claim_is_repeated_after_twenty_seconds() {
+    let mut schedule = ClaimSchedule::new(NOW);
+    schedule.note_failure(NOW);
+    assert!(!schedule.take_turn(NOW + 19, Serving));
+    assert!(schedule.take_turn(NOW + 20, Serving));
+}
+
+#[test]
+fn only_a_serving_node_waits_for_ten_times_the_gas() {
+    for (stage, gas) in [(Serving, 1_200_000), (Ending, 120_000), (Leaving, 120_000)] {
+        assert_eq!(stage.gas_that_earnings_must_exceed(), gas, "{stage:?}");
+    }
+}

@@ -1,0 +1,140 @@
+use super::Decision::{SettleIfLargeEnough, Wait};
+use super::Urgency::{Daily, LastChance, OutgrowsReserve, Routine};
+use super::*;
+
+/// When the node first looks at the account.
+const START: u64 = 1_000_000;
+const SUCCESSOR: B256 = B256::repeat_byte(1);
+
+fn amount(units: u64) -> U256 {
+    U256::from(units)
+}
+
+/// An account for which nothing presses.
+fn calm() -> Facts {
+    Facts {
+        now: START + 60,
+        due: amount(100),
+        is_budget_outdated: false,
+        is_node_ending: false,
+        has_notice: false,
+        successor: None,
+        reserve_per_node: amount(1_000),
+    }
+}
+
+#[test]
+fn what_is_due_is_limited_by_cap_payments_and_budget() {
+    let open = Limits { cap: None, already_paid: U256::ZERO, affordable: amount(1_000) };
+    let cases = [
+        ("nothing limits it", open, 100),
+        ("a part was paid", Limits { already_paid: amount(30), ..open }, 70),
+        ("more was paid than this node has counted", Limits { already_paid: amount(130), ..open }, 0),
+        ("the cap includes payments", Limits { cap: Some(amount(80)), already_paid: amount(30), ..open }, 50),
+        ("the budget is short", Limits { affordable: amount(20), ..open }, 20),
+    ];
+    for (case, limits, due) in cases {
+        assert_eq!(limits.due(amount(100)), amount(due), "{case}");
+    }
+}
+
+#[test]
+fn the_danger_of_a_loss_gives_the_urgency() {
+    let next_day = START + DAY;
+    let cases = [
+        (calm(), Routine),
+        (Facts { now: next_day - 1, ..calm() }, Routine),
+        (Facts { now: next_day, ..calm() }, Daily),
+        (Facts { due: amount(500), ..calm() }, Routine),
+        (Facts { due: amount(501), ..calm() }, OutgrowsReserve),
+        (Facts { due: amount(501), now: next_day, ..calm() }, OutgrowsReserve),
+        (Facts { reserve_per_node: U256::ZERO, ..calm() }, OutgrowsReserve),
+        (Facts { is_node_ending: true, ..calm() }, LastChance),
+        (Facts { has_notice: true, due: amount(501), ..calm() }, LastChance),
+        (Facts { successor: Some(SUCCESSOR), ..calm() }, LastChance),
+    ];
+    for (facts, urgency) in cases {
+        assert_eq!(decide(&facts, &History::new(START)), SettleIfLargeEnough(urgency), "{facts:?}");
+    }
+}
+
+#[test]
+fn some_reasons_to_wait_hold_even_at_the_last_chance() {
+    let ending = Facts { is_node_ending: true, ..calm() };
+    let cases = [
+        (Facts { due: U256::ZERO, ..ending }, Wait(Reason::NothingDue)),
+        (Facts { is_budget_outdated: true, ..ending }, Wait(Reason::BudgetOutdated)),
+        (Facts { now: START + 9, ..ending }, Wait(Reason::JustAttempted)),
+        (Facts { now: START + 10, ..ending }, SettleIfLargeEnough(LastChance)),
+    ];
+    for (facts, decision) in cases {
+        assert_eq!(decide(&facts, &History::new(START)), decision, "{facts:?}");
+    }
+}
+
+#[test]
+fn a_small_sum_is_weighed_again_when_something_changes_or_after_five_minutes() {
+    let mut history = History::new(START);
+    history.note_too_small(&calm(), Routine);
+    let cases = [
+        (Facts { now: calm().now + 299, ..calm() }, Wait(Reason::StillTooSmall)),
+        (Facts { now: calm().now + 300, ..calm() }, SettleIfLargeEnough(Routine)),
+        (Facts { due: amount(101), ..calm() }, SettleIfLargeEnough(Routine)),
+        (Facts { has_notice: true, ..calm() }, SettleIfLargeEnough(LastChance)),
+    ];
+    for (facts, decision) in cases {
+        assert_eq!(decide(&facts, &history), decision, "{facts:?}");
+    }
+}
+
+#[test]
+fn each_successor_is_a_last_chance_once() {
+    let waiting = Facts { successor: Some(SUCCESSOR), ..calm() };
+    let another = Facts { successor: Some(B256::repeat_byte(2)), ..calm() };
+    let mut settled = History::new(START);
+    settled.note_mined(&waiting, amount(100));
+    let mut too_small = History::new(START);
+    too_small.note_too_small(&waiting, LastChance);
+    for history in [settled, too_small] {
+        assert_eq!(urgency(&waiting, &history), Routine);
+        assert_eq!(urgency(&another, &history), LastChance);
+    }
+}
+
+#[test]
+fn a_sum_has_to_be_above_a_multiple_of_the_gas() {
+    let gas_cost = amount(7);
+    for (urgency, too_small) in [(LastChance, 7), (OutgrowsReserve, 21), (Daily, 70), (Routine, 350)] {
+        assert!(!is_worth_gas(amount(too_small), gas_cost, urgency), "{urgency:?}");
+        assert!(is_worth_gas(amount(too_small + 1), gas_cost, urgency), "{urgency:?}");
+    }
+}
+
+#[test]
+fn only_a_routine_settlement_needs_more_than_a_dollar() {
+    let one_dollar = amount(1_000_000);
+    assert!(!exceeds_minimum(one_dollar, one_dollar, Routine));
+    assert!(exceeds_minimum(amount(1_000_001), one_dollar, Routine));
+    for urgency in [LastChance, OutgrowsReserve, Daily] {
+        assert!(exceeds_minimum(amount(1), one_dollar, urgency), "{urgency:?}");
+    }
+}
+
+#[test]
+fn a_mined_settlement_counts_for_ten_minutes_without_the_chain() {
+    let mined_at = calm().now;
+    let mut history = History::new(START);
+    history.note_mined(&calm(), amount(100));
+    assert_eq!(history.already_paid(amount(40), mined_at + 599), amount(100));
+    assert_eq!(history.already_paid(amount(140), mined_at + 599), amount(140));
+    assert_eq!(history.already_paid(amount(40), mined_at + 600), amount(40));
+}
+
+#[test]
+fn a_failure_pauses_the_account_for_twenty_seconds() {
+    let mut history = History::new(START);
+    assert!(!history.is_paused(START));
+    history.note_failure(START);
+    assert!(history.is_paused(START + 19));
+    assert!(!history.is_paused(START + 20));
+}

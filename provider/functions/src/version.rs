@@ -1,0 +1,196 @@
+//! One version of a function, and this provider's place in it. All tasks of a member read the chain's state here.
+
+use std::sync::Arc;
+
+use alloy::primitives::{Address, B256, U256};
+use anyhow::{Result, bail};
+use iono_bindings::{FunctionInfo, FunctionVersion};
+use iono_functions::definition::{Code, Definition};
+use iono_functions::split::Split;
+use iono_functions::{contract, wire};
+use iono_primitives::{LeaseId, LeaseState};
+use iono_rounds::{Ecdsa, Kind, Setup};
+use parking_lot::RwLock;
+
+use crate::context::Context;
+use crate::peers::Peers;
+
+pub(crate) struct Version {
+    pub(crate) context: Arc<Context>,
+    pub(crate) id: B256,
+    /// The id of its function.
+    pub(crate) function: B256,
+    /// The provider's lease that the version names.
+    pub(crate) lease: LeaseId,
+    /// This node's place among the version's nodes.
+    pub(crate) me: usize,
+    /// What the owner has published, or why that cannot be read.
+    pub(crate) definition: Result<Definition, String>,
+    /// When this process loaded the version, in unix seconds. An earlier call may have run before a restart.
+    pub(crate) loaded_at: u64,
+    /// The part of its earnings that the market takes from a node.
+    pub(crate) split: Split,
+    state: RwLock<Arc<State>>,
+}
+
+/// All of a version that can change, as it was last read.
+pub(crate) struct State {
+    pub(crate) info: FunctionInfo,
+    pub(crate) record: FunctionVersion,
+    pub(crate) peers: Peers,
+    /// `None` until all nodes have joined, this one with the provider's present hot key.
+    setups: Option<Setups>,
+}
+
+/// The keys and rules of the version's rounds.
+struct Setups {
+    on_chain: Arc<Setup>,
+    over_http: Arc<Setup>,
+}
+
+/// Whether [`Version::refresh`] also reads where the peers are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReadPeers {
+    Always,
+    IfOneIsMissing,
+}
+
+impl State {
+    pub(crate) fn node_count(&self) -> usize {
+        self.record.nodes.len()
+    }
+
+    /// Whether all nodes have joined.
+    pub(crate) fn has_started(&self) -> bool {
+        self.record.startsAt != 0
+    }
+
+    /// The unix time at which the version ends, once it is replaced or closed. That may be in the future.
+    pub(crate) fn ends_at(&self) -> Option<u64> {
+        Some(self.record.endsAt).filter(|time| *time != 0)
+    }
+
+    /// The function's version that is published and has not started. It may be this one.
+    pub(crate) fn next_version(&self) -> Option<B256> {
+        Some(self.info.next).filter(|id| !id.is_zero())
+    }
+
+    /// The seconds from a call's time to its deadline.
+    pub(crate) fn timeout_secs(&self) -> u64 {
+        self.record.terms.timeout.into()
+    }
+
+    /// The last unix second at which the contract takes the report of a call with this time.
+    pub(crate) fn deadline(&self, call_time: u64) -> u64 {
+        call_time + self.timeout_secs()
+    }
+
+    /// The keys and rules for a round of this kind of call. `None` while this node can take part in none.
+    pub(crate) fn setup(&self, kind: Kind) -> Option<Arc<Setup>> {
+        let setups = self.setups.as_ref()?;
+        Some(Arc::clone(match kind {
+            Kind::Request | Kind::Trigger => &setups.on_chain,
+            Kind::Signed => &setups.over_http,
+        }))
+    }
+}
+
+impl Version {
+    /// `None` unless the version names this lease. It has no peers and no rounds before its first refresh.
+    pub(crate) async fn load(context: Arc<Context>, id: B256, lease: LeaseId) -> Result<Option<Self>> {
+        let block = context.head_block();
+        let record = context.book.versionOf(id).block(block).call().await?;
+        let Some(me) = record.nodes.iter().position(|node| node.lease == lease.0) else { return Ok(None) };
+        let published = contract::published(context.rpc.logs(), *context.book.address(), id, &record).await?;
+        let info = context.book.functionOf(record.id).block(block).call().await?;
+        let addresses = context.host.reader.address_book();
+        let split = Split::read(context.rpc.provider(), addresses, record.publishedIn, info.token).await?;
+        Ok(Some(Self {
+            id,
+            function: record.id,
+            lease,
+            me,
+            definition: Definition::decode(&published),
+            loaded_at: context.now(),
+            split,
+            state: RwLock::new(Arc::new(State { info, record, peers: Peers::default(), setups: None })),
+            context,
+        }))
+    }
+
+    pub(crate) fn state(&self) -> Arc<State> {
+        Arc::clone(&self.state.read())
+    }
+
+    /// Reads the state from the chain again.
+    pub(crate) async fn refresh(&self, read_peers: ReadPeers) -> Result<()> {
+        let context = &self.context;
+        let old = self.state();
+        let block = context.head_block();
+        let mut record = context.book.versionOf(self.id).block(block).call().await?;
+        let info = context.book.functionOf(self.function).block(block).call().await?;
+        if record.id.is_zero() {
+            // A re-org has removed the version. It counts as one that has ended without a start.
+            let ends_at = old.record.endsAt.max(old.info.createdAt);
+            record = FunctionVersion { startsAt: 0, endsAt: ends_at, ..old.record.clone() };
+        } else if record.endsAt == 0 && info.current != self.id && info.next != self.id {
+            bail!("the RPC's answers disagree");
+        }
+
+        let leases: Vec<u64> = record.nodes.iter().map(|node| node.lease).collect();
+        let is_peer_missing = old.peers.iter().count() + 1 < leases.len();
+        let peers = if read_peers == ReadPeers::Always || is_peer_missing {
+            old.peers.reload(context, self.id, &leases, self.me).await?
+        } else {
+            old.peers.clone()
+        };
+        let setups = self.setups(&record);
+        *self.state.write() = Arc::new(State { info, record, peers, setups });
+        Ok(())
+    }
+
+    fn setups(&self, record: &FunctionVersion) -> Option<Setups> {
+        let keys: Vec<Address> = record.nodes.iter().map(|node| node.key).collect();
+        if record.startsAt == 0 || keys[self.me] != self.context.key.address() {
+            return None;
+        }
+        let definition = self.definition.as_ref().ok()?;
+        let setup_for = |kind: Kind| {
+            Arc::new(Setup {
+                domain: self.context.domain,
+                keys: keys.clone(),
+                me: self.me,
+                scheme: Arc::new(Ecdsa(self.context.key.clone())),
+                rules: definition.rules(&record.terms, kind),
+            })
+        };
+        Some(Setups { on_chain: setup_for(Kind::Request), over_http: setup_for(Kind::Signed) })
+    }
+
+    pub(crate) fn is_database(&self) -> bool {
+        self.definition.as_ref().is_ok_and(|definition| definition.code == Code::Database)
+    }
+
+    pub(crate) fn has_active_lease(&self) -> bool {
+        self.ordered_manifest().is_some()
+    }
+
+    /// The hash of the manifest with which the lease was ordered. `None` unless the lease is active.
+    pub(crate) fn ordered_manifest(&self) -> Option<B256> {
+        let market = self.context.host.market();
+        let lease = market.leases().get(&self.lease).filter(|lease| lease.state() == LeaseState::Active)?;
+        lease.facts.as_ref().map(|facts| facts.manifest_hash)
+    }
+
+    /// What this node has to earn, in the function's token, to pay for this much gas now.
+    pub(crate) async fn gas_cost(&self, gas: u64) -> Result<U256> {
+        let token = self.state().info.token;
+        let cost = self.context.prices.gas_cost(gas, token).await?;
+        Ok(self.split.gross(cost))
+    }
+
+    /// What a sender signs to prove to this node who it is.
+    pub(crate) fn access_digest(&self) -> B256 {
+        wire::access_digest(&self.context.domain, self.id, self.context.host.host_id.provider.0)
+    }
+}
