@@ -1,12 +1,31 @@
-//! What the services that bill by use share. Their programs talk HTTP over TLS, in which both ends prove an Ed25519
-//! key, keep totals in SQLite, and read funds from the chain.
+//! What the services that bill by use have in common. These are storage, with its holders and indexers, and the
+//! VPN, with its exits. Their daemons and their clients both link this crate.
+//!
+//! A customer puts money into a *fund* on the chain, and reserves a part of it for each provider in a *channel*.
+//! The provider's daemon counts what it delivers, and is paid from that channel. For this both sides have to:
+//!
+//! | job | part |
+//! |---|---|
+//! | find a provider's daemon, and read funds and channels | [`Market`], [`FundView`] |
+//! | call a daemon that is not trusted | [`Dialer`], [`peer`] |
+//! | answer callers that are not trusted | [`server`] |
+//! | say why a request failed | [`Refusal`], [`Code`] |
+//! | keep totals across a crash | [`database`] |
+//!
+//! They talk HTTP over TLS, in which both ends prove an Ed25519 key. No certificate authority takes part: a client
+//! learns a daemon's key from the provider, and a daemon knows its customers by their keys.
+//!
+//! The keys and prices themselves are in `iono-records`, and vouchers and the contract in `iono-usage`.
 
 pub mod database;
+mod fund;
 mod market;
+mod pace;
 pub mod peer;
 mod refusal;
 pub mod server;
 
-pub use self::market::{FundView, Market, cents, is_lasting};
+pub use self::fund::{FundView, cents, is_lasting};
+pub use self::market::Market;
 pub use self::peer::Dialer;
 pub use self::refusal::{Code, Refusal};

@@ -1,31 +1,36 @@
-//! Connections to holders, indexers and exits, which are not trusted: answers are limited in size and time.
+//! Connections to holders, indexers and exits. They are not trusted, so their answers are limited in size and time.
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use iono_http::PublicResolver;
 use iono_identity::{Pin, ServerIdentity, peer_client_config};
-use iono_vault::{Commit, Endpoint, PublicKey, SigningKey, decode, encode};
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Method, RequestBuilder, redirect};
+use iono_records::{Endpoint, PublicKey, SigningKey, decode, encode};
+use reqwest::{Method, RequestBuilder, Response, StatusCode, redirect};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
+use url::{Host, Url};
 
+pub use crate::pace::PATIENCE;
+use crate::pace::{answer_deadline, transfer_time};
 use crate::refusal::{Code, Refusal};
 
-/// Of a body that is no piece: a commit, and two pages of a list.
-pub const MAX_BODY_BYTES: usize = Commit::MAX_BYTES + (2 << 20);
-/// Of an answer in JSON.
+#[cfg(test)]
+mod tests;
+
+/// The largest record in a request or an answer. It has room for a commit of a vault and two pages of a list.
+pub const MAX_BODY_BYTES: usize = 6 << 20;
+/// The largest answer in JSON.
 const MAX_JSON_BYTES: usize = 256 << 10;
-/// Shorter than the server's, so that no request meets a connection that is being closed.
+/// A client drops an idle connection before the server does, so that no request meets one that is being closed.
 const POOL_TIMEOUT: Duration = Duration::from_secs(15);
-/// A request may take this time, and a second more for each 16 KiB that have been sent or received.
-pub const PATIENCE: Duration = Duration::from_secs(15);
-const MIN_SPEED: usize = 16 << 10;
+/// The longest text of a stranger that is shown or logged.
 const MAX_MESSAGE_CHARS: usize = 400;
 
-/// Connects with one key.
+/// Makes connections in which this side proves one key.
 #[derive(Clone)]
 pub struct Dialer {
     pub(crate) identity: ServerIdentity,
@@ -35,37 +40,32 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Without `allows_private` it refuses loopback and private addresses, which strangers could name to a daemon.
+    /// Makes a dialer for a key. Unless it `allows_private`, it refuses loopback and private addresses, so that a
+    /// stranger who names an endpoint cannot make a daemon call into its own network.
     pub fn new(key: &SigningKey, allows_private: bool) -> Result<Self, Refusal> {
         let identity =
             ServerIdentity::from_ed25519(key.seed()).map_err(|error| Code::Invalid.because(error))?;
         Ok(Self { identity, secret: Arc::new(key.clone()), allows_private })
     }
 
-    /// What others know it by.
+    /// Returns the key by which servers know this side.
     #[must_use]
     pub fn key(&self) -> PublicKey {
         self.secret.public()
     }
 
-    /// Accepts only the endpoint's key. It connects at the first request.
+    /// Prepares requests to an endpoint, which has to prove its key. Nothing is sent before the first request.
     pub fn peer(&self, endpoint: &Endpoint) -> Result<Peer, Refusal> {
-        let unusable = |error: &dyn std::fmt::Display| {
-            Code::Invalid.because(format_args!("{}: {error}", endpoint.address()))
-        };
-        let base: url::Url =
-            format!("https://{}/v1/", endpoint.address()).parse().map_err(|error| unusable(&error))?;
-        let address = base.host_str().unwrap_or_default().trim_matches(['[', ']']).parse();
-        if !self.allows_private && address.is_ok_and(|address| !iono_net::is_public(address)) {
-            return Err(unusable(&"it is no public address"));
+        let base = format!("https://{}/v1/", endpoint.address());
+        let base = Url::parse(&base).map_err(|error| unusable(endpoint, error))?;
+        if !self.allows_private && names_private_address(&base) {
+            return Err(unusable(endpoint, "it is no public address"));
         }
-        let tls = peer_client_config(
-            vec![Pin::of_ed25519(endpoint.key.0)],
-            &self.identity,
-            vec![b"http/1.1".to_vec()],
-        );
+        let accepted_keys = vec![Pin::of_ed25519(endpoint.key.0)];
+        let tls = peer_client_config(accepted_keys, &self.identity, vec![b"http/1.1".to_vec()])
+            .map_err(|error| unusable(endpoint, error))?;
         let mut builder = reqwest::Client::builder()
-            .tls_backend_preconfigured(tls.map_err(|error| unusable(&error))?)
+            .tls_backend_preconfigured(tls)
             .no_proxy()
             .redirect(redirect::Policy::none())
             .connect_timeout(PATIENCE)
@@ -73,21 +73,25 @@ impl Dialer {
         if !self.allows_private {
             builder = builder.dns_resolver(Arc::new(PublicResolver));
         }
-        Ok(Peer { http: builder.build().map_err(|error| unusable(&error))?, base: base.as_str().into() })
+        let http = builder.build().map_err(|error| unusable(endpoint, error))?;
+        Ok(Peer { http, base: base.as_str().into() })
     }
 }
 
-struct PublicResolver;
-
-impl Resolve for PublicResolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        Box::pin(
-            async move { Ok(Box::new(iono_net::resolve_public(name.as_str()).await?.into_iter()) as Addrs) },
-        )
+fn names_private_address(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Ipv4(address)) => !iono_net::is_public(address.into()),
+        Some(Host::Ipv6(address)) => !iono_net::is_public(address.into()),
+        // The resolver checks the addresses of a name, each time that it connects.
+        Some(Host::Domain(_)) | None => false,
     }
 }
 
-/// One server. Paths are below `/v1/`.
+fn unusable(endpoint: &Endpoint, reason: impl Display) -> Refusal {
+    Code::Invalid.because(format_args!("{}: {reason}", endpoint.address()))
+}
+
+/// Sends requests to one server. Their paths lie below `/v1/`.
 #[derive(Clone)]
 pub struct Peer {
     http: reqwest::Client,
@@ -95,33 +99,33 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// A request without a time limit.
+    /// Begins a request. It has no time limit, so the caller has to set one.
     pub fn request(&self, method: Method, path: &str) -> RequestBuilder {
         self.http.request(method, format!("{}{path}", self.base))
     }
 
     /// Reads a record.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
-        Ok(decode(&self.get_bytes(path, MAX_BODY_BYTES).await?)?)
+        let answer = self.get_bytes(path, MAX_BODY_BYTES).await?;
+        Ok(decode(&answer)?)
     }
 
-    /// Reads at most `limit` bytes.
+    /// Reads an answer of at most `limit` bytes.
     pub async fn get_bytes(&self, path: &str, limit: usize) -> Result<Bytes, Refusal> {
-        let response = timeout(PATIENCE, self.request(Method::GET, path).send()).await;
-        read_answer(response.map_err(|_| too_slow())?, limit).await
+        send(self.request(Method::GET, path), PATIENCE, limit).await
     }
 
-    /// Sends a request, and reads an answer in JSON. `patience` is for the server's work.
+    /// Sends a request, and reads an answer in JSON. The server has `patience` to begin its answer.
     pub async fn json<T: DeserializeOwned>(
         request: RequestBuilder,
         patience: Duration,
     ) -> Result<T, Refusal> {
-        let response = timeout(patience, request.send()).await.map_err(|_| too_slow())?;
-        serde_json::from_slice(&read_answer(response, MAX_JSON_BYTES).await?)
+        let answer = send(request, patience, MAX_JSON_BYTES).await?;
+        serde_json::from_slice(&answer)
             .map_err(|error| Code::Invalid.because(printable(&format!("the answer cannot be read: {error}"))))
     }
 
-    /// Sends a record, and reads one. `patience` is for the server's work.
+    /// Sends a record, and reads one. The server has `patience` for its work, besides the time for the upload.
     pub async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -129,53 +133,63 @@ impl Peer {
         patience: Duration,
     ) -> Result<T, Refusal> {
         let body = encode(body);
-        let limit = patience + transfer_time(body.len());
-        let response = timeout(limit, self.request(Method::POST, path).body(body).send()).await;
-        Ok(decode(&read_answer(response.map_err(|_| too_slow())?, MAX_BODY_BYTES).await?)?)
+        let head_timeout = patience + transfer_time(body.len());
+        let request = self.request(Method::POST, path).body(body);
+        let answer = send(request, head_timeout, MAX_BODY_BYTES).await?;
+        Ok(decode(&answer)?)
     }
 }
 
-/// The body of a success, or the refusal.
-pub async fn read_answer(
-    response: reqwest::Result<reqwest::Response>,
-    limit: usize,
-) -> Result<Bytes, Refusal> {
-    let (mut response, mut body, start) =
-        (response.map_err(no_connection)?, Vec::new(), tokio::time::Instant::now());
-    body.reserve((response.content_length().unwrap_or(0) as usize).min(limit));
+async fn send(request: RequestBuilder, head_timeout: Duration, max_bytes: usize) -> Result<Bytes, Refusal> {
+    let response = timeout(head_timeout, request.send()).await.map_err(|_| too_slow())?;
+    read_answer(response, max_bytes).await
+}
+
+/// Reads a body of at most `limit` bytes. If the status is no success, the body is the server's refusal.
+pub async fn read_answer(response: reqwest::Result<Response>, limit: usize) -> Result<Bytes, Refusal> {
+    let response = response.map_err(no_connection)?;
+    let status = response.status();
+    let body = read_body(response, limit).await?;
+    if status.is_success() { Ok(body.into()) } else { Err(refusal_in(status, &body)) }
+}
+
+async fn read_body(mut response: Response, max_bytes: usize) -> Result<Vec<u8>, Refusal> {
+    let started = Instant::now();
+    let announced_bytes = response.content_length().unwrap_or(0) as usize;
+    let mut body = Vec::with_capacity(announced_bytes.min(max_bytes));
     loop {
-        let deadline = (start + transfer_time(body.len())).min(tokio::time::Instant::now()) + PATIENCE;
-        let next = tokio::time::timeout_at(deadline, response.chunk()).await.map_err(|_| too_slow())?;
-        let Some(chunk) = next.map_err(no_connection)? else { break };
-        if body.len() + chunk.len() > limit {
+        let deadline = answer_deadline(started, body.len(), Instant::now());
+        let next = timeout_at(deadline, response.chunk()).await.map_err(|_| too_slow())?;
+        let Some(chunk) = next.map_err(no_connection)? else { return Ok(body) };
+        if body.len() + chunk.len() > max_bytes {
             return Err(Code::Invalid.because("the answer is too long"));
         }
         body.extend_from_slice(&chunk);
     }
-    if response.status().is_success() {
-        return Ok(body.into());
-    }
-    let refusal =
-        serde_json::from_slice(&body).unwrap_or_else(|_| Code::Unavailable.because(response.status()));
-    Err(Refusal { message: printable(&refusal.message), ..refusal })
 }
 
-/// A stranger's text, for a terminal or a log.
+/// Reads why a server refused a request. If the body does not say so, the status has to.
+fn refusal_in(status: StatusCode, body: &[u8]) -> Refusal {
+    match serde_json::from_slice::<Refusal>(body) {
+        Ok(refusal) => refusal.code.because(printable(&refusal.message)),
+        Err(_) => Code::Unavailable.because(status),
+    }
+}
+
+/// Makes a stranger's text safe for a terminal or a log: short, and without control characters.
 #[must_use]
 pub fn printable(text: &str) -> String {
-    text.chars().filter(|c| !c.is_control()).take(MAX_MESSAGE_CHARS).collect()
+    text.chars().filter(|character| !character.is_control()).take(MAX_MESSAGE_CHARS).collect()
 }
 
-pub(crate) fn transfer_time(bytes: usize) -> Duration {
-    Duration::from_secs((bytes / MIN_SPEED) as u64)
-}
-
-/// For a server that has exceeded its time.
+/// Returns the failure of a server that has exceeded its time.
 #[must_use]
 pub fn too_slow() -> Refusal {
     Code::Unavailable.because("it does not answer in time")
 }
 
+/// Only the innermost cause tells a user something, such as "Connection refused".
 fn no_connection(error: reqwest::Error) -> Refusal {
-    Code::Unavailable.because(anyhow::Error::new(error.without_url()).root_cause())
+    let error = anyhow::Error::new(error.without_url());
+    Code::Unavailable.because(error.root_cause())
 }

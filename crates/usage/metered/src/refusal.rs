@@ -1,13 +1,19 @@
-//! Why a request failed.
+//! Why a request failed. A server sends this to its client, and both use it as their own error type.
 
 use std::fmt::Display;
+use std::io;
 
-use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use iono_client::ErrorKind;
-use iono_vault::FormatError;
+use iono_http::ErrorResponse;
+use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
+
+#[cfg(test)]
+mod tests;
+
+const NO_ROOM_HINT: &str = "holders have no room; `iono storage status` shows them";
 
 /// The kind of a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +41,7 @@ pub enum Code {
     Unpaid,
     /// There is no room.
     Full,
-    /// It may work later. Also for codes of later releases.
+    /// The request may work later. A code of a later release is read as this one.
     #[serde(other)]
     Unavailable,
 }
@@ -44,39 +50,46 @@ pub enum Code {
 #[derive(Debug, Clone, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Refusal {
-    /// For programs.
+    /// The kind of failure, on which programs match.
     #[serde(rename = "error")]
     pub code: Code,
-    /// For people.
+    /// The explanation for people.
     pub message: String,
 }
 
 impl Refusal {
-    /// The hint of every client's error that comes from [`Code::Full`].
-    pub const NO_ROOM: &str = "holders have no room; `iono storage status` shows them";
+    /// Whether a client's error was made from [`Code::Full`]. That error has no field for a code, so the hint, which
+    /// only this module writes, stands for it.
+    #[must_use]
+    pub fn is_no_room(error: &iono_client::Error) -> bool {
+        error.hint.as_deref() == Some(NO_ROOM_HINT)
+    }
 }
 
 impl Code {
-    /// A failure of this kind.
+    /// Makes a failure of this kind.
     pub fn because(self, message: impl Display) -> Refusal {
         Refusal { code: self, message: message.to_string() }
+    }
+
+    fn status(self) -> StatusCode {
+        match self {
+            Self::Invalid => StatusCode::BAD_REQUEST,
+            Self::Forbidden => StatusCode::FORBIDDEN,
+            Self::UnknownVault | Self::UnknownPiece | Self::UnknownPass | Self::Damaged => {
+                StatusCode::NOT_FOUND
+            }
+            Self::Behind | Self::Conflict => StatusCode::CONFLICT,
+            Self::Unpaid | Self::ReceiptNeeded => StatusCode::PAYMENT_REQUIRED,
+            Self::Full => StatusCode::INSUFFICIENT_STORAGE,
+            Self::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+        }
     }
 }
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        let status = match self.code {
-            Code::Invalid => StatusCode::BAD_REQUEST,
-            Code::Forbidden => StatusCode::FORBIDDEN,
-            Code::UnknownVault | Code::UnknownPiece | Code::UnknownPass | Code::Damaged => {
-                StatusCode::NOT_FOUND
-            }
-            Code::Behind | Code::Conflict => StatusCode::CONFLICT,
-            Code::Unpaid | Code::ReceiptNeeded => StatusCode::PAYMENT_REQUIRED,
-            Code::Full => StatusCode::INSUFFICIENT_STORAGE,
-            Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-        };
-        (status, Json(self)).into_response()
+        ErrorResponse::json(self.code.status(), &self).into_response()
     }
 }
 
@@ -86,15 +99,14 @@ impl From<FormatError> for Refusal {
     }
 }
 
-impl From<std::io::Error> for Refusal {
-    fn from(error: std::io::Error) -> Self {
+impl From<io::Error> for Refusal {
+    fn from(error: io::Error) -> Self {
         tracing::error!(%error, "the disk failed");
-        let is_full =
-            matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded);
-        if is_full {
-            Code::Full.because("the disk is full")
-        } else {
-            Code::Unavailable.because("the disk failed")
+        match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                Code::Full.because("the disk is full")
+            }
+            _ => Code::Unavailable.because("the disk failed"),
         }
     }
 }
@@ -116,7 +128,7 @@ impl From<iono_client::Error> for Refusal {
         if error.kind == ErrorKind::NotFound {
             return Code::Invalid.because(error);
         }
-        // The text may have the URL of an RPC, with its key.
+        // The text may have the URL of an RPC with its secret key, so it goes only to the log.
         tracing::warn!(%error, "the chain or a provider cannot be read");
         Code::Unavailable.because("the chain or a provider cannot be read")
     }
@@ -128,7 +140,7 @@ impl From<Refusal> for iono_client::Error {
             Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint(
                 "add money with `iono usage top-up`; without an indexer, `iono storage pay` pays the holders",
             ),
-            Code::Full => Self::new(ErrorKind::Provider, refusal).hint(Refusal::NO_ROOM),
+            Code::Full => Self::new(ErrorKind::Provider, refusal).hint(NO_ROOM_HINT),
             _ => Self::new(ErrorKind::Provider, refusal),
         }
     }
