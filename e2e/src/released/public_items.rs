@@ -49,18 +49,23 @@ mod tests {
 
     /// Lists the crate `shop`, which is in `folder` and depends on the crate `money`.
     fn list_shop(folder: &str, sources: &[(&str, &str)]) -> Interface {
+        list_shop_with_money(folder, sources, "pub struct Cents(pub u64); pub struct Unused;", "")
+    }
+
+    /// Does the same with a given source of `money`, and of the crate `coins` on which that depends.
+    fn list_shop_with_money(folder: &str, sources: &[(&str, &str)], money: &str, coins: &str) -> Interface {
         let workspace = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| {
             let file = workspace.path().join(name);
             std::fs::create_dir_all(file.parent().unwrap()).unwrap();
             std::fs::write(file, text).unwrap();
         };
-        write(
-            "Cargo.toml",
-            &format!("[workspace.dependencies]\nshop.path = '{folder}'\nmoney.path = 'money'"),
-        );
-        write("money/Cargo.toml", "");
-        write("money/src/lib.rs", "pub struct Cents(pub u64); pub struct Unused;");
+        let crates = format!("shop.path = '{folder}'\nmoney.path = 'money'\ncoins.path = 'coins'");
+        write("Cargo.toml", &format!("[workspace.dependencies]\n{crates}"));
+        write("coins/Cargo.toml", "");
+        write("coins/src/lib.rs", coins);
+        write("money/Cargo.toml", "[dependencies]\ncoins.workspace = true");
+        write("money/src/lib.rs", money);
         write(&format!("{folder}/Cargo.toml"), "[dependencies]\nmoney.workspace = true");
         for (name, text) in sources {
             write(&format!("{folder}/src/{name}"), text);
@@ -103,6 +108,25 @@ mod tests {
             wanted.add(line);
         }
         assert_eq!(list_shop("shop", &[("lib.rs", IN_ONE_FILE)]), wanted);
+    }
+
+    #[test]
+    fn a_foreign_type_may_move_if_its_earlier_crate_re_exports_it() {
+        let released = list_shop("shop", &[("lib.rs", IN_ONE_FILE)]);
+        let coins = "pub struct Cents(pub u64); pub struct Unused;";
+
+        let money = "pub use coins::{Cents, Unused};";
+        let re_exported = list_shop_with_money("shop", &[("lib.rs", IN_ONE_FILE)], money, coins);
+        assert_eq!(re_exported.breaking_changes_since(&released), Vec::<String>::new());
+        assert!(re_exported.has("coins::Cents.0: u64"));
+        assert!(!re_exported.has("money::Unused: type"));
+
+        let only_imported =
+            list_shop_with_money("shop", &[("lib.rs", IN_ONE_FILE)], "use coins::Cents;", coins);
+        assert_eq!(
+            only_imported.breaking_changes_since(&released),
+            ["no longer offered: money::Cents.0: u64", "no longer offered: money::Cents: type"]
+        );
     }
 
     #[test]

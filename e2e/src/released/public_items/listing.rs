@@ -47,13 +47,33 @@ impl<'a> Listing<'a> {
     }
 
     /// A user can read the fields and call the methods of any type in a signature, also without linking its crate.
-    /// Such a type is listed as `crate::Name`.
+    /// Such a type is listed as `crate::Name`, for its own crate and for each that re-exports it. So it may move to
+    /// another crate, as long as its earlier path still leads to it.
     fn add_types_outside_of(&mut self, crates: &[&str]) {
-        let mut listed = BTreeSet::new();
+        let mut foreign = BTreeSet::new();
         for definition in std::mem::take(&mut self.mentioned) {
             let home = definition.module[0].as_str();
-            if !crates.contains(&home) && listed.insert(definition.full_path()) {
+            if !crates.contains(&home) && foreign.insert(definition.full_path()) {
                 self.add_item(&format!("{home}::{}", definition.name), &definition);
+            }
+        }
+        let sources = self.sources;
+        for module in sources.modules.keys() {
+            if let [name] = &module[..]
+                && !crates.contains(&name.as_str())
+            {
+                self.add_re_exports(name, &foreign);
+            }
+        }
+    }
+
+    /// Lists those of `types`, given by their full paths, that a crate exports at its root.
+    fn add_re_exports(&mut self, crate_name: &str, types: &BTreeSet<Vec<String>>) {
+        for export in Resolver::new(self.sources).exports(&[crate_name.to_owned()]) {
+            if let Some(definition) = export.definition
+                && types.contains(&definition.full_path())
+            {
+                self.add_item(&format!("{crate_name}::{}", export.name), &definition);
             }
         }
     }
