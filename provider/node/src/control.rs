@@ -16,6 +16,7 @@ use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::gpu_check::trial::{self as gpu_trial, GpuTrial};
 use iono_host::node::HostNode;
 use iono_host::program::checks::CheckResult;
+use iono_http::ErrorResponse;
 use iono_identity::ServerIdentity;
 use iono_telemetry::Health;
 use serde::de::DeserializeOwned;
@@ -31,7 +32,7 @@ use crate::{check, pins};
 /// Challenges in the status.
 const SHOWN_CHALLENGES: usize = 5;
 
-type Answer<T> = Result<Json<T>, (StatusCode, String)>;
+type Answer<T> = Result<Json<T>, ErrorResponse>;
 
 /// Path of the socket.
 #[must_use]
@@ -117,12 +118,12 @@ async fn checks(State(control): State<Control>) -> Json<Vec<CheckResult>> {
 
 async fn handle_request(State(control): State<Control>, Json(request): Json<Request>) -> Answer<Value> {
     let done = carry_out(&control, request).await;
-    done.map(Json).map_err(|error| (StatusCode::BAD_GATEWAY, error.to_string()))
+    done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, error.to_string()))
 }
 
 async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> Answer<TrialReport> {
     let shown = trial::run_beside_leases(&control.node, &*control.challenge_engine, percent).await;
-    shown.map(Json).map_err(|error| (StatusCode::BAD_GATEWAY, format!("{error:#}")))
+    shown.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
 /// In a task of its own, so that the containers are removed even if the command ends early.
@@ -132,7 +133,7 @@ async fn run_gpu_trial(State(Control { node, challenge_engine, .. }): State<Cont
         gpu_trial::run(node.host_id.provider, &node.config(), &*runtime, &node.gpu_room, free).await
     });
     let shown = shown.await.unwrap_or_else(|error| Err(error.into()));
-    shown.map(Json).map_err(|error| (StatusCode::BAD_GATEWAY, format!("{error:#}")))
+    shown.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
 async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value> {
