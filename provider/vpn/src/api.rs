@@ -5,46 +5,57 @@ mod devices;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::B256;
 use axum::extract::{Path, State};
 use axum::routing::{get, post, put};
 use axum::{Extension, Json, Router};
 use iono_metered::server::{Caller, JsonBody};
-use iono_metered::{Code, Refusal, cents, is_lasting};
+use iono_metered::{Code, Refusal};
+use iono_time::unix_now;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::wire::{Offer, Usage};
 use iono_vpn::{Mode, Terms};
 use tokio::sync::Mutex;
 
+use crate::admission::{self, Admission, Purpose, Requirements};
+use crate::billing;
 use crate::exit::Exit;
-use crate::pass::{Pass, Record};
+use crate::pass::Pass;
 use crate::policy::open_ports;
 use crate::proxy::Proxy;
+use crate::record::Record;
 
-/// Least time between two requests that make it read the chain, since strangers can send them.
+/// The least time between two requests that make the exit read the chain, since strangers can send them.
 const CHAIN_PAUSE: Duration = Duration::from_millis(50);
-/// Of its price; that of a token may have changed since the user read it.
-const ACCEPTED_PERCENT: u64 = 98;
 
 type Answer<T> = Result<Json<T>, Refusal>;
 
 struct Api {
     exit: Arc<Exit>,
     proxy: Arc<Proxy>,
-    /// For strangers, and for the users of its passes.
-    chain_turns: [Mutex<()>; 2],
+    /// Strangers wait here before the exit reads the chain for them.
+    strangers_turn: Mutex<()>,
+    /// The users of known passes wait in a queue of their own, so that strangers cannot delay their top-ups.
+    users_turn: Mutex<()>,
     /// Held while a pass or a device is added.
     adding: Mutex<()>,
 }
 
 pub(crate) fn routes(exit: Arc<Exit>, proxy: Arc<Proxy>) -> Router {
+    let api = Api {
+        exit,
+        proxy,
+        strangers_turn: Mutex::default(),
+        users_turn: Mutex::default(),
+        adding: Mutex::default(),
+    };
     Router::new()
         .route("/v1/exit", get(offer))
         .route("/v1/passes/{pass}", get(usage).put(open))
         .route("/v1/passes/{pass}/devices/{id}", put(devices::add).delete(devices::remove))
         .route("/v1/passes/{pass}/vouchers", post(take_voucher))
         .route("/v1/passes/{pass}/close", post(close))
-        .with_state(Arc::new(Api { exit, proxy, chain_turns: Default::default(), adding: Mutex::default() }))
+        .with_state(Arc::new(api))
 }
 
 async fn offer(State(api): State<Arc<Api>>) -> Json<Offer> {
@@ -66,7 +77,8 @@ async fn usage(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<Usage> {
-    Ok(Json(api.exit.usage(&*api.own_pass(caller, id)?)))
+    let pass = api.own_pass(caller, id)?;
+    Ok(Json(api.exit.usage(&pass)))
 }
 
 async fn open(
@@ -75,7 +87,7 @@ async fn open(
     Path(id): Path<B256>,
     JsonBody(terms): JsonBody<Terms>,
 ) -> Answer<Usage> {
-    let pass = api.read_pass(caller, id, terms, false).await?;
+    let pass = api.read_pass(caller, id, terms, Purpose::Use).await?;
     api.commit(&pass).await?;
     Ok(Json(api.exit.usage(&pass)))
 }
@@ -87,39 +99,34 @@ async fn take_voucher(
     JsonBody(voucher): JsonBody<SignedVoucher>,
 ) -> Answer<Usage> {
     let pass = api.own_pass(caller, id)?;
-    let (signer, owner) = {
-        let record = pass.record();
-        (record.signer, record.owner)
-    };
+    let signer = pass.record().signer;
+    let owner = pass.record().owner;
+    // Only the signature is checked here. `Record::owed` keeps the voucher's total within the channel's limit.
     let channel = Channel { key: pass.terms.channel(id), signer, ..Channel::default() };
     if pass.terms.mode != Mode::Verified || api.exit.vouchers().check(&voucher, &channel, owner).is_err() {
         return Err(Code::Invalid.because("the voucher is not signed for this verified pass"));
     }
-    pass.change(|record| {
-        if record.voucher.as_ref().is_none_or(|highest| highest.total < voucher.total) {
-            record.voucher = Some(voucher);
-        }
-    });
+    pass.change(|record| record.keep_if_highest(voucher));
     Ok(Json(api.exit.usage(&pass)))
 }
 
-/// Also for a pass that the exit would not serve, so that its user need not wait for a notice.
+/// Bills a pass and closes its channel, also if the exit would not serve it.
 async fn close(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     JsonBody(terms): JsonBody<Terms>,
 ) -> Answer<()> {
-    let pass = api.read_pass(caller, id, terms, true).await?;
+    let pass = api.read_pass(caller, id, terms, Purpose::Close).await?;
     pass.end();
-    // The user may hang up meanwhile.
-    tokio::spawn(async move { api.exit.close_ended().await })
-        .await?
-        .map_err(|error| unavailable("close the channel", &error))?;
+    // A task of its own goes on if the user hangs up meanwhile.
+    let closed = tokio::spawn(async move { billing::close_ended(&api.exit).await }).await?;
+    closed.map_err(|error| unavailable("close the channel", &error))?;
     Ok(Json(()))
 }
 
 impl Api {
+    /// Finds a pass of the caller. Another user's pass is refused like one that does not exist.
     fn own_pass(&self, caller: Caller, id: B256) -> Result<Arc<Pass>, Refusal> {
         let pass = self.exit.pass(id).filter(|pass| caller.is(&pass.terms.key));
         pass.ok_or_else(|| Code::UnknownPass.because("it has no such pass"))
@@ -131,78 +138,71 @@ impl Api {
         caller: Caller,
         id: B256,
         terms: Terms,
-        is_closing: bool,
+        purpose: Purpose,
     ) -> Result<Arc<Pass>, Refusal> {
         if !caller.is(&terms.key) || terms.exit != self.exit.key.address() {
             return Err(Code::Forbidden.because("the terms are those of another user or another exit"));
         }
-        {
-            let _turn = self.chain_turns[usize::from(self.own_pass(caller, id).is_ok())].lock().await;
-            tokio::time::sleep(CHAIN_PAUSE).await;
-        }
-        let (client, book, key) =
-            (self.exit.market.client().await?, self.exit.market.usage().await?, terms.channel(id));
-        let ((_, time), channel) = (client.chain().head().await?, book.channel(&key).await?);
-        let channel =
-            channel.ok_or_else(|| Code::UnknownPass.because("it does not see the pass on the chain"))?;
+        self.wait_for_turn(caller, id).await;
+        let client = self.exit.market.client().await?;
+        let book = self.exit.market.usage().await?;
+        // The time is read first, so that the channel is at least as new.
+        let (_, block_time) = client.chain().head().await?;
+        let Some(channel) = book.channel(&terms.channel(id)).await? else {
+            return Err(Code::UnknownPass.because("it does not see the pass on the chain"));
+        };
         let pass = match self.own_pass(caller, id) {
             Ok(known) => known,
             Err(_) => {
                 let fund = book.fund(id).await?;
-                let (token, settings) = (book.token_of(&fund).await?, &self.exit.settings);
-                let mut record = Record::new(terms, fund.owner, token.id);
-                let least_price =
-                    settings.price().in_token(&token) * U256::from(ACCEPTED_PERCENT) / U256::from(100);
-                if fund.salt != record.terms.salt() || !record.fits(&channel) {
-                    return Err(Code::Invalid.because("the channel was not opened for these terms"));
-                } else if is_closing || !is_lasting(&channel) {
-                    record.is_ended = true;
-                } else if !token.enabled || record.terms.price < least_price.max(U256::ONE) {
-                    return Err(Code::Unpaid.because("its price is higher now, or the token is disabled"));
-                } else if channel.limit
-                    < cents(&token, settings.min_limit_cents) * U256::from(ACCEPTED_PERCENT) / U256::from(100)
-                {
-                    return Err(Code::Unpaid.because("the limit is too low"));
-                }
+                let token = book.token_of(&fund).await?;
+                let requirements = Requirements::new(&self.exit.settings, &token);
+                let mut record = Record::new(terms, fund.owner, token.id, unix_now());
+                let admission = admission::admit(&record, fund.salt, &channel, purpose, &requirements)?;
+                record.is_ended = admission == Admission::OnlyClose;
                 self.add_pass(id, record).await?
             }
         };
-        pass.observe(&channel, time);
+        pass.observe(&channel, block_time);
         Ok(pass)
+    }
+
+    /// Paces the requests that make the exit read the chain.
+    async fn wait_for_turn(&self, caller: Caller, id: B256) {
+        let is_user = self.own_pass(caller, id).is_ok();
+        let queue = if is_user { &self.users_turn } else { &self.strangers_turn };
+        let _turn = queue.lock().await;
+        tokio::time::sleep(CHAIN_PAUSE).await;
     }
 
     async fn add_pass(&self, id: B256, record: Record) -> Result<Arc<Pass>, Refusal> {
         let _turn = self.adding.lock().await;
-        if let Some(pass) = self.exit.pass(id) {
-            return Ok(pass);
-        } else if !record.is_ended && !self.exit.has_room() {
+        if let Some(added_meanwhile) = self.exit.pass(id) {
+            return Ok(added_meanwhile);
+        }
+        if !record.is_ended && !self.exit.has_room() {
             return Err(Code::Full.because("it takes no new passes"));
         }
-        let (slot, used) = self
-            .exit
-            .store
-            .insert(id, &record)
-            .await
-            .map_err(|error| unavailable("store the pass", &error))?;
-        let pass = Arc::new(Pass::new(id, slot, record, used, &self.exit.settings));
+        let inserted = self.exit.store.insert(id, &record).await;
+        let (slot, used_bytes) = inserted.map_err(|error| unavailable("store the pass", &error))?;
+        let pass = Arc::new(Pass::new(id, slot, record, used_bytes, &self.exit.settings));
         self.exit.passes.lock().insert(id, Arc::clone(&pass));
         Ok(pass)
     }
 
-    /// Makes a change durable and effective.
+    /// Saves a changed pass, and applies it to the tunnels.
     async fn commit(&self, pass: &Arc<Pass>) -> Result<(), Refusal> {
-        let (exit, pass) = (Arc::clone(&self.exit), Arc::clone(pass));
-        // A request that is cancelled must not stop halfway.
-        let (saved, _) = tokio::spawn(async move {
-            let passes = [pass];
-            tokio::join!(exit.store.save(&passes), exit.apply())
-        })
-        .await?;
+        let exit = Arc::clone(&self.exit);
+        let passes = [Arc::clone(pass)];
+        // A task of its own does not stop halfway if the request is cancelled.
+        let task =
+            tokio::spawn(async move { tokio::join!(exit.store.save(&passes), exit.apply_to_tunnels()) });
+        let (saved, ()) = task.await?;
         saved.map_err(|error| unavailable("store the pass", &error))
     }
 }
 
-/// The cause stays in the log, since it may have the URL of an RPC.
+/// Refuses a request for a fault of the exit. The cause stays in the log, since it may have the URL of an RPC.
 fn unavailable(doing: &str, error: &anyhow::Error) -> Refusal {
     tracing::warn!("cannot {doing}: {error:#}");
     Code::Unavailable.because(format_args!("it cannot {doing} now"))

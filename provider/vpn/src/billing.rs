@@ -1,4 +1,4 @@
-//! Reads the channels of passes, redeems what they owe, and closes those that have ended.
+//! Reads the channels of passes, redeems what they owe, and closes those that have ended. [`claim`] has the rules.
 
 use std::sync::Arc;
 
@@ -8,117 +8,158 @@ use anyhow::Result;
 use iono_bindings::IUsageBook;
 use iono_client::token::Tokens;
 use iono_metered::cents;
-use iono_usage::Channel;
-use iono_vault::DAY;
+use iono_time::unix_now;
+use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::Mode;
 
+use crate::claim::{self, Stage};
 use crate::exit::Exit;
-use crate::pass::{Pass, now};
+use crate::pass::Pass;
+use crate::record::Record;
 
-/// Passes in one transaction.
-const BATCH: usize = 50;
-/// A closed pass is watched so long for a re-org, and one that the chain does not show for its return.
-const KEPT: u64 = 3 * DAY;
+/// The most passes that one transaction bills.
+const PASSES_PER_TRANSACTION: usize = 50;
 
-impl Exit {
-    /// For all passes.
-    pub(crate) async fn bill(&self) -> Result<()> {
-        let passes = self.all();
-        // The time of the last traffic is exact to a day.
-        let idle_since = now().saturating_sub((u64::from(self.settings.idle_days) + 1) * DAY);
-        passes.iter().filter(|pass| pass.record().active_at < idle_since).for_each(|pass| pass.end());
-        self.settle(passes.clone()).await?;
-        self.store.save(&passes).await?;
-        for pass in passes {
-            let is_done = {
-                let record = pass.record();
-                (record.is_closed || record.limit.is_zero()) && now() > record.seen_at + KEPT
-            };
-            if is_done {
-                pass.end();
-                self.store.save(std::slice::from_ref(&pass)).await?;
-                self.store.retire(pass.slot).await?;
-                self.passes.lock().remove(&pass.id);
-            }
+/// A pass with its channel, as a round of billing has read them.
+struct Observed {
+    pass: Arc<Pass>,
+    channel: Channel,
+    /// Whether the pass had ended before its bytes were last counted.
+    is_ended: bool,
+}
+
+/// The calls that are to be sent for a pass.
+struct Due {
+    pass: Arc<Pass>,
+    calls: Vec<Bytes>,
+}
+
+/// One round for all passes: ends the idle ones, settles, and retires those that pay no more.
+pub(crate) async fn bill_all(exit: &Exit) -> Result<()> {
+    let passes = exit.all_passes();
+    for pass in &passes {
+        let is_idle = pass.record().is_idle(exit.settings.idle_days, unix_now());
+        if is_idle {
+            pass.end();
         }
-        Ok(())
+    }
+    settle(exit, &passes).await?;
+    exit.store.save(&passes).await?;
+    for pass in &passes {
+        let can_be_retired = pass.record().can_be_retired(unix_now());
+        if can_be_retired {
+            retire(exit, pass).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Settles all passes that have ended and are not closed, so that requests which wait for each other share a
+/// transaction.
+pub(crate) async fn close_ended(exit: &Exit) -> Result<()> {
+    let mut passes = exit.all_passes();
+    passes.retain(|pass| {
+        let record = pass.record();
+        record.is_ended && !record.is_closed
+    });
+    settle(exit, &passes).await
+}
+
+async fn retire(exit: &Exit, pass: &Arc<Pass>) -> Result<()> {
+    pass.end();
+    exit.store.save(std::slice::from_ref(pass)).await?;
+    exit.store.retire(pass.slot).await?;
+    exit.passes.lock().remove(&pass.id);
+    Ok(())
+}
+
+async fn settle(exit: &Exit, passes: &[Arc<Pass>]) -> Result<()> {
+    let _turn = exit.settling.lock().await;
+    let observed = observe(exit, passes).await?;
+    // A pass that has ended by now is stopped and counted before it is billed. One that ends later waits for the
+    // next round, since its last bytes may not be counted yet.
+    exit.apply_to_tunnels().await;
+
+    let tokens = exit.market.client().await?.tokens().await?;
+    let mut due = Vec::new();
+    for one in observed {
+        let calls = calls_for(exit, &one, &tokens)?;
+        if !calls.is_empty() {
+            due.push(Due { pass: one.pass, calls });
+        }
     }
 
-    /// Requests that wait for each other share a transaction.
-    pub(crate) async fn close_ended(&self) -> Result<()> {
-        let mut passes = self.all();
-        passes.retain(|pass| {
-            let record = pass.record();
-            record.is_ended && !record.is_closed
-        });
-        self.settle(passes).await
+    // A failure must not keep later batches from their money. The first failure is returned.
+    let mut outcome = Ok(());
+    for batch in due.chunks(PASSES_PER_TRANSACTION) {
+        outcome = outcome.and(send_batch(exit, batch).await);
     }
+    outcome
+}
 
-    async fn settle(&self, passes: Vec<Arc<Pass>>) -> Result<()> {
-        let _turn = self.settling.lock().await;
-        let channels = self.observe(&passes).await?;
-        // What has ended by now is stopped and counted before it is billed.
-        let ended: Vec<bool> = passes.iter().map(|pass| pass.record().is_ended).collect();
-        self.apply().await;
-        let (tokens, mut due) = (self.market.client().await?.tokens().await?, Vec::new());
-        for ((pass, channel), is_ended) in passes.into_iter().zip(channels).zip(ended) {
-            let calls = self.calls_for(&pass, &channel, is_ended, &tokens)?;
-            due.extend((!calls.is_empty()).then_some((pass, calls)));
-        }
-        let mut outcome = Ok(());
-        for batch in due.chunks(BATCH) {
-            let (passes, calls): (Vec<_>, Vec<_>) = batch.iter().cloned().unzip();
-            // A failure must not keep later batches from their money.
-            let sent =
-                self.send(self.market.book.1, IUsageBook::multicallCall { calls: calls.concat() }).await;
-            if sent.is_ok() {
-                tracing::info!(passes = passes.len(), "billed");
-            }
-            outcome = outcome.and(sent).and(self.observe(&passes).await.map(drop));
-        }
-        outcome
+/// Sends the calls in one transaction, and reads the channels again whether or not it has succeeded.
+async fn send_batch(exit: &Exit, batch: &[Due]) -> Result<()> {
+    let calls = batch.iter().flat_map(|due| due.calls.clone()).collect();
+    let sent = exit.send(exit.market.usage_book_address(), IUsageBook::multicallCall { calls }).await;
+    if sent.is_ok() {
+        tracing::info!(passes = batch.len(), "billed");
     }
+    let passes: Vec<_> = batch.iter().map(|due| Arc::clone(&due.pass)).collect();
+    let observed = observe(exit, &passes).await;
+    sent.and(observed.map(drop))
+}
 
-    async fn observe(&self, passes: &[Arc<Pass>]) -> Result<Vec<Channel>> {
-        let chain = self.market.client().await?.chain();
-        let calls = passes
-            .iter()
-            .map(|pass| IUsageBook::channelOfCall { key: pass.terms.channel(pass.id) })
-            .collect();
-        let ((_, time), channels) = (chain.head().await?, chain.view_all(self.market.book.1, calls).await?);
-        passes.iter().zip(&channels).for_each(|(pass, channel)| pass.observe(channel, time));
-        Ok(channels)
+/// Reads the channels of the passes, and updates their records.
+async fn observe(exit: &Exit, passes: &[Arc<Pass>]) -> Result<Vec<Observed>> {
+    let chain = exit.market.client().await?.chain();
+    let calls =
+        passes.iter().map(|pass| IUsageBook::channelOfCall { key: pass.terms.channel(pass.id) }).collect();
+    // The time is read first, so that the channels are at least as new.
+    let (_, block_time) = chain.head().await?;
+    let channels = chain.view_all(exit.market.usage_book_address(), calls).await?;
+
+    let mut observed = Vec::new();
+    for (pass, channel) in passes.iter().zip(channels) {
+        pass.observe(&channel, block_time);
+        let is_ended = pass.record().is_ended;
+        observed.push(Observed { pass: Arc::clone(pass), channel, is_ended });
     }
+    Ok(observed)
+}
 
-    fn calls_for(
-        &self,
-        pass: &Pass,
-        channel: &Channel,
-        is_ended: bool,
-        tokens: &Tokens,
-    ) -> Result<Vec<Bytes>> {
-        let (record, mut calls) = (pass.record().clone(), Vec::new());
-        if channel.closed || !record.fits(channel) {
-            return Ok(calls);
+fn calls_for(exit: &Exit, observed: &Observed, tokens: &Tokens) -> Result<Vec<Bytes>> {
+    let Observed { pass, channel, is_ended } = observed;
+    let record = pass.record().clone();
+    if !claim::is_claimable(&record, channel) {
+        return Ok(Vec::new());
+    }
+    let stage = if *is_ended {
+        Stage::Ended
+    } else {
+        let token = tokens.by_id(record.token)?;
+        Stage::Running { min_redeem: cents(token, exit.settings.min_redeem_cents) }
+    };
+    let claim = claim::decide(record.owed(pass.used_bytes()), channel, stage);
+
+    let mut calls = Vec::new();
+    if let Some(total) = claim.redeem {
+        let vouchers = Vec::from_iter(voucher_for(exit, record, channel, total)?);
+        calls.push(IUsageBook::redeemCall { vouchers }.abi_encode().into());
+    }
+    if claim.close {
+        calls.push(IUsageBook::closeCall { key: channel.key.clone() }.abi_encode().into());
+    }
+    Ok(calls)
+}
+
+/// The exit signs for a metered pass itself. For a verified pass it has only what the user has sent.
+fn voucher_for(exit: &Exit, record: Record, channel: &Channel, total: U256) -> Result<Option<SignedVoucher>> {
+    match record.terms.mode {
+        Mode::Metered => {
+            let total = total.saturating_to();
+            let traffic = total;
+            Ok(Some(exit.vouchers().sign(&exit.key, channel.key.clone(), total, traffic)?))
         }
-        let owed = record.owed(pass.used());
-        let least = if is_ended {
-            U256::ONE
-        } else {
-            cents(tokens.by_id(record.token)?, self.settings.min_redeem_cents)
-        };
-        if owed.saturating_sub(channel.paid) >= least {
-            let total = owed.saturating_to();
-            let voucher = match record.terms.mode {
-                Mode::Metered => Some(self.vouchers().sign(&self.key, channel.key.clone(), total, total)?),
-                Mode::Verified => record.voucher,
-            };
-            calls
-                .push(IUsageBook::redeemCall { vouchers: voucher.into_iter().collect() }.abi_encode().into());
-        }
-        if is_ended {
-            calls.push(IUsageBook::closeCall { key: channel.key.clone() }.abi_encode().into());
-        }
-        Ok(calls)
+        Mode::Verified => Ok(record.voucher),
     }
 }

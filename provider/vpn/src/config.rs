@@ -20,7 +20,7 @@ iono_daemon::daemon_settings! {
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct ExitSettings {
     enabled: bool,
-    /// Unspecified until it is set.
+    /// The unspecified address stands for a missing setting.
     pub(crate) outgoing_ipv4: Ipv4Addr,
     pub(crate) outgoing_ipv6: Option<Ipv6Addr>,
     pub(crate) abuse_contact: String,
@@ -73,6 +73,16 @@ impl Default for ExitSettings {
     }
 }
 
+/// Reads a network, or a single address as a network of one.
+fn parse_network(text: &str) -> Result<ipnet::IpNet> {
+    if let Ok(address) = text.parse::<IpAddr>() {
+        return Ok(address.into());
+    }
+    let network = text.parse().ok();
+    network
+        .with_context(|| format!("exit.blocked: {text:?} is no address, and no network such as 45.0.0.0/24"))
+}
+
 impl ExitSettings {
     /// Fails unless its owner has chosen to be an exit.
     pub(crate) fn require_enabled(&self) -> Result<()> {
@@ -105,17 +115,13 @@ impl ExitSettings {
     }
 
     pub(crate) fn blocked_networks(&self) -> Result<Vec<ipnet::IpNet>> {
-        let read = |text: &String| {
-            let network = text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(Into::into));
-            network.with_context(|| {
-                format!("exit.blocked: {text:?} is no address, and no network such as 45.0.0.0/24")
-            })
-        };
-        self.blocked.iter().map(read).collect()
+        self.blocked.iter().map(|text| parse_network(text)).collect()
     }
 
+    /// The price of a gigabyte for new passes.
     pub(crate) fn price(&self) -> DollarPrice {
-        DollarPrice((self.price * 10_f64.powi(DollarPrice::DECIMALS.into())).round() as u64)
+        let units_per_dollar = 10_f64.powi(DollarPrice::DECIMALS.into());
+        DollarPrice((self.price * units_per_dollar).round() as u64)
     }
 
     /// The address from which traffic to `target` leaves.

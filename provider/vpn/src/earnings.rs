@@ -1,5 +1,8 @@
 //! `earnings`: from the bytes to the payout, with each deduction.
 
+#[cfg(test)]
+mod tests;
+
 use std::fmt;
 
 use alloy::primitives::{Address, U256};
@@ -8,13 +11,15 @@ use iono_client::Amount;
 use iono_daemon::settings::Settings as _;
 use iono_metered::{Dialer, Market};
 use iono_primitives::money::format_decimal;
+use iono_records::SigningKey;
 use iono_usage::net_of;
-use iono_vault::SigningKey;
 use serde::Serialize;
 
 use crate::config::Config;
 use crate::payout::ledger;
-use crate::store::Store;
+use crate::store::{Row, Store};
+
+const NATIVE_TOKEN_DECIMALS: u8 = 18;
 
 #[derive(Serialize)]
 pub(crate) struct Earnings {
@@ -22,7 +27,7 @@ pub(crate) struct Earnings {
     tokens: Vec<InToken>,
     transactions: usize,
     gas: u64,
-    /// In the chain's native token.
+    /// What the gas has cost, in the chain's native token.
     gas_cost: String,
 }
 
@@ -40,42 +45,68 @@ struct InToken {
     paid_out: Amount,
 }
 
+/// The sums over passes in one token, in its smallest unit.
+#[derive(Default)]
+struct Totals {
+    bytes: u64,
+    billed: U256,
+    redeemed: U256,
+    /// What the foundation's fee has left of `redeemed`.
+    after_fee: U256,
+}
+
+impl Totals {
+    fn of(rows: &[&Row]) -> Self {
+        let mut totals = Self::default();
+        for Row { record, used_bytes, .. } in rows {
+            totals.bytes = totals.bytes.saturating_add(*used_bytes);
+            // What was not redeemed before a channel closed is lost.
+            totals.billed += if record.is_closed { record.paid } else { record.owed(*used_bytes) };
+            totals.redeemed += record.paid;
+            totals.after_fee += net_of(record.paid);
+        }
+        totals
+    }
+}
+
 pub(crate) async fn read(config: &Config) -> Result<Earnings> {
-    let (store, account) = (Store::open(config.data_dir()).await?, config.keys().open().await?.address());
-    let market = Market::for_daemon(config.chain(), &Dialer::new(&SigningKey::random(), true)?)?;
-    let (client, rows, mut tokens) = (market.client().await?, store.rows(true).await?, Vec::new());
+    let store = Store::open(config.data_dir()).await?;
+    let account = config.keys().open().await?.address();
+    let dialer = Dialer::new(&SigningKey::random(), true)?;
+    let market = Market::for_daemon(config.chain(), &dialer)?;
+    let client = market.client().await?;
+    let rows = store.all_passes().await?;
+
+    let mut tokens = Vec::new();
     for token in client.tokens().await?.0 {
-        let own: Vec<_> = rows.iter().filter(|row| row.record.token == token.id).collect();
-        if own.is_empty() {
+        let passes: Vec<&Row> = rows.iter().filter(|row| row.record.token == token.id).collect();
+        if passes.is_empty() {
             continue;
         }
-        let owed = own
-            .iter()
-            .map(|row| if row.record.is_closed { row.record.paid } else { row.record.owed(row.used) });
-        let (billed, paid): (U256, U256) = (owed.sum(), own.iter().map(|row| row.record.paid).sum());
-        let net: U256 = own.iter().map(|row| net_of(row.record.paid)).sum();
-        let (in_escrow, on_key) =
-            (ledger(client.chain(), account, &token).await?, token.balance(client.chain(), account).await?);
+        let totals = Totals::of(&passes);
+        let in_escrow = ledger(client.chain(), account, &token).await?;
+        let on_key = token.balance(client.chain(), account).await?;
         tokens.push(InToken {
             token: token.symbol.clone(),
-            passes: own.len(),
-            bytes: own.iter().map(|row| row.used).fold(0, u64::saturating_add),
-            billed: token.amount(billed),
-            unredeemed: token.amount(billed - paid),
-            fee: token.amount(paid - net),
+            passes: passes.len(),
+            bytes: totals.bytes,
+            billed: token.amount(totals.billed),
+            unredeemed: token.amount(totals.billed - totals.redeemed),
+            fee: token.amount(totals.redeemed - totals.after_fee),
             in_escrow: token.amount(in_escrow),
             on_key: token.amount(on_key),
-            paid_out: token.amount(net.saturating_sub(in_escrow + on_key)),
+            paid_out: token.amount(totals.after_fee.saturating_sub(in_escrow + on_key)),
         });
     }
-    let sent = store.transactions().await?;
-    let gas_cost = format_decimal(sent.iter().map(|(_, wei)| *wei).sum(), 18);
+
+    let costs = store.transaction_costs().await?;
+    let wei = costs.iter().map(|cost| cost.wei).sum();
     Ok(Earnings {
         account,
         tokens,
-        transactions: sent.len(),
-        gas: sent.iter().map(|(gas, _)| gas).sum(),
-        gas_cost,
+        transactions: costs.len(),
+        gas: costs.iter().map(|cost| cost.gas).sum(),
+        gas_cost: format_decimal(wei, NATIVE_TOKEN_DECIMALS),
     })
 }
 

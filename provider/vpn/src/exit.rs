@@ -1,33 +1,36 @@
-//! The exit's parts, and its passes.
+//! The state that the API, the tunnels, the proxy and the billing share.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, keccak256};
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolCall;
 use anyhow::Result;
 use iono_chain::Sender;
+use iono_daemon::Daemon;
 use iono_metered::Market;
+use iono_records::SigningKey;
+use iono_time::{DAY, unix_now};
 use iono_usage::VoucherDomain;
-use iono_vault::DAY;
 use iono_vpn::wire::{State, Usage};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, watch};
 
 use crate::config::ExitSettings;
 use crate::keys::Keys;
-use crate::pass::{Pass, now};
+use crate::pass::Pass;
 use crate::policy::Policy;
 use crate::store::Store;
 
-/// For the tunnels to take a change.
+/// How long the tunnels may take to apply a change.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Exit {
     pub(crate) settings: ExitSettings,
+    /// The key of the exit's account, which is the payee of its passes.
     pub(crate) key: PrivateKeySigner,
     pub(crate) keys: Keys,
     pub(crate) market: Market,
@@ -37,9 +40,10 @@ pub(crate) struct Exit {
     pub(crate) policy: RwLock<Policy>,
     /// Whether tunnels and firewall are in place.
     pub(crate) is_serving: AtomicBool,
-    /// The number of changes that the tunnels should have, and that they have.
-    pub(crate) wanted: watch::Sender<u64>,
-    pub(crate) applied: watch::Sender<u64>,
+    /// How many changes the tunnels were asked to apply.
+    pub(crate) wanted_changes: watch::Sender<u64>,
+    /// How many of the wanted changes the tunnels have applied.
+    pub(crate) applied_changes: watch::Sender<u64>,
     /// Starts a round of billing early.
     pub(crate) has_ended_pass: Notify,
     /// Held while channels are read for transactions, and these are sent.
@@ -47,7 +51,36 @@ pub(crate) struct Exit {
 }
 
 impl Exit {
-    pub(crate) fn all(&self) -> Vec<Arc<Pass>> {
+    /// An exit with the passes that its store has not retired. It allows no traffic until the tunnels have started.
+    pub(crate) async fn load(
+        settings: ExitSettings,
+        daemon: &Daemon,
+        market: Market,
+        store: Store,
+    ) -> Result<Self> {
+        let mut passes = HashMap::new();
+        for row in store.watched_passes().await? {
+            let pass = Pass::new(row.id, row.slot, row.record, row.used_bytes, &settings);
+            passes.insert(row.id, Arc::new(pass));
+        }
+        Ok(Self {
+            settings,
+            key: daemon.key.clone(),
+            keys: Keys::derive(&SigningKey::of_daemon(&daemon.key))?,
+            market,
+            sender: daemon.sender.clone(),
+            store,
+            passes: Mutex::new(passes),
+            policy: RwLock::default(),
+            is_serving: AtomicBool::new(false),
+            wanted_changes: watch::Sender::new(0),
+            applied_changes: watch::Sender::new(0),
+            has_ended_pass: Notify::new(),
+            settling: tokio::sync::Mutex::default(),
+        })
+    }
+
+    pub(crate) fn all_passes(&self) -> Vec<Arc<Pass>> {
         self.passes.lock().values().cloned().collect()
     }
 
@@ -56,55 +89,72 @@ impl Exit {
     }
 
     pub(crate) fn vouchers(&self) -> VoucherDomain {
-        VoucherDomain::new(self.market.book.0, self.market.book.1)
+        VoucherDomain::new(self.market.chain_id(), self.market.usage_book_address())
     }
 
+    /// Whether the exit can serve one more pass.
     pub(crate) fn has_room(&self) -> bool {
-        let open = self.all().iter().filter(|pass| !pass.record().is_ended).count();
-        open < self.settings.max_passes.into()
+        count_running(&self.all_passes()) < self.settings.max_passes.into()
     }
 
+    /// A pass as its user sees it.
     pub(crate) fn usage(&self, pass: &Pass) -> Usage {
-        let usage = pass.record().usage(pass.used());
-        let is_failing = usage.state == State::Active && !self.is_serving.load(Relaxed);
-        if is_failing { Usage { state: State::ExitFailing, ..usage } } else { usage }
+        let mut usage = pass.record().usage(pass.used_bytes(), unix_now());
+        if usage.state == State::Active && !self.is_serving.load(Relaxed) {
+            usage.state = State::ExitFailing;
+        }
+        usage
     }
 
-    /// Waits until the tunnels have the passes as they are now, and their bytes are counted. Tunnels that are not
-    /// running pass nothing, and get the changes when they start.
-    pub(crate) async fn apply(&self) {
-        self.wanted.send_modify(|changes| *changes += 1);
-        let (wanted, mut applied) = (*self.wanted.borrow(), self.applied.subscribe());
-        let has_it = async { applied.wait_for(|applied| *applied >= wanted).await.is_ok() };
-        let _ = tokio::time::timeout(APPLY_TIMEOUT, has_it).await;
+    /// Waits until the tunnels have the passes as they are now, and their bytes are counted.
+    pub(crate) async fn apply_to_tunnels(&self) {
+        self.wanted_changes.send_modify(|changes| *changes += 1);
+        let wanted = *self.wanted_changes.borrow();
+        let mut applied = self.applied_changes.subscribe();
+        let until_applied = async { applied.wait_for(|applied| *applied >= wanted).await.is_ok() };
+        // A timeout does no harm: tunnels that are not running pass nothing, and get the changes when they start.
+        let _ = tokio::time::timeout(APPLY_TIMEOUT, until_applied).await;
     }
 
-    /// What is done each second.
-    pub(crate) async fn save(&self) -> Result<()> {
-        let (passes, now) = (self.all(), now());
+    /// Brings the passes up to date with the time and with the wishes of the exit's owner, and saves them.
+    pub(crate) async fn update_and_save(&self) -> Result<()> {
+        let passes = self.all_passes();
+        let now = unix_now();
         for pass in &passes {
             pass.update_allowance();
-            if pass.used() != pass.saved_bytes.load(Relaxed) && pass.record().active_at + DAY <= now {
+            // `Record::is_idle` needs the time of the last traffic only to a day.
+            if pass.has_unsaved_bytes() && pass.record().active_at + DAY <= now {
                 pass.change(|record| record.active_at = now);
             }
         }
-        metrics::gauge!("iono_vpn_passes")
-            .set(passes.iter().filter(|pass| !pass.record().is_ended).count() as f64);
-        metrics::gauge!("iono_vpn_devices")
-            .set(passes.iter().map(|pass| pass.record().devices.len()).sum::<usize>() as f64);
-        for pass in self.store.endings().await?.into_iter().filter_map(|id| self.pass(id)) {
+        let devices: usize = passes.iter().map(|pass| pass.record().devices.len()).sum();
+        metrics::gauge!("iono_vpn_passes").set(count_running(&passes) as f64);
+        metrics::gauge!("iono_vpn_devices").set(devices as f64);
+        self.end_passes_for_owner().await?;
+        self.store.save(&passes).await
+    }
+
+    /// Ends the passes that `vpn-node end` has noted in the store.
+    async fn end_passes_for_owner(&self) -> Result<()> {
+        for id in self.store.endings().await? {
+            let Some(pass) = self.pass(id) else { continue };
             if !pass.record().is_ended {
                 pass.end();
                 self.has_ended_pass.notify_one();
             }
         }
-        self.store.save(&passes).await
+        Ok(())
     }
 
     /// Sends a transaction, and notes its gas.
     pub(crate) async fn send(&self, to: Address, call: impl SolCall) -> Result<()> {
         let data = call.abi_encode();
-        let intent = format!("vpn:{to}:{}", alloy::primitives::keccak256(&data));
-        self.store.add_transaction(&self.sender.submit_again(&intent, to, data.into()).await?).await
+        let intent = format!("vpn:{to}:{}", keccak256(&data));
+        let mined = self.sender.submit_again(&intent, to, data.into()).await?;
+        self.store.add_transaction(&mined).await
     }
+}
+
+fn count_running(passes: &[Arc<Pass>]) -> usize {
+    passes.iter().filter(|pass| !pass.record().is_ended).count()
 }

@@ -4,7 +4,7 @@ use alloy::primitives::{B256, Bytes, FixedBytes, hex, keccak256};
 use anyhow::{Result, anyhow};
 use aws_lc_rs::agreement::{self, ECDH_P256, PrivateKey, UnparsedPublicKey, X25519};
 use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
-use iono_vault::SigningKey;
+use iono_records::SigningKey;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
     IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData, SignatureAlgorithm,
@@ -38,16 +38,18 @@ impl Keys {
         })
     }
 
-    /// A key that no handshake can use might make the server refuse a whole list of peers.
+    /// Whether a handshake with this public key is possible. A key that no handshake can use might make the server refuse a whole list of peers.
     pub(crate) fn is_usable_peer(&self, key: &B256) -> bool {
         let peer = UnparsedPublicKey::new(&X25519, &key[..]);
         *key != self.wireguard_public && agreement::agree(&self.wireguard, peer, (), |_| Ok(())).is_ok()
     }
 
+    /// The certificate, in DER, that signs those of OpenVPN's server and devices.
     pub(crate) fn authority(&self) -> Bytes {
         self.authority.der().to_vec().into()
     }
 
+    /// Makes the certificate, in DER, for a device of OpenVPN.
     pub(crate) fn certify(&self, key: &FixedBytes<65>) -> Result<Bytes> {
         let params = leaf(&common_name(key), ExtendedKeyUsagePurpose::ClientAuth);
         Ok(params.signed_by(&DeviceKey(&key[..]), &self.authority)?.der().to_vec().into())

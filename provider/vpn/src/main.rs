@@ -1,8 +1,14 @@
 //! `vpn-node`: an exit. It passes the traffic of users' devices to the internet, and bills it by the byte. See
 //! docs/vpn-exit.md.
+//!
+//! A user pays with a pass, which is a channel of `UsageBook`. The rules about money do no I/O: [`admission`] decides
+//! which passes the exit takes, [`record`] how much a pass may use and what it owes, and [`claim`] when the exit redeems
+//! and closes. [`api`] and [`billing`] act on them. The traffic goes through [`tunnels`] or [`proxy`].
 
+mod admission;
 mod api;
 mod billing;
+mod claim;
 mod commands;
 mod config;
 mod earnings;
@@ -12,6 +18,8 @@ mod pass;
 mod payout;
 mod policy;
 mod proxy;
+mod record;
+mod serve;
 mod store;
 mod tunnels;
 
@@ -67,7 +75,7 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
     match command {
         Command::Init => options.print(&commands::init(&options.settings()?).await?)?,
         Command::Check => return options.check(commands::check).await,
-        Command::Run => commands::run(options.settings()?).await?,
+        Command::Run => serve::run(options.settings()?).await?,
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
         Command::Earnings => options.print(&earnings::read(&options.settings()?).await?)?,
         Command::End { pass } => options.print(&commands::end(&options.settings()?, pass).await?)?,

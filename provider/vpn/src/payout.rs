@@ -16,44 +16,46 @@ pub(crate) async fn ledger(chain: &Chain, account: Address, token: &Token) -> Re
     Ok(ledger.or_call("cannot read the ledger")?.net)
 }
 
-impl Exit {
-    pub(crate) async fn pay_out(&self) -> Result<()> {
-        let (client, account) = (self.market.client().await?, self.key.address());
-        // A token that refuses must not hold up the others.
-        let mut outcome = self.name_provider(client.chain()).await;
-        for token in client.tokens().await?.0 {
-            let (chain, least) = (client.chain(), cents(&token, self.settings.min_redeem_cents));
-            let paid = async {
-                if ledger(chain, account, &token).await? >= least {
-                    let call = IEscrow::cashOutCall {
-                        payee: account.into_word().into(),
-                        token: U256::from(token.id),
-                    };
-                    self.send(chain.book.escrow, call).await?;
-                }
-                let held = token.balance(chain, account).await?;
-                if held >= least && self.settings.payout != account {
-                    self.send(token.asset, IERC20::transferCall { to: self.settings.payout, amount: held })
-                        .await?;
-                    tracing::info!(amount = %token.show(held), to = %self.settings.payout, "paid out");
-                }
-                Ok(())
-            };
-            outcome = outcome.and(paid.await);
-        }
-        outcome
+/// Pays out the earnings in each token, and names the exit's provider where rewards need that.
+pub(crate) async fn pay_out(exit: &Exit) -> Result<()> {
+    let client = exit.market.client().await?;
+    // A token that refuses must not hold up the others. The first failure is returned.
+    let mut outcome = name_provider(exit, client.chain()).await;
+    for token in client.tokens().await?.0 {
+        outcome = outcome.and(pay_out_token(exit, client.chain(), &token).await);
     }
+    outcome
+}
 
-    /// Lets the exit's fees count for its provider, in a market whose distributor has funds.
-    async fn name_provider(&self, chain: &Chain) -> Result<()> {
-        let Some(at) = chain.book.class_rewards else { return Ok(()) };
-        let (provider, cannot) = (U256::from(self.settings.provider), "cannot read the distributor");
-        let funds = IERC20::new(chain.book.spon, &chain.rpc).balanceOf(at).call().await.or_call(cannot)?;
-        let named =
-            IClassRewards::new(at, &chain.rpc).providerOf(self.key.address()).call().await.or_call(cannot)?;
-        if funds.is_zero() || named == provider {
-            return Ok(());
-        }
-        self.send(at, IClassRewards::nameProviderCall { provider }).await
+/// Moves a token from escrow to the exit's key, and from there to the payout account. Each step costs gas, so it
+/// waits for `min_redeem_cents`.
+async fn pay_out_token(exit: &Exit, chain: &Chain, token: &Token) -> Result<()> {
+    let account = exit.key.address();
+    let min_amount = cents(token, exit.settings.min_redeem_cents);
+    if ledger(chain, account, token).await? >= min_amount {
+        let call = IEscrow::cashOutCall { payee: account.into_word().into(), token: U256::from(token.id) };
+        exit.send(chain.book.escrow, call).await?;
     }
+    let payout = exit.settings.payout;
+    let held = token.balance(chain, account).await?;
+    if held >= min_amount && payout != account {
+        exit.send(token.asset, IERC20::transferCall { to: payout, amount: held }).await?;
+        tracing::info!(amount = %token.show(held), to = %payout, "paid out");
+    }
+    Ok(())
+}
+
+/// Lets the exit's fees count for its provider, in a market whose distributor of rewards has funds.
+async fn name_provider(exit: &Exit, chain: &Chain) -> Result<()> {
+    const UNREAD: &str = "cannot read the distributor";
+    let Some(distributor) = chain.book.class_rewards else { return Ok(()) };
+    let spon = IERC20::new(chain.book.spon, &chain.rpc);
+    let funds = spon.balanceOf(distributor).call().await.or_call(UNREAD)?;
+    let rewards = IClassRewards::new(distributor, &chain.rpc);
+    let named = rewards.providerOf(exit.key.address()).call().await.or_call(UNREAD)?;
+    let provider = U256::from(exit.settings.provider);
+    if funds.is_zero() || named == provider {
+        return Ok(());
+    }
+    exit.send(distributor, IClassRewards::nameProviderCall { provider }).await
 }

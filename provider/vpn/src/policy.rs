@@ -1,22 +1,26 @@
 //! What devices may reach. The firewall of the tunnels and the Shadowsocks server apply the same lists.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
 use anyhow::Result;
 use ipnet::IpNet;
 
 use crate::config::ExitSettings;
 
+/// The port of mail servers is never open, since spam would get the exit's address blocked.
 const SMTP: u16 = 25;
-/// Besides the reserved IPv4 networks: Azure's address of the host, all outside of 2000::/3, IETF's protocols, 6to4
-/// and documentation.
-const RESERVED: [&str; 8] = [
+/// What is blocked besides the private and documentation networks of IPv4.
+const RESERVED_NETWORKS: &[&str] = &[
+    // Azure's address of the host.
     "168.63.129.16/32",
+    // All of IPv6 outside of 2000::/3.
     "::/3",
     "4000::/2",
     "8000::/1",
+    // IETF's protocols, and 6to4.
     "2001::/23",
     "2002::/16",
+    // Documentation.
     "2001:db8::/32",
     "3fff::/16",
 ];
@@ -32,10 +36,10 @@ impl Policy {
     /// `own` has the addresses of this machine, with the networks that they are in.
     pub(crate) fn new(settings: &ExitSettings, own: impl IntoIterator<Item = IpNet>) -> Result<Self> {
         let mut blocked = settings.blocked_networks()?;
-        for (address, bits) in iono_net::RESERVED_V4 {
-            blocked.push(IpNet::new(Ipv4Addr::from(address).into(), u8::try_from(bits)?)?);
+        for network in iono_net::PRIVATE_NETWORKS.into_iter().chain(iono_net::DOCUMENTATION_NETWORKS) {
+            blocked.push(IpNet::new(network.address.into(), network.prefix_bits)?);
         }
-        for network in RESERVED {
+        for network in RESERVED_NETWORKS {
             blocked.push(network.parse()?);
         }
         blocked.extend(own);
@@ -43,8 +47,8 @@ impl Policy {
     }
 
     pub(crate) fn allows(&self, target: SocketAddr) -> bool {
-        self.ports.iter().any(|(first, last)| (*first..=*last).contains(&target.port()))
-            && !self.blocks(target.ip())
+        let is_port_open = self.ports.iter().any(|(first, last)| (*first..=*last).contains(&target.port()));
+        is_port_open && !self.blocks(target.ip())
     }
 
     fn blocks(&self, address: IpAddr) -> bool {
@@ -52,12 +56,16 @@ impl Policy {
     }
 }
 
+/// The first and last port of each range that the settings open, without [`SMTP`].
 pub(crate) fn open_ports(settings: &ExitSettings) -> Vec<(u16, u16)> {
-    let parts = settings
-        .ports
-        .iter()
-        .flat_map(|&(first, last)| [(first, last.min(SMTP - 1)), (first.max(SMTP + 1), last)]);
-    parts.filter(|(first, last)| first <= last).collect()
+    let mut ranges = Vec::new();
+    for &(first, last) in &settings.ports {
+        let below_smtp = (first, last.min(SMTP - 1));
+        let above_smtp = (first.max(SMTP + 1), last);
+        ranges.extend([below_smtp, above_smtp]);
+    }
+    ranges.retain(|(first, last)| first <= last);
+    ranges
 }
 
 #[cfg(test)]
@@ -68,8 +76,8 @@ mod tests {
     #[test]
     fn only_open_ports_of_other_public_networks_are_allowed() {
         let mut settings = ExitSettings::default();
-        (settings.ports, settings.blocked) =
-            (vec![(20, 80), (443, 443)], vec!["46.0.0.7".into(), "2a01::/32".into()]);
+        settings.ports = vec![(20, 80), (443, 443)];
+        settings.blocked = vec!["46.0.0.7".into(), "2a01::/32".into()];
         let policy =
             Policy::new(&settings, ["45.1.0.2/24", "2a00:45::2/64"].map(|own| own.parse().unwrap())).unwrap();
         let allowed = "45.0.0.1:24 45.0.0.1:26 46.0.0.8:443 [2a00:46::1]:80 [::ffff:45.0.0.1]:80";

@@ -25,16 +25,18 @@ use tokio_util::sync::CancellationToken;
 use crate::exit::Exit;
 use crate::pass::{MAX_CONNECTIONS, Pass};
 
-/// Of all passes at once.
+/// The most names that are resolved at once, for all passes together.
 const MAX_LOOKUPS: usize = 2_048;
-/// Of a name.
+/// The most addresses of one name that are tried.
 const MAX_ADDRESSES: usize = 4;
+const LISTEN_BACKLOG: i32 = 1_024;
+const DNS_PORT: u16 = 53;
 
 pub(crate) struct Proxy {
     exit: Arc<Exit>,
-    /// They remember recent salts, so that nobody spends a pass by repeating its traffic.
     streams: SharedContext,
     datagrams: SharedContext,
+    /// The open connections of each pass.
     connections: Counts<B256>,
     /// Connections that have not shown a key yet: of each client, and of all.
     strangers: Counts<Option<IpAddr>>,
@@ -49,20 +51,21 @@ struct Client {
     removed: CancellationToken,
 }
 
+/// The way to a target that devices may reach.
+struct Route {
+    /// The exit's address from which the traffic leaves.
+    outgoing: IpAddr,
+    target: SocketAddr,
+}
+
 impl Proxy {
     pub(crate) fn new(exit: &Arc<Exit>) -> Arc<Self> {
-        let [streams, datagrams] = [(); 2].map(|()| {
-            let mut context = Context::new(ServerType::Server);
-            context.set_replay_attack_policy(ReplayAttackPolicy::Reject);
-            Arc::new(context)
-        });
-        let (connections, strangers) = (Counts::default(), Counts::default());
         Arc::new(Self {
             exit: Arc::clone(exit),
-            streams,
-            datagrams,
-            connections,
-            strangers,
+            streams: context_without_replays(),
+            datagrams: context_without_replays(),
+            connections: Counts::default(),
+            strangers: Counts::default(),
             lookups: Counts::default(),
         })
     }
@@ -72,7 +75,8 @@ impl Proxy {
         if let Some(port) = pass.record().port {
             return Ok(port);
         }
-        let taken: HashSet<u16> = self.exit.all().iter().filter_map(|pass| pass.record().port).collect();
+        let taken: HashSet<u16> =
+            self.exit.all_passes().iter().filter_map(|pass| pass.record().port).collect();
         let (first, last) = self.exit.settings.shadowsocks_ports;
         let mut free: Vec<u16> = (first..=last).filter(|port| !taken.contains(port)).collect();
         free.shuffle(&mut rand::rng());
@@ -84,65 +88,88 @@ impl Proxy {
     /// Listens for passes that have had their port before this process.
     pub(crate) fn open_ports(self: &Arc<Self>) -> Result<()> {
         let mut outcome = Ok(());
-        for pass in self.exit.all() {
+        for pass in self.exit.all_passes() {
             let port = pass.record().port.filter(|_| !pass.is_listening.load(Relaxed));
             if let Some(port) = port {
-                outcome = outcome
-                    .and(self.listen(&pass, port).with_context(|| format!("cannot listen at port {port}")));
+                let listening =
+                    self.listen(&pass, port).with_context(|| format!("cannot listen at port {port}"));
+                outcome = outcome.and(listening);
             }
         }
         outcome
     }
 
     fn listen(self: &Arc<Self>, pass: &Arc<Pass>, port: u16) -> io::Result<()> {
-        let ip = Some(self.exit.settings.listen.ip()).filter(|ip| !ip.is_unspecified());
-        let address = SocketAddr::new(ip.unwrap_or(Ipv6Addr::UNSPECIFIED.into()), port);
-        let (stream, datagram) = (bind(address, Type::STREAM)?, bind(address, Type::DGRAM)?);
-        stream.listen(1_024)?;
-        let (listener, socket) =
-            (TcpListener::from_std(stream.into())?, UdpSocket::from_std(datagram.into())?);
+        let configured = self.exit.settings.listen.ip();
+        // A socket at the unspecified address of IPv6 takes both families.
+        let ip = if configured.is_unspecified() { Ipv6Addr::UNSPECIFIED.into() } else { configured };
+        let address = SocketAddr::new(ip, port);
+        let tcp = bind(address, Type::STREAM)?;
+        let udp = bind(address, Type::DGRAM)?;
+        tcp.listen(LISTEN_BACKLOG)?;
+        let listener = TcpListener::from_std(tcp.into())?;
+        let socket = UdpSocket::from_std(udp.into())?;
         pass.is_listening.store(true, Relaxed);
-        let ended = || pass.ended.clone();
-        tokio::spawn(ended().run_until_cancelled_owned(Arc::clone(self).accept(Arc::clone(pass), listener)));
-        tokio::spawn(ended().run_until_cancelled_owned(Arc::clone(self).receive(Arc::clone(pass), socket)));
+
+        let accepting = Arc::clone(self).accept(Arc::clone(pass), listener);
+        let receiving = Arc::clone(self).receive(Arc::clone(pass), socket);
+        tokio::spawn(pass.ended.clone().run_until_cancelled_owned(accepting));
+        tokio::spawn(pass.ended.clone().run_until_cancelled_owned(receiving));
         Ok(())
     }
 
-    /// Whether the pass may begin a connection.
+    /// Returns a permit if the pass may begin a connection.
     fn admit(&self, pass: &Pass) -> Option<Permit<B256>> {
-        let may = self.exit.is_serving.load(Relaxed) && pass.new_connections.check().is_ok();
-        self.connections.acquire(pass.id, MAX_CONNECTIONS).filter(|_| may)
+        if !self.exit.is_serving.load(Relaxed) || pass.new_connections.check().is_err() {
+            return None;
+        }
+        self.connections.acquire(pass.id, MAX_CONNECTIONS)
     }
 
-    /// On a thread of its own: a resolver may take long, and Tokio's threads are also needed for the chain.
-    async fn look_up(&self, pass: &Pass, name: (String, u16)) -> Option<Vec<SocketAddr>> {
-        let permits =
-            (Arc::clone(&pass.lookups).acquire_owned().await.ok()?, self.lookups.acquire((), MAX_LOOKUPS)?);
-        let (found, addresses) = tokio::sync::oneshot::channel();
-        let look_up = move || (found.send(name.to_socket_addrs()).is_ok(), permits);
+    /// Resolves a name on a thread of its own: a resolver may take long, and Tokio's threads are also needed for the
+    /// chain.
+    async fn look_up(&self, pass: &Pass, name: String, port: u16) -> Option<Vec<SocketAddr>> {
+        let permit_of_pass = Arc::clone(&pass.lookups).acquire_owned().await.ok()?;
+        let permit_of_exit = self.lookups.acquire((), MAX_LOOKUPS)?;
+        let (answer, answered) = tokio::sync::oneshot::channel();
+        let look_up = move || {
+            let _ = answer.send((name, port).to_socket_addrs());
+            // The thread holds the permits, since it runs on when the connection has ended.
+            drop(permit_of_pass);
+            drop(permit_of_exit);
+        };
         std::thread::Builder::new().name("lookup".to_owned()).spawn(look_up).ok()?;
-        Some(addresses.await.ok()?.ok()?.collect())
+        let addresses = answered.await.ok()?.ok()?;
+        Some(addresses.collect())
     }
 
-    /// The addresses of a target that devices may reach, each after the one from which it is reached.
-    async fn resolve(&self, pass: &Pass, target: &Address) -> Vec<(IpAddr, SocketAddr)> {
+    /// The routes to those addresses of a target that devices may reach.
+    async fn resolve(&self, pass: &Pass, target: &Address) -> Vec<Route> {
         let found: Vec<SocketAddr> = match target {
             Address::SocketAddress(address) => vec![*address],
             Address::DomainNameAddress(name, port) => {
-                self.look_up(pass, (name.clone(), *port)).await.unwrap_or_default()
+                self.look_up(pass, name.clone(), *port).await.unwrap_or_default()
             }
         };
-        let (policy, settings) = (self.exit.policy.read(), &self.exit.settings);
-        let found =
-            found.into_iter().map(|address| SocketAddr::new(address.ip().to_canonical(), address.port()));
-        let is_resolver =
-            |address: &SocketAddr| address.port() == 53 && settings.resolvers.contains(&address.ip());
-        let allowed = found.filter(|address| policy.allows(*address) || is_resolver(address));
-        allowed
-            .filter_map(|address| Some((settings.outgoing_for(address.ip())?, address)))
-            .take(MAX_ADDRESSES)
-            .collect()
+        let policy = self.exit.policy.read();
+        let settings = &self.exit.settings;
+        let route_to = |address: SocketAddr| {
+            let target = SocketAddr::new(address.ip().to_canonical(), address.port());
+            let is_resolver = target.port() == DNS_PORT && settings.resolvers.contains(&target.ip());
+            if !policy.allows(target) && !is_resolver {
+                return None;
+            }
+            Some(Route { outgoing: settings.outgoing_for(target.ip())?, target })
+        };
+        found.into_iter().filter_map(route_to).take(MAX_ADDRESSES).collect()
     }
+}
+
+/// The context remembers recent salts, so that nobody spends a pass by repeating its traffic.
+fn context_without_replays() -> SharedContext {
+    let mut context = Context::new(ServerType::Server);
+    context.set_replay_attack_policy(ReplayAttackPolicy::Reject);
+    Arc::new(context)
 }
 
 fn clients_of(pass: &Pass) -> Vec<Client> {
@@ -157,7 +184,7 @@ fn clients_of(pass: &Pass) -> Vec<Client> {
 }
 
 fn count(pass: &Pass, bytes: usize) {
-    pass.add(bytes as u64);
+    pass.count(bytes as u64);
     metrics::counter!("iono_vpn_bytes_total", "way" => "shadowsocks").increment(bytes as u64);
 }
 

@@ -1,5 +1,6 @@
 //! `passes.db`. The daemon works on passes in memory, and writes what has changed.
 
+use std::fs::{DirBuilder, Permissions};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::sync::Arc;
@@ -8,11 +9,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use alloy::primitives::{B256, U256};
 use anyhow::{Context as _, Result};
 use iono_chain::MinedTransaction;
-use iono_metered::database::{self, integer};
+use iono_metered::database::{self, Schema, integer};
 use sqlx::SqlitePool;
 use tokio::sync::Mutex;
 
-use crate::pass::{Pass, Record};
+use crate::pass::Pass;
+use crate::record::Record;
+
+const SCHEMA: Schema = Schema { first_version: 1, create: &[include_str!("schema.sql")], migrations: &[] };
+/// Only the exit's own account may enter its folder, since the database has the passwords of Shadowsocks.
+const FOLDER_MODE: u32 = 0o700;
 
 pub(crate) struct Store {
     database: SqlitePool,
@@ -20,37 +26,50 @@ pub(crate) struct Store {
     saving: Mutex<()>,
 }
 
+/// A pass as it is stored.
 pub(crate) struct Row {
     pub(crate) slot: u32,
     pub(crate) id: B256,
     pub(crate) record: Record,
-    pub(crate) used: u64,
+    pub(crate) used_bytes: u64,
+}
+
+/// What a transaction of the exit has cost.
+pub(crate) struct TransactionCost {
+    pub(crate) gas: u64,
+    pub(crate) wei: U256,
 }
 
 impl Store {
     pub(crate) async fn open(data_dir: &Path) -> Result<Self> {
-        // It has the passwords of Shadowsocks.
-        let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(data_dir);
-        let made =
-            made.and_then(|()| std::fs::set_permissions(data_dir, std::fs::Permissions::from_mode(0o700)));
-        made.with_context(|| format!("cannot use {}", data_dir.display()))?;
-        let database = database::open(&data_dir.join("passes.db"), include_str!("schema.sql")).await?;
+        make_private_folder(data_dir).with_context(|| format!("cannot use {}", data_dir.display()))?;
+        let database = database::open(&data_dir.join("passes.db"), SCHEMA).await?;
         Ok(Self { database, saving: Mutex::default() })
     }
 
-    pub(crate) async fn rows(&self, with_done: bool) -> Result<Vec<Row>> {
-        let query =
-            sqlx::query_as("SELECT slot, pass, record, used FROM passes WHERE is_done <= ? ORDER BY slot");
-        let rows: Vec<(u32, Vec<u8>, String, u64)> = query.bind(with_done).fetch_all(&self.database).await?;
-        let read = |(slot, id, record, used): (u32, Vec<u8>, String, u64)| {
-            let record =
-                serde_json::from_str(&record).ok().with_context(|| format!("pass {slot} is damaged"))?;
-            Ok(Row { slot, id: database::hash(&id)?, record, used })
-        };
-        rows.into_iter().map(read).collect()
+    /// The passes that are not retired.
+    pub(crate) async fn watched_passes(&self) -> Result<Vec<Row>> {
+        self.rows("SELECT slot, pass, record, used FROM passes WHERE is_done = 0 ORDER BY slot").await
     }
 
-    /// Returns its slot, and the bytes that it had if it was here before.
+    /// All passes that the exit has ever taken.
+    pub(crate) async fn all_passes(&self) -> Result<Vec<Row>> {
+        self.rows("SELECT slot, pass, record, used FROM passes ORDER BY slot").await
+    }
+
+    async fn rows(&self, query: &'static str) -> Result<Vec<Row>> {
+        let found: Vec<(u32, Vec<u8>, String, u64)> = sqlx::query_as(query).fetch_all(&self.database).await?;
+        let mut rows = Vec::new();
+        for (slot, id, json, used_bytes) in found {
+            // The parser's message is dropped, since it could quote a password.
+            let record =
+                serde_json::from_str(&json).ok().with_context(|| format!("pass {slot} is damaged"))?;
+            rows.push(Row { slot, id: database::hash(&id)?, record, used_bytes });
+        }
+        Ok(rows)
+    }
+
+    /// Adds a pass. Returns its slot, and the bytes that it had used if it was retired before.
     pub(crate) async fn insert(&self, id: B256, record: &Record) -> Result<(u32, u64)> {
         let query = sqlx::query_as(
             "INSERT INTO passes (pass, record) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET record = ?2, is_done = 0
@@ -62,32 +81,42 @@ impl Store {
         Ok(row)
     }
 
+    /// Writes those of the passes whose record or count has changed.
     pub(crate) async fn save(&self, passes: &[Arc<Pass>]) -> Result<()> {
         let _turn = self.saving.lock().await;
-        let is_due = |pass: &&Arc<Pass>| {
-            pass.is_changed.swap(false, Relaxed) || pass.used() != pass.saved_bytes.load(Relaxed)
-        };
-        let due: Vec<_> = passes.iter().filter(is_due).map(|pass| (pass, pass.used())).collect();
-        if due.is_empty() {
+        let mut changed = Vec::new();
+        for pass in passes {
+            let has_new_record = pass.is_changed.swap(false, Relaxed);
+            if has_new_record || pass.has_unsaved_bytes() {
+                changed.push((pass, pass.used_bytes()));
+            }
+        }
+        if changed.is_empty() {
             return Ok(());
         }
-        let written = async {
-            let mut writing = database::write(&self.database).await?;
-            for (pass, used) in &due {
-                let record = serde_json::to_string(&*pass.record())?;
-                let query = sqlx::query("UPDATE passes SET record = ?, used = ? WHERE slot = ?");
-                query.bind(record).bind(integer(*used)).bind(pass.slot).execute(&mut *writing).await?;
+        let written = self.write(&changed).await.context("cannot write passes.db");
+        for (pass, used_bytes) in changed {
+            pass.saved_bytes.store(used_bytes, Relaxed);
+            if written.is_err() {
+                // The next call tries again.
+                pass.is_changed.store(true, Relaxed);
             }
-            anyhow::Ok(writing.commit().await?)
-        };
-        let written = written.await.context("cannot write passes.db");
-        for (pass, used) in due {
-            pass.saved_bytes.store(used, Relaxed);
-            pass.is_changed.fetch_or(written.is_err(), Relaxed);
         }
         written
     }
 
+    /// Writes each pass with a count of its bytes, all or none.
+    async fn write(&self, passes: &[(&Arc<Pass>, u64)]) -> Result<()> {
+        let mut writing = database::write(&self.database).await?;
+        for (pass, used_bytes) in passes {
+            let record = serde_json::to_string(&*pass.record())?;
+            let query = sqlx::query("UPDATE passes SET record = ?, used = ? WHERE slot = ?");
+            query.bind(record).bind(integer(*used_bytes)).bind(pass.slot).execute(&mut *writing).await?;
+        }
+        Ok(writing.commit().await?)
+    }
+
+    /// Marks a pass as one that is kept only for the earnings.
     pub(crate) async fn retire(&self, slot: u32) -> Result<()> {
         sqlx::query("UPDATE passes SET is_done = 1 WHERE slot = ?")
             .bind(slot)
@@ -99,11 +128,13 @@ impl Store {
         Ok(())
     }
 
+    /// Leaves a note for the daemon, which is another process.
     pub(crate) async fn ask_to_end(&self, id: B256) -> Result<()> {
         sqlx::query("INSERT OR IGNORE INTO endings VALUES (?)").bind(&id[..]).execute(&self.database).await?;
         Ok(())
     }
 
+    /// The passes that the exit's owner has asked to end.
     pub(crate) async fn endings(&self) -> Result<Vec<B256>> {
         let ids: Vec<Vec<u8>> =
             sqlx::query_scalar("SELECT pass FROM endings").fetch_all(&self.database).await?;
@@ -118,10 +149,15 @@ impl Store {
         Ok(())
     }
 
-    /// The gas of each, and its price in wei.
-    pub(crate) async fn transactions(&self) -> Result<Vec<(u64, U256)>> {
+    pub(crate) async fn transaction_costs(&self) -> Result<Vec<TransactionCost>> {
         let rows: Vec<(u64, String)> =
             sqlx::query_as("SELECT gas, wei FROM transactions").fetch_all(&self.database).await?;
-        rows.into_iter().map(|(gas, wei)| Ok((gas, wei.parse()?))).collect()
+        rows.into_iter().map(|(gas, wei)| Ok(TransactionCost { gas, wei: wei.parse()? })).collect()
     }
+}
+
+fn make_private_folder(folder: &Path) -> std::io::Result<()> {
+    DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(folder)?;
+    // The folder may have existed with another mode.
+    std::fs::set_permissions(folder, Permissions::from_mode(FOLDER_MODE))
 }

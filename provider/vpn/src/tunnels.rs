@@ -6,6 +6,7 @@
 //! ```
 
 mod addresses;
+mod changes;
 mod firewall;
 mod namespace;
 mod network;
@@ -34,26 +35,30 @@ use crate::exit::Exit;
 use crate::pass::Pass;
 use crate::policy::Policy;
 
-/// Between two counts, and two checks of the host's rules.
+/// The time between two counts of the traffic, and between two checks of the host's rules.
 const TICK: Duration = Duration::from_secs(1);
-/// Between two checks of what seldom changes: the host's addresses, and the rules that other programs do not see.
+/// The time between two checks of what seldom changes: the host's addresses, and the rules in the namespace, which
+/// other programs do not see.
 const SLOW_TICK: Duration = Duration::from_secs(5);
-const RETRY: Duration = Duration::from_secs(2);
+const RESTART_PAUSE: Duration = Duration::from_secs(2);
 
 struct Tunnels {
     wireguard: Wireguard,
     openvpn: Openvpn,
     quotas: Quotas,
+    /// The rules on the host.
     outer: Table,
+    /// The rules in the namespace.
     inner: Table,
     /// The addresses of the exit's name. Behind NAT, no interface has them.
     public: Vec<IpNet>,
-    checked_at: (Instant, Instant),
+    outer_checked_at: Instant,
+    inner_checked_at: Instant,
     inside: Namespace,
     host: Namespace,
 }
 
-/// Starts all of it anew after a failure.
+/// Runs the tunnels until `stop`, and starts them anew after a failure.
 pub(crate) async fn run(exit: Arc<Exit>, folder: PathBuf, check: Check, stop: CancellationToken) {
     metrics::counter!("iono_vpn_firewall_restores_total").increment(0);
     while !stop.is_cancelled() {
@@ -62,17 +67,18 @@ pub(crate) async fn run(exit: Arc<Exit>, folder: PathBuf, check: Check, stop: Ca
         if let Err(error) = served {
             tracing::warn!("the tunnels are down: {error:#}");
             check.fail(format!("{error:#}"));
-            stop.run_until_cancelled(tokio::time::sleep(RETRY)).await;
+            stop.run_until_cancelled(tokio::time::sleep(RESTART_PAUSE)).await;
         }
     }
 }
 
 async fn serve(exit: &Exit, folder: &Path, check: &Check, stop: &CancellationToken) -> Result<()> {
-    let (mut tunnels, mut wanted) = (Tunnels::start(exit, folder).await?, exit.wanted.subscribe());
+    let mut tunnels = Tunnels::start(exit, folder).await?;
+    let mut wanted = exit.wanted_changes.subscribe();
     loop {
         let changes = *wanted.borrow_and_update();
         tunnels.step(exit).await?;
-        exit.applied.send_replace(changes);
+        exit.applied_changes.send_replace(changes);
         exit.is_serving.store(true, Relaxed);
         check.ok();
         if stop.is_cancelled() {
@@ -84,54 +90,75 @@ async fn serve(exit: &Exit, folder: &Path, check: &Check, stop: &CancellationTok
 
 impl Tunnels {
     async fn start(exit: &Exit, folder: &Path) -> Result<Self> {
-        let (host, inside, settings) =
-            (Namespace::current().await?, Namespace::create().await?, &exit.settings);
+        let settings = &exit.settings;
+        let host = Namespace::current().await?;
+        let inside = Namespace::create().await?;
         network::remove_leftovers(&host).await;
         let outer = firewall::load_outer(&host, settings).await?;
         let public = network::addresses_of(&settings.endpoint).await;
-        let policy =
-            Policy::new(settings, network::networks_of(&host).await?.into_iter().chain(public.clone()))?;
+        let policy = current_policy(exit, &host, &public).await?;
         let inner = firewall::load_inner(&inside, settings, &policy).await?;
         *exit.policy.write() = policy;
         let wireguard = Wireguard::start(&host, exit).await.context("WireGuard does not start")?;
         let openvpn = Openvpn::start(&host, exit, folder).await.context("OpenVPN does not start")?;
         network::connect(&host, &inside, settings).await?;
         firewall::allow_in_iptables(&host).await?;
-        let (quotas, checked_at) = (Quotas::default(), (Instant::now(), Instant::now()));
-        Ok(Self { wireguard, openvpn, quotas, outer, inner, public, checked_at, inside, host })
+        Ok(Self {
+            wireguard,
+            openvpn,
+            quotas: Quotas::default(),
+            outer,
+            inner,
+            public,
+            outer_checked_at: Instant::now(),
+            inner_checked_at: Instant::now(),
+            inside,
+            host,
+        })
     }
 
+    /// Counts the traffic, restores rules that were changed, and applies the passes as they are now.
     async fn step(&mut self, exit: &Exit) -> Result<()> {
         self.wireguard.require_running()?;
         self.openvpn.require_running()?;
-        let passes = exit.all();
+        let passes = exit.all_passes();
         let is_counted = self.quotas.count(&self.inside, &passes).await.is_ok();
-        if self.checked_at.0.elapsed() >= TICK {
-            self.checked_at.0 = Instant::now();
-            if !self.outer.is_intact(&self.host).await {
-                note_loss(exit, "the host");
-                self.outer = firewall::load_outer(&self.host, &exit.settings).await?;
-            }
+        if self.outer_checked_at.elapsed() >= TICK {
+            self.check_outer_rules(exit).await?;
         }
-        if !is_counted || self.checked_at.1.elapsed() >= SLOW_TICK {
-            self.checked_at.1 = Instant::now();
-            if self.public.is_empty() {
-                self.public = network::addresses_of(&exit.settings.endpoint).await;
-            }
-            let own = network::networks_of(&self.host).await?.into_iter().chain(self.public.clone());
-            let (policy, is_intact) =
-                (Policy::new(&exit.settings, own)?, is_counted && self.inner.is_intact(&self.inside).await);
-            if !is_intact {
-                note_loss(exit, "the namespace");
-            }
-            if !is_intact || policy != *exit.policy.read() {
-                self.load_inner_rules(exit, policy).await?;
-            }
+        if !is_counted || self.inner_checked_at.elapsed() >= SLOW_TICK {
+            self.check_inner_rules(exit, is_counted).await?;
             firewall::allow_in_iptables(&self.host).await?;
         }
         self.update_quotas(exit, &passes).await?;
         self.wireguard.update(&self.inside, &passes).await?;
         self.openvpn.update(&passes);
+        Ok(())
+    }
+
+    async fn check_outer_rules(&mut self, exit: &Exit) -> Result<()> {
+        self.outer_checked_at = Instant::now();
+        if !self.outer.is_intact(&self.host).await {
+            note_loss(exit, "the host");
+            self.outer = firewall::load_outer(&self.host, &exit.settings).await?;
+        }
+        Ok(())
+    }
+
+    /// Loads the rules anew if they or the host's addresses have changed. A count that has failed shows such a change.
+    async fn check_inner_rules(&mut self, exit: &Exit, is_counted: bool) -> Result<()> {
+        self.inner_checked_at = Instant::now();
+        if self.public.is_empty() {
+            self.public = network::addresses_of(&exit.settings.endpoint).await;
+        }
+        let policy = current_policy(exit, &self.host, &self.public).await?;
+        let is_intact = is_counted && self.inner.is_intact(&self.inside).await;
+        if !is_intact {
+            note_loss(exit, "the namespace");
+        }
+        if !is_intact || policy != *exit.policy.read() {
+            self.load_inner_rules(exit, policy).await?;
+        }
         Ok(())
     }
 
@@ -157,6 +184,14 @@ impl Tunnels {
     }
 }
 
+/// The policy that also blocks the networks which the host has now, and its public addresses.
+async fn current_policy(exit: &Exit, host: &Namespace, public: &[IpNet]) -> Result<Policy> {
+    let mut own = network::networks_of(host).await?;
+    own.extend(public);
+    Policy::new(&exit.settings, own)
+}
+
+/// Reports rules that were changed. The exit does not count as serving until the step has restored them.
 fn note_loss(exit: &Exit, place: &str) {
     exit.is_serving.store(false, Relaxed);
     metrics::counter!("iono_vpn_firewall_restores_total").increment(1);

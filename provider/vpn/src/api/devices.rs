@@ -1,5 +1,7 @@
 //! Adds and removes devices.
 
+mod numbers;
+
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -11,15 +13,16 @@ use iono_metered::{Code, Refusal};
 use iono_vpn::Mode;
 use iono_vpn::wire::{Access, Credential};
 use rand::seq::IteratorRandom as _;
+use tokio_util::sync::CancellationToken;
 
+use self::numbers::NumbersInUse;
 use super::{Answer, Api, unavailable};
-use crate::pass::{Device, Pass, Record};
+use crate::exit::Exit;
+use crate::pass::Pass;
+use crate::record::Device;
 use crate::tunnels::{NUMBERS, WIREGUARD};
 
-/// Each pass can get so many, whatever others take.
-const RESERVED_NUMBERS: usize = 4;
-
-/// An id that exists gets the new credential.
+/// Adds a device to a pass, in place of one with the same id.
 pub(super) async fn add(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
@@ -28,16 +31,23 @@ pub(super) async fn add(
 ) -> Answer<Access> {
     let pass = api.own_pass(caller, pass)?;
     let turn = api.adding.lock().await;
-    let number = api.free_number(&pass, id, &credential)?;
-    let access = api.access(&pass, number, &credential)?;
+    let taken = check_new_device(&api.exit, &pass, id, &credential)?;
+    let number = match credential {
+        Credential::Shadowsocks { .. } => Device::NO_NUMBER,
+        Credential::Wireguard { .. } | Credential::Openvpn { .. } => free_number(&api.exit, &pass, &taken)?,
+    };
+    let access = grant_access(&api, &pass, number, &credential)?;
     pass.change(|record| {
-        remove_from(record, id);
+        record.remove_device(id);
         if !record.is_ended {
-            record.devices.push(Device { id, number, credential, removed: Default::default() });
+            record.devices.push(Device { id, number, credential, removed: CancellationToken::new() });
         }
     });
     drop(turn);
-    api.commit(&pass).await.inspect_err(|_| pass.change(|record| remove_from(record, id)))?;
+    if let Err(refusal) = api.commit(&pass).await {
+        pass.change(|record| record.remove_device(id));
+        return Err(refusal);
+    }
     Ok(Json(access))
 }
 
@@ -47,67 +57,77 @@ pub(super) async fn remove(
     Path((pass, id)): Path<(B256, u32)>,
 ) -> Answer<()> {
     let pass = api.own_pass(caller, pass)?;
-    pass.change(|record| remove_from(record, id));
+    pass.change(|record| record.remove_device(id));
     api.commit(&pass).await.map(Json)
 }
 
-fn remove_from(record: &mut Record, id: u32) {
-    record.devices.extract_if(.., |device| device.id == id).for_each(|device| device.removed.cancel());
+/// Fails unless the pass can have a device with this credential. Returns the numbers that all devices have.
+fn check_new_device(
+    exit: &Exit,
+    pass: &Arc<Pass>,
+    id: u32,
+    credential: &Credential,
+) -> Result<HashSet<u16>, Refusal> {
+    let max_devices = exit.settings.max_devices;
+    let mut taken = HashSet::new();
+    for other in exit.all_passes() {
+        let is_own = Arc::ptr_eq(&other, pass);
+        let record = other.record();
+        let is_replaced = |device: &Device| is_own && device.id == id;
+        let staying = || record.devices.iter().filter(|device| !is_replaced(device));
+        if staying().any(|device| device.credential == *credential) {
+            return Err(Code::Conflict.because("another device has this key"));
+        }
+        if is_own && record.is_ended {
+            return Err(Code::Unpaid.because("the pass has ended"));
+        }
+        if is_own && staying().count() >= max_devices {
+            return Err(Code::Full.because(format_args!("a pass has at most {max_devices} devices")));
+        }
+        taken.extend(record.devices.iter().map(|device| device.number));
+    }
+    Ok(taken)
 }
 
-impl Api {
-    /// A random one: connections of a removed device may still lead to its address.
-    fn free_number(&self, pass: &Arc<Pass>, id: u32, credential: &Credential) -> Result<u16, Refusal> {
-        let (settings, mut taken) = (&self.exit.settings, HashSet::new());
-        for other in self.exit.all() {
-            let (is_own, record) = (Arc::ptr_eq(&other, pass), other.record());
-            let devices = || record.devices.iter().filter(|device| !is_own || device.id != id);
-            if devices().any(|device| device.credential == *credential) {
-                return Err(Code::Conflict.because("another device has this key"));
-            } else if is_own && record.is_ended {
-                return Err(Code::Unpaid.because("the pass has ended"));
-            } else if is_own && devices().count() >= settings.max_devices {
-                return Err(
-                    Code::Full.because(format_args!("a pass has at most {} devices", settings.max_devices))
-                );
-            }
-            taken.extend(record.devices.iter().map(|device| device.number));
-        }
-        let own = pass.record().devices.iter().filter(|device| device.number != 0).count();
-        let kept =
-            if own < RESERVED_NUMBERS { 0 } else { RESERVED_NUMBERS * usize::from(settings.max_passes) };
-        if matches!(credential, Credential::Shadowsocks { .. }) {
-            return Ok(0);
-        } else if taken.len() + kept > NUMBERS.len() {
-            return Err(Code::Full.because("it has no room for more tunnels of this pass"));
-        }
-        let free = NUMBERS.filter(|number| !taken.contains(number)).choose(&mut rand::rng());
-        free.ok_or_else(|| Code::Full.because("it has no room for devices"))
+/// Chooses a number at random, since connections of a removed device may still lead to its address.
+fn free_number(exit: &Exit, pass: &Pass, taken: &HashSet<u16>) -> Result<u16, Refusal> {
+    let by_this_pass =
+        pass.record().devices.iter().filter(|device| device.number != Device::NO_NUMBER).count();
+    let in_use = NumbersInUse { by_all_passes: taken.len(), by_this_pass };
+    if !numbers::may_take_another(&in_use, exit.settings.max_passes) {
+        return Err(Code::Full.because("it has no room for more tunnels of this pass"));
     }
+    let free = NUMBERS.filter(|number| !taken.contains(number));
+    free.choose(&mut rand::rng()).ok_or_else(|| Code::Full.because("it has no room for devices"))
+}
 
-    fn access(&self, pass: &Arc<Pass>, number: u16, credential: &Credential) -> Result<Access, Refusal> {
-        let (settings, keys) = (&self.exit.settings, &self.exit.keys);
-        let resolvers = settings.resolvers.clone();
-        Ok(match credential {
-            Credential::Shadowsocks { .. } => Access::Shadowsocks { port: self.proxy.port_for(pass)? },
-            _ if pass.terms.mode == Mode::Verified => {
-                return Err(Code::Invalid.because("a verified pass has no tunnels"));
-            }
-            Credential::Wireguard { key } if !keys.is_usable_peer(key) => {
-                return Err(Code::Invalid.because("that is no key of WireGuard"));
-            }
-            Credential::Wireguard { .. } => Access::Wireguard {
-                port: settings.wireguard_port,
-                key: keys.wireguard_public,
-                addresses: WIREGUARD.addresses(number),
-                resolvers,
-            },
-            Credential::Openvpn { key } => Access::Openvpn {
-                port: settings.openvpn_port,
-                authority: keys.authority(),
-                certificate: keys.certify(key).map_err(|error| unavailable("make a certificate", &error))?,
-                resolvers,
-            },
-        })
+/// Makes what the device needs to connect: a port, addresses or a certificate.
+fn grant_access(
+    api: &Api,
+    pass: &Arc<Pass>,
+    number: u16,
+    credential: &Credential,
+) -> Result<Access, Refusal> {
+    let Exit { settings, keys, .. } = &*api.exit;
+    match credential {
+        Credential::Shadowsocks { .. } => Ok(Access::Shadowsocks { port: api.proxy.port_for(pass)? }),
+        _ if pass.terms.mode == Mode::Verified => {
+            Err(Code::Invalid.because("a verified pass has no tunnels"))
+        }
+        Credential::Wireguard { key } if !keys.is_usable_peer(key) => {
+            Err(Code::Invalid.because("that is no key of WireGuard"))
+        }
+        Credential::Wireguard { .. } => Ok(Access::Wireguard {
+            port: settings.wireguard_port,
+            key: keys.wireguard_public,
+            addresses: WIREGUARD.addresses(number),
+            resolvers: settings.resolvers.clone(),
+        }),
+        Credential::Openvpn { key } => Ok(Access::Openvpn {
+            port: settings.openvpn_port,
+            authority: keys.authority(),
+            certificate: keys.certify(key).map_err(|error| unavailable("make a certificate", &error))?,
+            resolvers: settings.resolvers.clone(),
+        }),
     }
 }

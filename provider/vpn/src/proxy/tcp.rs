@@ -1,11 +1,11 @@
 //! Connections of Shadowsocks. Their failures are not logged, since that would name their targets.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_metered::server::client_of;
+use iono_net::{Permit, client_of};
 use iono_vpn::Mode;
 use iono_vpn::wire::Cipher;
 use shadowsocks::crypto::{v1, v2};
@@ -17,48 +17,67 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::{Client, Proxy, clients_of, count};
+use super::{Client, Proxy, Route, clients_of, count};
 use crate::pass::Pass;
 
-/// The salt, and the longer of the ciphers' first headers. Every first message has more.
 const SALT_BYTES: usize = 32;
+/// The longer of the two ciphers' first headers, which follow the salt. Every first message has more.
 const HEADER_BYTES: usize = 27;
-/// Of one client, and of all.
-const MAX_STRANGERS: (usize, usize) = (256, 32_768);
-const HANDSHAKE: Duration = Duration::from_secs(15);
-const CONNECT: Duration = Duration::from_secs(8);
-/// For a top-up or a voucher.
-const PAUSE: Duration = Duration::from_secs(600);
+/// The older cipher's first header is a length of so many bytes, and its tag.
+const LENGTH_BYTES: usize = 2;
+/// The most connections of one client that have not shown a key yet.
+const MAX_STRANGERS_OF_A_CLIENT: usize = 256;
+/// The most such connections of all clients.
+const MAX_STRANGERS: usize = 32_768;
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(15);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a device may go on sending after its target has stopped reading.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a connection waits for a top-up or a voucher.
+const PAYMENT_TIMEOUT: Duration = Duration::from_secs(600);
+/// The pause between two looks at a first message that has arrived in part.
+const PEEK_PAUSE: Duration = Duration::from_millis(50);
 const KEEPALIVE: Duration = Duration::from_secs(120);
-/// Four chunks of the older cipher.
+/// The buffer holds four chunks of the older cipher.
 const BUFFER_BYTES: usize = 4 * 0x3fff;
-/// What waits in the socket is billed, and is lost if the device hangs up.
-const UNSENT_BYTES: u32 = 128 << 10;
+/// The most that waits in a device's socket. It is billed, and is lost if the device hangs up.
+const MAX_UNSENT_BYTES: u32 = 128 << 10;
 
 impl Proxy {
     pub(super) async fn accept(self: Arc<Self>, pass: Arc<Pass>, listener: TcpListener) {
         loop {
             let (stream, peer) = iono_net::accept(&listener).await;
-            let own = self.strangers.acquire(Some(client_of(peer)), MAX_STRANGERS.0);
-            let Some(permit) = own.zip(self.strangers.acquire(None, MAX_STRANGERS.1)) else { continue };
-            let (proxy, pass) = (Arc::clone(&self), Arc::clone(&pass));
-            tokio::spawn(async move {
-                let (client, mut device, target) =
-                    timeout(HANDSHAKE, proxy.handshake(&pass, stream)).await.ok()?.ok()?;
-                drop(permit);
-                let _permit = proxy.admit(&pass)?;
-                let served = async {
-                    // A voucher is about to come, unlike a top-up.
-                    if pass.remaining() == 0 && pass.terms.mode == Mode::Metered {
-                        return None;
-                    }
-                    relay(&pass, &mut device, proxy.connect(&pass, &target).await?).await.ok()
-                };
-                client.removed.run_until_cancelled(served).await?
-            });
+            let client = Some(client_of(peer.ip()));
+            let Some(of_client) = self.strangers.acquire(client, MAX_STRANGERS_OF_A_CLIENT) else { continue };
+            let Some(of_all) = self.strangers.acquire(None, MAX_STRANGERS) else { continue };
+            tokio::spawn(Arc::clone(&self).serve(Arc::clone(&pass), stream, [of_client, of_all]));
         }
     }
 
+    /// Serves one connection. It counts as a stranger's until it has shown a device's key.
+    async fn serve(
+        self: Arc<Self>,
+        pass: Arc<Pass>,
+        stream: TcpStream,
+        stranger_permits: [Permit<Option<IpAddr>>; 2],
+    ) -> Option<()> {
+        let handshake = timeout(HANDSHAKE_TIMEOUT, self.handshake(&pass, stream)).await.ok()?;
+        let (client, mut device, target) = handshake.ok()?;
+        drop(stranger_permits);
+        let _permit = self.admit(&pass)?;
+        let relayed = async {
+            // A verified pass may connect with nothing left: a voucher is about to come, unlike a top-up.
+            if pass.remaining_bytes() == 0 && pass.terms.mode == Mode::Metered {
+                return None;
+            }
+            let target = self.connect(&pass, &target).await?;
+            relay(&pass, &mut device, target).await.ok()
+        };
+        client.removed.run_until_cancelled(relayed).await?
+    }
+
+    /// Finds the device whose key decrypts the first header, and reads the target that it asks for.
     async fn handshake(
         &self,
         pass: &Pass,
@@ -69,7 +88,7 @@ impl Proxy {
             match stream.peek(&mut first).await? {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 length if length == first.len() => break,
-                _ => tokio::time::sleep(Duration::from_millis(50)).await,
+                _ => tokio::time::sleep(PEEK_PAUSE).await,
             }
         }
         let Some(client) = clients_of(pass).into_iter().find(|client| decrypts(client, &first)) else {
@@ -77,7 +96,7 @@ impl Proxy {
             tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
             return Err(io::ErrorKind::PermissionDenied.into());
         };
-        SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_BYTES)?;
+        SockRef::from(&stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES)?;
         tune(&stream)?;
         let mut device = ProxyServerStream::from_stream(
             Arc::clone(&self.streams),
@@ -90,10 +109,12 @@ impl Proxy {
     }
 
     async fn connect(&self, pass: &Pass, target: &Address) -> Option<TcpStream> {
-        for (outgoing, address) in timeout(HANDSHAKE, self.resolve(pass, target)).await.ok()? {
-            let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.ok()?;
+        let routes = timeout(RESOLVE_TIMEOUT, self.resolve(pass, target)).await.ok()?;
+        for Route { outgoing, target } in routes {
+            let socket = if target.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
+            let socket = socket.ok()?;
             socket.bind(SocketAddr::new(outgoing, 0)).ok()?;
-            if let Ok(Ok(stream)) = timeout(CONNECT, socket.connect(address)).await {
+            if let Ok(Ok(stream)) = timeout(CONNECT_TIMEOUT, socket.connect(target)).await {
                 return Some(stream);
             }
         }
@@ -102,11 +123,13 @@ impl Proxy {
 }
 
 fn decrypts(client: &Client, first: &[u8]) -> bool {
-    let ((salt, header), kind) = (first.split_at(SALT_BYTES), client.cipher.kind());
+    let (salt, header) = first.split_at(SALT_BYTES);
+    let kind = client.cipher.kind();
     match client.cipher {
-        // A length, and its tag.
-        Cipher::Chacha20 => v1::Cipher::new(kind, &client.key, salt)
-            .decrypt_packet(&mut header[..2 + kind.tag_len()].to_vec()),
+        Cipher::Chacha20 => {
+            let mut header = header[..LENGTH_BYTES + kind.tag_len()].to_vec();
+            v1::Cipher::new(kind, &client.key, salt).decrypt_packet(&mut header)
+        }
         Cipher::Aes2022 => {
             v2::tcp::TcpCipher::new(kind, &client.key, salt).decrypt_packet(&mut header.to_vec())
         }
@@ -118,6 +141,8 @@ fn tune(stream: &TcpStream) -> io::Result<()> {
     SockRef::from(stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE))
 }
 
+/// Copies in both directions.
+///
 /// On a verified pass the device's end of sending ends both directions. So it can stop a download, and still receive all
 /// that was counted.
 async fn relay(
@@ -126,15 +151,16 @@ async fn relay(
     mut target: TcpStream,
 ) -> io::Result<()> {
     tune(&target)?;
-    let ((mut from_device, mut to_device), (mut from_target, mut to_target)) =
-        (tokio::io::split(device), target.split());
-    let (is_over, never) = (CancellationToken::new(), CancellationToken::new());
+    let (mut from_device, mut to_device) = tokio::io::split(device);
+    let (mut from_target, mut to_target) = target.split();
+    let is_over = CancellationToken::new();
+    let never = CancellationToken::new();
     let up = async {
         let has_failed = copy(pass, &mut from_device, &mut to_target, &never).await.is_err();
         let _ = to_target.shutdown().await;
         if has_failed {
             // A target may answer and close before it has read all. Unread bytes would reset the device's connection.
-            let _ = timeout(CONNECT, tokio::io::copy(&mut from_device, &mut tokio::io::sink())).await;
+            let _ = timeout(DISCARD_TIMEOUT, tokio::io::copy(&mut from_device, &mut tokio::io::sink())).await;
         }
         if has_failed || pass.terms.mode == Mode::Verified {
             is_over.cancel();
@@ -144,10 +170,11 @@ async fn relay(
         let _ = copy(pass, &mut from_target, &mut to_device, &is_over).await;
         to_device.shutdown().await
     };
-    tokio::join!(up, down).1
+    let ((), closed) = tokio::join!(up, down);
+    closed
 }
 
-/// Waits while the pass has nothing left. `stop` ends it between two writes.
+/// Copies and counts in one direction, and waits while the pass has nothing left. `stop` ends it between two writes.
 async fn copy(
     pass: &Pass,
     from: &mut (impl AsyncRead + Unpin),
@@ -158,8 +185,8 @@ async fn copy(
     loop {
         let next = async {
             let read = from.read(&mut buffer).await?;
-            if read != 0 && pass.remaining() == 0 {
-                timeout(PAUSE, pass.until_allowed()).await?;
+            if read != 0 && pass.remaining_bytes() == 0 {
+                timeout(PAYMENT_TIMEOUT, pass.until_allowed()).await?;
             }
             io::Result::Ok(read)
         };

@@ -19,94 +19,172 @@ use tokio::time::Instant;
 use super::{Client, Proxy, clients_of, count};
 use crate::pass::Pass;
 
-/// The first bytes of a datagram, which no other one has.
+/// A datagram's first bytes, which no other datagram has.
 const UNIQUE_BYTES: usize = 32;
-/// Datagrams that wait for their association.
-const QUEUE: usize = 64;
-/// In all queues of a pass.
-const QUEUED_BYTES: usize = 1 << 20;
-/// What is decrypted in a second to find the keys of unknown senders, and the least that a trial counts as.
-const TRIAL_BYTES: usize = 4 << 20;
+/// The most datagrams that wait for one association.
+const MAX_QUEUED_DATAGRAMS: usize = 64;
+/// The most bytes in all queues of a pass.
+const MAX_QUEUED_BYTES: usize = 1 << 20;
+/// The most bytes that are decrypted in a second to find the keys of unknown senders.
+const TRIAL_BYTES_PER_SECOND: usize = 4 << 20;
+/// A trial of one key counts as at least so many bytes.
 const MIN_TRIAL_BYTES: usize = 1_024;
-/// Of an association.
+/// The most targets of one association.
 const MAX_TARGETS: usize = 4_096;
-/// After the device's last datagram.
-const IDLE: Duration = Duration::from_secs(120);
+/// An association ends so long after the device's last datagram.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The datagrams of one socket of a device.
+/// Passes on the datagrams of one socket of a device, and the answers to them.
 struct Association {
     proxy: Arc<Proxy>,
     pass: Arc<Pass>,
     client: Client,
+    /// The socket at the pass's port.
     socket: Arc<UdpSocket>,
     peer: SocketAddr,
     control: UdpSocketControlData,
 }
 
-/// A datagram of a device, with its room in the queues of the pass.
-type Queued = (Address, Vec<u8>, OwnedSemaphorePermit);
+/// The way to a running [`Association`].
+struct Inbox {
+    client: Client,
+    session: u64,
+    queue: mpsc::Sender<Queued>,
+}
+
+/// A datagram that a device's key has decrypted.
+struct Decrypted {
+    client: Client,
+    /// The device's id for its socket. It is 0 with the older cipher.
+    session: u64,
+    target: Address,
+    payload: Vec<u8>,
+}
+
+/// A datagram that waits for its association.
+struct Queued {
+    target: Address,
+    payload: Vec<u8>,
+    /// The datagram's share of [`MAX_QUEUED_BYTES`].
+    room: OwnedSemaphorePermit,
+}
+
+/// Limits the work that strangers can cause, since an unknown sender's datagram is tried with each key of the pass.
+struct TrialBudget {
+    second_began: Instant,
+    spent_bytes: usize,
+}
+
+impl TrialBudget {
+    fn new() -> Self {
+        Self { second_began: Instant::now(), spent_bytes: 0 }
+    }
+
+    fn renew_each_second(&mut self) {
+        if self.second_began.elapsed() > Duration::from_secs(1) {
+            *self = Self::new();
+        }
+    }
+
+    fn is_used_up(&self) -> bool {
+        self.spent_bytes > TRIAL_BYTES_PER_SECOND
+    }
+
+    fn spend(&mut self, keys: usize, datagram_bytes: usize) {
+        self.spent_bytes += keys * datagram_bytes.max(MIN_TRIAL_BYTES);
+    }
+}
 
 impl Proxy {
+    /// Reads the datagrams at a pass's port, and hands each to the association of its sender.
     pub(super) async fn receive(self: Arc<Self>, pass: Arc<Pass>, socket: UdpSocket) {
-        let (socket, room) = (Arc::new(socket), Arc::new(Semaphore::new(QUEUED_BYTES)));
-        let (mut queues, mut trials) =
-            (HashMap::<SocketAddr, (Client, u64, mpsc::Sender<Queued>)>::new(), (Instant::now(), 0));
-        // An idle pass has no buffer.
+        let socket = Arc::new(socket);
+        let room = Arc::new(Semaphore::new(MAX_QUEUED_BYTES));
+        let mut inboxes = HashMap::<SocketAddr, Inbox>::new();
+        let mut trials = TrialBudget::new();
+        // The buffer is made only when there is something to read, so that an idle pass has none.
         while socket.readable().await.is_ok() {
             let mut datagram = Vec::with_capacity(MAXIMUM_UDP_PAYLOAD_SIZE);
             let Ok((_, peer)) = socket.try_recv_buf_from(&mut datagram) else { continue };
             tokio::task::consume_budget().await;
-            // A verified pass takes none, since its two counts would differ by each one that is lost.
-            if pass.terms.mode == Mode::Verified || pass.remaining() == 0 {
+            // A verified pass takes no datagrams, since its two counts would differ by each one that is lost.
+            if pass.terms.mode == Mode::Verified || pass.remaining_bytes() == 0 {
                 continue;
             }
-            let known = queues.get(&peer).filter(|(_, _, queue)| !queue.is_closed());
-            if trials.0.elapsed() > Duration::from_secs(1) {
-                trials = (Instant::now(), 0);
-            }
-            let clients = match known {
-                Some((client, ..)) => vec![client.clone()],
-                None if trials.1 > TRIAL_BYTES => continue,
-                None => clients_of(&pass),
+
+            let known = inboxes.get(&peer).filter(|inbox| !inbox.queue.is_closed());
+            trials.renew_each_second();
+            let candidates = match known {
+                Some(inbox) => vec![inbox.client.clone()],
+                None if trials.is_used_up() => continue,
+                None => {
+                    let clients = clients_of(&pass);
+                    trials.spend(clients.len(), datagram.len());
+                    clients
+                }
             };
-            trials.1 += if known.is_some() { 0 } else { clients.len() * datagram.len().max(MIN_TRIAL_BYTES) };
-            let Some((client, target, payload, session)) = self.decrypt(clients, &datagram) else { continue };
-            if known.is_none_or(|(_, known, _)| *known != session) {
-                let Some(permit) = self.admit(&pass) else { continue };
-                queues.retain(|_, (_, _, queue)| !queue.is_closed());
-                let (mut control, (queue, queued)) = (UdpSocketControlData::default(), mpsc::channel(QUEUE));
-                (control.client_session_id, control.server_session_id) = (session, rand::random());
-                queues.insert(peer, (client.clone(), session, queue));
-                let (proxy, pass, socket, removed) =
-                    (Arc::clone(&self), Arc::clone(&pass), Arc::clone(&socket), client.removed.clone());
-                let association = Association { proxy, pass, client, socket, peer, control };
-                tokio::spawn(
-                    async move { (removed.run_until_cancelled(association.run(queued)).await, permit) },
-                );
+            let Some(Decrypted { client, session, target, payload }) = self.decrypt(candidates, &datagram)
+            else {
+                continue;
+            };
+            if known.is_none_or(|inbox| inbox.session != session) {
+                let Some(inbox) = self.associate(&pass, &socket, peer, client, session) else { continue };
+                inboxes.retain(|_, inbox| !inbox.queue.is_closed());
+                inboxes.insert(peer, inbox);
             }
-            // A full queue drops it, as a router would.
+            // A full queue drops the datagram, as a router would.
             if let Ok(room) = Arc::clone(&room).try_acquire_many_owned(datagram.len() as u32) {
-                let _ = queues[&peer].2.try_send((target, payload, room));
+                let _ = inboxes[&peer].queue.try_send(Queued { target, payload, room });
             }
         }
     }
 
-    fn decrypt(&self, clients: Vec<Client>, datagram: &[u8]) -> Option<(Client, Address, Vec<u8>, u64)> {
+    /// Starts an association, if the pass may begin a connection.
+    fn associate(
+        self: &Arc<Self>,
+        pass: &Arc<Pass>,
+        socket: &Arc<UdpSocket>,
+        peer: SocketAddr,
+        client: Client,
+        session: u64,
+    ) -> Option<Inbox> {
+        let permit = self.admit(pass)?;
+        let mut control = UdpSocketControlData::default();
+        control.client_session_id = session;
+        control.server_session_id = rand::random();
+        let association = Association {
+            proxy: Arc::clone(self),
+            pass: Arc::clone(pass),
+            client: client.clone(),
+            socket: Arc::clone(socket),
+            peer,
+            control,
+        };
+        let (queue, queued) = mpsc::channel(MAX_QUEUED_DATAGRAMS);
+        let removed = client.removed.clone();
+        tokio::spawn(async move {
+            removed.run_until_cancelled(association.run(queued)).await;
+            drop(permit);
+        });
+        Some(Inbox { client, session, queue })
+    }
+
+    /// Returns `None` if no candidate has the key, or if the datagram has come before.
+    fn decrypt(&self, candidates: Vec<Client>, datagram: &[u8]) -> Option<Decrypted> {
         let unique = datagram.get(..UNIQUE_BYTES)?;
-        let found = clients.into_iter().find_map(|client| {
-            let mut payload = datagram.to_vec();
-            let (length, target, control) = decrypt_client_payload(
-                &self.datagrams,
-                client.cipher.kind(),
-                &client.key,
-                &mut payload,
-                None,
-            )
-            .ok()?;
-            payload.truncate(length);
-            Some((client, target, payload, control.map_or(0, |control| control.client_session_id)))
-        })?;
-        self.datagrams.check_nonce_replay(Cipher::Chacha20.kind(), unique).ok().map(|()| found)
+        let decrypted = candidates.into_iter().find_map(|client| self.decrypt_as(client, datagram))?;
+        self.datagrams.check_nonce_replay(Cipher::Chacha20.kind(), unique).ok()?;
+        Some(decrypted)
+    }
+
+    fn decrypt_as(&self, client: Client, datagram: &[u8]) -> Option<Decrypted> {
+        let mut payload = datagram.to_vec();
+        let (length, target, control) =
+            decrypt_client_payload(&self.datagrams, client.cipher.kind(), &client.key, &mut payload, None)
+                .ok()?;
+        payload.truncate(length);
+        let session = control.map_or(0, |control| control.client_session_id);
+        Some(Decrypted { client, session, target, payload })
     }
 }
 
@@ -118,54 +196,63 @@ impl Association {
             Some(address) => Some(UdpSocket::bind((address, 0)).await.ok()?),
             None => None,
         };
-        let (mut targets, mut last, mut until) =
-            (HashSet::new(), None::<(Address, SocketAddr)>, Instant::now() + IDLE);
+        let mut targets = HashSet::new();
+        // Most datagrams go where the one before went, and need no new lookup.
+        let mut last_resolved: Option<(Address, SocketAddr)> = None;
+        let mut idle_at = Instant::now() + IDLE_TIMEOUT;
         loop {
-            let from = tokio::select! {
+            let readable = tokio::select! {
                 next = queued.recv() => {
-                    let (target, payload, _room) = next?;
-                    until = Instant::now() + IDLE;
-                    if last.as_ref().is_none_or(|(known, _)| *known != target) {
-                        last = self.allow(&target, &mut targets).await.map(|address| (target, address));
+                    let Queued { target, payload, room: _room } = next?;
+                    idle_at = Instant::now() + IDLE_TIMEOUT;
+                    if last_resolved.as_ref().is_none_or(|(known, _)| *known != target) {
+                        let address = self.allow(&target, &mut targets).await;
+                        last_resolved = address.map(|address| (target, address));
                     }
-                    if let Some((_, address)) = last.as_ref().filter(|_| self.pass.remaining() != 0) {
+                    if let Some((_, address)) = &last_resolved
+                        && self.pass.remaining_bytes() != 0
+                    {
                         let socket = if address.is_ipv4() { &v4 } else { v6.as_ref()? };
-                        count(&self.pass, socket.send_to(&payload, address).await.unwrap_or(0));
+                        let sent_bytes = socket.send_to(&payload, address).await.unwrap_or(0);
+                        count(&self.pass, sent_bytes);
                     }
                     continue;
                 }
                 _ = v4.readable() => &v4,
-                Some(socket) = async { v6.as_ref()?.readable().await.ok().and(v6.as_ref()) } => socket,
-                () = tokio::time::sleep_until(until) => return None,
+                Some(socket) = until_readable(v6.as_ref()) => socket,
+                () = tokio::time::sleep_until(idle_at) => return None,
             };
             let mut payload = Vec::with_capacity(MAXIMUM_UDP_PAYLOAD_SIZE);
-            // The library pads an empty answer with memory that it has not cleared.
-            if let Ok((1.., source)) = from.try_recv_buf_from(&mut payload)
+            // An empty answer is dropped, since the library would pad it with memory that it has not cleared.
+            if let Ok((1.., source)) = readable.try_recv_buf_from(&mut payload)
                 && targets.contains(&source)
-                && self.pass.remaining() != 0
+                && self.pass.remaining_bytes() != 0
             {
                 self.answer(source, &payload).await;
             }
         }
     }
 
-    /// A new target counts as a new connection.
+    /// Resolves a target, and adds it to `targets` if the device may reach it. A new one counts as a new connection.
     async fn allow(&self, target: &Address, targets: &mut HashSet<SocketAddr>) -> Option<SocketAddr> {
-        let (_, address) = self.proxy.resolve(&self.pass, target).await.into_iter().next()?;
+        let routes = self.proxy.resolve(&self.pass, target).await;
+        let address = routes.first()?.target;
         if !targets.contains(&address) {
-            self.pass.new_connections.check().ok().filter(|()| targets.len() < MAX_TARGETS)?;
+            if self.pass.new_connections.check().is_err() || targets.len() >= MAX_TARGETS {
+                return None;
+            }
             targets.insert(address);
         }
         Some(address)
     }
 
     async fn answer(&mut self, source: SocketAddr, payload: &[u8]) {
-        let (Client { cipher, key, .. }, mut datagram) = (&self.client, BytesMut::new());
         self.control.packet_id += 1;
+        let mut datagram = BytesMut::new();
         encrypt_server_payload(
             &self.proxy.datagrams,
-            cipher.kind(),
-            key,
+            self.client.cipher.kind(),
+            &self.client.key,
             &source.into(),
             &self.control,
             payload,
@@ -175,4 +262,11 @@ impl Association {
             count(&self.pass, payload.len());
         }
     }
+}
+
+/// Returns the socket when it is readable, and `None` at once if there is no socket.
+async fn until_readable(socket: Option<&UdpSocket>) -> Option<&UdpSocket> {
+    let socket = socket?;
+    socket.readable().await.ok()?;
+    Some(socket)
 }

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::RangeInclusive;
 
-/// Of devices.
+/// The numbers that devices can have.
 pub(crate) const NUMBERS: RangeInclusive<u16> = 2..=65_001;
 /// The number of the exit in a tunnel, and of the host on the link.
 pub(super) const GATEWAY: u16 = 1;
@@ -20,6 +20,7 @@ pub(crate) struct Network {
 }
 
 impl Network {
+    /// The addresses of the member of this network that has the number.
     pub(crate) fn addresses(&self, number: u16) -> (Ipv4Addr, Ipv6Addr) {
         let [first, second, third] = self.prefix;
         let v4 = Ipv4Addr::from_bits(u32::from_be_bytes([first, second, third, 0]) + u32::from(number));
@@ -28,9 +29,12 @@ impl Network {
 
     /// Lines for `ip -batch` that give the interface these addresses, and start it.
     pub(super) fn setup(&self, number: u16) -> String {
-        let (Self { interface, bits, .. }, (v4, v6)) = (self, self.addresses(number));
+        let Self { interface, bits, .. } = self;
+        let (v4, v6) = self.addresses(number);
         format!(
-            "address add {v4}/{bits} dev {interface}\naddress add {v6}/64 dev {interface} nodad\nlink set {interface} up\n"
+            "address add {v4}/{bits} dev {interface}\n\
+             address add {v6}/64 dev {interface} nodad\n\
+             link set {interface} up\n"
         )
     }
 }

@@ -11,14 +11,34 @@ use crate::config::ExitSettings;
 use crate::pass::{BURST_SECONDS, MAX_CONNECTIONS};
 use crate::policy::Policy;
 
-/// Its name in both places.
+/// The table's name, on the host and in the namespace.
 pub(super) const TABLE: &str = "inet iono_vpn";
 /// The kernel forgets the counter of a pass that is idle for so long. So idle passes cost no time.
 pub(super) const COUNTED_FOR: Duration = Duration::from_secs(300);
 
-/// The kernel forwards segments of TCP as one large packet, and splits it after the count. Such packets are counted
-/// apart: their family, the bit that their mark gets, and the least bytes of headers in each segment.
-pub(super) const MERGED: [(&str, u32, u64); 2] = [("ipv4", 1 << 30, 40), ("ipv6", 1 << 29, 60)];
+/// The kernel forwards segments of TCP as one large packet, and splits it after the count. Such merged packets have
+/// a counter of their own, so that the headers of their segments can be added.
+pub(super) struct MergedPackets {
+    family: &'static str,
+    /// The bit that their mark gets.
+    pub(super) mark_bit: u32,
+    /// The least bytes of headers in each segment.
+    pub(super) header_bytes: u64,
+}
+
+pub(super) const MERGED: &[MergedPackets] = &[
+    MergedPackets { family: "ipv4", mark_bit: 1 << 30, header_bytes: 40 },
+    MergedPackets { family: "ipv6", mark_bit: 1 << 29, header_bytes: 60 },
+];
+
+/// The rules of the namespace that exist once for IPv4 and once for IPv6, by the place where they go.
+#[derive(Default)]
+struct FamilyRules {
+    sets: String,
+    marks: String,
+    outgoing: String,
+    incoming: String,
+}
 
 /// Rules as they were loaded.
 pub(super) struct Table(String);
@@ -35,10 +55,11 @@ impl Table {
     }
 }
 
-/// They are listed after the quotas and sets, which change.
+/// The table's chains as `nft` lists them, without the quotas and sets before them, which change.
 async fn chains(place: &Namespace) -> Result<String> {
     let listed = place.run("nft", &["--stateless", "--terse", &format!("list table {TABLE}")], "").await?;
-    Ok(listed.split_once("\tchain ").unwrap_or_default().1.to_owned())
+    let (_quotas_and_sets, chains) = listed.split_once("\tchain ").unwrap_or_default();
+    Ok(chains.to_owned())
 }
 
 pub(super) async fn nft(place: &Namespace, script: &str) -> Result<()> {
@@ -47,7 +68,8 @@ pub(super) async fn nft(place: &Namespace, script: &str) -> Result<()> {
 
 /// The host accepts nothing from the namespace, and gives its packets the outgoing address.
 pub(super) async fn load_outer(host: &Namespace, settings: &ExitSettings) -> Result<Table> {
-    let (link, v4) = (LINK.interface, settings.outgoing_ipv4);
+    let link = LINK.interface;
+    let v4 = settings.outgoing_ipv4;
     let v6 = settings.outgoing_ipv6.map(|v6| format!("iifname {link} snat ip6 to {v6}")).unwrap_or_default();
     let body = format!(
         "chain input {{
@@ -77,16 +99,15 @@ pub(super) async fn remove_outer(host: &Namespace) -> Result<()> {
 
 /// Docker and UFW drop what is forwarded, and no other table can overrule that. The rules name only the link.
 pub(super) async fn allow_in_iptables(host: &Namespace) -> Result<()> {
+    let link = LINK.interface;
     for program in ["iptables", "ip6tables"] {
         let Ok(rules) = host.run(program, &["--wait", "--list-rules", "FORWARD"], "").await else { continue };
-        for side in ["-i", "-o"].into_iter().filter(|_| rules.contains("-P FORWARD DROP")) {
-            if !rules.contains(&format!("-A FORWARD {side} {} -j ACCEPT", LINK.interface)) {
-                host.run(
-                    program,
-                    &["--wait", "--insert", "FORWARD", side, LINK.interface, "-j", "ACCEPT"],
-                    "",
-                )
-                .await?;
+        if !rules.contains("-P FORWARD DROP") {
+            continue;
+        }
+        for side in ["-i", "-o"] {
+            if !rules.contains(&format!("-A FORWARD {side} {link} -j ACCEPT")) {
+                host.run(program, &["--wait", "--insert", "FORWARD", side, link, "-j", "ACCEPT"], "").await?;
             }
         }
     }
@@ -100,37 +121,13 @@ pub(super) async fn load_inner(
     policy: &Policy,
 ) -> Result<Table> {
     let tunnels = format!("{{ {}, {} }}", WIREGUARD.interface, OPENVPN.interface);
-    let (link, rate, counted_for) =
-        (LINK.interface, settings.connections_per_second.get(), COUNTED_FOR.as_secs());
+    let link = LINK.interface;
+    let rate = settings.connections_per_second;
     let burst = rate.saturating_mul(BURST_SECONDS);
+    let counted_for = COUNTED_FOR.as_secs();
     let ports = elements(policy.ports.iter().map(|(first, last)| format!("{first}-{last}")));
-    let [mut sets, mut marks, mut out, mut back] = [const { String::new() }; 4];
-    for (ip, kind, is_v4) in [("ip", "ipv4_addr", true), ("ip6", "ipv6_addr", false)] {
-        let blocked = elements(policy.blocked.iter().filter(|network| network.addr().is_ipv4() == is_v4));
-        let resolvers = elements(settings.resolvers.iter().filter(|address| address.is_ipv4() == is_v4));
-        sets += &format!(
-            "map devices_{ip} {{ type {kind} : mark; }}
-            set blocked_{ip} {{ type {kind}; flags interval; {blocked} }}
-            set resolvers_{ip} {{ type {kind}; {resolvers} }}
-            set awake_{ip} {{ type {kind}; flags dynamic, timeout; timeout 2m; size 65535; }}\n"
-        );
-        marks += &format!("iifname {tunnels} meta mark set {ip} saddr map @devices_{ip}\n");
-        out += &format!(
-            "{ip} daddr @blocked_{ip} goto refuse
-            update @awake_{ip} {{ {ip} saddr }}
-            {ip} daddr @resolvers_{ip} meta l4proto {{ tcp, udp }} th dport 53 goto bill\n"
-        );
-        back += &format!(
-            "meta mark set {ip} daddr map @devices_{ip}
-            {ip} daddr @awake_{ip} goto bill\n"
-        );
-    }
-    let merged = MERGED.map(|(family, bit, _)| {
-        format!(
-            "meta length > {MTU} meta nfproto {family} meta l4proto tcp meta mark set meta mark | {bit}\n"
-        )
-    });
-    let merged = merged.concat();
+    let FamilyRules { sets, marks, outgoing, incoming } = family_rules(settings, policy, &tunnels);
+    let merged: String = MERGED.iter().map(mark_merged).collect();
     // What is sent to a device that has been silent may never arrive, so it is slow and free.
     let body = format!(
         "{sets}
@@ -157,7 +154,7 @@ pub(super) async fn load_inner(
         chain outgoing {{
             ct state new update @openings {{ meta mark limit rate over {rate}/second burst {burst} packets }} drop
             ct state new add @connections {{ meta mark ct count over {MAX_CONNECTIONS} }} goto refuse
-            {out}
+            {outgoing}
             meta l4proto {{ tcp, udp }} th dport @ports goto bill
             icmp type echo-request goto bill
             icmpv6 type echo-request goto bill
@@ -165,7 +162,7 @@ pub(super) async fn load_inner(
             goto refuse
         }}
         chain incoming {{
-            {back}
+            {incoming}
             meta mark @quotas update @unbilled {{ meta mark limit rate 2 kbytes/second }} accept
         }}
         chain bill {{
@@ -185,7 +182,39 @@ pub(super) async fn load_inner(
     Table::load(inside, &body).await
 }
 
-/// nftables refuses an empty list.
+fn family_rules(settings: &ExitSettings, policy: &Policy, tunnels: &str) -> FamilyRules {
+    let mut rules = FamilyRules::default();
+    for (ip, kind, is_v4) in [("ip", "ipv4_addr", true), ("ip6", "ipv6_addr", false)] {
+        let blocked = elements(policy.blocked.iter().filter(|network| network.addr().is_ipv4() == is_v4));
+        let resolvers = elements(settings.resolvers.iter().filter(|address| address.is_ipv4() == is_v4));
+        rules.sets += &format!(
+            "map devices_{ip} {{ type {kind} : mark; }}
+            set blocked_{ip} {{ type {kind}; flags interval; {blocked} }}
+            set resolvers_{ip} {{ type {kind}; {resolvers} }}
+            set awake_{ip} {{ type {kind}; flags dynamic, timeout; timeout 2m; size 65535; }}\n"
+        );
+        rules.marks += &format!("iifname {tunnels} meta mark set {ip} saddr map @devices_{ip}\n");
+        rules.outgoing += &format!(
+            "{ip} daddr @blocked_{ip} goto refuse
+            update @awake_{ip} {{ {ip} saddr }}
+            {ip} daddr @resolvers_{ip} meta l4proto {{ tcp, udp }} th dport 53 goto bill\n"
+        );
+        rules.incoming += &format!(
+            "meta mark set {ip} daddr map @devices_{ip}
+            {ip} daddr @awake_{ip} goto bill\n"
+        );
+    }
+    rules
+}
+
+/// The rule that sets the bit of merged packets in their mark.
+fn mark_merged(MergedPackets { family, mark_bit, .. }: &MergedPackets) -> String {
+    format!(
+        "meta length > {MTU} meta nfproto {family} meta l4proto tcp meta mark set meta mark | {mark_bit}\n"
+    )
+}
+
+/// The elements in a set's declaration, or nothing, since nftables refuses an empty list.
 fn elements(items: impl Iterator<Item = impl ToString>) -> String {
     let items: Vec<String> = items.map(|item| item.to_string()).collect();
     if items.is_empty() { String::new() } else { format!("elements = {{ {} }};", items.join(", ")) }

@@ -8,16 +8,17 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{Pid, gettid};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 use tokio::sync::oneshot;
 
+/// How long a program may run, and a server may take to start.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// A server dies with the thread, and cannot enter or make namespaces.
 const SETPRIV: &str = "--pdeathsig KILL --no-new-privs --inh-caps -sys_admin --ambient-caps -sys_admin";
 
 pub(super) struct Namespace {
-    /// `ip` takes it for the namespace.
+    /// The id of the thread in the namespace, by which `ip` can name the namespace.
     pub(super) thread: Pid,
     commands: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
 }
@@ -30,7 +31,7 @@ impl Namespace {
         Self::start(|| Ok(())).await
     }
 
-    /// It has no name, and forwards packets.
+    /// Makes a namespace that has no name, and forwards packets.
     pub(super) async fn create() -> Result<Self> {
         let made = Self::start(|| {
             unshare(CloneFlags::CLONE_NEWNET)?;
@@ -44,7 +45,8 @@ impl Namespace {
 
     async fn start(enter: fn() -> io::Result<()>) -> Result<Self> {
         let (commands, queue) = mpsc::channel::<(Command, oneshot::Sender<_>)>();
-        let (runtime, (started, thread)) = (tokio::runtime::Handle::current(), oneshot::channel());
+        let (started, thread) = oneshot::channel();
+        let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("namespace".to_owned()).spawn(move || {
             let _runtime = runtime.enter();
             let _ = started.send(enter().map(|()| gettid()));
@@ -61,8 +63,10 @@ impl Namespace {
         let mut stdin = child.stdin.take().context("no input")?;
         // A program that fails may not read all of it.
         let write = async move { _ = stdin.write_all(input.as_bytes()).await };
-        let ended = tokio::time::timeout(TIMEOUT, async { tokio::join!(write, child.wait_with_output()).1 });
-        let output = ended.await.with_context(|| format!("{program} takes too long"))??;
+        let both = async { tokio::join!(write, child.wait_with_output()) };
+        let ended = tokio::time::timeout(TIMEOUT, both).await;
+        let ((), output) = ended.with_context(|| format!("{program} takes too long"))?;
+        let output = output?;
         let message = String::from_utf8_lossy(&output.stderr);
         ensure!(
             output.status.success(),
@@ -92,27 +96,23 @@ impl Namespace {
             status = child.wait() => {
                 let mut printed = String::new();
                 stdout.chain(stderr).read_to_string(&mut printed).await?;
-                let last: Vec<_> = printed.lines().rev().take(2).collect();
-                bail!("{}: {}", status?, last.into_iter().rev().collect::<Vec<_>>().join("; "));
+                let lines: Vec<&str> = printed.lines().collect();
+                let last_two = &lines[lines.len().saturating_sub(2)..];
+                bail!("{}: {}", status?, last_two.join("; "));
             }
             ready = tokio::time::timeout(TIMEOUT, ready) => ready.context("it takes too long")??,
         };
-        tokio::spawn(async move {
-            let (mut stdout, mut stderr, mut sinks) =
-                (stdout, stderr, (tokio::io::sink(), tokio::io::sink()));
-            tokio::join!(
-                tokio::io::copy(&mut stdout, &mut sinks.0),
-                tokio::io::copy(&mut stderr, &mut sinks.1)
-            )
-        });
+        tokio::spawn(discard(stdout));
+        tokio::spawn(discard(stderr));
         Ok((Server(child), ready))
     }
 
     async fn spawn(&self, program: &str, args: &[&str]) -> Result<Child> {
-        let (mut command, (spawned, child)) = (Command::new(program), oneshot::channel());
+        let mut command = Command::new(program);
         command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // Ctrl-C is for the daemon, which counts once more before it ends them.
         command.process_group(0).kill_on_drop(true);
+        let (spawned, child) = oneshot::channel();
         self.commands.send((command, spawned)).ok().context("the namespace is gone")?;
         child.await?.with_context(|| format!("cannot run {program}"))
     }
@@ -120,6 +120,14 @@ impl Namespace {
 
 impl Server {
     pub(super) fn require_running(&mut self, name: &str) -> Result<()> {
-        self.0.try_wait()?.map_or(Ok(()), |status| bail!("{name} has ended: {status}"))
+        if let Some(status) = self.0.try_wait()? {
+            bail!("{name} has ended: {status}");
+        }
+        Ok(())
     }
+}
+
+/// Reads a server's output to its end, so that the server never blocks on a full pipe.
+async fn discard(mut output: impl AsyncRead + Unpin) {
+    let _ = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
 }

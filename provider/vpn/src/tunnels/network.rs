@@ -4,6 +4,7 @@ use std::net::{IpAddr, UdpSocket};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use iono_vpn::wire::MTU;
 use ipnet::IpNet;
 use serde::Deserialize;
 
@@ -12,7 +13,7 @@ use super::namespace::Namespace;
 use super::quotas::MARKED;
 use crate::config::ExitSettings;
 
-/// With their Debian packages.
+/// The programs that the tunnels need, each with its Debian package.
 const PROGRAMS: [(&str, &str); 5] = [
     ("ip", "iproute2"),
     ("nft", "nftables"),
@@ -20,8 +21,9 @@ const PROGRAMS: [(&str, &str); 5] = [
     ("openvpn", "openvpn"),
     ("setpriv", "util-linux"),
 ];
-/// The namespace on the link.
+/// The namespace's number on the link to the host.
 const INSIDE: u16 = 2;
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Deserialize)]
 struct Interface {
@@ -35,7 +37,7 @@ struct InterfaceAddress {
     prefixlen: Option<u8>,
 }
 
-/// It changes no setting of the kernel: forwarding IPv6 can cost a machine its own route.
+/// Fails unless the machine can run the tunnels. It changes no setting of the kernel: forwarding IPv6 can cost a machine its own route.
 pub(crate) fn check_machine(settings: &ExitSettings) -> Result<()> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     for (program, package) in PROGRAMS {
@@ -45,16 +47,18 @@ pub(crate) fn check_machine(settings: &ExitSettings) -> Result<()> {
         );
     }
     std::fs::File::options().write(true).open("/dev/net/tun").context("cannot open /dev/net/tun")?;
-    let families = [
-        (Some(settings.outgoing_ipv4.into()), "ipv4/ip_forward"),
-        (settings.outgoing_ipv6.map(IpAddr::from), "ipv6/conf/all/forwarding"),
-    ];
-    for (address, setting) in families.into_iter().filter_map(|(address, setting)| Some((address?, setting)))
-    {
-        UdpSocket::bind((address, 0)).with_context(|| format!("{address} is no address of this machine"))?;
-        let value = std::fs::read_to_string(format!("/proc/sys/net/{setting}")).unwrap_or_default();
-        ensure!(value.trim() == "1", "set net.{} to 1; see docs/vpn-exit.md", setting.replace('/', "."));
+    require_forwarding(settings.outgoing_ipv4.into(), "ipv4/ip_forward")?;
+    if let Some(address) = settings.outgoing_ipv6 {
+        require_forwarding(address.into(), "ipv6/conf/all/forwarding")?;
     }
+    Ok(())
+}
+
+/// Fails unless the machine has the outgoing address, and the kernel's setting for its family is on.
+fn require_forwarding(outgoing: IpAddr, setting: &str) -> Result<()> {
+    UdpSocket::bind((outgoing, 0)).with_context(|| format!("{outgoing} is no address of this machine"))?;
+    let value = std::fs::read_to_string(format!("/proc/sys/net/{setting}")).unwrap_or_default();
+    ensure!(value.trim() == "1", "set net.{} to 1; see docs/vpn-exit.md", setting.replace('/', "."));
     Ok(())
 }
 
@@ -68,18 +72,21 @@ pub(super) async fn remove_leftovers(host: &Namespace) {
 
 /// Moves the servers' interfaces into the namespace, and links it to the host.
 pub(super) async fn connect(host: &Namespace, inside: &Namespace, settings: &ExitSettings) -> Result<()> {
-    let (link, thread, tunnels) = (LINK.interface, inside.thread, [WIREGUARD, OPENVPN]);
-    let mut outer =
-        format!("link add {link} type veth peer name {link} netns {thread}\n") + &LINK.setup(GATEWAY);
-    let (mut inner, (v4, v6)) = (LINK.setup(INSIDE), LINK.addresses(GATEWAY));
+    let link = LINK.interface;
+    let thread = inside.thread;
+    let mut outer = format!("link add {link} type veth peer name {link} netns {thread}\n");
+    outer += &LINK.setup(GATEWAY);
+    let mut inner = LINK.setup(INSIDE);
     let mut rules = format!("rule add preference 10 fwmark {MARKED}/{MARKED} lookup main\n");
-    for tunnel in &tunnels {
-        outer += &format!("link set {} netns {thread}\n", tunnel.interface);
-        inner +=
-            &format!("link set {} mtu {}\n{}", tunnel.interface, iono_vpn::wire::MTU, tunnel.setup(GATEWAY));
+    for tunnel in [WIREGUARD, OPENVPN] {
+        let interface = tunnel.interface;
+        outer += &format!("link set {interface} netns {thread}\n");
+        inner += &format!("link set {interface} mtu {MTU}\n");
+        inner += &tunnel.setup(GATEWAY);
         // Only the firewall marks packets, so without its rules none is routed.
-        rules += &format!("rule add preference 20 iif {} prohibit\n", tunnel.interface);
+        rules += &format!("rule add preference 20 iif {interface} prohibit\n");
     }
+    let (v4, v6) = LINK.addresses(GATEWAY);
     inner += &format!("route add default via {v4}\n");
     if settings.outgoing_ipv6.is_some() {
         inner += &format!("route add ::/0 via {v6}\n");
@@ -91,15 +98,17 @@ pub(super) async fn connect(host: &Namespace, inside: &Namespace, settings: &Exi
     inside.ip(&inner).await
 }
 
-/// The addresses of its interfaces, each with its network.
+/// The addresses of the host's interfaces, each with its network.
 pub(super) async fn networks_of(host: &Namespace) -> Result<Vec<IpNet>> {
     let interfaces: Vec<Interface> = serde_json::from_str(&host.run("ip", &["-json", "address"], "").await?)?;
     let addresses = interfaces.into_iter().flat_map(|interface| interface.addr_info);
     Ok(addresses.filter_map(|address| IpNet::new(address.local?, address.prefixlen?).ok()).collect())
 }
 
-/// None if the name is unknown here.
+/// The addresses of the exit's endpoint. There are none if its name is unknown here.
 pub(super) async fn addresses_of(endpoint: &str) -> Vec<IpNet> {
-    let found = tokio::time::timeout(Duration::from_secs(2), tokio::net::lookup_host(endpoint)).await;
-    found.into_iter().flatten().flatten().map(|address| address.ip().into()).collect()
+    match tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(endpoint)).await {
+        Ok(Ok(addresses)) => addresses.map(|address| address.ip().into()).collect(),
+        Ok(Err(_)) | Err(_) => Vec::new(),
+    }
 }

@@ -14,8 +14,8 @@ use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::addresses::{GATEWAY, NUMBERS, OPENVPN};
+use super::changes::missing;
 use super::namespace::{Namespace, Server};
-use super::quotas::missing;
 use crate::exit::Exit;
 use crate::keys::common_name;
 use crate::pass::Pass;
@@ -33,30 +33,79 @@ pub(super) struct Openvpn {
 /// A question of the server that is being read.
 #[derive(Default)]
 struct Question {
-    /// The numbers of the client and of its key, and whether it is connected already.
-    ids: Option<(u64, u64, bool)>,
+    /// `None` while the server's lines need no answer.
+    asked_for: Option<Handshake>,
+    /// The name in the client's certificate.
     name: String,
+}
+
+/// A handshake for which the server waits for an answer.
+struct Handshake {
+    client: u64,
+    key: u64,
+    /// Whether the client is connected, and only renews its key.
+    is_renewal: bool,
+}
+
+impl Handshake {
+    /// Reads the first line of a question, such as `CONNECT` with `4,1`.
+    fn parse(kind: &str, ids: &str) -> Option<Self> {
+        let is_renewal = match kind {
+            "CONNECT" => false,
+            "REAUTH" => true,
+            _ => return None,
+        };
+        let (client, key) = ids.split_once(',')?;
+        Some(Self { client: client.parse().ok()?, key: key.parse().ok()?, is_renewal })
+    }
+}
+
+fn server_settings(exit: &Exit) -> Result<String> {
+    let interface = OPENVPN.interface;
+    let port = exit.settings.openvpn_port;
+    let (v4, v6) = OPENVPN.addresses(GATEWAY);
+    let max_clients = NUMBERS.end();
+    let keys = exit.keys.for_openvpn()?;
+    // The kernel's offload is off, since its interface cannot leave the server's namespace.
+    Ok(format!(
+        "mode server\n\
+         tls-server\n\
+         proto udp6\n\
+         port {port}\n\
+         multihome\n\
+         fast-io\n\
+         dev {interface}\n\
+         dev-type tun\n\
+         disable-dco\n\
+         tun-mtu {MTU}\n\
+         topology subnet\n\
+         ifconfig {v4} 255.255.0.0\n\
+         ifconfig-ipv6 {v6}/64 {v6}\n\
+         ifconfig-noexec\n\
+         route-noexec\n\
+         push \"topology subnet\"\n\
+         push \"route-gateway {v4}\"\n\
+         keepalive 10 30\n\
+         max-clients {max_clients}\n\
+         dh none\n\
+         remote-cert-tls client\n\
+         auth-user-pass-optional\n\
+         management-client-auth\n\
+         verb 0\n\
+         {keys}"
+    ))
 }
 
 impl Openvpn {
     pub(super) async fn start(host: &Namespace, exit: &Exit, folder: &Path) -> Result<Self> {
         let socket = folder.join("openvpn.sock");
-        let (interface, port, (v4, v6), most) =
-            (OPENVPN.interface, exit.settings.openvpn_port, OPENVPN.addresses(GATEWAY), NUMBERS.end());
-        // The kernel's offload is off, since its interface cannot leave the server's namespace.
-        let settings = format!(
-            "mode server\ntls-server\nproto udp6\nport {port}\nmultihome\nfast-io\n\
-             dev {interface}\ndev-type tun\ndisable-dco\n\
-             tun-mtu {MTU}\ntopology subnet\nifconfig {v4} 255.255.0.0\nifconfig-ipv6 {v6}/64 {v6}\nifconfig-noexec\n\
-             route-noexec\npush \"topology subnet\"\npush \"route-gateway {v4}\"\nkeepalive 10 30\nmax-clients {most}\n\
-             dh none\nremote-cert-tls client\nauth-user-pass-optional\nmanagement-client-auth\nverb 0\n{}",
-            exit.keys.for_openvpn()?
-        );
+        let settings = server_settings(exit)?;
         let path = socket.to_str().context("data_dir is not UTF-8")?;
         let command = ["openvpn", "--management", path, "unix", "--config", "stdin"];
         let (server, lines) = host.serve(&command, &settings, until_started(&socket)).await?;
         let (devices, changes) = watch::channel(Devices::new());
-        Ok(Self { server, devices, management: AbortOnDropHandle::new(tokio::spawn(manage(lines, changes))) })
+        let management = AbortOnDropHandle::new(tokio::spawn(manage(lines, changes)));
+        Ok(Self { server, devices, management })
     }
 
     pub(super) fn require_running(&mut self) -> Result<()> {
@@ -68,10 +117,11 @@ impl Openvpn {
     pub(super) fn update(&self, passes: &[Arc<Pass>]) {
         let mut devices = Devices::new();
         for pass in passes {
-            devices.extend(pass.record().devices.iter().filter_map(|device| match &device.credential {
-                Credential::Openvpn { key } => Some((common_name(key), device.number)),
-                _ => None,
-            }));
+            for device in &pass.record().devices {
+                if let Credential::Openvpn { key } = &device.credential {
+                    devices.insert(common_name(key), device.number);
+                }
+            }
         }
         if devices != *self.devices.borrow() {
             self.devices.send_replace(devices);
@@ -79,7 +129,7 @@ impl Openvpn {
     }
 }
 
-/// A server that fails meanwhile is reported by its exit.
+/// Connects to the management socket, and waits until the server is ready. The caller notices a server that ends.
 async fn until_started(socket: &Path) -> Result<(Lines, OwnedWriteHalf)> {
     loop {
         if let Ok(stream) = UnixStream::connect(socket).await {
@@ -96,11 +146,13 @@ async fn until_started(socket: &Path) -> Result<(Lines, OwnedWriteHalf)> {
     }
 }
 
+/// Answers the server's questions, and disconnects devices that are removed.
 async fn manage(
     (mut lines, mut to): (Lines, OwnedWriteHalf),
     mut changes: watch::Receiver<Devices>,
 ) -> Result<()> {
-    let (mut devices, mut question) = (Devices::new(), Question::default());
+    let mut devices = Devices::new();
+    let mut question = Question::default();
     // Answers wait in a queue: the server may not read while it writes.
     let (commands, mut queue) = tokio::sync::mpsc::unbounded_channel::<String>();
     let _writing = AbortOnDropHandle::new(tokio::spawn(async move {
@@ -115,7 +167,9 @@ async fn manage(
             changed = changes.changed() => {
                 changed?;
                 let old = std::mem::replace(&mut devices, changes.borrow_and_update().clone());
-                missing(&old, &devices).try_for_each(|(name, _)| commands.send(format!("kill {name}\n")))?;
+                for (name, _) in missing(&old, &devices) {
+                    commands.send(format!("kill {name}\n"))?;
+                }
             }
             line = lines.next_segment() => {
                 let line = line?.context("the socket is closed")?;
@@ -132,21 +186,25 @@ impl Question {
     fn read(&mut self, line: &str, devices: &Devices) -> Option<String> {
         let (kind, rest) = line.strip_prefix(">CLIENT:")?.split_once(',')?;
         if kind != "ENV" {
-            let ids = rest
-                .split_once(',')
-                .and_then(|(client, key)| Some((client.parse().ok()?, key.parse().ok()?, kind == "REAUTH")));
-            *self = Self { ids: ids.filter(|_| ["CONNECT", "REAUTH"].contains(&kind)), name: String::new() };
+            *self = Self { asked_for: Handshake::parse(kind, rest), name: String::new() };
         } else if let Some(name) = rest.strip_prefix("X509_0_CN=") {
             name.clone_into(&mut self.name);
         }
-        let (client, key, is_connected) = self.ids.take_if(|_| rest == "END")?;
+        if rest != "END" {
+            return None;
+        }
+        let Handshake { client, key, is_renewal } = self.asked_for.take()?;
         Some(match devices.get(&self.name) {
             None => format!("client-deny {client} {key} removed \"the pass has no such device\"\n"),
-            Some(_) if is_connected => format!("client-auth-nt {client} {key}\n"),
+            Some(_) if is_renewal => format!("client-auth-nt {client} {key}\n"),
             Some(number) => {
-                let ((v4, v6), (_, gateway)) = (OPENVPN.addresses(*number), OPENVPN.addresses(GATEWAY));
+                let (v4, v6) = OPENVPN.addresses(*number);
+                let (_, gateway) = OPENVPN.addresses(GATEWAY);
                 format!(
-                    "client-auth {client} {key}\nifconfig-push {v4} 255.255.0.0\nifconfig-ipv6-push {v6}/64 {gateway}\nEND\n"
+                    "client-auth {client} {key}\n\
+                     ifconfig-push {v4} 255.255.0.0\n\
+                     ifconfig-ipv6-push {v6}/64 {gateway}\n\
+                     END\n"
                 )
             }
         })
@@ -159,7 +217,8 @@ mod tests {
 
     #[test]
     fn only_the_name_in_the_certificate_lets_a_device_in() {
-        let (devices, mut question) = (Devices::from([("known".to_owned(), 258)]), Question::default());
+        let devices = Devices::from([("known".to_owned(), 258)]);
+        let mut question = Question::default();
         let mut answer = |lines: &str| -> String {
             lines.split(' ').filter_map(|line| question.read(&format!(">CLIENT:{line}"), &devices)).collect()
         };

@@ -11,36 +11,40 @@ use base64::engine::general_purpose::STANDARD;
 use iono_vpn::wire::Credential;
 
 use super::addresses::WIREGUARD;
+use super::changes::missing;
 use super::namespace::{Namespace, Server};
-use super::quotas::missing;
 use crate::exit::Exit;
 use crate::pass::Pass;
 
 const INTERFACE: &str = WIREGUARD.interface;
-/// In one command.
-const PEERS: usize = 500;
+const PEERS_PER_COMMAND: usize = 500;
 
 pub(super) struct Wireguard {
+    /// `wireguard-go`, if the kernel has no WireGuard.
     server: Option<Server>,
-    /// The numbers of devices.
+    /// The numbers of the devices that the interface has, by their keys.
     peers: BTreeMap<B256, u16>,
+}
+
+async fn start_wireguard_go(host: &Namespace) -> Result<Server> {
+    let until_it_answers = async {
+        while host.run("wg", &["show", INTERFACE, "listen-port"], "").await.is_err() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        Ok(())
+    };
+    let (server, ()) = host.serve(&["wireguard-go", "--foreground", INTERFACE], "", until_it_answers).await?;
+    Ok(server)
 }
 
 impl Wireguard {
     /// The interface is down until it is in the namespace. Its socket stays on the host.
     pub(super) async fn start(host: &Namespace, exit: &Exit) -> Result<Self> {
-        let (port, mut server) = (exit.settings.wireguard_port, None);
-        // `wireguard-go` would run on without it.
+        let port = exit.settings.wireguard_port;
+        // The port is tried first, since `wireguard-go` would run on without it.
         std::net::UdpSocket::bind(("::", port)).with_context(|| format!("UDP port {port}"))?;
-        if host.ip(&format!("link add {INTERFACE} type wireguard\n")).await.is_err() {
-            let answers = async {
-                while host.run("wg", &["show", INTERFACE, "listen-port"], "").await.is_err() {
-                    tokio::time::sleep(Duration::from_millis(50)).await;
-                }
-                Ok(())
-            };
-            server = Some(host.serve(&["wireguard-go", "--foreground", INTERFACE], "", answers).await?.0);
-        }
+        let is_in_kernel = host.ip(&format!("link add {INTERFACE} type wireguard\n")).await.is_ok();
+        let server = if is_in_kernel { None } else { Some(start_wireguard_go(host).await?) };
         let args = ["set", INTERFACE, "listen-port", &port.to_string(), "private-key", "/dev/stdin"];
         host.run("wg", &args, &STANDARD.encode(exit.keys.wireguard_secret)).await?;
         Ok(Self { server, peers: BTreeMap::new() })
@@ -53,10 +57,11 @@ impl Wireguard {
     pub(super) async fn update(&mut self, inside: &Namespace, passes: &[Arc<Pass>]) -> Result<()> {
         let mut peers = BTreeMap::new();
         for pass in passes {
-            peers.extend(pass.record().devices.iter().filter_map(|device| match device.credential {
-                Credential::Wireguard { key } => Some((key, device.number)),
-                _ => None,
-            }));
+            for device in &pass.record().devices {
+                if let Credential::Wireguard { key } = device.credential {
+                    peers.insert(key, device.number);
+                }
+            }
         }
         let removed =
             missing(&self.peers, &peers).map(|(key, _)| format!("peer {} remove", STANDARD.encode(key)));
@@ -64,8 +69,9 @@ impl Wireguard {
             let (v4, v6) = WIREGUARD.addresses(*number);
             format!("peer {} allowed-ips {v4}/32,{v6}/128", STANDARD.encode(key))
         });
-        for changes in removed.chain(added).collect::<Vec<_>>().chunks(PEERS) {
-            let line = format!("set {INTERFACE} {}", changes.join(" "));
+        let changes: Vec<String> = removed.chain(added).collect();
+        for batch in changes.chunks(PEERS_PER_COMMAND) {
+            let line = format!("set {INTERFACE} {}", batch.join(" "));
             inside.run("wg", &line.split(' ').collect::<Vec<_>>(), "").await?;
         }
         self.peers = peers;

@@ -1,0 +1,93 @@
+//! Decides whether the exit takes a pass that it does not know yet. No I/O.
+
+#[cfg(test)]
+mod tests;
+
+use alloy::primitives::{B256, U256};
+use iono_client::token::Token;
+use iono_metered::{Code, Refusal, cents, is_lasting};
+use iono_usage::Channel;
+
+use crate::config::ExitSettings;
+use crate::record::Record;
+
+/// The exit accepts this part of its price and of its least limit, since the token's rate may have changed after the
+/// user read it.
+const ACCEPTED_PERCENT: u64 = 98;
+
+/// Why a user presents a pass.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Use,
+    Close,
+}
+
+/// What the exit asks of a new pass, in the smallest unit of the pass's token.
+pub(crate) struct Requirements {
+    is_token_enabled: bool,
+    /// The lowest price of a gigabyte.
+    min_price: U256,
+    min_limit: U256,
+}
+
+/// What the exit does with a pass that it takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Admission {
+    Serve,
+    /// The exit closes the channel, so that the user need not wait for the end of a notice.
+    OnlyClose,
+}
+
+/// Why the exit does not take a pass.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rejection {
+    OtherTerms,
+    PriceOrToken,
+    LimitTooLow,
+}
+
+impl Requirements {
+    pub(crate) fn new(settings: &ExitSettings, token: &Token) -> Self {
+        let accepted = |amount: U256| amount * U256::from(ACCEPTED_PERCENT) / U256::from(100);
+        Self {
+            is_token_enabled: token.enabled,
+            min_price: accepted(settings.price().in_token(token)).max(U256::ONE),
+            min_limit: accepted(cents(token, settings.min_limit_cents)),
+        }
+    }
+}
+
+/// Decides on a pass from the terms in its record, and from its fund and channel as the chain shows them.
+pub(crate) fn admit(
+    record: &Record,
+    fund_salt: B256,
+    channel: &Channel,
+    purpose: Purpose,
+    requirements: &Requirements,
+) -> Result<Admission, Rejection> {
+    if fund_salt != record.terms.salt() || !record.fits(channel) {
+        return Err(Rejection::OtherTerms);
+    }
+    if purpose == Purpose::Close || !is_lasting(channel) {
+        return Ok(Admission::OnlyClose);
+    }
+    if !requirements.is_token_enabled || record.terms.price < requirements.min_price {
+        return Err(Rejection::PriceOrToken);
+    }
+    if channel.limit < requirements.min_limit {
+        return Err(Rejection::LimitTooLow);
+    }
+    Ok(Admission::Serve)
+}
+
+impl From<Rejection> for Refusal {
+    fn from(rejection: Rejection) -> Self {
+        match rejection {
+            Rejection::OtherTerms => Code::Invalid.because("the channel was not opened for these terms"),
+            Rejection::PriceOrToken => {
+                Code::Unpaid.because("its price is higher now, or the token is disabled")
+            }
+            Rejection::LimitTooLow => Code::Unpaid.because("the limit is too low"),
+        }
+    }
+}

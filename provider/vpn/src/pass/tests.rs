@@ -1,0 +1,30 @@
+use alloy::primitives::U256;
+use iono_vpn::Mode;
+
+use super::*;
+use crate::record::tests::{MEGABYTE, channel, record};
+
+fn metered_pass() -> Pass {
+    let pass = Pass::new(B256::ZERO, 1, record(Mode::Metered), 0, &ExitSettings::default());
+    pass.observe(&channel(), unix_now());
+    pass
+}
+
+#[test]
+fn bytes_beyond_the_limit_are_never_owed() {
+    let pass = metered_pass();
+    pass.count(103 * MEGABYTE);
+    assert_eq!(pass.remaining_bytes(), 0);
+    pass.change(|record| record.limit = U256::from(200));
+    assert_eq!(pass.remaining_bytes(), 100 * MEGABYTE);
+    assert_eq!(pass.record().owed(pass.used_bytes()), U256::from(100));
+}
+
+#[test]
+fn a_notice_ends_the_pass() {
+    let pass = metered_pass();
+    assert_eq!(pass.remaining_bytes(), 100 * MEGABYTE);
+    pass.observe(&Channel { closesAt: U256::ONE, ..channel() }, unix_now());
+    assert!(pass.record().is_ended);
+    assert_eq!(pass.remaining_bytes(), 0);
+}

@@ -1,0 +1,97 @@
+//! `run`: starts the parts of the exit, and keeps billing and saving its passes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use iono_daemon::Daemon;
+use iono_daemon::settings::Settings as _;
+use iono_metered::{Dialer, Market, server};
+use iono_records::SigningKey;
+use iono_telemetry::Check;
+use iono_time::Periodic;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+
+use crate::config::Config;
+use crate::exit::Exit;
+use crate::proxy::Proxy;
+use crate::store::Store;
+use crate::{api, billing, payout, tunnels};
+
+/// The most connections to the API. Each running `iono vpn socks` keeps one.
+const MAX_API_CONNECTIONS: usize = 30_000;
+/// The longest pause after a round of billing that has failed.
+const BILLING_RETRY: Duration = Duration::from_secs(30);
+/// The pause between two savings of the passes. A crash loses the traffic of this time.
+const SAVE_PAUSE: Duration = Duration::from_secs(1);
+
+pub(crate) async fn run(config: Config) -> Result<()> {
+    config.exit.require_enabled()?;
+    tunnels::check_machine(&config.exit)?;
+    raise_limit_of_open_files()?;
+    let store = Store::open(config.data_dir()).await?;
+    let daemon = Daemon::start(&config, &[]).await?;
+    let dialer = Dialer::new(&SigningKey::of_daemon(&daemon.key), false)?;
+    let market = Market::for_daemon(config.chain(), &dialer)?;
+    let exit = Arc::new(Exit::load(config.exit.clone(), &daemon, market, store).await?);
+    let proxy = Proxy::new(&exit);
+
+    let shutdown = &daemon.shutdown;
+    let routes = api::routes(Arc::clone(&exit), Arc::clone(&proxy));
+    server::serve_up_to(MAX_API_CONNECTIONS, exit.settings.listen, &dialer, routes, shutdown).await?;
+    // The exit reads the chain's state in each round, and follows no logs.
+    daemon.follower_check.ok();
+
+    let folder = config.data_dir().to_owned();
+    let tunnels = tunnels::run(Arc::clone(&exit), folder, daemon.health.check("tunnels"), shutdown.token());
+    shutdown.spawn("tunnels", tunnels);
+    let billing = keep_billing(Arc::clone(&exit), daemon.health.check("billing"));
+    let saving = keep_saving(Arc::clone(&exit), proxy, daemon.health.check("passes"));
+    shutdown.spawn_cancellable("passes", async move {
+        tokio::join!(billing, saving);
+    });
+    tracing::info!(provider = exit.settings.provider, "vpn-node running");
+
+    let drained = daemon.drain().await;
+    let saved = exit.update_and_save().await;
+    saved.and(drained)
+}
+
+/// Each pass has two sockets, and so has each of its connections.
+fn raise_limit_of_open_files() -> Result<()> {
+    let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    Ok(setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit)?)
+}
+
+async fn keep_billing(exit: Arc<Exit>, check: Check) {
+    let round = Duration::from_secs(exit.settings.round_seconds.get());
+    loop {
+        let billed = billing::bill_all(&exit).await.context("cannot bill");
+        let paid_out = payout::pay_out(&exit).await.context("cannot pay out");
+        let pause = match billed.and(paid_out) {
+            Ok(()) => {
+                check.ok();
+                round
+            }
+            Err(error) => {
+                tracing::warn!("{error:#}");
+                check.fail(error.to_string());
+                round.min(BILLING_RETRY)
+            }
+        };
+        // A pass that the exit's owner ends cuts the pause short.
+        let _ = tokio::time::timeout(pause, exit.has_ended_pass.notified()).await;
+    }
+}
+
+async fn keep_saving(exit: Arc<Exit>, proxy: Arc<Proxy>, check: Check) {
+    let mut rounds = Periodic::starting_now(SAVE_PAUSE);
+    while rounds.next().await {
+        let listening = proxy.open_ports();
+        let saved = exit.update_and_save().await;
+        match listening.and(saved) {
+            Ok(()) => check.ok(),
+            Err(error) => check.fail(format!("{error:#}")),
+        }
+    }
+}
