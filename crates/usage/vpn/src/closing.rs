@@ -1,20 +1,24 @@
 //! Ends a pass. An exit that answers closes the channel at once; otherwise the user waits for the end of a notice.
 
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
+use alloy::primitives::{B256, U256};
+use iono_client::token::Token;
 use iono_client::tx::StepReceipt;
 use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_metered::peer::Peer;
-use iono_vault::DAY;
+use iono_time::{DAY, unix_now};
+use iono_usage::Channel;
 use reqwest::Method;
 use serde::Serialize;
 
-use crate::pass::{LAG, POLL, Pass};
+use crate::pass::{POLL_PAUSE, Pass, RPC_LAG};
 use crate::terms::Mode;
 
-/// For the exit's transaction.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// How long the exit may take to answer a request to close, for which it sends a transaction.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(120);
+/// Seconds after a purchase in which its payment may still be mined.
+const PAYMENT_MAY_COME_FOR: u64 = DAY;
 
 /// How far the closing of a pass has come.
 #[derive(Debug, Clone, Serialize)]
@@ -36,62 +40,79 @@ pub struct Closed {
 }
 
 impl Pass {
-    /// It can be interrupted and repeated. The files of the pass are deleted when all its money is back.
+    /// Ends the pass, and returns its unused money. It can be interrupted and repeated.
+    ///
+    /// The files of the pass are deleted when all its money is back.
     pub async fn close(&self) -> Result<Closed> {
         self.require_owner().await?;
         let _lock = self.folder.lock()?.ok_or_else(|| {
             Error::new(ErrorKind::Usage, "`iono vpn socks` is using the pass").hint("stop it first")
         })?;
-        let (token, is_real) = (self.token().await?, !self.client.is_dry_run());
-        let nothing = token.amount(Default::default());
-        let mut closed = Closed {
-            pass: self.id(),
-            paid: nothing.clone(),
-            withdrawn: nothing.clone(),
-            reserved: nothing,
-            repeat_at: None,
-            exit_failure: None,
-            transactions: Vec::new(),
+        let token = self.token().await?;
+        let closed = match self.channel().await? {
+            Some(channel) => self.close_channel(channel, &token).await?,
+            None => self.give_up_payment(&token)?,
         };
-        if let Some(channel) = self.channel().await? {
-            if !channel.closed && is_real {
-                closed.exit_failure = self.have_exit_close().await.err().map(|error| error.message);
-            }
-            let iono_usage::Closed { withdrawn, reserved, repeat_at, transactions, .. } =
-                self.book.close(self.id()).await?;
-            let paid = token.amount(self.channel().await?.unwrap_or(channel).paid);
-            closed = Closed { paid, withdrawn, reserved, repeat_at, transactions, ..closed };
-        } else if UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() < self.record.bought_at + DAY {
-            return Err(Error::new(
-                ErrorKind::NotFound,
-                "the chain does not show the pass, whose payment may still come",
-            )
-            .hint("nothing was sent; run this again later, and after a day it deletes the pass"));
-        }
-        if closed.repeat_at.is_none() && closed.reserved.units.is_zero() && is_real {
+        let is_all_back = closed.repeat_at.is_none() && closed.reserved.units.is_zero();
+        if is_all_back && !self.client.is_dry_run() {
             self.folder.remove_all()?;
         }
         Ok(closed)
     }
 
+    /// Asks the exit to close the channel, and then closes the fund. That gives notice if the exit has failed.
+    async fn close_channel(&self, channel: Channel, token: &Token) -> Result<Closed> {
+        let mut exit_failure = None;
+        if !channel.closed && !self.client.is_dry_run() {
+            exit_failure = self.have_exit_close().await.err().map(|error| error.message);
+        }
+        let fund = self.book.close(self.id()).await?;
+        let latest = self.channel().await?.unwrap_or(channel);
+        Ok(Closed {
+            pass: self.id(),
+            paid: token.amount(latest.paid),
+            withdrawn: fund.withdrawn,
+            reserved: fund.reserved,
+            repeat_at: fund.repeat_at,
+            exit_failure,
+            transactions: fund.transactions,
+        })
+    }
+
+    /// Closes a pass that the chain does not show, unless its payment may still come.
+    fn give_up_payment(&self, token: &Token) -> Result<Closed> {
+        if unix_now() < self.record.bought_at + PAYMENT_MAY_COME_FOR {
+            let message = "the chain does not show the pass, whose payment may still come";
+            let hint = "nothing was sent; run this again later, and after a day it deletes the pass";
+            return Err(Error::new(ErrorKind::NotFound, message).hint(hint));
+        }
+        Ok(Closed {
+            pass: self.id(),
+            paid: token.amount(U256::ZERO),
+            withdrawn: token.amount(U256::ZERO),
+            reserved: token.amount(U256::ZERO),
+            repeat_at: None,
+            exit_failure: None,
+            transactions: Vec::new(),
+        })
+    }
+
+    /// Pays what is still owed, asks the exit to close the channel, and waits until the chain shows that.
     async fn have_exit_close(&self) -> Result<()> {
-        let ask = async {
-            if self.record.terms.mode == Mode::Verified {
-                // An exit that has refused the pass takes no voucher, and still closes it.
-                let _ = self.pay(self.counted().unwrap_or_default()).await;
-            }
-            Peer::json::<()>(self.request(Method::POST, "/close").json(&self.record.terms), PATIENCE).await
-        };
-        ask.await.map_err(|refusal| self.failure(&refusal))?;
+        if self.record.terms.mode == Mode::Verified {
+            // An exit that has refused the pass takes no voucher, and still closes it.
+            let _ = self.pay(self.counted().unwrap_or_default()).await;
+        }
+        let request = self.request(Method::POST, "/close").json(&self.record.terms);
+        Peer::json::<()>(request, CLOSE_TIMEOUT).await.map_err(|refusal| self.failure(&refusal))?;
+
         let start = Instant::now();
         while !self.channel().await?.is_some_and(|channel| channel.closed) {
-            if start.elapsed() > LAG {
-                return Err(Error::new(
-                    ErrorKind::Provider,
-                    "the exit says that it has closed the channel, which is open",
-                ));
+            if start.elapsed() > RPC_LAG {
+                let message = "the exit says that it has closed the channel, which is open";
+                return Err(Error::new(ErrorKind::Provider, message));
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_PAUSE).await;
         }
         Ok(())
     }

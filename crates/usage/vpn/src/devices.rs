@@ -18,6 +18,12 @@ const MAX_NAME_CHARS: usize = 64;
 /// The id of the device that `socks` has while it runs.
 pub(crate) const SOCKS_DEVICE: u32 = 0;
 
+/// A device for which this machine has a file.
+struct OwnDevice {
+    id: u32,
+    profile: Profile,
+}
+
 /// A device in a list.
 #[derive(Debug, Clone, Serialize, TS)]
 pub struct DeviceRow {
@@ -37,28 +43,31 @@ impl Pass {
                 "a stock client cannot sign the bills of a verified pass",
             )
             .hint("use `iono vpn socks`, or buy a pass without --verified"));
-        } else if self.devices()?.iter().any(|(_, profile)| profile.name == name) {
+        }
+        if self.device_named(name)?.is_some() {
             return Err(Error::new(ErrorKind::Usage, format!("the pass has a device {name:?}"))
                 .hint("`iono vpn device show` prints its profile again"));
         }
-        let (id, (secret, credential)) = (rand::random_range(1..=u32::MAX), make_keys(protocol)?);
+        let id = rand::random_range(SOCKS_DEVICE + 1..=u32::MAX);
+        let (secret, credential) = make_keys(protocol)?;
         let access = self.register(id, &credential).await?;
         let profile = Profile::new(name, protocol, self.record.endpoint.address(), &secret, &access)?;
         self.folder.write(&file_of(id), &profile)?;
         Ok(profile)
     }
 
-    /// What [`Pass::add_device`] has returned.
+    /// Reads the profile that [`Pass::add_device`] has returned.
     pub fn profile(&self, name: &str) -> Result<Profile> {
-        let found = self.devices()?.into_iter().find(|(_, profile)| profile.name == name.trim());
-        found.map(|(_, profile)| profile).ok_or_else(|| no_device(name))
+        let device = self.device_named(name)?.ok_or_else(|| no_device(name))?;
+        Ok(device.profile)
     }
 
-    /// When this returns, the exit has ended its connections.
+    /// Removes a device. When this returns, the exit has ended its connections.
     pub async fn remove_device(&self, name: &str) -> Result<()> {
         self.refuse_dry_run()?;
-        let id = match self.devices()?.into_iter().find(|(_, profile)| profile.name == name.trim()) {
-            Some((id, _)) => id,
+        let id = match self.device_named(name)? {
+            Some(device) => device.id,
+            // A device that only the exit knows is named by its id.
             None => {
                 let usage = self.usage().await.map_err(|refusal| self.failure(&refusal))?;
                 usage.devices.into_iter().find(|id| id.to_string() == name).ok_or_else(|| no_device(name))?
@@ -70,11 +79,10 @@ impl Pass {
 
     pub(crate) async fn register(&self, id: u32, credential: &Credential) -> Result<Access> {
         self.refuse_dry_run()?;
-        let ask = async {
-            self.usage().await?;
-            Peer::json(self.request(Method::PUT, &format!("/devices/{id}")).json(credential), PATIENCE).await
-        };
-        ask.await.map_err(|refusal| self.failure(&refusal))
+        // This has the exit take the pass if it does not know it yet.
+        self.usage().await.map_err(|refusal| self.failure(&refusal))?;
+        let request = self.request(Method::PUT, &format!("/devices/{id}")).json(credential);
+        Peer::json(request, PATIENCE).await.map_err(|refusal| self.failure(&refusal))
     }
 
     pub(crate) async fn unregister(&self, id: u32) -> Result<()> {
@@ -82,26 +90,37 @@ impl Pass {
         removed.map_err(|refusal| self.failure(&refusal))
     }
 
-    /// Those of this machine, and then those that only the exit has.
-    pub(crate) fn device_rows(&self, at_exit: &[u32]) -> Result<Vec<DeviceRow>> {
-        let own = self.devices()?;
-        let others =
-            at_exit.iter().filter(|id| **id != SOCKS_DEVICE && own.iter().all(|(known, _)| known != *id));
-        let rows =
-            own.iter().map(|(_, one)| DeviceRow { name: one.name.clone(), protocol: Some(one.protocol) });
-        Ok(rows.chain(others.map(|id| DeviceRow { name: id.to_string(), protocol: None })).collect())
-    }
-
-    fn devices(&self) -> Result<Vec<(u32, Profile)>> {
-        let mut found: Vec<(u32, Profile)> = Vec::new();
-        for name in self.folder.names()? {
-            let id = name.strip_prefix("device-").and_then(|rest| rest.strip_suffix(".json")?.parse().ok());
-            if let Some(id) = id {
-                found.extend(self.folder.read(&name)?.map(|profile| (id, profile)));
+    /// Lists the devices of this machine, and then those that only the exit has.
+    pub(crate) fn device_rows(&self, ids_at_exit: &[u32]) -> Result<Vec<DeviceRow>> {
+        let own = self.own_devices()?;
+        let mut rows = Vec::new();
+        for OwnDevice { profile, .. } in &own {
+            rows.push(DeviceRow { name: profile.name.clone(), protocol: Some(profile.protocol) });
+        }
+        for &id in ids_at_exit {
+            let is_own = id == SOCKS_DEVICE || own.iter().any(|device| device.id == id);
+            if !is_own {
+                rows.push(DeviceRow { name: id.to_string(), protocol: None });
             }
         }
-        found.sort_by(|(_, one), (_, other)| one.name.cmp(&other.name));
-        Ok(found)
+        Ok(rows)
+    }
+
+    fn device_named(&self, name: &str) -> Result<Option<OwnDevice>> {
+        Ok(self.own_devices()?.into_iter().find(|device| device.profile.name == name.trim()))
+    }
+
+    /// Reads the files of devices, and sorts them by name.
+    fn own_devices(&self) -> Result<Vec<OwnDevice>> {
+        let mut devices = Vec::new();
+        for file in self.folder.names()? {
+            let Some(id) = id_of(&file) else { continue };
+            if let Some(profile) = self.folder.read(&file)? {
+                devices.push(OwnDevice { id, profile });
+            }
+        }
+        devices.sort_by(|one, other| one.profile.name.cmp(&other.profile.name));
+        Ok(devices)
     }
 
     fn refuse_dry_run(&self) -> Result<()> {
@@ -112,26 +131,35 @@ impl Pass {
     }
 }
 
+/// Makes what the device keeps, and what the exit recognises it by.
 fn make_keys(protocol: Protocol) -> Result<(Secret, Credential)> {
-    let (mut secret, cannot) = (B256::random(), "cannot make a key");
-    let password = |cipher| (Secret::Password(cipher, secret), Credential::Shadowsocks { cipher, secret });
-    Ok(match protocol {
-        Protocol::Shadowsocks => password(Cipher::Chacha20),
-        Protocol::Shadowsocks2022 => password(Cipher::Aes2022),
+    const FAILED: &str = "cannot make a key";
+    match protocol {
+        Protocol::Shadowsocks => Ok(make_password(Cipher::Chacha20)),
+        Protocol::Shadowsocks2022 => Ok(make_password(Cipher::Aes2022)),
         Protocol::Wireguard => {
-            // As `wg genkey` writes it.
-            (secret[0], secret[31]) = (secret[0] & 248, secret[31] & 127 | 64);
+            // The secret is clamped for Curve25519, as `wg genkey` writes it.
+            let mut secret = B256::random();
+            secret[0] &= 0b1111_1000;
+            secret[31] &= 0b0111_1111;
+            secret[31] |= 0b0100_0000;
             let private =
-                PrivateKey::from_private_key(&X25519, &secret[..]).or_fail(ErrorKind::Failed, cannot)?;
-            let public = private.compute_public_key().or_fail(ErrorKind::Failed, cannot)?;
-            (Secret::Wireguard(secret), Credential::Wireguard { key: B256::from_slice(public.as_ref()) })
+                PrivateKey::from_private_key(&X25519, &secret[..]).or_fail(ErrorKind::Failed, FAILED)?;
+            let public = private.compute_public_key().or_fail(ErrorKind::Failed, FAILED)?;
+            let key = B256::from_slice(public.as_ref());
+            Ok((Secret::Wireguard(secret), Credential::Wireguard { key }))
         }
         Protocol::Openvpn => {
-            let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).or_fail(ErrorKind::Failed, cannot)?;
+            let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).or_fail(ErrorKind::Failed, FAILED)?;
             let key = FixedBytes::from_slice(pair.public_key_raw());
-            (Secret::Pem(pair.serialize_pem()), Credential::Openvpn { key })
+            Ok((Secret::Pem(pair.serialize_pem()), Credential::Openvpn { key }))
         }
-    })
+    }
+}
+
+fn make_password(cipher: Cipher) -> (Secret, Credential) {
+    let secret = B256::random();
+    (Secret::Password(cipher, secret), Credential::Shadowsocks { cipher, secret })
 }
 
 fn check_name(name: &str) -> Result<&str> {
@@ -148,6 +176,10 @@ fn check_name(name: &str) -> Result<&str> {
 
 fn file_of(id: u32) -> String {
     format!("device-{id}.json")
+}
+
+fn id_of(file: &str) -> Option<u32> {
+    file.strip_prefix("device-")?.strip_suffix(".json")?.parse().ok()
 }
 
 fn no_device(name: &str) -> Error {

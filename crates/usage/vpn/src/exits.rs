@@ -10,7 +10,7 @@ use iono_metered::peer::{PATIENCE, Peer, printable};
 use iono_metered::{Code, Dialer, Market, Refusal};
 use iono_primitives::Region;
 use iono_primitives::money::format_decimal;
-use iono_vault::{Endpoint, SigningKey};
+use iono_records::{Endpoint, SigningKey};
 use reqwest::Method;
 use serde::Serialize;
 use ts_rs::TS;
@@ -19,10 +19,10 @@ use crate::SERVICE;
 use crate::terms::DollarPrice;
 use crate::wire::Offer;
 
-/// Providers that are asked at once.
-const CONCURRENT: usize = 128;
-/// For each of them, in a list.
-const LIST_PATIENCE: Duration = Duration::from_secs(8);
+/// The most providers that are asked at once.
+const CONCURRENT_REQUESTS: usize = 128;
+/// How long a provider and its exit may take to answer before a list leaves them out.
+const LIST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// An exit that has answered.
 pub struct Exit {
@@ -56,42 +56,46 @@ pub struct ExitRow {
 }
 
 impl Exit {
-    /// The exit of a provider.
+    /// Finds the exit of a provider, and asks for its offer.
     pub async fn of(client: &Client, provider: u32) -> Result<Self> {
-        let endpoint = Market::of(client)?.find_service(provider, SERVICE).await;
-        Self::ask(endpoint.map_err(|error| error.hint("`iono vpn exits` lists those that do"))?, provider)
-            .await
+        let found = Market::of(client)?.find_service(provider, SERVICE).await;
+        let endpoint = found.map_err(|error| error.hint("`iono vpn exits` lists those that do"))?;
+        Self::ask(endpoint, provider).await
     }
 
-    /// All that answer in a region, the cheapest first.
+    /// Lists all exits of a region that answer, the cheapest first.
     pub async fn list(client: &Client, region: Region) -> Result<Vec<ExitRow>> {
-        let (market, mut providers) = (Market::of(client)?, Provider::all(client.chain()).await?);
+        let market = Market::of(client)?;
+        let mut providers = Provider::all(client.chain()).await?;
         providers.retain(|provider| provider.state() == "open" && is_in(provider.region(), region));
         let ask = async |provider: Provider| {
-            let found = async {
-                Self::ask(market.service_of(&provider, SERVICE).await.ok()??, provider.id).await.ok()
-            };
-            Some((tokio::time::timeout(LIST_PATIENCE, found).await.ok()??.offer, provider))
+            let in_time = tokio::time::timeout(LIST_TIMEOUT, offer_of(&market, &provider)).await.ok()?;
+            Some((in_time?, provider))
         };
-        let asked = stream::iter(providers.into_iter().map(ask).collect::<Vec<_>>());
-        let found: Vec<_> = asked.buffer_unordered(CONCURRENT).collect().await;
-        let mut found: Vec<_> = found.into_iter().flatten().collect();
-        found.sort_by_key(|(offer, provider)| (offer.price, provider.id));
-        Ok(found.into_iter().map(|(offer, provider)| row(offer, &provider)).collect())
+        let requests: Vec<_> = providers.into_iter().map(ask).collect();
+        let answers: Vec<_> = stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).collect().await;
+        let mut offers: Vec<_> = answers.into_iter().flatten().collect();
+        offers.sort_by_key(|(offer, provider)| (offer.price, provider.id));
+        Ok(offers.into_iter().map(|(offer, provider)| row(offer, &provider)).collect())
     }
 
     async fn ask(endpoint: Endpoint, provider: u32) -> Result<Self> {
-        let ask = async {
-            let peer = connect(&endpoint, &SigningKey::random())?;
-            Peer::json::<Offer>(peer.request(Method::GET, "exit"), PATIENCE).await
-        };
-        let offer = ask.await.map_err(|refusal| failure(provider, &refusal))?;
+        let explain = |refusal: Refusal| failure(provider, &refusal);
+        let peer = connect(&endpoint, &SigningKey::random()).map_err(explain)?;
+        let offer: Offer = Peer::json(peer.request(Method::GET, "exit"), PATIENCE).await.map_err(explain)?;
         if offer.provider != provider {
             let why = format!("provider {provider} names the exit of provider {}", offer.provider);
             return Err(Error::new(ErrorKind::Provider, why));
         }
         Ok(Self { endpoint, offer })
     }
+}
+
+/// The offer of a provider's exit, or `None` if it has no exit that answers.
+async fn offer_of(market: &Market, provider: &Provider) -> Option<Offer> {
+    let endpoint = market.service_of(provider, SERVICE).await.ok()??;
+    let exit = Exit::ask(endpoint, provider.id).await.ok()?;
+    Some(exit.offer)
 }
 
 pub(crate) fn connect(endpoint: &Endpoint, key: &SigningKey) -> Result<Peer, Refusal> {
@@ -108,7 +112,8 @@ pub(crate) fn dollars(price: DollarPrice) -> String {
 }
 
 fn is_in(region: Region, wanted: Region) -> bool {
-    wanted == Region::ANY || region == wanted || (wanted.zone() == 0 && region.area() == wanted.area())
+    let wants_whole_area = wanted.zone() == 0;
+    wanted == Region::ANY || region == wanted || (wants_whole_area && region.area() == wanted.area())
 }
 
 fn row(offer: Offer, provider: &Provider) -> ExitRow {

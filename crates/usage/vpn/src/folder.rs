@@ -7,17 +7,18 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, B256};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_vault::Endpoint;
+use iono_records::Endpoint;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::terms::Terms;
 
-/// Of all files in a pass's folder.
+/// The version of the format of all files in a pass's folder.
 pub(crate) const VERSION: u32 = 1;
 pub(crate) const RECORD: &str = "pass.json";
+const FOLDER_MODE: u32 = 0o700;
 
-/// Written once, before the pass is paid.
+/// The content of `pass.json`, which is written once, before the pass is paid.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Record {
     pub(crate) version: u32,
@@ -39,10 +40,12 @@ pub(crate) struct Record {
 pub(crate) struct Folder(pub(crate) PathBuf);
 
 impl Folder {
-    /// Those in `root` that have a record.
+    /// Reads the folders of passes in `root` that have a record.
     pub(crate) fn all(root: &Path) -> Result<Vec<(Self, Record)>> {
+        let mut names = Self(root.to_owned()).names()?;
+        names.retain(|name| name.parse::<B256>().is_ok());
         let mut found = Vec::new();
-        for name in Self(root.to_owned()).names()?.into_iter().filter(|name| name.parse::<B256>().is_ok()) {
+        for name in names {
             let folder = Self(root.join(name));
             let Some(head) = folder.read::<serde_json::Value>(RECORD)? else { continue };
             if head["version"] != VERSION {
@@ -80,11 +83,11 @@ impl Folder {
 
     pub(crate) fn write(&self, name: &str, value: &impl Serialize) -> Result<()> {
         let path = self.0.join(name);
-        let written = DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&self.0)
-            .and_then(|()| iono_files::replace(&path, 0o600, &serde_json::to_vec_pretty(value)?));
+        let write = || {
+            DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(&self.0)?;
+            iono_files::replace(&path, iono_files::OWNER_ONLY, &serde_json::to_vec_pretty(value)?)
+        };
+        let written: std::io::Result<()> = write();
         written.or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))
     }
 
@@ -101,7 +104,7 @@ impl Folder {
             .or_fail(ErrorKind::Setup, format_args!("cannot delete {}", self.0.display()))
     }
 
-    /// Held until the file is dropped; `None` if another process has it.
+    /// Locks the pass until the file is dropped. Returns `None` if another process has the lock.
     pub(crate) fn lock(&self) -> Result<Option<File>> {
         let file = File::open(self.0.join(RECORD)).or_fail(ErrorKind::Setup, "cannot lock the pass")?;
         Ok(file.try_lock().is_ok().then_some(file))

@@ -1,5 +1,18 @@
-//! The user's side of the VPN, and what it has in common with an exit. A pass is a channel of `UsageBook` that pays one
-//! exit by the byte. `docs/vpn.md` is the manual.
+//! The user's side of the VPN, and what it has in common with an exit. `docs/vpn.md` is the manual.
+//!
+//! An [`Exit`] sells its machine's traffic. A user pays one exit by the byte with a [`Pass`], which is a channel of
+//! `UsageBook`. [`Vpn`] buys passes, and keeps their keys in a folder. A pass is used in one of two ways:
+//!
+//! - [`Pass::add_device`] returns a [`Profile`] for a stock client of WireGuard, OpenVPN or Shadowsocks. The exit then
+//!   bills by its own count ([`Mode::Metered`]).
+//! - [`socks::Socks`] serves SOCKS5 on this machine. It counts too, so a pass can pay only for what both ends have
+//!   counted ([`Mode::Verified`]).
+//!
+//! [`Pass::top_up`] raises the limit, and [`Pass::close`] returns the unused money.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/vpn_pass.rs")]
+//! ```
 
 mod closing;
 mod devices;

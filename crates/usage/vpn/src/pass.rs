@@ -8,17 +8,18 @@ use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer};
 use iono_metered::{Code, Refusal};
+use iono_records::SigningKey;
 use iono_usage::{Channel, UsageBook};
-use iono_vault::SigningKey;
 use reqwest::{Method, RequestBuilder};
 
 use crate::exits;
 use crate::folder::{Folder, Record};
 use crate::wire::Usage;
 
-/// For a transaction to reach the RPC of the other side.
-pub(crate) const LAG: Duration = Duration::from_secs(45);
-pub(crate) const POLL: Duration = Duration::from_millis(500);
+/// How long a transaction may take to reach the RPC of the other side.
+pub(crate) const RPC_LAG: Duration = Duration::from_secs(45);
+/// The pause between two looks for such a transaction.
+pub(crate) const POLL_PAUSE: Duration = Duration::from_millis(500);
 
 /// A pass of this machine.
 #[derive(Clone)]
@@ -39,7 +40,7 @@ impl Pass {
         Ok(Self { client: client.clone(), book: UsageBook::of(client)?, folder, record, signer, exit })
     }
 
-    /// That of its fund.
+    /// The pass's id, which is that of its fund.
     #[must_use]
     pub fn id(&self) -> B256 {
         self.record.fund
@@ -50,6 +51,7 @@ impl Pass {
         Peer::json(self.request(Method::PUT, "").json(&self.record.terms), PATIENCE).await
     }
 
+    /// Asks the exit for its count. An exit that does not know the pass gets the terms.
     pub(crate) async fn usage(&self) -> Result<Usage, Refusal> {
         match Peer::json(self.request(Method::GET, ""), PATIENCE).await {
             Err(Refusal { code: Code::UnknownPass, .. }) => self.refresh().await,

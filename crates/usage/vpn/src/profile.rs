@@ -1,6 +1,5 @@
 //! Profiles in the formats of the stock clients, as files and as QR codes.
 
-use std::fmt::Write as _;
 use std::net::IpAddr;
 
 use alloy::primitives::B256;
@@ -15,8 +14,10 @@ use ts_rs::TS;
 
 use crate::wire::{Access, Cipher, MTU};
 
-/// `wg-quick` names the interface after the file.
+/// The longest name of a file without its extension. `wg-quick` names the interface after it, which Linux limits.
 const MAX_STEM_BYTES: usize = 15;
+/// So many bytes fill the 64 characters of a line of PEM.
+const PEM_LINE_BYTES: usize = 48;
 
 /// How a device connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -62,45 +63,38 @@ impl Profile {
         secret: &Secret,
         access: &Access,
     ) -> Result<Self> {
-        let (host, mut link) = (host_of(address), None);
-        let bracketed = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        let host = host_of(address);
+        let mut link = None;
         let text = match (secret, access) {
             (Secret::Wireguard(private), Access::Wireguard { port, key, addresses: (v4, v6), resolvers }) => {
-                let (private, key) = (STANDARD.encode(private), STANDARD.encode(key));
-                let resolvers =
-                    checked(resolvers)?.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ");
+                let private = STANDARD.encode(private);
+                let public = STANDARD.encode(key);
+                let resolvers = checked_resolvers(resolvers)?.join(", ");
+                let endpoint = with_port(host, *port);
                 format!(
-                    "[Interface]\nPrivateKey = {private}\nAddress = {v4}/32, {v6}/128\nDNS = {resolvers}\nMTU = {MTU}\n\n\
-                     [Peer]\nPublicKey = {key}\nEndpoint = {bracketed}:{port}\nAllowedIPs = 0.0.0.0/0, ::/0\n"
+                    "[Interface]\n\
+                     PrivateKey = {private}\n\
+                     Address = {v4}/32, {v6}/128\n\
+                     DNS = {resolvers}\n\
+                     MTU = {MTU}\n\
+                     \n\
+                     [Peer]\n\
+                     PublicKey = {public}\n\
+                     Endpoint = {endpoint}\n\
+                     AllowedIPs = 0.0.0.0/0, ::/0\n"
                 )
             }
             (Secret::Pem(key), Access::Openvpn { port, authority, certificate, resolvers }) => {
-                let mut text = format!(
-                    "client\ndev tun\nproto udp\nremote {host} {port}\nnobind\npersist-tun\nexplicit-exit-notify\n\
-                     remote-cert-tls server\ntun-mtu {MTU}\nroute-nopull\nredirect-gateway def1 ipv6\nsetenv opt block-outside-dns\n"
-                );
-                for resolver in checked(resolvers)? {
-                    let _ = writeln!(text, "dhcp-option DNS {resolver}");
-                }
-                format!(
-                    "{text}<ca>\n{}</ca>\n<cert>\n{}</cert>\n<key>\n{key}</key>\n",
-                    pem(authority),
-                    pem(certificate)
-                )
+                let mut text = openvpn_settings(host, *port, &checked_resolvers(resolvers)?);
+                text += &format!("<ca>\n{}</ca>\n", pem(authority));
+                text += &format!("<cert>\n{}</cert>\n", pem(certificate));
+                text += &format!("<key>\n{key}</key>\n");
+                text
             }
             (Secret::Password(cipher, secret), Access::Shadowsocks { port }) => {
-                let (method, password) = (cipher.kind().to_string(), STANDARD.encode(secret));
-                // SIP002: only the older ciphers have their user information in Base64.
-                let user = match cipher {
-                    Cipher::Chacha20 => URL_SAFE_NO_PAD.encode(format!("{method}:{password}")),
-                    Cipher::Aes2022 => format!("{method}:{}", urlencoding::encode(&password)),
-                };
-                link = Some(format!("ss://{user}@{bracketed}:{port}#{}", urlencoding::encode(name)));
-                let settings = json!({
-                    "server": host, "server_port": port, "method": method, "password": password,
-                    "local_address": "127.0.0.1", "local_port": 1080, "mode": "tcp_and_udp",
-                });
-                format!("{settings:#}\n")
+                let password = STANDARD.encode(secret);
+                link = Some(shadowsocks_link(name, &with_port(host, *port), *cipher, &password));
+                shadowsocks_settings(host, *port, *cipher, &password)
             }
             _ => return Err(Error::new(ErrorKind::Provider, "the exit has answered for another protocol")),
         };
@@ -121,13 +115,13 @@ impl Profile {
         format!("{}.{extension}", if stem.is_empty() { "device" } else { &stem })
     }
 
-    /// In black on white, whatever the terminal's colours are.
+    /// The profile as a QR code in black on white, whatever the terminal's colours are.
     pub fn qr_for_terminal(&self) -> Result<String> {
         let blocks = self.qr()?.render::<unicode::Dense1x2>().build();
         Ok(blocks.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m")).collect::<Vec<_>>().join("\n"))
     }
 
-    /// As an image.
+    /// The profile as the image of a QR code.
     pub fn qr_as_svg(&self) -> Result<String> {
         Ok(self.qr()?.render::<svg::Color<'_>>().module_dimensions(5, 5).build())
     }
@@ -143,21 +137,71 @@ impl Profile {
     }
 }
 
-/// Without brackets.
-pub(crate) fn host_of(address: &str) -> &str {
-    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
+fn openvpn_settings(host: &str, port: u16, resolvers: &[String]) -> String {
+    let mut text = format!(
+        "client\n\
+         dev tun\n\
+         proto udp\n\
+         remote {host} {port}\n\
+         nobind\n\
+         persist-tun\n\
+         explicit-exit-notify\n\
+         remote-cert-tls server\n\
+         tun-mtu {MTU}\n\
+         route-nopull\n\
+         redirect-gateway def1 ipv6\n\
+         setenv opt block-outside-dns\n"
+    );
+    for resolver in resolvers {
+        text += &format!("dhcp-option DNS {resolver}\n");
+    }
+    text
 }
 
-/// Without a resolver, a device would ask its own network.
-fn checked(resolvers: &[IpAddr]) -> Result<&[IpAddr]> {
+fn shadowsocks_settings(host: &str, port: u16, cipher: Cipher, password: &str) -> String {
+    let settings = json!({
+        "server": host,
+        "server_port": port,
+        "method": cipher.kind().to_string(),
+        "password": password,
+        "local_address": "127.0.0.1",
+        "local_port": 1080,
+        "mode": "tcp_and_udp",
+    });
+    format!("{settings:#}\n")
+}
+
+/// A link as SIP002 defines it, where only the older ciphers have their user information in Base64.
+fn shadowsocks_link(name: &str, endpoint: &str, cipher: Cipher, password: &str) -> String {
+    let method = cipher.kind();
+    let user = match cipher {
+        Cipher::Chacha20 => URL_SAFE_NO_PAD.encode(format!("{method}:{password}")),
+        Cipher::Aes2022 => format!("{method}:{}", urlencoding::encode(password)),
+    };
+    format!("ss://{user}@{endpoint}#{}", urlencoding::encode(name))
+}
+
+/// The host in `HOST:PORT`, without the brackets of an IPv6 address.
+pub(crate) fn host_of(address: &str) -> &str {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host.trim_matches(['[', ']'])
+}
+
+fn with_port(host: &str, port: u16) -> String {
+    let is_ipv6 = host.contains(':');
+    if is_ipv6 { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+/// The exit's resolvers as text. There has to be one, or a device would ask its own network.
+fn checked_resolvers(resolvers: &[IpAddr]) -> Result<Vec<String>> {
     if (1..=4).contains(&resolvers.len()) {
-        return Ok(resolvers);
+        return Ok(resolvers.iter().map(IpAddr::to_string).collect());
     }
     Err(Error::new(ErrorKind::Provider, "the exit names no resolver, or more than four"))
 }
 
 fn pem(der: &[u8]) -> String {
-    let lines: String = der.chunks(48).map(|line| STANDARD.encode(line) + "\n").collect();
+    let lines: String = der.chunks(PEM_LINE_BYTES).map(|line| STANDARD.encode(line) + "\n").collect();
     format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n")
 }
 
@@ -170,9 +214,11 @@ mod tests {
 
     #[test]
     fn the_library_reads_links_with_the_name_and_the_key_of_the_exit() {
-        let (name, secret) = ("Ann's \"phone\" #2 ü", B256::repeat_byte(0xfb));
+        let name = "Ann's \"phone\" #2 ü";
+        let secret = B256::repeat_byte(0xfb);
         for (cipher, address) in [(Cipher::Chacha20, "vpn.example.com:1"), (Cipher::Aes2022, "[2a00::1]:1")] {
-            let (password, access) = (Secret::Password(cipher, secret), Access::Shadowsocks { port: 7 });
+            let password = Secret::Password(cipher, secret);
+            let access = Access::Shadowsocks { port: 7 };
             let profile = Profile::new(name, Protocol::Shadowsocks, address, &password, &access).unwrap();
             let read = ServerConfig::from_url(profile.link.as_ref().unwrap()).unwrap();
             assert_eq!(

@@ -1,7 +1,10 @@
 //! Buys passes, finds them on this machine, and adds money to one.
 
+#[cfg(test)]
+mod tests;
+
 use std::path::PathBuf;
-use std::time::{Instant, UNIX_EPOCH};
+use std::time::Instant;
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
@@ -11,15 +14,17 @@ use iono_client::tx::StepReceipt;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_metered::{Code, Market, cents};
 use iono_primitives::money::parse_decimal;
+use iono_records::SigningKey;
+use iono_time::unix_now;
 use iono_usage::fund_id;
-use iono_vault::SigningKey;
 use serde::Serialize;
 
 use crate::exits::{Exit, dollars};
 use crate::folder::{Folder, RECORD, Record, VERSION};
-use crate::pass::{LAG, POLL, Pass};
+use crate::pass::{POLL_PAUSE, Pass, RPC_LAG};
 use crate::status::PassStatus;
 use crate::terms::{DollarPrice, Mode, Terms};
+use crate::wire::Offer;
 
 /// The passes of a folder, in the client's market.
 #[derive(Clone)]
@@ -30,11 +35,11 @@ pub struct Vpn {
 
 /// What to buy.
 pub struct Purchase<'a> {
-    /// Whose exit.
+    /// The provider whose exit is to be used.
     pub provider: u32,
-    /// Whole tokens.
+    /// The most that the pass may cost, in whole tokens.
     pub limit: &'a str,
-    /// The default one without it.
+    /// The token to pay in; `None` for the default one.
     pub token: Option<&'a str>,
     /// Who signs the bill.
     pub mode: Mode,
@@ -53,46 +58,48 @@ pub struct Bought {
 }
 
 impl Vpn {
-    /// The folder is made with the first pass.
+    /// Keeps passes in the folder `root`, which is made with the first pass.
     #[must_use]
     pub fn new(client: &Client, root: PathBuf) -> Self {
         Self { client: client.clone(), root }
     }
 
-    /// The oldest first.
+    /// Reads the passes of the client's market, the oldest first.
     pub fn passes(&self) -> Result<Vec<Pass>> {
-        let (book, mut all) = (Market::of(&self.client)?.book, Folder::all(&self.root)?);
+        let book = Market::of(&self.client)?.book;
+        let mut all = Folder::all(&self.root)?;
         all.retain(|(_, record)| record.book == book);
         all.sort_by_key(|(_, record)| (record.bought_at, record.fund));
         all.into_iter().map(|(folder, record)| Pass::new(&self.client, folder, record)).collect()
     }
 
-    /// By the first digits of its id; without them the only one.
+    /// Finds a pass by the first digits of its id. Without digits it finds the only pass.
     pub fn find(&self, digits: Option<&str>) -> Result<Pass> {
         let digits = digits.unwrap_or_default().trim().to_ascii_lowercase();
         let mut all = self.passes()?;
         all.retain(|pass| format!("{:x}", pass.id()).starts_with(digits.trim_start_matches("0x")));
-        match (all.pop(), all.len()) {
-            (Some(only), 0) => Ok(only),
-            (Some(_), others) => Err(Error::new(ErrorKind::Usage, format!("{} passes fit", others + 1))
-                .hint("name one with --pass; `iono vpn status` lists them")),
-            (None, _) => {
-                Err(Error::new(ErrorKind::NotFound, format!("there is no pass {digits}").trim_end())
-                    .hint("`iono vpn status` lists those of this machine, and `iono vpn buy` buys one"))
-            }
+        if all.len() > 1 {
+            return Err(Error::new(ErrorKind::Usage, format!("{} passes fit", all.len()))
+                .hint("name one with --pass; `iono vpn status` lists them"));
         }
+        all.pop().ok_or_else(|| {
+            Error::new(ErrorKind::NotFound, format!("there is no pass {digits}").trim_end())
+                .hint("`iono vpn status` lists those of this machine, and `iono vpn buy` buys one")
+        })
     }
 
     /// Reserves the limit for the exit, and has it take the pass.
     pub async fn buy(&self, purchase: &Purchase<'_>) -> Result<Bought> {
         let tokens = self.client.tokens().await?;
         let token = self.client.pick_token(&tokens, purchase.token)?;
-        let (limit, exit) = (token.parse(purchase.limit)?, Exit::of(&self.client, purchase.provider).await?);
-        check_offer(&exit, purchase, token, limit)?;
+        let limit = token.parse(purchase.limit)?;
+        let exit = Exit::of(&self.client, purchase.provider).await?;
+        check_offer(&exit.offer, purchase, token, limit)?;
         let (pass, transactions) = self.reserve(&exit, token, limit, purchase.mode).await?;
         pass.announce(limit, transactions).await
     }
 
+    /// Writes the files of a new pass, and then opens its channel.
     async fn reserve(
         &self,
         exit: &Exit,
@@ -100,13 +107,22 @@ impl Vpn {
         limit: U256,
         mode: Mode,
     ) -> Result<(Pass, Vec<StepReceipt>)> {
-        let (signer, owner, limit) =
-            (PrivateKeySigner::random(), self.client.address().await?, narrow(limit)?);
-        let (key, price) = (SigningKey::of_pass(&signer).public(), exit.offer.price.in_token(token));
-        let terms = Terms { exit: exit.offer.account, key, price, mode };
-        let (salt, fund) = (terms.salt(), fund_id(owner, token.id, terms.salt()));
-        let channel =
-            (terms.channel(fund), if mode == Mode::Metered { terms.exit } else { signer.address() });
+        let owner = self.client.address().await?;
+        let limit = channel_limit(limit)?;
+        let signer = PrivateKeySigner::random();
+        let terms = Terms {
+            exit: exit.offer.account,
+            key: SigningKey::of_pass(&signer).public(),
+            price: exit.offer.price.in_token(token),
+            mode,
+        };
+        let salt = terms.salt();
+        let fund = fund_id(owner, token.id, salt);
+        let channel = terms.channel(fund);
+        let voucher_signer = match mode {
+            Mode::Metered => terms.exit,
+            Mode::Verified => signer.address(),
+        };
         let record = Record {
             version: VERSION,
             book: Market::of(&self.client)?.book,
@@ -117,17 +133,14 @@ impl Vpn {
             endpoint: exit.endpoint.clone(),
             terms,
             secret: signer.to_bytes(),
-            bought_at: UNIX_EPOCH.elapsed().unwrap_or_default().as_secs(),
+            bought_at: unix_now(),
         };
-        let pass = Pass::new(&self.client, Folder(self.root.join(format!("{fund:x}"))), record)?;
+        let folder = Folder(self.root.join(format!("{fund:x}")));
+        let pass = Pass::new(&self.client, folder, record)?;
+        // The key is saved first, so that no crash leaves a paid pass that nobody can use.
         pass.folder.write(RECORD, &pass.record)?;
-        let sent = pass.book.create_with_channel(token, salt, channel, limit).await;
-        // After other failures the transaction may still be mined.
-        let is_unsent = |error: &Error| {
-            error.plan.is_some()
-                || !matches!(error.kind, ErrorKind::Rpc | ErrorKind::Timeout | ErrorKind::Failed)
-        };
-        if sent.as_ref().is_err_and(is_unsent) {
+        let sent = pass.book.create_with_channel(token, salt, (channel, voucher_signer), limit).await;
+        if sent.as_ref().is_err_and(|error| !may_still_be_mined(error)) {
             pass.folder.remove_all()?;
         }
         Ok((pass, sent?))
@@ -139,60 +152,90 @@ impl Pass {
     pub async fn top_up(&self, amount: &str) -> Result<Bought> {
         self.require_owner().await?;
         let token = self.token().await?;
-        let (amount, channel) = (token.parse(amount)?, self.channel().await?.ok_or_else(Self::unpaid)?);
+        let amount = token.parse(amount)?;
+        let Some(channel) = self.channel().await? else {
+            return Err(Error::new(ErrorKind::NotFound, "the pass is not on the chain")
+                .hint("wait for its transaction"));
+        };
         let limit = channel.limit.saturating_add(amount);
-        let sent = self.book.top_up_channel(&token, channel.key, amount, narrow(limit)?).await?;
+        let sent = self.book.top_up_channel(&token, channel.key, amount, channel_limit(limit)?).await?;
         self.announce(limit, sent).await
     }
 
     /// Waits until the exit has seen the limit.
     async fn announce(&self, limit: U256, transactions: Vec<StepReceipt>) -> Result<Bought> {
-        let (start, bytes) = (Instant::now(), self.record.terms.bytes_for(limit));
+        let start = Instant::now();
+        let limit_bytes = self.record.terms.bytes_for(limit);
         loop {
             let refusal = match self.refresh().await {
-                Ok(usage) if usage.limit >= bytes => {
+                Ok(usage) if usage.limit >= limit_bytes => {
                     return Ok(Bought { status: self.status().await?, transactions });
                 }
                 Ok(_) => Code::Unavailable.because("it does not see the payment yet"),
                 Err(refusal) => refusal,
             };
-            if start.elapsed() > LAG || !matches!(refusal.code, Code::Unavailable | Code::UnknownPass) {
-                let id = format!("{:.8}", format!("{:x}", self.id()));
+            let may_lag = matches!(refusal.code, Code::Unavailable | Code::UnknownPass);
+            if !may_lag || start.elapsed() > RPC_LAG {
+                let mut id = format!("{:x}", self.id());
+                id.truncate(8);
                 let hint = format!(
                     "`iono vpn status --pass {id}` tries again, and `iono vpn close --pass {id}` returns the money"
                 );
                 return Err(self.failure(&refusal).hint(hint));
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_PAUSE).await;
         }
-    }
-
-    fn unpaid() -> Error {
-        Error::new(ErrorKind::NotFound, "the pass is not on the chain").hint("wait for its transaction")
     }
 }
 
-fn check_offer(Exit { offer, .. }: &Exit, purchase: &Purchase<'_>, token: &Token, limit: U256) -> Result<()> {
-    let most = parse_decimal(purchase.max_price, DollarPrice::DECIMALS);
-    let (most, least) = (most.or_fail(ErrorKind::Usage, "--max-price")?, cents(token, offer.min_limit_cents));
-    let why = if U256::from(offer.price.0) > most {
-        format!(
-            "asks {} dollars for a gigabyte, and --max-price is {}",
-            dollars(offer.price),
-            purchase.max_price
-        )
-    } else if limit < least {
-        format!("takes limits from {} on", token.show(least))
+/// Why a user does not buy at an exit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    PriceTooHigh,
+    LimitTooLow,
+    NoRoom,
+}
+
+/// Compares an offer with the user's highest price, in the unit of [`DollarPrice`], and the user's limit with the
+/// exit's least, both in the token's smallest unit.
+fn obstacle(offer: &Offer, max_price: U256, limit: U256, min_limit: U256) -> Option<Obstacle> {
+    if U256::from(offer.price.0) > max_price {
+        Some(Obstacle::PriceTooHigh)
+    } else if limit < min_limit {
+        Some(Obstacle::LimitTooLow)
     } else if !offer.has_room {
-        "takes no new passes".to_owned()
+        Some(Obstacle::NoRoom)
     } else {
-        return Ok(());
+        None
+    }
+}
+
+/// Fails with the [`Obstacle`] in words, if there is one.
+fn check_offer(offer: &Offer, purchase: &Purchase<'_>, token: &Token, limit: U256) -> Result<()> {
+    let max_price =
+        parse_decimal(purchase.max_price, DollarPrice::DECIMALS).or_fail(ErrorKind::Usage, "--max-price")?;
+    let min_limit = cents(token, offer.min_limit_cents);
+    let why = match obstacle(offer, max_price, limit, min_limit) {
+        None => return Ok(()),
+        Some(Obstacle::PriceTooHigh) => {
+            let price = dollars(offer.price);
+            format!("asks {price} dollars for a gigabyte, and --max-price is {}", purchase.max_price)
+        }
+        Some(Obstacle::LimitTooLow) => format!("takes limits from {} on", token.show(min_limit)),
+        Some(Obstacle::NoRoom) => "takes no new passes".to_owned(),
     };
     Err(Error::new(ErrorKind::Provider, format!("the exit of provider {} {why}", offer.provider))
         .hint("nothing was sent; `iono vpn exits` lists all"))
 }
 
-fn narrow(limit: U256) -> Result<U96> {
+/// Whether a payment that has failed in this way may get into a block all the same.
+fn may_still_be_mined(error: &Error) -> bool {
+    let is_dry_run = error.plan.is_some();
+    !is_dry_run && matches!(error.kind, ErrorKind::Rpc | ErrorKind::Timeout | ErrorKind::Failed)
+}
+
+/// A limit in the 96 bits that a channel has for it.
+fn channel_limit(limit: U256) -> Result<U96> {
     U96::checked_from_limbs_slice(limit.as_limbs())
         .ok_or_else(|| Error::new(ErrorKind::Usage, "the limit is too high"))
 }

@@ -13,7 +13,6 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use shadowsocks::ServerConfig;
 use shadowsocks::config::ServerType;
@@ -27,14 +26,15 @@ use crate::devices::SOCKS_DEVICE;
 use crate::pass::Pass;
 use crate::profile::host_of;
 use crate::terms::Mode;
-use crate::wire::{Access, CREDIT_BYTES, Cipher, Credential, State};
+use crate::wire::{Access, Cipher, Credential, State};
 
-/// The library's client of the 2022 ciphers pads its first message with memory that it has not cleared.
+/// The older cipher is used, since the library's client of the 2022 ciphers pads its first message with memory that it
+/// has not cleared.
 const CIPHER: Cipher = Cipher::Chacha20;
-/// Between two questions to the exit, unless a voucher is due.
-const INTERVAL: Duration = Duration::from_secs(2);
-/// An exit stops at its credit, but for what its connections are writing then.
-const MAX_DIFFERENCE: u64 = CREDIT_BYTES * 3 / 2;
+/// The time between two questions to the exit, unless a voucher is due sooner.
+const QUESTION_PAUSE: Duration = Duration::from_secs(2);
+/// How long connections may read what is still on its way when the server stops.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A server that listens.
 pub struct Socks {
@@ -73,14 +73,7 @@ impl Socks {
         };
         let mut counted = pass.counted()?;
         if accept_count {
-            let stated = pass.usage().await.map_err(|refusal| pass.failure(&refusal))?.used;
-            if stated > counted.saturating_add(MAX_DIFFERENCE) {
-                let why =
-                    format!("the exit counts {} more than this machine", format_bytes(stated - counted));
-                return Err(Error::new(ErrorKind::Provider, why)
-                    .hint("it overstates: end the pass with `iono vpn close`"));
-            }
-            counted = counted.max(stated);
+            counted = pass.accept_count_of_exit(counted).await?;
         }
         let exit = (host_of(pass.record.endpoint.address()).to_owned(), port);
         let server = ServerConfig::new(exit.clone(), STANDARD.encode(secret), CIPHER.kind());
@@ -102,10 +95,13 @@ impl Socks {
     /// Serves until `stop`, and destroys the channel. `tell` gets each reason for which traffic stops, and `None` when it
     /// flows again. Returns the bytes of this run.
     pub async fn serve(self, stop: impl Future<Output = ()>, tell: impl Fn(Option<&str>)) -> Result<u64> {
-        let (before, mut connections) = (self.relay.counter.total(), JoinSet::new());
+        let before = self.relay.counter.total();
+        let mut connections = JoinSet::new();
         let accept = async {
             loop {
-                connections.spawn(Arc::clone(&self.relay).serve(iono_net::accept(&self.listener).await.0));
+                let (program, _) = iono_net::accept(&self.listener).await;
+                connections.spawn(Arc::clone(&self.relay).serve(program));
+                // Connections that have ended leave the set.
                 while connections.try_join_next().is_some() {}
             }
         };
@@ -117,7 +113,7 @@ impl Socks {
         // From here on the exit sends nothing more, so the connections can read what is on its way.
         let removed = self.pass.unregister(SOCKS_DEVICE).await;
         self.relay.counter.discard();
-        let _ = tokio::time::timeout(INTERVAL, connections.join_all()).await;
+        let _ = tokio::time::timeout(STOP_TIMEOUT, connections.join_all()).await;
         let total = self.relay.counter.total();
         self.pass.save_count(total)?;
         if self.is_verified() && removed.is_ok() {
@@ -128,11 +124,14 @@ impl Socks {
 
     /// Asks the exit for the pass's state, and signs. It ends only if the count cannot be saved.
     async fn follow(&self, tell: impl Fn(Option<&str>)) -> Result<()> {
-        let (counter, mut told, mut saved) = (&self.relay.counter, None, None);
+        let counter = &self.relay.counter;
+        let mut told = None;
+        let mut saved = None;
         loop {
             let total = counter.total();
-            if saved.replace(total) != Some(total) {
+            if saved != Some(total) {
                 self.pass.save_count(total)?;
+                saved = Some(total);
             }
             let usage = if self.is_verified() {
                 self.pass.pay(counter.arrived()).await
@@ -153,10 +152,11 @@ impl Socks {
                 tell(reason.as_deref());
                 told = reason;
             }
-            let is_due = async {
-                if self.is_verified() { counter.until_due(total).await } else { std::future::pending().await }
-            };
-            let _ = tokio::time::timeout(INTERVAL, is_due).await;
+            if self.is_verified() {
+                let _ = tokio::time::timeout(QUESTION_PAUSE, counter.until_voucher_is_due(total)).await;
+            } else {
+                tokio::time::sleep(QUESTION_PAUSE).await;
+            }
         }
     }
 

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, B256};
 use iono_client::time::format_timestamp;
 use iono_client::{Amount, Result};
-use iono_metered::{Refusal, is_lasting};
+use iono_metered::Refusal;
 use iono_usage::Channel;
 use serde::Serialize;
 use ts_rs::TS;
@@ -49,16 +49,18 @@ pub struct PassStatus {
 }
 
 impl Pass {
-    /// It also tells the exit of a payment that it has missed.
+    /// Reads the pass from the chain and from its exit. It also tells the exit of a payment that it has missed.
     pub async fn status(&self) -> Result<PassStatus> {
-        let (terms, (token, channel)) = (&self.record.terms, tokio::try_join!(self.token(), self.channel())?);
-        let (limit, paid) = channel.as_ref().map(|channel| (channel.limit, channel.paid)).unwrap_or_default();
+        let terms = &self.record.terms;
+        let (token, channel) = tokio::try_join!(self.token(), self.channel())?;
+        let Channel { limit, paid, .. } = channel.clone().unwrap_or_default();
         let mut usage = self.usage().await;
         if usage.as_ref().is_ok_and(|usage| usage.limit < terms.bytes_for(limit)) {
             usage = self.refresh().await.or(usage);
         }
         let (state, reason) = explain(channel.as_ref(), &usage);
         let used_bytes = usage.as_ref().ok().map(|usage| usage.used);
+        let counted_cost = terms.cost(used_bytes.unwrap_or(0));
         Ok(PassStatus {
             pass: self.id(),
             owner: self.record.owner,
@@ -69,7 +71,7 @@ impl Pass {
             token: token.symbol.clone(),
             price: token.amount(terms.price),
             limit: token.amount(limit),
-            cost: token.amount(terms.cost(used_bytes.unwrap_or(0)).min(limit).max(paid)),
+            cost: token.amount(counted_cost.min(limit).max(paid)),
             paid: token.amount(paid),
             used_bytes,
             limit_bytes: terms.bytes_for(limit),
@@ -99,27 +101,28 @@ impl State {
     }
 }
 
+/// The state of a pass with its reason. What the chain shows comes before what the exit says.
 fn explain(channel: Option<&Channel>, usage: &Result<Usage, Refusal>) -> (State, Option<String>) {
-    let state = match (channel, usage) {
-        (None, _) => {
-            return (
-                State::Unknown,
-                Some("the chain does not show it yet; after a day `iono vpn close` deletes it".to_owned()),
-            );
-        }
-        (Some(channel), _) if !channel.closed && !channel.closesAt.is_zero() => {
-            let end = format_timestamp(channel.closesAt.saturating_to::<u64>().saturating_mul(1_000));
-            return (State::Ended, Some(format!("its notice ends at {end}: run `iono vpn close` then")));
-        }
-        (Some(channel), _) if !is_lasting(channel) => State::Ended,
-        (_, Ok(usage)) => usage.state,
-        (_, Err(refusal)) => {
+    let with_usual_reason = |state: State| (state, state.reason().map(str::to_owned));
+    let Some(channel) = channel else {
+        let reason = "the chain does not show it yet; after a day `iono vpn close` deletes it";
+        return (State::Unknown, Some(reason.to_owned()));
+    };
+    if channel.closed {
+        return with_usual_reason(State::Ended);
+    }
+    if !channel.closesAt.is_zero() {
+        let end = format_timestamp(channel.closesAt.saturating_to::<u64>().saturating_mul(1_000));
+        return (State::Ended, Some(format!("its notice ends at {end}: run `iono vpn close` then")));
+    }
+    match usage {
+        Ok(usage) => with_usual_reason(usage.state),
+        Err(refusal) => {
             let reason = format!(
                 "the exit does not serve it ({refusal}). If this machine is in its tunnel, leave that and ask again; \
                  otherwise `iono vpn close` returns the unused money"
             );
-            return (State::Unknown, Some(reason));
+            (State::Unknown, Some(reason))
         }
-    };
-    (state, state.reason().map(str::to_owned))
+    }
 }

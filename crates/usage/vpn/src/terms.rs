@@ -4,8 +4,8 @@ use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, B256, U256, keccak256};
 use alloy::sol_types::SolValue as _;
 use iono_client::token::Token;
+use iono_records::PublicKey;
 use iono_usage::ChannelKey;
-use iono_vault::PublicKey;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -30,11 +30,13 @@ impl DollarPrice {
     /// Decimals of a dollar.
     pub const DECIMALS: u8 = 8;
 
-    /// In the token's smallest unit, rounded up; at least one.
+    /// The price in the token's smallest unit. It is rounded up, and at least one.
     #[must_use]
     pub fn in_token(self, token: &Token) -> U256 {
-        let whole = U256::from(10).saturating_pow(U256::from(token.decimals));
-        U256::from(self.0).saturating_mul(whole).div_ceil(U256::from(token.price.max(1))).max(U256::ONE)
+        let units_per_token = U256::from(10).saturating_pow(U256::from(token.decimals));
+        let token_price = U256::from(token.price.max(1));
+        let units = U256::from(self.0).saturating_mul(units_per_token).div_ceil(token_price);
+        units.max(U256::ONE)
     }
 }
 
@@ -45,7 +47,7 @@ pub struct Terms {
     pub exit: Address,
     /// The only key that may manage the pass at the exit.
     pub key: PublicKey,
-    /// Of a gigabyte in either direction, in the token's smallest unit.
+    /// The price of a gigabyte in either direction, in the token's smallest unit.
     pub price: U256,
     /// Who signs.
     pub mode: Mode,
@@ -66,13 +68,13 @@ impl Terms {
         ChannelKey { fund, payee: U160::from_be_bytes(self.exit.0.0), salt: U96::ZERO }
     }
 
-    /// Rounded down.
+    /// What so many bytes cost, rounded down.
     #[must_use]
     pub fn cost(&self, bytes: u64) -> U256 {
         self.price.saturating_mul(U256::from(bytes)) / U256::from(GIGABYTE)
     }
 
-    /// What an amount buys, rounded down.
+    /// The bytes that an amount buys, rounded down.
     #[must_use]
     pub fn bytes_for(&self, amount: U256) -> u64 {
         (amount.saturating_mul(U256::from(GIGABYTE)) / self.price.max(U256::ONE)).saturating_to()
@@ -108,7 +110,8 @@ mod tests {
     proptest! {
         #[test]
         fn what_an_amount_buys_never_costs_more(price in 1..1_u128 << 70, amount in 0..1_u128 << 96) {
-            let (terms, amount) = (terms(price), U256::from(amount));
+            let terms = terms(price);
+            let amount = U256::from(amount);
             prop_assert!(terms.cost(terms.bytes_for(amount)) <= amount);
         }
     }

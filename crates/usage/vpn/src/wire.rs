@@ -14,9 +14,9 @@ use crate::terms::DollarPrice;
 
 /// A verified pass signs after so many bytes.
 pub const VOUCHER_BYTES: u64 = 4 << 20;
-/// What an exit sends for it beyond its last voucher.
+/// The bytes that an exit passes for a verified pass beyond its last voucher.
 pub const CREDIT_BYTES: u64 = 16 << 20;
-/// Of the tunnels.
+/// The largest packet in the tunnels, in bytes.
 pub const MTU: u16 = 1_420;
 
 /// `GET /v1/exit`.

@@ -17,17 +17,24 @@ pub(super) struct Counter {
     total: watch::Sender<u64>,
     /// The connections to the exit.
     sockets: Mutex<HashMap<u64, OwnedFd>>,
-    next: AtomicU64,
+    next_socket_id: AtomicU64,
     is_discarding: watch::Sender<bool>,
 }
 
-/// Keeps a socket in its counter.
-pub(super) struct Watched<'a>(&'a Counter, u64);
+/// Keeps a socket in its counter until it is dropped.
+pub(super) struct Watched<'a> {
+    counter: &'a Counter,
+    socket_id: u64,
+}
 
 impl Counter {
     pub(super) fn new(total: u64) -> Self {
-        let (total, is_discarding) = (watch::Sender::new(total), watch::Sender::new(false));
-        Self { total, sockets: Mutex::default(), next: AtomicU64::new(0), is_discarding }
+        Self {
+            total: watch::Sender::new(total),
+            sockets: Mutex::default(),
+            next_socket_id: AtomicU64::new(0),
+            is_discarding: watch::Sender::new(false),
+        }
     }
 
     pub(super) fn add(&self, bytes: usize) {
@@ -46,15 +53,17 @@ impl Counter {
         total.saturating_add(waiting * PAYLOAD_PERCENT / 100)
     }
 
-    pub(super) async fn until_due(&self, signed: u64) {
-        // The sender is in `self`.
-        let _ = self.total.subscribe().wait_for(|total| *total >= signed.saturating_add(VOUCHER_BYTES)).await;
+    pub(super) async fn until_voucher_is_due(&self, signed_bytes: u64) {
+        let due_at = signed_bytes.saturating_add(VOUCHER_BYTES);
+        // Waiting cannot fail, since `self` has the sender.
+        let _ = self.total.subscribe().wait_for(|total| *total >= due_at).await;
     }
 
+    /// Includes what waits in this socket in [`Counter::arrived`].
     pub(super) fn watch(&self, stream: &TcpStream) -> std::io::Result<Watched<'_>> {
-        let id = self.next.fetch_add(1, Relaxed);
-        self.sockets.lock().insert(id, stream.as_fd().try_clone_to_owned()?);
-        Ok(Watched(self, id))
+        let socket_id = self.next_socket_id.fetch_add(1, Relaxed);
+        self.sockets.lock().insert(socket_id, stream.as_fd().try_clone_to_owned()?);
+        Ok(Watched { counter: self, socket_id })
     }
 
     /// From now on, what arrives is counted and not passed on.
@@ -69,6 +78,6 @@ impl Counter {
 
 impl Drop for Watched<'_> {
     fn drop(&mut self) {
-        self.0.sockets.lock().remove(&self.1);
+        self.counter.sockets.lock().remove(&self.socket_id);
     }
 }

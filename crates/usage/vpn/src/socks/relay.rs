@@ -22,19 +22,19 @@ use super::counter::Counter;
 
 /// The largest chunk of the cipher.
 const BUFFER_BYTES: usize = 0x3fff;
-/// For a program's first bytes, which then travel with the address.
-const FIRST_BYTES: Duration = Duration::from_millis(100);
+/// How long a connection waits for a program's first bytes, which then travel with the address.
+const FIRST_BYTES_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long an exit may go on sending for a program that is gone.
-const DRAIN: Duration = Duration::from_secs(5);
-/// And how much: what the sockets of both ends hold.
-const DRAIN_BYTES: usize = 8 << 20;
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How much an exit may go on sending for a program that is gone. The sockets of both ends can hold so much.
+const MAX_DRAINED_BYTES: usize = 8 << 20;
 
 pub(super) struct Relay {
     pub(super) context: SharedContext,
     pub(super) server: ServerConfig,
     pub(super) exit: (String, u16),
     pub(super) counter: Counter,
-    /// New connections are refused.
+    /// Whether new connections are refused, because the exit would not serve them.
     pub(super) is_stopped: AtomicBool,
 }
 
@@ -46,6 +46,7 @@ impl Relay {
         }
     }
 
+    /// Answers the program's handshake. Returns a connection to the exit, and the target that the program wants.
     async fn connect(&self, program: &mut TcpStream) -> io::Result<(TcpStream, Address)> {
         if !HandshakeRequest::read_from(program).await?.methods.contains(&SOCKS5_AUTH_METHOD_NONE) {
             HandshakeResponse::new(SOCKS5_AUTH_METHOD_NOT_ACCEPTABLE).write_to(program).await?;
@@ -60,21 +61,25 @@ impl Relay {
             }
             _ => Err(Reply::CommandNotSupported),
         };
-        let reply = exit.as_ref().map_or_else(|reply| *reply, |_| Reply::Succeeded);
-        TcpResponseHeader::new(reply, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)).into())
-            .write_to(program)
-            .await?;
-        Ok((exit.map_err(|_| io::ErrorKind::ConnectionRefused)?, request.address))
+        let reply = match &exit {
+            Ok(_) => Reply::Succeeded,
+            Err(reply) => *reply,
+        };
+        let no_address = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        TcpResponseHeader::new(reply, no_address.into()).write_to(program).await?;
+        let exit = exit.map_err(|_| io::ErrorKind::ConnectionRefused)?;
+        Ok((exit, request.address))
     }
 
     /// It reads to the end of what the exit sends, also for a program that is gone: then both have the same count.
     async fn copy(&self, mut program: TcpStream, exit: TcpStream, target: Address) -> io::Result<()> {
         program.set_nodelay(true)?;
         exit.set_nodelay(true)?;
-        let (_watched, is_gone) = (self.counter.watch(&exit)?, Notify::new());
+        let _watched = self.counter.watch(&exit)?;
+        let is_gone = Notify::new();
         let exit = ProxyClientStream::from_stream(Arc::clone(&self.context), exit, &self.server, target);
-        let ((from_exit, mut to_exit), (from_program, to_program)) =
-            (tokio::io::split(exit), program.split());
+        let (from_exit, mut to_exit) = tokio::io::split(exit);
+        let (from_program, to_program) = program.split();
         let up = async {
             let is_cut = tokio::select! {
                 sent = self.upload(from_program, &mut to_exit) => sent.is_err(),
@@ -84,7 +89,7 @@ impl Relay {
             if !is_cut {
                 is_gone.notified().await;
             }
-            tokio::time::sleep(DRAIN).await;
+            tokio::time::sleep(DRAIN_TIMEOUT).await;
         };
         tokio::select! {
             received = self.download(from_exit, to_program, &is_gone) => received,
@@ -99,8 +104,8 @@ impl Relay {
     ) -> io::Result<()> {
         let mut buffer = vec![0; BUFFER_BYTES];
         let room = BUFFER_BYTES - Address::max_serialized_len();
-        let first = timeout(FIRST_BYTES, from.read(&mut buffer[..room])).await.unwrap_or(Ok(0))?;
-        // Also without bytes, since some servers speak first.
+        let first = timeout(FIRST_BYTES_TIMEOUT, from.read(&mut buffer[..room])).await.unwrap_or(Ok(0))?;
+        // The address is sent even without bytes, since some servers speak first.
         self.counter.add(to.write(&buffer[..first]).await?);
         loop {
             let read = from.read(&mut buffer).await?;
@@ -118,11 +123,15 @@ impl Relay {
         mut to: impl AsyncWrite + Unpin,
         is_gone: &Notify,
     ) -> io::Result<()> {
-        let (mut buffer, mut passes_on, mut drained) = (vec![0; BUFFER_BYTES], true, 0);
+        let mut buffer = vec![0; BUFFER_BYTES];
+        let mut passes_on = true;
+        let mut drained_bytes = 0;
         loop {
             let read = from.read(&mut buffer).await?;
-            drained += if passes_on { 0 } else { read };
-            if read == 0 || drained > DRAIN_BYTES {
+            if !passes_on {
+                drained_bytes += read;
+            }
+            if read == 0 || drained_bytes > MAX_DRAINED_BYTES {
                 return Ok(());
             }
             self.counter.add(read);

@@ -1,14 +1,20 @@
 //! Signs for a verified pass: never more than both ends have counted.
 
-use iono_client::Result;
+#[cfg(test)]
+mod tests;
+
+use iono_client::size::format_bytes;
+use iono_client::{Error, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer};
 use iono_metered::{Code, Refusal};
 use reqwest::Method;
 
 use crate::pass::Pass;
-use crate::wire::Usage;
+use crate::wire::{CREDIT_BYTES, Usage};
 
 const COUNT: &str = "count.json";
+/// How far an honest exit's count can be ahead. It stops at its credit, but for what its connections are writing then.
+const MAX_LEAD_BYTES: u64 = CREDIT_BYTES * 3 / 2;
 
 impl Pass {
     /// The bytes of all runs of `socks` on this machine.
@@ -20,15 +26,36 @@ impl Pass {
         self.folder.write(COUNT, &bytes)
     }
 
+    /// Asks the exit for its count, and returns the count that this machine goes on with.
+    pub(super) async fn accept_count_of_exit(&self, counted: u64) -> Result<u64> {
+        let stated = self.usage().await.map_err(|refusal| self.failure(&refusal))?.used;
+        accepted_count(counted, stated).ok_or_else(|| {
+            let why = format!("the exit counts {} more than this machine", format_bytes(stated - counted));
+            Error::new(ErrorKind::Provider, why).hint("it overstates: end the pass with `iono vpn close`")
+        })
+    }
+
+    /// Sends a voucher if more is owed, given that this machine has counted so many bytes.
     pub(crate) async fn pay(&self, counted: u64) -> Result<Usage, Refusal> {
-        let (terms, usage) = (&self.record.terms, self.usage().await?);
-        let bytes = counted.min(usage.used);
-        if bytes <= usage.signed {
-            return Ok(usage);
-        }
+        let usage = self.usage().await?;
+        let Some(bytes) = bytes_to_sign(counted, &usage) else { return Ok(usage) };
+        let terms = &self.record.terms;
         let total = terms.cost(bytes).saturating_to();
-        let voucher = self.book.vouchers().sign(&self.signer, terms.channel(self.id()), total, total);
+        let traffic = total;
+        let voucher = self.book.vouchers().sign(&self.signer, terms.channel(self.id()), total, traffic);
         let voucher = voucher.map_err(|error| Code::Invalid.because(error))?;
         Peer::json(self.request(Method::POST, "/vouchers").json(&voucher), PATIENCE).await
     }
+}
+
+/// The bytes that both ends have counted, or `None` if the exit has a voucher for them.
+fn bytes_to_sign(counted: u64, at_exit: &Usage) -> Option<u64> {
+    let agreed = counted.min(at_exit.used);
+    (agreed > at_exit.signed).then_some(agreed)
+}
+
+/// The higher of this machine's count and the one that the exit states, or `None` if the exit must be overstating.
+fn accepted_count(counted: u64, stated: u64) -> Option<u64> {
+    let is_plausible = stated <= counted.saturating_add(MAX_LEAD_BYTES);
+    is_plausible.then_some(counted.max(stated))
 }
