@@ -16,10 +16,12 @@ use libfuzzer_sys::fuzz_target;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-const BOOK: (u64, Address) = (1, Address::repeat_byte(2));
+const CHAIN_ID: u64 = 1;
+const USAGE_BOOK: Address = Address::repeat_byte(2);
 static WALLET: LazyLock<PrivateKeySigner> =
     LazyLock::new(|| PrivateKeySigner::from_bytes(&B256::repeat_byte(1)).unwrap());
-static KEYS: LazyLock<VaultKeys> = LazyLock::new(|| VaultKeys::derive(&WALLET, BOOK, B256::ZERO, B256::ZERO));
+static KEYS: LazyLock<VaultKeys> =
+    LazyLock::new(|| VaultKeys::derive(&WALLET, (CHAIN_ID, USAGE_BOOK), B256::ZERO, B256::ZERO));
 
 fuzz_target!(|bytes: &[u8]| {
     // Any owner can sign any record, so the checks behind the signature get arbitrary ones too.
@@ -34,11 +36,11 @@ fuzz_target!(|bytes: &[u8]| {
     message::<Custody>(bytes);
     record::<Vec<Change>>(bytes);
     if let Some(signed) = record::<SignedDescriptor>(bytes) {
-        assert!(signed.verify(signed.descriptor.vault, WALLET.address(), BOOK).is_err());
+        assert!(signed.verify(signed.descriptor.vault, WALLET.address(), (CHAIN_ID, USAGE_BOOK)).is_err());
     }
     if let Some(descriptor) = record::<Descriptor>(bytes) {
-        let signed = descriptor.clone().sign(&WALLET, BOOK).unwrap();
-        if signed.verify(descriptor.vault, WALLET.address(), BOOK).is_ok() {
+        let signed = descriptor.clone().sign(&WALLET, (CHAIN_ID, USAGE_BOOK)).unwrap();
+        if signed.verify(descriptor.vault, WALLET.address(), (CHAIN_ID, USAGE_BOOK)).is_ok() {
             let holders = descriptor.wanted_holders();
             assert!((1..=holders).contains(&descriptor.read_quorum(holders)));
         }

@@ -12,9 +12,9 @@ use crate::object::{Extent, Object, ObjectName};
 pub enum Change {
     /// Adds or replaces an object, and creates its bucket if there is none.
     Put(ObjectName, Object),
-    /// Removes one, if it is there.
+    /// Removes an object, if it is there.
     Delete(ObjectName),
-    /// Removes all whose names begin with this one.
+    /// Removes all objects whose names begin with this one.
     DeletePrefix(ObjectName),
     /// Has all objects that use a slice use a copy of its bytes.
     Move(Move),
@@ -25,7 +25,7 @@ pub enum Change {
 pub struct Move {
     /// The root of the old slice.
     pub from: B256,
-    /// The root of the new one.
+    /// The root of the new slice.
     pub to: B256,
     /// Sorted ranges of the old slice that do not overlap, each with its start in the new one.
     pub ranges: Vec<(Range<u32>, u32)>,
@@ -35,11 +35,16 @@ impl Move {
     /// Where an extent is now; `None` if it was not copied.
     #[must_use]
     pub fn target(&self, extent: &Extent) -> Option<Extent> {
-        let Range { start, end } = extent.range;
-        let (copied, at) =
-            self.ranges[..self.ranges.partition_point(|(range, _)| range.start <= start)].last()?;
-        let moved = |offset: u32| at.checked_add(offset.checked_sub(copied.start)?);
-        let range = moved(start)?..moved(end)?;
-        (extent.root == self.from && end <= copied.end).then_some(Extent { root: self.to, range })
+        if extent.root != self.from {
+            return None;
+        }
+        // Only the last range that begins at or before the extent can contain it.
+        let beginning_before = self.ranges.partition_point(|(range, _)| range.start <= extent.range.start);
+        let (copied, new_start) = self.ranges[..beginning_before].last()?;
+        if extent.range.end > copied.end {
+            return None;
+        }
+        let moved = |offset: u32| new_start.checked_add(offset.checked_sub(copied.start)?);
+        Some(Extent { root: self.to, range: moved(extent.range.start)?..moved(extent.range.end)? })
     }
 }

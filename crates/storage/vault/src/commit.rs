@@ -1,33 +1,37 @@
 //! The journal is a chain of commits. Holders and indexers can read which slices a commit adds and frees, and no more.
 
 use alloy::primitives::{B256, Bytes};
+use iono_records::{Endpoint, FormatError, PublicKey, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::change::Change;
-use crate::error::FormatError;
-use crate::keys::{Endpoint, PublicKey, VaultKeys};
-use crate::message::{Message, Signed, decode, encode};
+use crate::keys::VaultKeys;
+use crate::message::{Message, Signed};
 use crate::piece::Piece;
 use crate::slice::{MAX_REPLICAS, Slice};
+
+/// A commit's number stays below this, so that it fits the signed integers of databases.
+const MAX_NUMBER: u64 = 1 << 62;
 
 /// The last commit of a journal; the default is that of an empty one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Head {
-    /// Commits count from 1.
+    /// The commit's number. Commits count from 1.
     pub number: u64,
-    /// Of the commit.
+    /// The commit's hash.
     pub hash: B256,
 }
 
 /// One step of a journal, signed by the vault.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commit {
-    /// What it continues.
+    /// The head of the journal that the commit continues.
     pub previous: Head,
-    /// New slices.
+    /// The slices that holders keep and bill from now on.
     pub added: Vec<Slice>,
     /// Slices that no object uses any more.
     pub freed: Vec<B256>,
+    /// The changes of names, sealed by the vault's key.
     changes: Bytes,
 }
 
@@ -36,7 +40,7 @@ impl Message for Commit {
 }
 
 impl Commit {
-    /// Of a signed commit.
+    /// Largest size of a signed commit.
     pub const MAX_BYTES: usize = 4 << 20;
 
     /// Encrypts the changes, and signs all.
@@ -47,7 +51,8 @@ impl Commit {
         (added, freed): (Vec<Slice>, Vec<B256>),
         changes: &[Change],
     ) -> Signed<Self> {
-        Signed::new(&Self { previous, added, freed, changes: keys.seal(encode(&changes)) }, &keys.signing)
+        let changes = keys.seal(encode(&changes));
+        Signed::new(&Self { previous, added, freed, changes }, &keys.signing)
     }
 
     /// Decrypts the changes.
@@ -61,7 +66,7 @@ impl Signed<Commit> {
     pub fn check(&self, vault: &PublicKey) -> Result<(Commit, Head), FormatError> {
         let commit = self.verify(vault)?;
         if self.size() > Commit::MAX_BYTES
-            || commit.previous.number >= 1 << 62
+            || commit.previous.number >= MAX_NUMBER
             || !commit.added.iter().all(Slice::is_valid)
         {
             return Err(FormatError::Invalid("a commit or one of its slices is too large"));
@@ -74,18 +79,18 @@ impl Signed<Commit> {
 /// Lets holders store a piece, and pass it on in this order. The vault or its indexer signs it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// Whose piece it is.
+    /// The vault that the piece belongs to.
     pub vault: B256,
-    /// What is stored.
+    /// The piece that is stored.
     pub piece: Piece,
-    /// The pipeline.
+    /// The pipeline: each holder passes the piece on to the next.
     pub holders: Vec<Endpoint>,
-    /// Unix seconds. Holders refuse an old grant, so that none of them can send the piece again later.
+    /// When the grant was signed, in Unix seconds. Holders refuse an old grant, so that none of them can send the piece again later.
     pub signed_at: u64,
 }
 
 impl Grant {
-    /// Of a pipeline.
+    /// Largest number of holders in a pipeline.
     pub const MAX_HOLDERS: usize = MAX_REPLICAS;
 }
 
@@ -96,11 +101,11 @@ impl Message for Grant {
 /// A holder's statement of what it has synced to its disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Custody {
-    /// For whom.
+    /// The vault that the statement is about.
     pub vault: B256,
-    /// It has the journal up to here. `None` in the answer to an upload.
+    /// The holder has the journal up to here. `None` in the answer to an upload.
     pub head: Option<Head>,
-    /// The uploaded piece, or those of that commit that it has.
+    /// The uploaded piece, or those of that commit that the holder has.
     pub pieces: Vec<Piece>,
 }
 

@@ -4,11 +4,9 @@ use alloy::primitives::{Address, B256, Bytes, Signature};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::{SolStruct as _, eip712_domain};
+use iono_records::{Endpoint, FormatError, Prices, PublicKey};
 use serde::{Deserialize, Serialize};
 
-use crate::error::FormatError;
-use crate::keys::{Endpoint, PublicKey};
-use crate::rent::Prices;
 use crate::slice::SHARDS;
 
 alloy::sol! {
@@ -30,26 +28,26 @@ alloy::sol! {
 /// An indexer, and the account with which it manages funds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manager {
-    /// Where it is.
+    /// Where the indexer is.
     pub endpoint: Endpoint,
-    /// Its account.
+    /// The indexer's account.
     pub account: Address,
 }
 
 /// A vault's settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Descriptor {
-    /// The id of its fund.
+    /// The id of the vault's fund.
     pub vault: B256,
-    /// A higher one replaces a lower one.
+    /// A descriptor with a higher revision replaces one with a lower.
     pub revision: u64,
-    /// Signs its commits.
+    /// The key that signs the vault's commits.
     pub key: PublicKey,
-    /// May read and copy its pieces.
+    /// The indexer, which may read and copy the vault's pieces.
     pub indexer: Manager,
-    /// Replaces the indexer when `UsageBook` lets it.
+    /// The indexer that replaces it when `UsageBook` lets it.
     pub standby: Option<Manager>,
-    /// Holders of each slice that is not coded.
+    /// The number of holders of each slice that is not coded.
     pub replicas: u8,
     /// Whether large slices are ten shards.
     pub is_coded: bool,
@@ -74,38 +72,43 @@ impl Descriptor {
     /// The indexer that works for the vault while the fund has this manager.
     #[must_use]
     pub fn active(&self, manager: Address) -> &Endpoint {
-        &self.standby.as_ref().filter(|standby| standby.account == manager).unwrap_or(&self.indexer).endpoint
+        match &self.standby {
+            Some(standby) if standby.account == manager => &standby.endpoint,
+            _ => &self.indexer.endpoint,
+        }
     }
 
     /// The keys of the vault, the indexer and the standby.
     #[must_use]
     pub fn keys(&self) -> Vec<PublicKey> {
-        let managers = [&self.indexer].into_iter().chain(&self.standby);
-        [self.key].into_iter().chain(managers.map(|manager| manager.endpoint.key)).collect()
+        let mut keys = vec![self.key, self.indexer.endpoint.key];
+        keys.extend(self.standby.as_ref().map(|standby| standby.endpoint.key));
+        keys
     }
 
     /// Whether it may replace another: a vault keeps its key and its redundancy.
     #[must_use]
     pub fn continues(&self, old: &Self) -> bool {
-        (self.key, self.replicas, self.is_coded) == (old.key, old.replicas, old.is_coded)
+        self.key == old.key && self.replicas == old.replicas && self.is_coded == old.is_coded
     }
 
-    /// Holders that a write needs.
+    /// The number of holders that a write needs.
     #[must_use]
     pub fn needed_holders(&self) -> usize {
         if self.is_coded { SHARDS } else { self.replicas.into() }
     }
 
-    /// Holders to keep: two spare ones, or one beside ten shards, so that writing goes on while they fail.
+    /// The number of holders to keep: two spare ones, or one beside ten shards, so that writing goes on while they fail.
     #[must_use]
     pub fn wanted_holders(&self) -> usize {
         self.needed_holders() + if self.is_coded { 1 } else { 2 }
     }
 
-    /// Holders that have to sync a commit. It is a majority, so no two commits with one number are acknowledged.
+    /// The number of holders that have to sync a commit. It is a majority, so no two commits with one number are acknowledged.
     #[must_use]
     pub fn write_quorum(&self) -> usize {
-        usize::from(self.replicas).max(self.wanted_holders() / 2 + 1)
+        let majority = self.wanted_holders() / 2 + 1;
+        majority.max(self.replicas.into())
     }
 
     /// Of this many holders, how many have to answer so that one of them has the last acknowledged commit.
@@ -117,8 +120,8 @@ impl Descriptor {
     fn hash(&self, (chain_id, book): (u64, Address)) -> B256 {
         let domain = eip712_domain! { name: "Ionosphere Vault", version: "1", chain_id: chain_id, verifying_contract: book, };
         let Self { vault, revision, key, indexer, standby, replicas, is_coded, ceiling } = self.clone();
-        let (standby, standby_manager) =
-            standby.map(|standby| (standby.endpoint.into(), standby.account)).unwrap_or_default();
+        let standby_manager = standby.as_ref().map(|standby| standby.account).unwrap_or_default();
+        let standby = standby.map(|standby| standby.endpoint.into()).unwrap_or_default();
         Vault {
             fund: vault,
             revision,

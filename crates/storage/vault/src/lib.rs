@@ -4,7 +4,6 @@
 mod change;
 mod commit;
 mod descriptor;
-mod error;
 mod keys;
 mod message;
 mod object;
@@ -14,19 +13,20 @@ mod receipt;
 mod rent;
 mod slice;
 
+pub use iono_records::{Endpoint, FormatError, MONTH, Price, Prices, PublicKey, SigningKey, decode, encode};
+
 pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
-pub use self::error::FormatError;
-pub use self::keys::{Endpoint, PublicKey, SigningKey, VaultKeys};
-pub use self::message::{Message, Signed, decode, encode};
+pub use self::keys::VaultKeys;
+pub use self::message::{Message, Signed};
 pub use self::object::{
     BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
 };
 pub use self::piece::{MAX_PIECE_BYTES, PROOF_BLOCK_BYTES, Piece};
 pub use self::placement::choose;
 pub use self::receipt::{MAX_CLOCK_SKEW, Receipt, SESSION_SECONDS, Session, UNRECEIPTED_BYTES};
-pub use self::rent::{DAY, GRACE, MIN_BILLED_BYTES, MONTH, Price, Prices, RETENTION};
+pub use self::rent::{GRACE, MIN_BILLED_BYTES, RETENTION};
 pub use self::slice::{
     DATA_SHARDS, MIN_CODED_BYTES, SHARDS, Slice, columns_of, encode_shards, restore_shard,
 };

@@ -1,33 +1,11 @@
-//! The encoding of all records, and signed messages: a version byte, then Postcard.
+//! Signed messages.
 
 use std::marker::PhantomData;
 
 use alloy::primitives::{B256, B512, Bytes};
+use iono_records::{FormatError, PublicKey, SigningKey, decode, encode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-use crate::error::FormatError;
-use crate::keys::{PublicKey, SigningKey};
-
-const VERSION: u8 = 1;
-
-/// The bytes of a record.
-#[must_use]
-pub fn encode(record: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(record, vec![VERSION]).expect("records have only types that Postcard writes")
-}
-
-/// Reads what [`encode`] wrote, and nothing after it.
-pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FormatError> {
-    match bytes.split_first() {
-        Some((&VERSION, rest)) => match postcard::take_from_bytes(rest) {
-            Ok((record, [])) => Ok(record),
-            _ => Err(FormatError::Invalid("a record is damaged, or has a kind that a later release added")),
-        },
-        Some((version, _)) => Err(FormatError::Version(*version)),
-        None => Err(FormatError::Invalid("a record is empty")),
-    }
-}
 
 /// A record that is signed.
 pub trait Message: Serialize + DeserializeOwned {
@@ -64,7 +42,7 @@ impl<T: Message> Signed<T> {
         B256::new(blake3::derive_key(T::CONTEXT, &self.bytes))
     }
 
-    /// Bytes of the message.
+    /// The size of the encoded message, in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         self.bytes.len()

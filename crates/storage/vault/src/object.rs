@@ -7,16 +7,15 @@ use std::str::FromStr;
 
 use alloy::primitives::B256;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
-
-use crate::error::FormatError;
 
 /// Plain bytes in a block.
 pub const BLOCK_BYTES: usize = 64 << 10;
-/// Of an object that is written at once, as in S3.
+/// Largest size of an object that is written at once, as in S3.
 pub const MAX_OBJECT_BYTES: u64 = 5 << 30;
 const TAG_BYTES: usize = 16;
-/// A full block with its tag.
+/// The size of a full block with its tag.
 pub const SEALED_BLOCK_BYTES: usize = BLOCK_BYTES + TAG_BYTES;
 const MAX_KEY_BYTES: usize = 1_024;
 
@@ -34,12 +33,7 @@ impl ObjectName {
 
     /// Follows S3's rules.
     pub fn new(bucket: &str, key: &str) -> Result<Self, FormatError> {
-        let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
-        let has_plain_ends = bucket.starts_with(is_plain) && bucket.ends_with(is_plain);
-        if !(3..=63).contains(&bucket.len())
-            || !has_plain_ends
-            || !bucket.chars().all(|c| is_plain(c) || ".-".contains(c))
-        {
+        if !is_bucket_name(bucket) {
             Err(FormatError::Invalid(
                 "a bucket's name has 3 to 63 small letters, digits, or dots and hyphens between them",
             ))
@@ -59,7 +53,11 @@ impl ObjectName {
     /// The name of the empty object that stands for its bucket; `None` for an internal name.
     #[must_use]
     pub fn bucket_record(&self) -> Option<Self> {
-        (!self.bucket.is_empty()).then(|| Self::internal(&[&Self::BUCKETS[1..], &self.bucket].concat()))
+        if self.bucket.is_empty() {
+            return None;
+        }
+        let folder = Self::BUCKETS.trim_start_matches('/');
+        Some(Self::internal(&format!("{folder}{}", self.bucket)))
     }
 
     /// The part before the first slash.
@@ -68,11 +66,19 @@ impl ObjectName {
         &self.bucket
     }
 
-    /// Any text.
+    /// The part after the first slash, which can be any text.
     #[must_use]
     pub fn key(&self) -> &str {
         &self.key
     }
+}
+
+fn is_bucket_name(name: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    (3..=63).contains(&name.len())
+        && name.starts_with(is_plain)
+        && name.ends_with(is_plain)
+        && name.chars().all(|c| is_plain(c) || c == '.' || c == '-')
 }
 
 impl FromStr for ObjectName {
@@ -94,7 +100,10 @@ impl TryFrom<String> for ObjectName {
     type Error = FormatError;
 
     fn try_from(text: String) -> Result<Self, FormatError> {
-        text.strip_prefix('/').map_or_else(|| text.parse(), |key| Ok(Self::internal(key)))
+        match text.strip_prefix('/') {
+            Some(key) => Ok(Self::internal(key)),
+            None => text.parse(),
+        }
     }
 }
 
@@ -111,16 +120,16 @@ pub struct Object {
     pub modified: u64,
     /// The BLAKE3 root of its ciphertext; for several parts, the hash of their roots.
     pub hash: B256,
-    /// As S3 shows it, without quotes.
+    /// The ETag as S3 shows it, without quotes.
     pub etag: String,
-    /// What it is served with, by names in small letters.
+    /// The headers that the object is served with, by names in small letters.
     pub headers: BTreeMap<String, String>,
-    /// In their order.
+    /// The parts, in their order.
     pub parts: Vec<Part>,
 }
 
 impl Object {
-    /// Has no headers, and an ETag that follows from the hash and that no client takes for an MD5.
+    /// A record with no headers, and an ETag that follows from the hash and that no client takes for an MD5.
     #[must_use]
     pub fn new(modified: u64, hash: B256, parts: Vec<Part>) -> Self {
         let etag = format!("{}-{}", alloy::hex::encode(&hash[..16]), parts.len());
@@ -133,13 +142,13 @@ impl Object {
         Self::new(modified, B256::ZERO, Vec::new())
     }
 
-    /// Its plain bytes.
+    /// The number of plain bytes.
     #[must_use]
     pub fn size(&self) -> u64 {
         self.parts.iter().map(|part| part.size).sum()
     }
 
-    /// Those of all parts.
+    /// The extents of all parts.
     pub fn extents(&self) -> impl Iterator<Item = &Extent> {
         self.parts.iter().flat_map(|part| &part.extents)
     }
@@ -150,12 +159,12 @@ impl Object {
     }
 }
 
-/// What was uploaded at once.
+/// The bytes of an object that were uploaded at once.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
-    /// Random, and used for nothing else.
+    /// The part's key, which is random and used for nothing else.
     pub key: [u8; 32],
-    /// Its plain bytes.
+    /// The number of plain bytes.
     pub size: u64,
     /// Where its sealed blocks are, in their order.
     pub extents: Vec<Extent>,
@@ -166,24 +175,36 @@ pub struct Part {
 pub struct Extent {
     /// Names the slice.
     pub root: B256,
-    /// In bytes.
+    /// The bytes within the slice.
     pub range: Range<u32>,
 }
 
-impl Part {
-    /// Where these blocks are.
+impl Extent {
+    /// Where a range of bytes is, if these extents hold the bytes one after another.
     #[must_use]
-    pub fn extents_of(&self, blocks: &Range<u64>) -> Vec<Extent> {
-        let [start, end] = [blocks.start, blocks.end].map(|block| block * SEALED_BLOCK_BYTES as u64);
-        let (mut found, mut at) = (Vec::new(), 0);
-        for Extent { root, range } in &self.extents {
-            let length = range.len() as u64;
-            let [from, to] =
-                [start, end].map(|offset| range.start + offset.saturating_sub(at).min(length) as u32);
-            found.extend((from < to).then_some(Extent { root: *root, range: from..to }));
-            at += length;
+    pub fn locate(extents: &[Self], wanted: &Range<u64>) -> Vec<Self> {
+        let mut found = Vec::new();
+        let mut bytes_before = 0;
+        for extent in extents {
+            let length = extent.range.len() as u64;
+            let in_slice =
+                |offset: u64| extent.range.start + offset.saturating_sub(bytes_before).min(length) as u32;
+            let range = in_slice(wanted.start)..in_slice(wanted.end);
+            if !range.is_empty() {
+                found.push(Self { root: extent.root, range });
+            }
+            bytes_before += length;
         }
         found
+    }
+}
+
+impl Part {
+    /// Where the blocks with these numbers are.
+    #[must_use]
+    pub fn extents_of(&self, blocks: &Range<u64>) -> Vec<Extent> {
+        let block_bytes = SEALED_BLOCK_BYTES as u64;
+        Extent::locate(&self.extents, &(blocks.start * block_bytes..blocks.end * block_bytes))
     }
 }
 
@@ -191,7 +212,7 @@ impl Part {
 pub struct PartCipher(LessSafeKey);
 
 impl PartCipher {
-    /// For the key of a part.
+    /// The cipher for the key of a part.
     #[must_use]
     pub fn new(key: &[u8; 32]) -> Self {
         Self(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).expect("the key has 32 bytes")))
@@ -199,7 +220,7 @@ impl PartCipher {
 
     /// What so many plain bytes take with their tags.
     #[must_use]
-    pub fn sealed_bytes(plain: u64) -> u64 {
+    pub const fn sealed_bytes(plain: u64) -> u64 {
         plain + plain.div_ceil(BLOCK_BYTES as u64) * TAG_BYTES as u64
     }
 

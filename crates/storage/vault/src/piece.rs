@@ -8,14 +8,14 @@ use bao_tree::io::outboard::PreOrderMemOutboard;
 use bao_tree::io::sync::{DecodeResponseIter, ReadAt, encode_ranges_validated, outboard};
 use bao_tree::io::{BaoContentItem, EncodeError};
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
+use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
 
-use crate::error::FormatError;
-
-/// Of a piece.
+/// Largest size of a piece.
 pub const MAX_PIECE_BYTES: u32 = 16 << 20;
 /// The least that is verified at once. It is a part of the format.
 pub const PROOF_BLOCK_BYTES: u32 = 16 << 10;
+/// The same size as the library states it: 2^4 of BLAKE3's chunks of 1 KiB.
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 
 /// What a holder keeps in one file.
@@ -23,12 +23,12 @@ const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 pub struct Piece {
     /// The BLAKE3 hash of its bytes.
     pub root: B256,
-    /// Their number.
+    /// The number of its bytes.
     pub size: u32,
 }
 
 impl Piece {
-    /// Names at most [`MAX_PIECE_BYTES`].
+    /// The piece that has these bytes, which are at most [`MAX_PIECE_BYTES`].
     #[must_use]
     pub fn of(data: &[u8]) -> Self {
         Self { root: B256::new(*blake3::hash(data).as_bytes()), size: data.len() as u32 }
@@ -77,7 +77,8 @@ impl Piece {
         if !self.contains(range) {
             return Err(FormatError::Invalid("the range is outside the piece"));
         }
-        let (chunks, mut data) = (self.chunks(range), Vec::with_capacity(range.len()));
+        let chunks = self.chunks(range);
+        let mut data = Vec::with_capacity(range.len());
         for item in DecodeResponseIter::new(self.root.0.into(), self.tree(), proof, &chunks) {
             if let BaoContentItem::Leaf(leaf) = item.map_err(|_| damaged.clone())? {
                 let within =
@@ -97,9 +98,8 @@ impl Piece {
     /// What a holder sends of a range, and is paid for: the whole blocks that have it.
     #[must_use]
     pub fn sent_bytes(&self, range: &Range<u32>) -> u64 {
-        let block = u64::from(PROOF_BLOCK_BYTES);
-        let end = u64::from(range.end).next_multiple_of(block).min(self.size.into());
-        end.saturating_sub(u64::from(range.start) / block * block)
+        let blocks = whole_blocks(range);
+        blocks.end.min(self.size.into()).saturating_sub(blocks.start)
     }
 
     /// More than the proof of any range of this length.
@@ -118,9 +118,15 @@ impl Piece {
 
     /// Whole blocks, for which no hashes have to be computed.
     fn chunks(&self, range: &Range<u32>) -> ChunkRanges {
-        let block = u64::from(PROOF_BLOCK_BYTES);
-        let (start, end) =
-            (u64::from(range.start) / block * block, u64::from(range.end).next_multiple_of(block));
-        ChunkRanges::from(ChunkNum::chunks(start)..ChunkNum::chunks(end))
+        let blocks = whole_blocks(range);
+        ChunkRanges::from(ChunkNum::chunks(blocks.start)..ChunkNum::chunks(blocks.end))
     }
+}
+
+/// Widens a range of bytes to the bounds of the blocks that are verified at once.
+fn whole_blocks(range: &Range<u32>) -> Range<u64> {
+    let block_bytes = u64::from(PROOF_BLOCK_BYTES);
+    let start = u64::from(range.start) / block_bytes * block_bytes;
+    let end = u64::from(range.end).next_multiple_of(block_bytes);
+    start..end
 }

@@ -10,9 +10,13 @@ pub fn choose<T>(
     random: &mut impl Rng,
 ) -> Vec<T> {
     // Efraimidis and Spirakis: the smallest of exponential times, whose rates are the weights.
-    let weighted = candidates.into_iter().filter(|(_, weight)| *weight > 0.0);
-    let mut times: Vec<_> =
-        weighted.map(|(item, weight)| (-(1.0 - random.random::<f64>()).ln() / weight, item)).collect();
-    times.sort_by(|a, b| a.0.total_cmp(&b.0));
-    times.into_iter().take(count).map(|(_, item)| item).collect()
+    let mut times = Vec::new();
+    for (candidate, weight) in candidates {
+        if weight > 0.0 {
+            let uniform = 1.0 - random.random::<f64>();
+            times.push((-uniform.ln() / weight, candidate));
+        }
+    }
+    times.sort_by(|(first, _), (second, _)| first.total_cmp(second));
+    times.into_iter().take(count).map(|(_, candidate)| candidate).collect()
 }

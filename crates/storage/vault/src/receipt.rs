@@ -1,9 +1,9 @@
 //! A reader's statement of the bytes that a holder has sent it. Only these are paid.
 
 use alloy::primitives::B256;
+use iono_records::PublicKey;
 use serde::{Deserialize, Serialize};
 
-use crate::keys::PublicKey;
 use crate::message::Message;
 
 /// Bytes that a holder sends without a receipt.
@@ -12,17 +12,19 @@ pub const UNRECEIPTED_BYTES: u64 = 64 << 20;
 pub const SESSION_SECONDS: u64 = 600;
 /// Holders refuse grants and receipts whose time is further from their own, in seconds.
 pub const MAX_CLOCK_SKEW: u64 = 3_600;
+/// The number of low bits of a session that are random.
+const RANDOM_BITS: u32 = 24;
 
-/// Signed by the vault or its indexer. A later one of the same session replaces it.
+/// A count of bytes that the vault or its indexer signs. A later one of the same session replaces it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// Whose pieces were read.
+    /// The vault whose pieces were read.
     pub vault: B256,
-    /// Who sent them.
+    /// The holder that sent them.
     pub holder: PublicKey,
     /// Tells readers apart.
     pub session: Session,
-    /// Since the session began.
+    /// All bytes that were sent since the session began.
     pub bytes: u64,
 }
 
@@ -30,26 +32,26 @@ impl Message for Receipt {
     const CONTEXT: &str = "ionosphere vault receipt 1";
 }
 
-/// Its beginning in unix seconds, followed by 24 random bits. So sessions sort by time.
+/// Names a session by its beginning in Unix seconds, followed by 24 random bits. So sessions sort by time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Session(pub u64);
 
 impl Session {
-    /// A new one.
+    /// A new session that begins at this time.
     #[must_use]
     pub fn begin(now: u64) -> Self {
-        Self(Self::first_at(now).0 | rand::random_range(0..1 << 24))
+        Self(Self::first_at(now).0 | rand::random_range(0..1 << RANDOM_BITS))
     }
 
-    /// The lowest that begins at this time.
+    /// The lowest session that begins at this time.
     #[must_use]
     pub fn first_at(time: u64) -> Self {
-        Self(time << 24)
+        Self(time << RANDOM_BITS)
     }
 
-    /// In unix seconds.
+    /// When the session began, in Unix seconds.
     #[must_use]
     pub fn began_at(self) -> u64 {
-        self.0 >> 24
+        self.0 >> RANDOM_BITS
     }
 }

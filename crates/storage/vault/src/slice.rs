@@ -2,18 +2,18 @@
 
 use std::ops::Range;
 
+use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
 
-use crate::error::FormatError;
 use crate::piece::Piece;
 
 /// Shards that have a slice's bytes, in their order. Any this many restore the others.
 pub const DATA_SHARDS: usize = 6;
-/// Of a coded slice.
+/// The number of shards of a coded slice.
 pub const SHARDS: usize = 10;
 /// A smaller slice is always replicated.
 pub const MIN_CODED_BYTES: usize = 1 << 20;
-/// Of a slice that is not coded.
+/// Largest number of replicas of a slice that is not coded.
 pub(crate) const MAX_REPLICAS: usize = 7;
 /// The code works on columns of this many bytes.
 const COLUMN_BYTES: u32 = 64;
@@ -23,11 +23,11 @@ const COLUMN_BYTES: u32 = 64;
 pub struct Slice {
     /// Its name and size. Without shards, each replica is this piece.
     pub piece: Piece,
-    /// Empty if it is replicated.
+    /// The shards of a coded slice. A replicated one has none.
     pub shards: Vec<Piece>,
     /// The providers that took it first: one for each replica, or for each shard in their order.
     pub holders: Vec<u32>,
-    /// The indexer may delete it.
+    /// Whether the indexer may delete it, as it does with a link's copy.
     pub is_temporary: bool,
 }
 
@@ -52,9 +52,9 @@ impl Slice {
     pub fn shard_ranges(&self, range: Range<u32>) -> impl Iterator<Item = (usize, Range<u32>)> + use<> {
         let size = shard_bytes(self.piece.size);
         (0..DATA_SHARDS).filter_map(move |number| {
-            let [start, end] =
-                [range.start, range.end].map(|at| at.saturating_sub(number as u32 * size).min(size));
-            (start < end).then_some((number, start..end))
+            let in_shard = |offset: u32| offset.saturating_sub(number as u32 * size).min(size);
+            let part = in_shard(range.start)..in_shard(range.end);
+            (!part.is_empty()).then_some((number, part))
         })
     }
 
@@ -76,7 +76,9 @@ pub fn encode_shards(data: &[u8]) -> Vec<Vec<u8>> {
     let size = shard_bytes(data.len() as u32) as usize;
     let mut shards: Vec<_> = data.chunks(size).map(<[u8]>::to_vec).collect();
     shards.resize(DATA_SHARDS, Vec::new());
-    shards.iter_mut().for_each(|shard| shard.resize(size, 0));
+    for shard in &mut shards {
+        shard.resize(size, 0);
+    }
     let parity = reed_solomon_simd::encode(DATA_SHARDS, SHARDS - DATA_SHARDS, &shards);
     shards.extend(parity.expect("the shards have one size, of whole columns"));
     shards
@@ -92,11 +94,15 @@ pub fn columns_of(range: &Range<u32>) -> Range<u32> {
 /// damage.
 pub fn restore_shard(number: usize, others: &[(usize, impl AsRef<[u8]>)]) -> Result<Vec<u8>, FormatError> {
     let unusable = |_| FormatError::Invalid("the shards do not fit each other");
-    let (data, parity): (Vec<_>, Vec<_>) = others
-        .iter()
-        .map(|(other, bytes)| (*other, bytes.as_ref()))
-        .partition(|(other, _)| *other < DATA_SHARDS);
-    let parity = parity.into_iter().map(|(other, bytes)| (other - DATA_SHARDS, bytes));
+    let mut data = Vec::new();
+    let mut parity = Vec::new();
+    for (other, bytes) in others {
+        match other.checked_sub(DATA_SHARDS) {
+            None => data.push((*other, bytes.as_ref())),
+            Some(parity_number) => parity.push((parity_number, bytes.as_ref())),
+        }
+    }
+    // The library restores only the missing shards of data. A shard of parity is then computed from all six.
     let mut all = reed_solomon_simd::decode(DATA_SHARDS, SHARDS - DATA_SHARDS, data.iter().copied(), parity)
         .map_err(unusable)?;
     if let Some(restored) = all.remove(&number) {

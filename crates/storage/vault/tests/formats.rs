@@ -4,20 +4,22 @@
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::signers::local::PrivateKeySigner;
+use iono_time::DAY;
 use iono_vault::*;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use rand::rngs::StdRng;
 use rand::{RngCore as _, SeedableRng as _};
 
-const BOOK: (u64, Address) = (1, Address::repeat_byte(2));
+const CHAIN_ID: u64 = 1;
+const USAGE_BOOK: Address = Address::repeat_byte(2);
 
 fn wallet() -> PrivateKeySigner {
     PrivateKeySigner::from_bytes(&B256::repeat_byte(1)).unwrap()
 }
 
 fn keys() -> VaultKeys {
-    VaultKeys::derive(&wallet(), BOOK, B256::repeat_byte(3), B256::repeat_byte(4))
+    VaultKeys::derive(&wallet(), (CHAIN_ID, USAGE_BOOK), B256::repeat_byte(3), B256::repeat_byte(4))
 }
 
 fn data(size: usize) -> Vec<u8> {
@@ -43,8 +45,10 @@ proptest! {
     #[test]
     fn any_range_is_proven_and_any_changed_byte_is_noticed(size in 1_u32..100_000, a: u32, b: u32, flip: usize) {
         let data = data(size as usize);
-        let (piece, start) = (Piece::of(&data), a % size);
-        let (range, hashes) = (start..start + 1 + b % (size - start), piece.outboard(&data[..]).unwrap().unwrap());
+        let piece = Piece::of(&data);
+        let start = a % size;
+        let range = start..start + 1 + b % (size - start);
+        let hashes = piece.outboard(&data[..]).unwrap().unwrap();
         let mut proof = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
         prop_assert!(proof.len() <= Piece::max_proof_bytes(&range));
         prop_assert_eq!(piece.verify(&proof, &range).unwrap(), &data[range.start as usize..range.end as usize]);
@@ -61,7 +65,9 @@ proptest! {
 
     #[test]
     fn blocks_are_found_however_a_part_is_cut(size in 1_usize..300_000, cut in 1_usize..90_000, first: u64) {
-        let (plain, cipher, mut sealed) = (data(size), PartCipher::new(&[7; 32]), Vec::new());
+        let plain = data(size);
+        let cipher = PartCipher::new(&[7; 32]);
+        let mut sealed = Vec::new();
         for (number, block) in (0..).zip(plain.chunks(BLOCK_BYTES)) {
             let mut block = block.to_vec();
             cipher.seal(number, &mut block);
@@ -80,8 +86,10 @@ proptest! {
 
     #[test]
     fn any_six_shards_give_any_range_of_the_others(size in 1_u32..20_000, a: u32, b: u32, order in Just((0..SHARDS).collect::<Vec<_>>()).prop_shuffle()) {
-        let (data, start) = (data(size as usize), a % size);
-        let (shards, range) = (encode_shards(&data), start..start + 1 + b % (size - start));
+        let data = data(size as usize);
+        let start = a % size;
+        let shards = encode_shards(&data);
+        let range = start..start + 1 + b % (size - start);
         let slice = Slice { piece: Piece::of(&data), shards: shards.iter().map(|shard| Piece::of(shard)).collect(), holders: vec![0; SHARDS], is_temporary: false };
         let part = |number: usize, range: &std::ops::Range<u32>| &shards[number][range.start as usize..range.end as usize];
         let mut read = Vec::<u8>::new();
@@ -113,14 +121,16 @@ fn only_the_vault_reads_the_names_in_a_commit() {
     let (commit, head) = signed.check(&keys().signing.public()).unwrap();
     assert_eq!(head, Head { number: 1, hash: signed.hash() });
     assert!(commit.changes(&keys()).unwrap() == [Change::Delete("photos/secret".parse().unwrap())]);
-    let elsewhere = VaultKeys::derive(&wallet(), (2, BOOK.1), B256::repeat_byte(3), B256::repeat_byte(4));
+    let elsewhere =
+        VaultKeys::derive(&wallet(), (CHAIN_ID + 1, USAGE_BOOK), B256::repeat_byte(3), B256::repeat_byte(4));
     assert!(commit.changes(&elsewhere).is_err());
     assert_eq!(signed.check(&elsewhere.signing.public()), Err(FormatError::Signature));
 }
 
 #[test]
 fn a_descriptor_is_valid_for_one_owner_fund_and_chain() {
-    let (vault, indexer) = (B256::repeat_byte(3), format!("{}@[::1]:7", "Ab".repeat(32)).parse().unwrap());
+    let vault = B256::repeat_byte(3);
+    let indexer = format!("{}@[::1]:7", "Ab".repeat(32)).parse().unwrap();
     let descriptor = Descriptor {
         vault,
         revision: 1,
@@ -135,12 +145,13 @@ fn a_descriptor_is_valid_for_one_owner_fund_and_chain() {
     assert_eq!((coded.wanted_holders(), coded.write_quorum(), coded.read_quorum(11)), (11, 6, 6));
     assert!(!coded.continues(&descriptor));
     assert_eq!([1, 3, 4, 5].map(|holders| descriptor.read_quorum(holders)), [1, 1, 2, 3]);
-    let mut signed: SignedDescriptor = decode(&encode(&descriptor.sign(&wallet(), BOOK).unwrap())).unwrap();
-    assert_eq!(signed.verify(vault, wallet().address(), BOOK), Ok(()));
-    assert!(signed.verify(B256::ZERO, wallet().address(), BOOK).is_err());
-    assert!(signed.verify(vault, wallet().address(), (2, BOOK.1)).is_err());
+    let mut signed: SignedDescriptor =
+        decode(&encode(&descriptor.sign(&wallet(), (CHAIN_ID, USAGE_BOOK)).unwrap())).unwrap();
+    assert_eq!(signed.verify(vault, wallet().address(), (CHAIN_ID, USAGE_BOOK)), Ok(()));
+    assert!(signed.verify(B256::ZERO, wallet().address(), (CHAIN_ID, USAGE_BOOK)).is_err());
+    assert!(signed.verify(vault, wallet().address(), (CHAIN_ID + 1, USAGE_BOOK)).is_err());
     signed.descriptor.ceiling.traffic = Price(2);
-    assert!(signed.verify(vault, wallet().address(), BOOK).is_err());
+    assert!(signed.verify(vault, wallet().address(), (CHAIN_ID, USAGE_BOOK)).is_err());
 }
 
 #[test]
