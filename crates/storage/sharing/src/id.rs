@@ -7,14 +7,17 @@ use alloy::primitives::{B256, FixedBytes};
 use iono_vault::FormatError;
 use serde::{Deserialize, Serialize};
 
+const ID_BYTES: usize = 12;
+
 /// A hash of the vault's id and more, so no other vault can have it. Written as 24 hexadecimal digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Id(FixedBytes<12>);
+pub struct Id(FixedBytes<ID_BYTES>);
 
 impl Id {
     pub(crate) fn derive(context: &str, vault: B256, rest: &[u8]) -> Self {
-        Self(FixedBytes::from_slice(&blake3::derive_key(context, &[&vault[..], rest].concat())[..12]))
+        let hash = blake3::derive_key(context, &[&vault[..], rest].concat());
+        Self(FixedBytes::from_slice(&hash[..ID_BYTES]))
     }
 }
 

@@ -10,20 +10,20 @@ use crate::site::SiteName;
 /// A vault's links and sites.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Overview {
-    /// `None` if the indexer serves neither.
+    /// Where the indexer serves, or `None` if it serves neither links nor sites.
     pub origins: Option<Origins>,
-    /// All that have a copy, and those that ended lately; the oldest first.
+    /// The links that have a copy and those that ended lately, with the oldest first.
     pub links: Vec<LinkStatus>,
-    /// By name.
+    /// The sites, sorted by name.
     pub sites: Vec<SiteStatus>,
 }
 
 /// Where an indexer serves.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Origins {
-    /// Of all links.
+    /// The origin of all links.
     pub links: Url,
-    /// Each site is a subdomain of it.
+    /// The origin of which each site is a subdomain.
     pub sites: Url,
 }
 
@@ -31,26 +31,27 @@ impl Origins {
     /// The URL of the site with this label.
     #[must_use]
     pub fn site(&self, label: &str) -> String {
-        self.sites.origin().ascii_serialization().replacen("://", &format!("://{label}."), 1) + "/"
+        let origin = self.sites.origin().ascii_serialization();
+        origin.replacen("://", &format!("://{label}."), 1) + "/"
     }
 }
 
-/// A link.
+/// A link as its indexer sees it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LinkStatus {
-    /// Its name in URLs.
+    /// The link's name in URLs.
     pub id: Id,
-    /// As the owner gave it.
+    /// The sealed header, as the owner gave it.
     pub header: Bytes,
-    /// As the owner gave it.
+    /// The sealed key, as the owner gave it.
     pub sealed_key: Bytes,
-    /// Whether it works.
+    /// Whether the link works.
     pub state: LinkState,
-    /// How often it can be claimed.
+    /// How often the link can be claimed.
     pub downloads: u32,
-    /// How often it was.
+    /// How often the link was claimed.
     pub claimed: u32,
-    /// Unix seconds.
+    /// When the link expires, in Unix seconds.
     pub expires: u64,
 }
 
@@ -80,17 +81,17 @@ impl LinkState {
     }
 }
 
-/// A site.
+/// A site as its indexer sees it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SiteStatus {
-    /// Within its vault.
+    /// The site's name within its vault.
     pub name: SiteName,
-    /// The one that is served.
+    /// The version that is served.
     pub version: u64,
-    /// Bytes that it may serve in a day.
+    /// Bytes that the site may serve in a day.
     pub daily_traffic: u64,
-    /// Bytes since midnight, UTC.
+    /// Bytes that the site has served since midnight, UTC.
     pub traffic_today: u64,
-    /// The indexer's operator took it down.
+    /// Whether the indexer's operator took the site down.
     pub is_removed: bool,
 }

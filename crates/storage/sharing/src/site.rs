@@ -10,6 +10,13 @@ use serde::{Deserialize, Serialize};
 use crate::content::Content;
 use crate::id::Id;
 
+const MAX_NAME_BYTES: usize = 32;
+const MAX_PATH_BYTES: usize = 1_024;
+/// Largest length of all paths of a site together.
+const MAX_ALL_PATHS_BYTES: usize = 1 << 20;
+/// Largest size of all files of a site together.
+const MAX_CONTENT_BYTES: u64 = 5 << 30;
+
 /// What an owner calls a site.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -31,7 +38,7 @@ impl FromStr for SiteName {
         let is_word = |word: &str| {
             !word.is_empty() && word.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit())
         };
-        if text.len() <= 32 && text.split('-').all(is_word) {
+        if text.len() <= MAX_NAME_BYTES && text.split('-').all(is_word) {
             Ok(Self(text.to_owned()))
         } else {
             Err(FormatError::Invalid(
@@ -64,13 +71,13 @@ impl From<SiteName> for String {
 /// All files of one version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Site {
-    /// Within its vault.
+    /// The site's name within its vault.
     pub name: SiteName,
-    /// The highest is served.
+    /// The indexer serves the highest version that it has got.
     pub version: u64,
-    /// Bytes that it may serve in a day.
+    /// Bytes that the site may serve in a day.
     pub daily_traffic: u64,
-    /// Sorted by their paths.
+    /// The files, sorted by their paths.
     pub files: Vec<SiteFile>,
 }
 
@@ -79,32 +86,37 @@ pub struct Site {
 pub struct SiteFile {
     /// See [`is_site_path`].
     pub path: String,
-    /// BLAKE3 of its plain bytes; the ETag.
+    /// The BLAKE3 hash of the plain bytes, which is served as the ETag.
     pub hash: B256,
-    /// It encrypts nothing else.
+    /// The file's key, which encrypts nothing else.
     pub key: [u8; 32],
-    /// Its sealed blocks.
+    /// Where the sealed blocks are.
     pub content: Content,
 }
 
 impl Site {
-    /// Sites of a vault.
+    /// Largest number of sites of a vault.
     pub const MAX_SITES: usize = 100;
-    /// Of a site.
+    /// Largest number of files of a site.
     pub const MAX_FILES: usize = 10_000;
-    /// Of its record.
+    /// Largest size of the encoded record.
     pub const MAX_BYTES: usize = 3 << 20;
 
     /// Refuses files, given as paths and sizes, that are too many or too large for a site.
     pub fn check_size<'a>(files: impl Iterator<Item = (&'a str, u64)>) -> Result<(), FormatError> {
-        let (count, paths, bytes) = files.fold((0, 0, 0_u64), |(count, paths, bytes), (path, size)| {
-            (count + 1, paths + path.len(), bytes.saturating_add(size))
-        });
+        let mut count = 0;
+        let mut path_bytes = 0;
+        let mut content_bytes = 0_u64;
+        for (path, size) in files {
+            count += 1;
+            path_bytes += path.len();
+            content_bytes = content_bytes.saturating_add(size);
+        }
         if !(1..=Self::MAX_FILES).contains(&count) {
             Err(FormatError::Invalid("a site has 1 to 10,000 files"))
-        } else if paths > 1 << 20 {
+        } else if path_bytes > MAX_ALL_PATHS_BYTES {
             Err(FormatError::Invalid("the paths of a site have at most 1 MiB together"))
-        } else if bytes > 5 << 30 {
+        } else if content_bytes > MAX_CONTENT_BYTES {
             Err(FormatError::Invalid("a site has at most 5 GiB"))
         } else {
             Ok(())
@@ -114,6 +126,7 @@ impl Site {
     /// Refuses a record that breaks a rule.
     pub fn check(&self) -> Result<(), FormatError> {
         Self::check_size(self.files.iter().map(|file| (&file.path[..], file.content.size)))?;
+        // The indexer's database has signed integers.
         let is_valid = i64::try_from(self.version).is_ok()
             && self.files.is_sorted_by(|first, second| first.path < second.path)
             && self.files.iter().all(|file| is_site_path(&file.path) && file.content.is_valid());
@@ -124,7 +137,7 @@ impl Site {
 /// Whether this is a relative path of at most 1,024 bytes which browsers leave as it is.
 #[must_use]
 pub fn is_site_path(path: &str) -> bool {
-    path.len() <= 1_024
+    path.len() <= MAX_PATH_BYTES
         && !path.contains(|c: char| c.is_control() || c == '\\')
         && path.split('/').all(|part| !matches!(part, "" | "." | ".."))
 }

@@ -1,6 +1,6 @@
 //! What holds for any input; also for the fuzz target.
 
-use iono_sharing::{Content, Header, Link, LinkKey, LinkUrl, Overview, Site, SiteName, Wanted, parse_range};
+use iono_sharing::{Content, Header, Link, LinkKey, LinkUrl, Overview, Site, SiteName};
 use iono_vault::{decode, encode};
 
 /// Nothing may panic, and what passes its check can be served.
@@ -31,10 +31,5 @@ pub(crate) fn read(bytes: &[u8]) {
     if let Ok(name) = text.parse::<SiteName>() {
         let label = name.label(Default::default());
         assert!(label.len() <= 63 && !label.contains('.') && !label.contains("--"));
-    }
-    for size in [0, 1, 1_000, u64::MAX] {
-        if let Wanted::Part(range) = parse_range(text, size) {
-            assert!(range.start < range.end && range.end <= size);
-        }
     }
 }

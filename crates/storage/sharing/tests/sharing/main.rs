@@ -1,9 +1,6 @@
-//! The records, and the public server with a real database. The tests in `e2e` add holders and a browser.
+//! The records of links and sites.
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod any_input;
-mod links;
 mod records;
-mod server;
-mod sites;

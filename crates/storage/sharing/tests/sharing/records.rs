@@ -1,13 +1,12 @@
 //! Properties of the records, with fixed seeds.
 
 use alloy::primitives::B256;
-use iono_sharing::{Content, Header, Link, LinkKey, Site, SiteFile, SiteName, Wanted, parse_range};
+use iono_sharing::{Content, Header, Link, LinkKey, Site, SiteFile, SiteName};
 use iono_vault::{Extent, encode};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use crate::any_input;
-use crate::server::settings;
 
 fn content() -> Content {
     let extent = |byte, range| Extent { root: B256::repeat_byte(byte), range };
@@ -50,7 +49,7 @@ proptest! {
 
     #[test]
     fn any_text_is_read_safely(
-        text in r"(?s).{0,80}|[a-z.-]{0,34}|bytes=[0-9]{0,22}-[0-9]{0,22}|https?://[a-z:\[\].@]{1,9}/l/[0-9a-f]{24}#[A-Z]{42}A",
+        text in r"(?s).{0,80}|[a-z.-]{0,34}|https?://[a-z:\[\].@]{1,9}/l/[0-9a-f]{24}#[A-Z]{42}A",
     ) {
         any_input::read(text.as_bytes());
     }
@@ -93,36 +92,8 @@ fn records_keep_their_limits() {
 
 #[test]
 fn no_other_vault_has_the_same_address() {
-    let (name, [one, other]) = ("blog".parse::<SiteName>().unwrap(), [1, 2].map(B256::repeat_byte));
+    let name: SiteName = "blog".parse().unwrap();
+    let one = B256::repeat_byte(1);
+    let other = B256::repeat_byte(2);
     assert!(name.label(one) != name.label(other) && link().id(one) != link().id(other));
-}
-
-#[test]
-fn ranges_follow_the_standard() {
-    let parts =
-        [("0-0", 0..1), ("2-", 2..10), ("-3", 7..10), ("-30", 0..10), ("5-99999999999999999999999", 5..10)];
-    for (text, range) in parts {
-        assert_eq!(parse_range(&format!("bytes={text}"), 10), Wanted::Part(range));
-    }
-    assert_eq!(["bytes=10-", "bytes=-0"].map(|text| parse_range(text, 10)), [const { Wanted::Outside }; 2]);
-    assert_eq!(
-        ["bytes=3-2", "bytes=0-1,3-4", "bytes=-"].map(|text| parse_range(text, 10)),
-        [const { Wanted::All }; 3]
-    );
-}
-
-#[test]
-fn links_cannot_have_the_origin_of_a_site() {
-    let is_accepted = |(links, sites)| settings(links, sites).check().is_ok();
-    let good =
-        [("https://links.example", "https://sites.example"), ("http://localhost:1", "http://s.localhost:1")];
-    assert_eq!(good.map(is_accepted), [true; 2]);
-    let bad = [
-        ("https://a.example", "https://a.example"),
-        ("https://links.a.example", "https://a.example:8443"),
-        ("http://links.example", "https://sites.example"),
-        ("https://links.example/path", "https://sites.example"),
-        ("https://links.example", "https://192.0.2.1"),
-    ];
-    assert_eq!(bad.map(is_accepted), [false; 5]);
 }

@@ -1,22 +1,24 @@
 //! Links and their claims in the indexer's database. Each transaction begins with a write, so SQLite lets it wait.
 
 use alloy::primitives::B256;
+use iono_database::integer;
+use iono_sharing::{Id, Link, LinkState, LinkStatus};
 use iono_storage_api::{Code, Refusal};
-use iono_vault::{DAY, decode, encode};
+use iono_time::{DAY, MINUTE};
+use iono_vault::{decode, encode};
 use sqlx::any::AnyRow;
 use sqlx::{AnyConnection, AnyPool, Row as _};
 
-use crate::columns::{integer, now, vault_id};
+use crate::columns::{now, vault_id};
 use crate::failure::Failure;
-use crate::id::Id;
-use crate::link::Link;
-use crate::overview::{LinkState, LinkStatus};
+use crate::link_state::{Ending, LinkUse};
 
-/// For so long a claim can be resumed.
+/// How long a claim can be resumed.
 const CLAIM_SECONDS: i64 = DAY as i64;
-/// For so long an ended link says why.
+/// How long a link that has ended is kept, so that it can say why.
 const HISTORY_SECONDS: i64 = 30 * DAY as i64;
-const RETRY_SECONDS: i64 = 60;
+/// How long a deletion that has failed waits for its next attempt.
+const RETRY_SECONDS: i64 = MINUTE as i64;
 
 pub(crate) struct StoredLink {
     pub(crate) id: Id,
@@ -31,17 +33,13 @@ pub(crate) struct StoredLink {
 impl StoredLink {
     fn read(row: &AnyRow) -> Result<Self, Refusal> {
         let link: Link = decode(&row.try_get::<Vec<u8>, _>("record")?)?;
-        let (claimed, has_copy) =
-            (row.try_get::<i64, _>("claimed")? as u32, row.try_get::<i64, _>("has_copy")? != 0);
-        // The clock may be set back after a deletion.
-        let is_readable = has_copy && now() < row.try_get::<i64, _>("readable_until")?;
-        let state = match (&row.try_get::<String, _>("ending")?[..], is_readable, claimed < link.downloads) {
-            ("revoked", ..) => LinkState::Revoked,
-            ("removed", ..) => LinkState::Removed,
-            (_, true, true) => LinkState::Open,
-            (_, true, false) => LinkState::Claimed,
-            (_, false, true) => LinkState::Expired,
-            (_, false, false) => LinkState::Used,
+        let claimed = row.try_get::<i64, _>("claimed")? as u32;
+        let has_copy = row.try_get::<i64, _>("has_copy")? != 0;
+        let link_use = LinkUse {
+            ending: Ending::parse(&row.try_get::<String, _>("ending")?),
+            has_copy,
+            readable_until: row.try_get("readable_until")?,
+            has_downloads_left: claimed < link.downloads,
         };
         Ok(Self {
             id: row.try_get::<String, _>("id")?.parse()?,
@@ -49,27 +47,34 @@ impl StoredLink {
             expires: row.try_get("expires")?,
             link,
             claimed,
-            state,
+            state: link_use.state(now()),
             has_copy,
         })
     }
 
     pub(crate) fn status(self) -> LinkStatus {
-        let Link { header, sealed_key, downloads, .. } = self.link;
-        let (claimed, expires) = (self.claimed, self.expires.unsigned_abs());
-        LinkStatus { id: self.id, header, sealed_key, state: self.state, downloads, claimed, expires }
+        LinkStatus {
+            id: self.id,
+            header: self.link.header,
+            sealed_key: self.link.sealed_key,
+            state: self.state,
+            downloads: self.link.downloads,
+            claimed: self.claimed,
+            expires: self.expires.unsigned_abs(),
+        }
     }
 }
 
 pub(crate) async fn find(database: &AnyPool, id: Id) -> Result<Option<StoredLink>, Refusal> {
-    let row = sqlx::query("SELECT * FROM index_links WHERE id = $1").bind(id.to_string());
-    row.fetch_optional(database).await?.as_ref().map(StoredLink::read).transpose()
+    let query = sqlx::query("SELECT * FROM index_links WHERE id = $1").bind(id.to_string());
+    let row = query.fetch_optional(database).await?;
+    row.as_ref().map(StoredLink::read).transpose()
 }
 
 pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<LinkStatus>, Refusal> {
-    let rows =
-        sqlx::query("SELECT * FROM index_links WHERE vault = $1 ORDER BY created, id").bind(vault.to_vec());
-    rows.fetch_all(database).await?.iter().map(|row| StoredLink::read(row).map(StoredLink::status)).collect()
+    let query = sqlx::query("SELECT * FROM index_links WHERE vault = $1 ORDER BY created, id");
+    let rows = query.bind(vault.to_vec()).fetch_all(database).await?;
+    rows.iter().map(|row| StoredLink::read(row).map(StoredLink::status)).collect()
 }
 
 /// A link that is there already stays as it is.
@@ -86,11 +91,12 @@ pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<
     .bind(now() + integer(link.lifetime))
     .execute(&mut *writing)
     .await?;
-    let open = sqlx::query_scalar("SELECT COUNT(*) FROM index_links WHERE vault = $1 AND has_copy = 1");
-    let open: i64 = open.bind(vault.to_vec()).fetch_one(&mut *writing).await?;
+    let count_open = sqlx::query_scalar("SELECT COUNT(*) FROM index_links WHERE vault = $1 AND has_copy = 1");
+    let open: i64 = count_open.bind(vault.to_vec()).fetch_one(&mut *writing).await?;
     if open > Link::MAX_OPEN as i64 {
         return Err(Code::Full.because("a vault has at most 1,000 open links"));
     }
+    // A vault keeps only the newest of its ended links, so that it cannot fill the database.
     let forget = sqlx::query(
         "DELETE FROM index_links WHERE vault = $1 AND has_copy = 0 AND id NOT IN
          (SELECT id FROM index_links WHERE vault = $1 AND has_copy = 0 ORDER BY created DESC LIMIT 1000)",
@@ -101,22 +107,32 @@ pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<
 
 /// When the claim with this token ends or has ended.
 pub(crate) async fn claim_expiry(database: &AnyPool, id: Id, token: &str) -> Result<Option<i64>, Refusal> {
-    let expires = sqlx::query_scalar("SELECT expires FROM index_claims WHERE link = $1 AND token = $2");
-    Ok(expires.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?)
+    let query = sqlx::query_scalar("SELECT expires FROM index_claims WHERE link = $1 AND token = $2");
+    Ok(query.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?)
 }
 
 /// Takes one download, unless the token has one already.
 pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) -> Result<(), Failure> {
-    let (mut writing, id) = (database.begin().await?, link.id.to_string());
-    let add = sqlx::query("INSERT INTO index_claims VALUES ($1, $2, $3) ON CONFLICT DO NOTHING");
-    let add = add.bind(id.clone()).bind(token.to_owned()).bind(link.expires.min(now() + CLAIM_SECONDS));
-    if add.execute(&mut *writing).await?.rows_affected() == 0 {
+    let mut writing = database.begin().await?;
+    let expires = link.expires.min(now() + CLAIM_SECONDS);
+    let inserted = sqlx::query("INSERT INTO index_claims VALUES ($1, $2, $3) ON CONFLICT DO NOTHING")
+        .bind(link.id.to_string())
+        .bind(token.to_owned())
+        .bind(expires)
+        .execute(&mut *writing)
+        .await?;
+    if inserted.rows_affected() == 0 {
         return Ok(());
     }
-    let count = sqlx::query(
+    // One statement checks and counts, so two claims cannot both take the last download.
+    let counted = sqlx::query(
         "UPDATE index_links SET claimed = claimed + 1 WHERE id = $1 AND claimed < downloads AND readable_until > $2",
-    );
-    if count.bind(id).bind(now()).execute(&mut *writing).await?.rows_affected() == 0 {
+    )
+    .bind(link.id.to_string())
+    .bind(now())
+    .execute(&mut *writing)
+    .await?;
+    if counted.rows_affected() == 0 {
         return Err(Failure::ended(LinkState::Used));
     }
     end_with_claims(&mut writing, link.id).await?;
@@ -125,6 +141,7 @@ pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) ->
     Ok(())
 }
 
+/// Ends a claim whose download is complete.
 pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<(), Refusal> {
     let mut writing = database.begin().await?;
     // In Postgres this orders two requests, so that the later one sees both claims finished.
@@ -147,12 +164,12 @@ async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), Refu
     Ok(())
 }
 
-/// `ending` is `revoked` or `removed`. A link that has ended keeps its reason.
-pub(crate) async fn end(database: &AnyPool, id: Id, ending: &str) -> Result<(), Refusal> {
+/// Ends a link now. One that has ended already keeps its reason.
+pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<(), Refusal> {
     let end = sqlx::query(
         "UPDATE index_links SET ending = $1, readable_until = $2 WHERE id = $3 AND readable_until > $2",
     );
-    end.bind(ending.to_owned()).bind(now()).bind(id.to_string()).execute(database).await?;
+    end.bind(ending.as_str().to_owned()).bind(now()).bind(id.to_string()).execute(database).await?;
     Ok(())
 }
 
@@ -166,11 +183,12 @@ pub async fn remove_all_links(database: &AnyPool) -> Result<u64, Refusal> {
 
 /// Some links whose copies are to be deleted.
 pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, Refusal> {
-    let rows = sqlx::query(
+    let query = sqlx::query(
         "SELECT * FROM index_links WHERE has_copy = 1 AND readable_until <= $1 AND retry_at <= $1
          ORDER BY retry_at LIMIT 100",
     );
-    rows.bind(now()).fetch_all(database).await?.iter().map(StoredLink::read).collect()
+    let rows = query.bind(now()).fetch_all(database).await?;
+    rows.iter().map(StoredLink::read).collect()
 }
 
 pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), Refusal> {
@@ -181,7 +199,8 @@ pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), Refusa
 
 /// Notes that the copy is gone, and forgets links that ended long ago.
 pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Result<(), Refusal> {
-    let (mut writing, mut link) = (database.begin().await?, stored.link.clone());
+    let mut writing = database.begin().await?;
+    let mut link = stored.link.clone();
     link.content.extents.clear();
     let note =
         sqlx::query("UPDATE index_links SET has_copy = 0, record = $1, readable_until = $2 WHERE id = $3");

@@ -1,4 +1,4 @@
-//! Links and sites within an indexer: what owners and the operator ask of it, and the deletion of copies.
+//! Links and sites within an indexer: what owners ask of it, and the deletion of copies.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -8,32 +8,30 @@ use alloy::primitives::B256;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_sharing::{Content, Id, Link, LinkStatus, Origins, Overview, Site, SiteName};
 use iono_storage_api::{Code, Refusal};
-use serde::Serialize;
+use iono_time::Periodic;
+use iono_vault::PROOF_BLOCK_BYTES;
 use sqlx::AnyPool;
 use tokio::sync::Notify;
-use url::Url;
 
-use crate::content::Content;
 use crate::failure::Failure;
-use crate::id::Id;
-use crate::link::Link;
+use crate::link_state::Ending;
 use crate::link_store::{self, StoredLink};
-use crate::overview::{LinkStatus, Origins, Overview};
 use crate::settings::Settings;
-use crate::site::{Site, SiteName};
 use crate::site_store;
 use crate::traffic::{Budget, Traffic};
 
-/// Its tables, for SQLite and Postgres.
+/// The tables of links and sites, for SQLite and Postgres.
 pub const SCHEMA: &str = include_str!("schema.sql");
 const SWEEP_INTERVAL: Duration = Duration::from_secs(2);
-const DELETIONS: usize = 8;
+const CONCURRENT_DELETIONS: usize = 8;
+const GIB: u64 = 1 << 30;
 
 /// The slices of an indexer's vaults.
 #[async_trait]
 pub trait Slices: Send + Sync {
-    /// A verified range.
+    /// Reads a range of a slice, and verifies it.
     async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal>;
     /// Has holders delete temporary slices at once. It can be repeated.
     async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal>;
@@ -43,8 +41,8 @@ pub trait Slices: Send + Sync {
 pub struct Sharing {
     pub(crate) database: AnyPool,
     pub(crate) settings: Option<Settings>,
-    /// Begins a sweep.
-    pub(crate) wake: Notify,
+    /// Has the copies of ended links deleted now, and not at the next interval.
+    pub(crate) link_ended: Notify,
     traffic: Traffic,
     slices: Arc<dyn Slices>,
 }
@@ -56,18 +54,23 @@ impl Sharing {
         settings: Option<Settings>,
         slices: Arc<dyn Slices>,
     ) -> Result<Self, Refusal> {
-        settings.as_ref().map_or(Ok(()), Settings::check).map_err(|why| Code::Invalid.because(why))?;
-        Ok(Self { traffic: Traffic::new(database.clone()), database, settings, slices, wake: Notify::new() })
+        if let Some(settings) = &settings {
+            settings.check().map_err(|why| Code::Invalid.because(why))?;
+        }
+        let traffic = Traffic::new(database.clone());
+        Ok(Self { database, settings, link_ended: Notify::new(), traffic, slices })
     }
 
     /// All links and sites of a vault.
     pub async fn overview(&self, vault: B256) -> Result<Overview, Refusal> {
         let mut sites = site_store::of_vault(&self.database, vault).await?;
         for site in &mut sites {
-            site.traffic_today = self.traffic.spent(&Budget::daily(&site.name.label(vault), 0)).await?;
+            let budget = Budget::daily(&site.name.label(vault), site.daily_traffic);
+            site.traffic_today = self.traffic.spent_bytes(&budget).await?;
         }
+        let links = link_store::of_vault(&self.database, vault).await?;
         let origins = self.settings.clone().map(|own| Origins { links: own.links_url, sites: own.sites_url });
-        Ok(Overview { origins, links: link_store::of_vault(&self.database, vault).await?, sites })
+        Ok(Overview { origins, links, sites })
     }
 
     /// Opens a link. Repeating it changes nothing.
@@ -81,7 +84,7 @@ impl Sharing {
     /// Ends a link, also for downloads that have begun.
     pub async fn revoke_link(&self, vault: B256, id: Id) -> Result<(), Refusal> {
         let link = self.own_link(vault, id).await?;
-        link_store::end(&self.database, id, "revoked").await?;
+        link_store::end(&self.database, id, Ending::Revoked).await?;
         if link.has_copy { self.delete_copy(link).await } else { Ok(()) }
     }
 
@@ -99,26 +102,10 @@ impl Sharing {
 
     /// Deletes the copies of ended links and saves the traffic counts, again and again.
     pub async fn sweep(&self) {
-        let deleting = async {
-            loop {
-                if let Err(refusal) = self.delete_due().await {
-                    tracing::warn!(%refusal, "ended links cannot be swept");
-                }
-                let _ = tokio::time::timeout(SWEEP_INTERVAL, self.wake.notified()).await;
-            }
-        };
-        let saving = async {
-            loop {
-                tokio::time::sleep(SWEEP_INTERVAL).await;
-                if let Err(refusal) = self.traffic.save().await {
-                    tracing::warn!(%refusal, "traffic counts cannot be saved");
-                }
-            }
-        };
-        tokio::join!(deleting, saving);
+        tokio::join!(self.keep_deleting_copies(), self.keep_saving_traffic());
     }
 
-    /// A range of the sealed bytes, at the cost of a budget and of the vault's.
+    /// Reads a range of the sealed bytes, and charges it to a budget and to the vault's daily one.
     pub(crate) async fn read(
         &self,
         vault: B256,
@@ -126,11 +113,11 @@ impl Sharing {
         content: &Content,
         range: Range<u64>,
     ) -> Result<Vec<u8>, Failure> {
-        let of_vault = u64::from(self.settings.as_ref().map_or(0, |settings| settings.daily_gib)) << 30;
-        let (budgets, length) =
-            ([budget, Budget::daily(&vault.to_string(), of_vault)], range.end - range.start);
-        // A holder sends no less than this.
-        let cost = length.max(iono_vault::PROOF_BLOCK_BYTES.into());
+        let daily_gib = self.settings.as_ref().map_or(0, |settings| settings.daily_gib);
+        let budgets = [budget, Budget::daily(&vault.to_string(), u64::from(daily_gib) * GIB)];
+        let length = range.end - range.start;
+        // A holder sends and bills no less than one block, however few bytes a visitor asks for.
+        let cost = length.max(PROOF_BLOCK_BYTES.into());
         self.traffic.spend(&budgets, cost).await?;
         let mut sealed = Vec::with_capacity(length as usize);
         for extent in content.locate(&range) {
@@ -146,8 +133,29 @@ impl Sharing {
         Ok(sealed)
     }
 
+    async fn keep_deleting_copies(&self) {
+        loop {
+            if let Err(refusal) = self.delete_due_copies().await {
+                tracing::warn!(%refusal, "ended links cannot be swept");
+            }
+            let _ = tokio::time::timeout(SWEEP_INTERVAL, self.link_ended.notified()).await;
+        }
+    }
+
+    async fn keep_saving_traffic(&self) {
+        let mut rounds = Periodic::starting_after_pause(SWEEP_INTERVAL);
+        while rounds.next().await {
+            if let Err(refusal) = self.traffic.save().await {
+                tracing::warn!(%refusal, "traffic counts cannot be saved");
+            }
+        }
+    }
+
     fn require_server(&self) -> Result<(), Refusal> {
-        self.settings.as_ref().map(drop).ok_or_else(|| Code::Forbidden.because("it serves no links or sites"))
+        if self.settings.is_none() {
+            return Err(Code::Forbidden.because("it serves no links or sites"));
+        }
+        Ok(())
     }
 
     async fn own_link(&self, vault: B256, id: Id) -> Result<StoredLink, Refusal> {
@@ -155,10 +163,10 @@ impl Sharing {
         link.ok_or_else(|| Code::Invalid.because(format_args!("the vault has no link {id}")))
     }
 
-    async fn delete_due(&self) -> Result<(), Refusal> {
-        let deletions: Vec<_> =
-            link_store::due(&self.database).await?.into_iter().map(|link| self.delete_copy(link)).collect();
-        stream::iter(deletions).buffer_unordered(DELETIONS).try_collect().await
+    async fn delete_due_copies(&self) -> Result<(), Refusal> {
+        let due = link_store::due(&self.database).await?;
+        let deletions: Vec<_> = due.into_iter().map(|link| self.delete_copy(link)).collect();
+        stream::iter(deletions).buffer_unordered(CONCURRENT_DELETIONS).try_collect().await
     }
 
     async fn delete_copy(&self, stored: StoredLink) -> Result<(), Refusal> {
@@ -170,28 +178,4 @@ impl Sharing {
         metrics::counter!("iono_indexer_link_deletions_total").increment(1);
         link_store::note_deleted(&self.database, &stored).await
     }
-}
-
-/// What an operator has taken down.
-#[derive(Debug, Serialize)]
-pub struct Removed {
-    /// `link` or `site`.
-    pub kind: &'static str,
-    /// Whose it was.
-    pub vault: B256,
-}
-
-/// Takes down the link or the site at a URL. It needs no key, and takes effect in a running indexer.
-pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, Refusal> {
-    // The site comes first, since it can have a file at the path of somebody else's link.
-    let label = url.host_str().and_then(|host| host.split('.').next()).unwrap_or_default();
-    if let Some(site) = site_store::find(database, label, [""; 3]).await? {
-        site_store::remove(database, label).await?;
-        return Ok(Removed { kind: "site", vault: site.vault });
-    }
-    let unknown = || Code::Invalid.because("this indexer has no link or site at that URL");
-    let id = url.path().strip_prefix("/l/").and_then(|id| id.parse().ok()).ok_or_else(unknown)?;
-    let link = link_store::find(database, id).await?.ok_or_else(unknown)?;
-    link_store::end(database, id, "removed").await?;
-    Ok(Removed { kind: "link", vault: link.vault })
 }

@@ -3,13 +3,9 @@
 use alloy::primitives::B256;
 use iono_storage_api::{Code, Refusal};
 
+/// The present time in Unix seconds. The database's integers have a sign.
 pub(crate) fn now() -> i64 {
-    integer(iono_identity::unix_now())
-}
-
-/// The database's integers have a sign.
-pub(crate) fn integer(number: u64) -> i64 {
-    i64::try_from(number).unwrap_or(i64::MAX)
+    iono_database::integer(iono_time::unix_now())
 }
 
 /// A vault's id in the database.

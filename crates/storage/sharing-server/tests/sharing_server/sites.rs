@@ -1,7 +1,9 @@
 //! What visitors of a site get.
 
 use alloy::primitives::B256;
-use iono_sharing::{Site, SiteFile, remove_reported};
+use iono_sharing::{Site, SiteFile};
+use iono_sharing_server::remove_reported;
+use iono_time::{DAY, unix_now};
 use reqwest::Response;
 
 use crate::server::{Server, VAULT, data, until};
@@ -9,7 +11,8 @@ use crate::server::{Server, VAULT, data, until};
 impl Server {
     fn site(&self, version: u64, files: &[(&str, &[u8])]) -> Site {
         let file = |(path, plain): &(&str, &[u8])| {
-            let (key, hash) = (rand::random(), B256::new(blake3::hash(plain).into()));
+            let key = rand::random();
+            let hash = B256::new(blake3::hash(plain).into());
             SiteFile { path: (*path).into(), hash, key, content: self.store(&key, plain) }
         };
         let mut files = Vec::from_iter(files.iter().map(file));
@@ -39,7 +42,8 @@ fn host() -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_site_has_indexes_types_ranges_and_tags() {
-    let (server, film) = (Server::start().await, data(2_500_000));
+    let server = Server::start().await;
+    let film = data(2_500_000);
     let files: [(&str, &[u8]); 5] = [
         ("index.html", b"home"),
         ("a ü/index.html", b"sub"),
@@ -96,7 +100,8 @@ async fn versions_switch_at_once_and_never_back() {
     let version = |number, text: &str| {
         server.site(number, &Vec::from_iter(paths.iter().map(|path| (&path[..], text.as_bytes()))))
     };
-    let (old, new) = (version(1, "old"), version(2, "new"));
+    let old = version(1, "old");
+    let new = version(2, "new");
     server.sharing.publish_site(VAULT, &old).await.unwrap();
     // The first file is written first, and the last file last.
     let watching = async {
@@ -127,8 +132,9 @@ async fn a_used_budget_stays_used_after_a_restart() {
     let server = Server::start().await;
     let site = Site { daily_traffic: 250_000, ..server.site(1, &[("index.html", &data(100_000))]) };
     server.sharing.publish_site(VAULT, &site).await.unwrap();
-    let day = || iono_identity::unix_now() / 86_400;
-    let (began, mut statuses) = (day(), vec![server.page("/").await.0, server.page("/").await.0]);
+    let day = || unix_now() / DAY;
+    let began = day();
+    let mut statuses = vec![server.page("/").await.0, server.page("/").await.0];
     let saved =
         || sqlx::query("SELECT 1 FROM index_budgets WHERE spent = 200064").fetch_optional(&server.database);
     until(async || day() != began || saved().await.unwrap().is_some()).await;

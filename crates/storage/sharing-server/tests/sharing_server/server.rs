@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use bytes::Bytes;
-use iono_sharing::{Content, SCHEMA, Settings, Sharing, Slices};
+use iono_sharing::Content;
+use iono_sharing_server::{SCHEMA, Settings, Sharing, Slices};
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{BLOCK_BYTES, Extent, PartCipher};
 use parking_lot::Mutex;
@@ -44,7 +45,8 @@ pub(crate) struct Server {
 }
 
 pub(crate) fn settings(links: &str, sites: &str) -> Settings {
-    let (links_url, sites_url) = (links.parse().unwrap(), sites.parse().unwrap());
+    let links_url = links.parse().unwrap();
+    let sites_url = sites.parse().unwrap();
     Settings { listen: ([127, 0, 0, 1], 0).into(), links_url, sites_url, daily_gib: 1 }
 }
 
@@ -85,7 +87,8 @@ impl Server {
         let origin = format!("http://{}", listener.local_addr().unwrap());
         let settings = Some(settings(&origin, "https://sites.example"));
         let sharing = Arc::new(Sharing::new(database.clone(), settings, slices.clone()).unwrap());
-        let (mut tasks, sweeper) = (JoinSet::new(), sharing.clone());
+        let sweeper = sharing.clone();
+        let mut tasks = JoinSet::new();
         tasks.spawn(sharing.clone().serve(listener));
         tasks.spawn(async move { sweeper.sweep().await });
         let http = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());

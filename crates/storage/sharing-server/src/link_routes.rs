@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::{B128, hex};
+use alloy::primitives::{B128, B256, hex};
 use axum::extract::{Path, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::request::Parts;
@@ -12,22 +12,22 @@ use axum::response::{Html, IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use iono_sharing::{Id, LinkKey, LinkState, Preview};
+use serde::Serialize;
 
 use crate::columns::now;
-use crate::content::sealed_size;
 use crate::failure::Failure;
-use crate::id::Id;
-use crate::link::verifier_of;
 use crate::link_store::{self, StoredLink};
-use crate::overview::LinkState;
 use crate::response::{header, respond};
 use crate::service::Sharing;
 use crate::traffic::Budget;
 
-/// A claim may read the copy so many times, and so many bytes more.
-const CLAIM_TRAFFIC: (u64, u64) = (3, 16 << 20);
-const HEADERS: [(&str, &str); 6] = [
+/// A claim may read its copy so many times, which leaves room for downloads that break off.
+const CLAIM_READS: u64 = 3;
+/// A claim may read so many bytes more, since each request for a small file costs a whole block.
+const CLAIM_SPARE_BYTES: u64 = 16 << 20;
+/// The page has the link's key, so it may load nothing from elsewhere, and be neither framed nor cached.
+const SECURITY_HEADERS: [(&str, &str); 6] = [
     (
         "content-security-policy",
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; \
@@ -43,17 +43,9 @@ const HEADERS: [(&str, &str); 6] = [
 type Shared = State<Arc<Sharing>>;
 type ClaimPath = Path<(String, String)>;
 
-/// What anybody with a link's id can see.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Preview {
-    /// Sealed, in hexadecimal digits.
-    pub(crate) header: String,
-    downloads_left: u32,
-    expires: i64,
-}
-
 #[derive(Serialize)]
 struct Claim {
+    /// When the claim ends, in Unix seconds.
     expires: i64,
 }
 
@@ -67,12 +59,12 @@ pub(crate) fn routes(sharing: Arc<Sharing>) -> Router {
         .route("/v1/links/{id}", get(preview))
         .route("/v1/links/{id}/claims/{token}", post(claim).get(content).delete(finish))
         .fallback(async || Failure::NOT_FOUND)
-        .layer(middleware::map_response(restrict))
+        .layer(middleware::map_response(add_security_headers))
         .with_state(sharing)
 }
 
-async fn restrict(mut response: Response) -> Response {
-    for (name, value) in HEADERS {
+async fn add_security_headers(mut response: Response) -> Response {
+    for (name, value) in SECURITY_HEADERS {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
     }
     response
@@ -90,34 +82,36 @@ async fn claim(
     request: Parts,
 ) -> Result<Json<Claim>, Failure> {
     let (id, token) = parse_claim(&path)?;
-    let link = readable(&sharing, id).await?;
-    let proof = header(&request, AUTHORIZATION).and_then(|text| text.strip_prefix("Bearer ")?.parse().ok());
-    if proof.map(verifier_of) != Some(link.link.verifier) {
+    let stored = readable(&sharing, id).await?;
+    if bearer_proof(&request).map(LinkKey::verifier_of) != Some(stored.link.verifier) {
         return Err(Failure::WRONG_KEY);
     }
     if link_store::claim_expiry(&sharing.database, id, &token).await?.is_none() {
-        if link.state != LinkState::Open {
-            return Err(Failure::ended(link.state));
+        if stored.state != LinkState::Open {
+            return Err(Failure::ended(stored.state));
         }
-        link_store::claim(&sharing.database, &link, &token).await?;
+        link_store::claim(&sharing.database, &stored, &token).await?;
     }
     Ok(Json(Claim { expires: open_claim(&sharing, id, &token).await? }))
 }
 
 async fn content(State(sharing): Shared, Path(path): ClaimPath, request: Parts) -> Result<Response, Failure> {
     let (id, token) = parse_claim(&path)?;
-    let size = sealed_size(readable(&sharing, id).await?.link.content.size);
+    let size = readable(&sharing, id).await?.link.content.sealed_size();
     open_claim(&sharing, id, &token).await?;
     let read = move |range| read_window(Arc::clone(&sharing), id, token.clone(), range);
     let headers = [(CONTENT_TYPE, "application/octet-stream"), (CONTENT_DISPOSITION, "attachment")];
-    Ok((headers, respond(&request, size, &id.to_string(), read).await?).into_response())
+    let response = respond(&request, size, &id.to_string(), read).await?;
+    Ok((headers, response).into_response())
 }
 
 async fn finish(State(sharing): Shared, Path(path): ClaimPath) -> Result<StatusCode, Failure> {
     let (id, token) = parse_claim(&path)?;
-    if link_store::claim_expiry(&sharing.database, id, &token).await?.is_some_and(|expires| expires > 0) {
+    let expires = link_store::claim_expiry(&sharing.database, id, &token).await?;
+    // A claim that is finished has the time zero.
+    if expires.is_some_and(|expires| expires > 0) {
         link_store::finish(&sharing.database, id, &token).await?;
-        sharing.wake.notify_one();
+        sharing.link_ended.notify_one();
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -133,17 +127,18 @@ async fn read_window(
     let budget = Budget {
         expires: open_claim(&sharing, id, &token).await?,
         subject: format!("{id}/{token}"),
-        limit: CLAIM_TRAFFIC.0 * sealed_size(link.content.size) + CLAIM_TRAFFIC.1,
+        limit_bytes: CLAIM_READS * link.content.sealed_size() + CLAIM_SPARE_BYTES,
     };
     Ok(sharing.read(vault, budget, &link.content, range).await?.into())
 }
 
+/// The link, if somebody may still read its copy.
 async fn readable(sharing: &Sharing, id: Id) -> Result<StoredLink, Failure> {
     let link = link_store::find(&sharing.database, id).await?.ok_or(Failure::NO_LINK)?;
     if link.state.needs_copy() { Ok(link) } else { Err(Failure::ended(link.state)) }
 }
 
-/// When it expires.
+/// Fails unless the token has a claim that has not ended, and returns when that will.
 async fn open_claim(sharing: &Sharing, id: Id, token: &str) -> Result<i64, Failure> {
     let expires = link_store::claim_expiry(&sharing.database, id, token).await?;
     expires.filter(|expires| *expires > now()).ok_or(Failure::NO_CLAIM)
@@ -153,6 +148,13 @@ fn parse_id(text: &str) -> Result<Id, Failure> {
     text.parse().map_err(|_| Failure::NO_LINK)
 }
 
+/// The link's id, and the token in the one spelling that the database has.
 fn parse_claim((id, token): &(String, String)) -> Result<(Id, String), Failure> {
-    Ok((parse_id(id)?, hex::encode(token.parse::<B128>().map_err(|_| Failure::BAD_TOKEN)?)))
+    let id = parse_id(id)?;
+    let token: B128 = token.parse().map_err(|_| Failure::BAD_TOKEN)?;
+    Ok((id, hex::encode(token)))
+}
+
+fn bearer_proof(request: &Parts) -> Option<B256> {
+    header(request, AUTHORIZATION)?.strip_prefix("Bearer ")?.parse().ok()
 }

@@ -2,18 +2,19 @@
 
 use alloy::primitives::B256;
 use futures::future::join_all;
-use iono_sharing::{Header, Link, LinkKey, LinkState, LinkUrl, download, remove_all_links, remove_reported};
+use iono_sharing::{Header, Link, LinkKey, LinkState, LinkUrl, download};
+use iono_sharing_server::{remove_all_links, remove_reported};
+use iono_time::{DAY, unix_now};
 use reqwest::{Method, RequestBuilder};
 
 use crate::server::{Server, VAULT, data, until};
-
-const DAY: u64 = 86_400;
 
 impl Server {
     async fn share(&self, name: &str, plain: &[u8], downloads: u32, lifetime: u64) -> (LinkUrl, Link) {
         let key = LinkKey(rand::random());
         let header = key.seal(&Header { name: name.into(), size: plain.len() as u64 }).unwrap();
-        let (verifier, content) = (key.verifier(), self.store(&key.0, plain));
+        let verifier = key.verifier();
+        let content = self.store(&key.0, plain);
         let link = Link { header, sealed_key: Default::default(), verifier, content, downloads, lifetime };
         let id = self.sharing.add_link(VAULT, &link).await.unwrap().id;
         (LinkUrl { origin: self.origin.parse().unwrap(), id, key }, link)
@@ -86,7 +87,7 @@ async fn only_a_post_with_the_key_takes_a_download() {
 
     let claim: serde_json::Value =
         server.claim(Method::POST, &url, 1).send().await.unwrap().json().await.unwrap();
-    assert!((DAY - 600..=DAY).contains(&(claim["expires"].as_u64().unwrap() - iono_identity::unix_now())));
+    assert!((DAY - 600..=DAY).contains(&(claim["expires"].as_u64().unwrap() - unix_now())));
     let content = server.claim(Method::GET, &url, 1).send().await.unwrap();
     let headers = ["content-type", "x-content-type-options"].map(|name| &content.headers()[name]);
     assert_eq!(headers, ["application/octet-stream", "nosniff"]);
@@ -137,9 +138,11 @@ async fn a_claim_has_a_traffic_budget() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_download_resumes_and_stays_in_its_folder() {
-    let (server, plain) = (Server::start().await, data(7_000_000));
+    let server = Server::start().await;
+    let plain = data(7_000_000);
     let (url, link) = server.share("../.profile", &plain, 1, DAY).await;
-    let (folder, second) = (server.folder.path().join("to/"), link.content.extents[1].root);
+    let folder = server.folder.path().join("to/");
+    let second = link.content.extents[1].root;
     let whole = server.slices.0.lock().insert(second, vec![0; 3_000_000].into()).unwrap();
     assert_eq!(
         download(&url, &folder, &|_, _| {}).await.unwrap_err().message,

@@ -1,14 +1,13 @@
 //! Why the public server refuses a request.
 
-use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use iono_http::ErrorResponse;
+use iono_sharing::LinkState;
 use iono_storage_api::Refusal;
 use iono_vault::FormatError;
 
-use crate::overview::LinkState;
-
-/// Its text is for strangers; causes go to the log.
+/// A refusal of the public server. Strangers read its text, so its causes go only to the log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Failure {
     pub(crate) status: StatusCode,
@@ -37,7 +36,7 @@ impl Failure {
         Self { status, code, message }
     }
 
-    /// For a link that cannot be claimed.
+    /// The failure for a link that cannot be claimed.
     pub(crate) fn ended(state: LinkState) -> Self {
         let (code, message) = match state {
             LinkState::Open | LinkState::Claimed | LinkState::Used => {
@@ -53,8 +52,7 @@ impl Failure {
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response {
-        (self.status, Json(serde_json::json!({ "error": self.code, "message": self.message })))
-            .into_response()
+        ErrorResponse::new(self.status, self.code, self.message).into_response()
     }
 }
 

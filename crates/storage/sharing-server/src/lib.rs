@@ -1,0 +1,25 @@
+//! The indexer's side of links and sites: their tables, and the public server that visitors reach.
+//!
+//! An indexer creates one [`Sharing`], passes its owners' requests to it, and runs [`Sharing::serve`] and
+//! [`Sharing::sweep`]. The records are those of `iono-sharing`. `docs/sharing.md` is the manual.
+
+mod columns;
+mod failure;
+mod link_routes;
+mod link_state;
+mod link_store;
+mod range;
+mod response;
+mod server;
+mod service;
+mod settings;
+mod site_routes;
+mod site_store;
+mod takedown;
+mod traffic;
+
+pub use self::link_store::remove_all_links;
+pub use self::range::{Wanted, parse_range};
+pub use self::service::{SCHEMA, Sharing, Slices};
+pub use self::settings::Settings;
+pub use self::takedown::{Removed, remove_reported};

@@ -1,0 +1,35 @@
+//! Lets an indexer's operator take a reported link or site down.
+
+use alloy::primitives::B256;
+use iono_storage_api::{Code, Refusal};
+use serde::Serialize;
+use sqlx::AnyPool;
+use url::Url;
+
+use crate::link_state::Ending;
+use crate::{link_store, site_store};
+
+/// What an operator has taken down.
+#[derive(Debug, Serialize)]
+pub struct Removed {
+    /// Either `link` or `site`.
+    pub kind: &'static str,
+    /// The vault that it belonged to.
+    pub vault: B256,
+}
+
+/// Takes down the link or the site at a URL. It needs no key, and takes effect in a running indexer.
+pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, Refusal> {
+    // The site comes first, since it can have a file at the path of somebody else's link.
+    let label = url.host_str().and_then(|host| host.split('.').next()).unwrap_or_default();
+    let no_files = [""; 3];
+    if let Some(site) = site_store::find(database, label, no_files).await? {
+        site_store::remove(database, label).await?;
+        return Ok(Removed { kind: "site", vault: site.vault });
+    }
+    let unknown = || Code::Invalid.because("this indexer has no link or site at that URL");
+    let id = url.path().strip_prefix("/l/").and_then(|id| id.parse().ok()).ok_or_else(unknown)?;
+    let link = link_store::find(database, id).await?.ok_or_else(unknown)?;
+    link_store::end(database, id, Ending::Removed).await?;
+    Ok(Removed { kind: "link", vault: link.vault })
+}

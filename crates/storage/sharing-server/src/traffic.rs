@@ -1,0 +1,114 @@
+//! Traffic budgets. They are counted in memory and saved now and then, so that a visitor causes no write to the disk.
+
+use std::collections::HashMap;
+
+use iono_database::integer;
+use iono_storage_api::Refusal;
+use iono_time::DAY;
+use sqlx::AnyPool;
+use tokio::sync::Mutex;
+
+use crate::columns::now;
+use crate::failure::Failure;
+
+/// The bytes that a claim, a site or a vault may read from holders, for which the vault pays.
+pub(crate) struct Budget {
+    /// The name under which the bytes are counted.
+    pub(crate) subject: String,
+    pub(crate) limit_bytes: u64,
+    /// When the count can be forgotten, in Unix seconds.
+    pub(crate) expires: i64,
+}
+
+impl Budget {
+    /// A budget that begins anew at midnight, UTC.
+    pub(crate) fn daily(subject: &str, limit_bytes: u64) -> Self {
+        let day = now() / integer(DAY);
+        Self { subject: format!("{subject}/{day}"), limit_bytes, expires: (day + 1) * integer(DAY) }
+    }
+}
+
+struct Count {
+    spent_bytes: u64,
+    expires: i64,
+}
+
+/// The counts that have changed since the last save, by their subjects.
+type Unsaved = HashMap<String, Count>;
+
+/// Counts what each budget has spent.
+pub(crate) struct Traffic {
+    database: AnyPool,
+    unsaved: Mutex<Unsaved>,
+}
+
+impl Traffic {
+    pub(crate) fn new(database: AnyPool) -> Self {
+        Self { database, unsaved: Mutex::default() }
+    }
+
+    /// Takes the bytes from all budgets, or from none.
+    pub(crate) async fn spend(&self, budgets: &[Budget], bytes: u64) -> Result<(), Failure> {
+        let mut unsaved = self.unsaved.lock().await;
+        let mut raised = Vec::new();
+        for budget in budgets {
+            let spent_bytes = self.look_up(&unsaved, &budget.subject).await? + bytes;
+            if spent_bytes > budget.limit_bytes {
+                return Err(Failure::OVER_BUDGET);
+            }
+            raised.push((budget.subject.clone(), Count { spent_bytes, expires: budget.expires }));
+        }
+        unsaved.extend(raised);
+        Ok(())
+    }
+
+    /// Gives back the bytes that could not be read.
+    pub(crate) async fn refund(&self, budgets: &[Budget], bytes: u64) -> Result<(), Refusal> {
+        let mut unsaved = self.unsaved.lock().await;
+        for budget in budgets {
+            let spent_bytes = self.look_up(&unsaved, &budget.subject).await?.saturating_sub(bytes);
+            unsaved.insert(budget.subject.clone(), Count { spent_bytes, expires: budget.expires });
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn spent_bytes(&self, budget: &Budget) -> Result<u64, Refusal> {
+        let unsaved = self.unsaved.lock().await;
+        self.look_up(&unsaved, &budget.subject).await
+    }
+
+    /// Writes the changed counts to the database, and forgets those that have expired.
+    pub(crate) async fn save(&self) -> Result<(), Refusal> {
+        let mut unsaved = self.unsaved.lock().await;
+        if unsaved.is_empty() {
+            return Ok(());
+        }
+        let mut writing = self.database.begin().await?;
+        for (subject, count) in unsaved.iter() {
+            sqlx::query(
+                "INSERT INTO index_budgets VALUES ($1, $2, $3) ON CONFLICT (subject) DO UPDATE SET spent = excluded.spent",
+            )
+            .bind(subject.clone())
+            .bind(integer(count.spent_bytes))
+            .bind(count.expires)
+            .execute(&mut *writing)
+            .await?;
+        }
+        sqlx::query("DELETE FROM index_budgets WHERE expires < $1")
+            .bind(now())
+            .execute(&mut *writing)
+            .await?;
+        writing.commit().await?;
+        unsaved.clear();
+        Ok(())
+    }
+
+    async fn look_up(&self, unsaved: &Unsaved, subject: &str) -> Result<u64, Refusal> {
+        if let Some(count) = unsaved.get(subject) {
+            return Ok(count.spent_bytes);
+        }
+        let query = sqlx::query_scalar("SELECT spent FROM index_budgets WHERE subject = $1");
+        let saved: Option<i64> = query.bind(subject.to_owned()).fetch_optional(&self.database).await?;
+        Ok(saved.unwrap_or_default().unsigned_abs())
+    }
+}
