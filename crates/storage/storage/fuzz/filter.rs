@@ -6,6 +6,8 @@ mod filter;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     if let Ok(filter) = text.parse::<filter::Filter>() {
-        assert!(filter.sql.is_ascii() && !filter.sql.contains(['"', ';', '$']) && !filter.parameters.is_empty());
+        assert!(
+            filter.sql.is_ascii() && !filter.sql.contains(['"', ';', '$']) && !filter.parameters.is_empty()
+        );
     }
 });

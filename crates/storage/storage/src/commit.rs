@@ -1,140 +1,227 @@
-//! Appends to the journal.
+//! Appends writes to the journal.
+//!
+//! A commit is prepared on the local head and sent to the indexer, which orders it and passes it to the holders. If
+//! another client's commit has taken its place, it is prepared again on the new head.
+
+mod custody;
+mod prepare;
+mod usage;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::Code;
-use iono_vault::{Change, Extent, Head, Slice};
+use iono_storage_api::{Code, Refusal};
+use iono_time::DAY;
+use iono_vault::{Commit, Signed, Slice};
 use tokio::time::Instant;
 
-use crate::prepare::Prepared;
-use crate::vault::Vault;
-use crate::work::require_fit;
-use crate::write::{Write, WriteError};
+use self::custody::Custodies;
+use self::prepare::{Prepared, prepare};
+use crate::draft::Draft;
+use crate::journal::Journal;
+use crate::refresh::Refresher;
+use crate::slices::SliceStore;
+use crate::terms::CurrentTerms;
+use crate::write::{Outcome, Write, WriteError};
 
 /// How long a commit is tried while the indexer or holders do not answer.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(45);
+/// The longest pause after the first failed attempt. It doubles with each further one.
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// Holders keep slices for a week without a commit, and a laptop can sleep for longer.
-const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * 86_400);
+const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * DAY);
 
-type Outcomes = Vec<Result<(), WriteError>>;
+/// Makes commits of writes. Its caller sees to it that only one is made at a time.
+pub(crate) struct Committer {
+    pub(crate) journal: Arc<Journal>,
+    pub(crate) terms: Arc<CurrentTerms>,
+    pub(crate) refresher: Arc<Refresher>,
+    pub(crate) slices: Arc<SliceStore>,
+}
 
-impl Vault {
-    /// Appends the changes to the journal, without conditions. Returns when enough holders have synced the commit and
-    /// each of its slices. Slices that no object uses are left out, and an object that names a freed one is refused.
-    pub async fn commit(&self, added: &[Slice], changes: &[Change]) -> Result<()> {
-        let write = Write { added: added.to_vec(), changes: changes.to_vec(), ..Write::default() };
-        require_fit(&write)?;
-        let _turn = self.work.turn.lock().await;
-        Ok(self.commit_all(vec![write]).await.into_iter().collect::<Result<(), _>>()?)
-    }
+/// What became of a commit that was sent.
+enum Sent {
+    /// Enough holders have signed for it.
+    Acknowledged(Custodies),
+    /// The journal has another commit in its place.
+    Overtaken,
+}
 
-    /// Makes one commit of the writes whose conditions hold. The caller has the turn.
-    pub(crate) async fn commit_all(&self, mut writes: Vec<Write>) -> Outcomes {
-        let packed = self.pack_tails(&mut writes).await;
-        let mut outcomes: Outcomes = Vec::new();
-        writes.retain(|write| {
-            let age = write.began_at.and_then(|time| time.elapsed().ok()).unwrap_or_default();
-            let outcome = match &packed {
-                Err(failure) if !write.tails.is_empty() => Err(failure.clone()),
-                _ if age > MAX_UPLOAD_AGE => {
-                    Err(Error::new(ErrorKind::Timeout, "the upload took more than three days")
-                        .hint("repeat it"))
-                }
-                _ => Ok(()),
-            };
-            outcomes.push(outcome.map_err(WriteError::Failed));
-            outcomes.last().is_some_and(Result::is_ok)
-        });
-        if writes.is_empty() {
+impl Committer {
+    /// Makes one commit of the writes whose conditions hold, and returns the outcome of each write.
+    pub(crate) async fn commit(&self, mut writes: Vec<Write>) -> Vec<Outcome> {
+        let tails_stored = self.store_tails(&mut writes).await;
+        let mut outcomes = Vec::new();
+        let mut ready = Vec::new();
+        for write in writes {
+            let uploaded = check_uploads(&write, &tails_stored);
+            if uploaded.is_ok() {
+                ready.push(write);
+            }
+            outcomes.push(uploaded.map_err(WriteError::Failed));
+        }
+        if ready.is_empty() {
             return outcomes;
         }
-        let decided = self.append_writes(&writes).await.unwrap_or_else(|failure| {
-            self.index.note_sent([Head::default(); 2]);
-            writes.iter().map(|_| Err(failure.clone().into())).collect()
-        });
-        outcomes
-            .iter_mut()
-            .filter(|outcome| outcome.is_ok())
-            .zip(decided)
-            .for_each(|(outcome, decided)| *outcome = decided);
+        let decided = match self.append_writes(&ready).await {
+            Ok(decided) => decided,
+            Err(failure) => {
+                self.journal.index.forget_sent();
+                ready.iter().map(|_| Err(WriteError::Failed(failure.clone()))).collect()
+            }
+        };
+        let undecided = outcomes.iter_mut().filter(|outcome| outcome.is_ok());
+        for (outcome, decided) in undecided.zip(decided) {
+            *outcome = decided;
+        }
         outcomes
     }
 
-    /// Stores the tails of all objects as one slice.
-    async fn pack_tails(&self, writes: &mut [Write]) -> Result<()> {
+    /// Stores the tails of all objects as one slice. If that fails, the writes keep their tails.
+    async fn store_tails(&self, writes: &mut [Write]) -> Result<()> {
         let mut data = Vec::with_capacity(writes.iter().map(Write::tail_bytes).sum());
-        writes.iter().flat_map(|write| &write.tails).for_each(|(_, tail)| data.extend_from_slice(tail));
+        for tail in writes.iter().flat_map(|write| &write.tails) {
+            data.extend_from_slice(&tail.sealed);
+        }
         if data.is_empty() {
             return Ok(());
         }
-        let (slice, mut end) = (self.store_slice(data.into()).await?, 0);
+        let slice = self.slices.store(data.into()).await?;
+        let mut offset = 0;
         for write in writes.iter_mut().filter(|write| !write.tails.is_empty()) {
-            for (number, tail) in write.tails.drain(..) {
-                let range = end..end + tail.len() as u32;
-                end = range.end;
-                if let Change::Put(_, object) = &mut write.changes[number] {
-                    object.parts[0].extents.push(Extent { root: slice.piece.root, range });
-                }
-            }
-            write.added.push(slice.clone());
-            write.memory.clear();
+            offset = write.place_tails(&slice, offset);
         }
         Ok(())
     }
 
-    async fn append_writes(&self, writes: &[Write]) -> Result<Outcomes> {
+    async fn append_writes(&self, writes: &[Write]) -> Result<Vec<Outcome>> {
+        let index = &self.journal.index;
         loop {
-            let Prepared { mut outcomes, draft, commit, added } = self.prepare(writes).await?;
+            let Prepared { mut outcomes, draft, commit, added } = prepare(index, writes).await?;
             let Some(commit) = commit else {
                 // A refusal counts only if the index was up to date, which a commit would have proven.
-                self.refresh().await?;
-                if self.index.head().await? == draft.base {
+                self.refresher.refresh().await?;
+                if index.head().await? == draft.base {
                     return Ok(outcomes);
                 }
                 continue;
             };
-            self.index.note_sent([draft.base, draft.head()]);
-            let (deadline, mut pause) = (Instant::now() + COMMIT_TIMEOUT, Duration::from_millis(20));
-            let held = loop {
-                let refusal = match self.append(&commit).await {
-                    Ok(held) => break Some(held),
-                    Err(refusal) => refusal,
-                };
-                if !matches!(refusal.code, Code::Conflict | Code::Unavailable) || Instant::now() > deadline {
-                    let failure = self.indexer_failure(refusal);
-                    let hint = failure.hint.clone();
-                    return Err(
-                        failure.hint(hint.unwrap_or("the change may still appear; repeat it".to_owned()))
-                    );
-                }
-                tokio::time::sleep(pause.mul_f64(rand::random())).await;
-                pause = (pause * 2).min(Duration::from_secs(2));
-                // The commit may be in the journal, so the same one is sent again until the holders show another in
-                // its place. An indexer that lies must not get the writes made twice.
-                if refusal.code == Code::Conflict {
-                    self.sync().await?;
-                    if self.index.head().await? != draft.base && !self.index.has(draft.head()).await? {
-                        break None;
-                    }
-                }
+            index.note_sent(&draft);
+            let custodies = match self.send_until_decided(&commit, &draft).await? {
+                Sent::Acknowledged(custodies) => custodies,
+                Sent::Overtaken => continue,
             };
-            let Some(held) = held else { continue };
-            self.index.apply_draft(draft).await?;
-            let mut incomplete = BTreeMap::new();
+            index.apply_draft(draft).await?;
+
+            let mut failures_by_root = BTreeMap::new();
             for slice in &added {
-                if let Err(failure) = self.complete(slice, &held).await {
-                    incomplete.insert(slice.piece.root, failure);
+                if let Err(failure) = self.restore_missing_copies(slice, &custodies).await {
+                    failures_by_root.insert(slice.piece.root, failure);
                 }
             }
-            for (write, outcome) in writes.iter().zip(&mut outcomes).filter(|(_, outcome)| outcome.is_ok()) {
-                if let Some(failure) = write.added.iter().find_map(|slice| incomplete.get(&slice.piece.root))
+            for (write, outcome) in writes.iter().zip(&mut outcomes) {
+                let failure = write.added.iter().find_map(|slice| failures_by_root.get(&slice.piece.root));
+                if outcome.is_ok()
+                    && let Some(failure) = failure
                 {
-                    *outcome = Err(failure.clone().into());
+                    *outcome = Err(WriteError::Failed(failure.clone()));
                 }
             }
             return Ok(outcomes);
         }
     }
+
+    /// After a failure the commit may be in the journal all the same. So the same commit is sent again, until the
+    /// holders show another in its place: an indexer that lies must not get the writes made twice.
+    async fn send_until_decided(&self, commit: &Signed<Commit>, draft: &Draft) -> Result<Sent> {
+        let deadline = Instant::now() + COMMIT_TIMEOUT;
+        let mut longest_pause = FIRST_PAUSE;
+        loop {
+            let refusal = match self.send_to_active_indexer(commit).await {
+                Ok(custodies) => return Ok(Sent::Acknowledged(custodies)),
+                Err(refusal) => refusal,
+            };
+            let may_pass = matches!(refusal.code, Code::Conflict | Code::Unavailable);
+            if !may_pass || Instant::now() > deadline {
+                let mut failure = self.terms.indexer_failure(refusal);
+                failure.hint.get_or_insert_with(|| "the change may still appear; repeat it".to_owned());
+                return Err(failure);
+            }
+            // The pause is random, so that two clients do not collide again.
+            tokio::time::sleep(longest_pause.mul_f64(rand::random())).await;
+            longest_pause = (longest_pause * 2).min(LONGEST_PAUSE);
+            if refusal.code == Code::Conflict && self.is_overtaken(draft).await? {
+                return Ok(Sent::Overtaken);
+            }
+        }
+    }
+
+    /// Whether the holders' journal has gone on without the draft's commit.
+    async fn is_overtaken(&self, draft: &Draft) -> Result<bool> {
+        self.journal.sync().await?;
+        let index = &self.journal.index;
+        Ok(index.head().await? != draft.base && !index.has(draft.head()).await?)
+    }
+
+    async fn send_to_active_indexer(&self, commit: &Signed<Commit>) -> Result<Custodies, Refusal> {
+        let refusal = match self.send(commit).await {
+            Ok(custodies) => return Ok(custodies),
+            Err(refusal) => refusal,
+        };
+        // The standby may have taken over.
+        if matches!(refusal.code, Code::Forbidden | Code::Unavailable)
+            && self.terms.reload_after_failure().await
+        {
+            return self.send(commit).await;
+        }
+        Err(refusal)
+    }
+
+    /// Has the indexer order a commit, and checks that enough holders have synced it.
+    async fn send(&self, commit: &Signed<Commit>) -> Result<Custodies, Refusal> {
+        let holders = &self.journal.holders;
+        let acknowledgements = self.terms.indexer().append(commit).await?;
+        let key_of = |provider| holders.present(provider).map(|holder| holder.endpoint.key);
+        let custodies = Custodies::verify(acknowledgements, holders.vault, commit.hash(), key_of);
+        if custodies.holder_count() < self.terms.descriptor().write_quorum() {
+            return Err(Code::Unavailable.because("too few holders have signed for the commit"));
+        }
+        Ok(custodies)
+    }
+
+    /// A holder can fail between the upload and the commit. What it has not confirmed is stored at another holder.
+    async fn restore_missing_copies(&self, slice: &Slice, custodies: &Custodies) -> Result<()> {
+        let replicas = self.terms.descriptor().replicas;
+        let mut candidates = custodies.providers_without(slice);
+        for (number, missing) in custodies.missing_copies(slice, replicas).into_iter().enumerate() {
+            if missing == 0 {
+                continue;
+            }
+            let stored =
+                self.slices.copy_piece(slice, number, &candidates, missing).await.map_err(|refusal| {
+                    let message =
+                        format!("the change is in the journal, but a slice has too few copies: {refusal}");
+                    Error::new(ErrorKind::Provider, message).hint("repeat the command")
+                })?;
+            candidates.retain(|provider| !stored.contains(provider));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a write whose bytes may not be at the holders.
+fn check_uploads(write: &Write, tails_stored: &Result<()>) -> Result<()> {
+    if let Err(failure) = tails_stored
+        && !write.tails.is_empty()
+    {
+        return Err(failure.clone());
+    }
+    let age = write.began_at.and_then(|time| time.elapsed().ok()).unwrap_or_default();
+    if age > MAX_UPLOAD_AGE {
+        return Err(Error::new(ErrorKind::Timeout, "the upload took more than three days").hint("repeat it"));
+    }
+    Ok(())
 }

@@ -1,17 +1,22 @@
-//! SQLite for the index. It is a cache, so commits are not synced.
+//! The SQLite file of the index, and the form that values have in it.
 
 use std::path::Path;
 use std::time::Duration;
 
 use alloy::primitives::B256;
+use iono_database::sqlite::{self, Durability, Options};
+use iono_database::{OpenError, Schema};
 use iono_storage_api::{Code, Refusal};
-use sqlx::sqlite::{
-    SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteRow, SqliteSynchronous,
-};
-use sqlx::{AssertSqlSafe, Connection as _, Sqlite, SqliteConnection, SqlitePool, Transaction};
+use sqlx::sqlite::SqliteRow;
+use sqlx::{AssertSqlSafe, SqliteConnection, SqlitePool};
 
-const VERSION: i64 = 2;
-const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The index is a cache, so a commit need not reach the disk at once.
+const OPTIONS: Options = Options {
+    durability: Durability::SyncAtCheckpoints,
+    busy_timeout: Duration::from_secs(30),
+    max_connections: 6,
+};
+const SCHEMA: Schema = Schema { first_version: 2, create: &[include_str!("schema.sql")], migrations: &[] };
 const ROWS_PER_STATEMENT: usize = 500;
 
 /// A bound parameter.
@@ -27,34 +32,12 @@ impl Cell {
 }
 
 pub(crate) async fn open(path: &Path) -> Result<SqlitePool, Refusal> {
-    let options = SqliteConnectOptions::new()
-        .filename(path)
-        .create_if_missing(true)
-        .journal_mode(SqliteJournalMode::Wal)
-        .synchronous(SqliteSynchronous::Normal)
-        .busy_timeout(BUSY_TIMEOUT);
-    // On a full disk SQLite rolls back by itself, and the driver would refuse every later transaction.
-    let pool = SqlitePoolOptions::new()
-        .max_connections(6)
-        .test_before_acquire(false)
-        .before_acquire(|connection, _| Box::pin(async { Ok(!connection.is_in_transaction()) }));
-    let pool = pool.connect_with(options).await?;
-    let mut writing = write(&pool).await?;
-    match sqlx::query_scalar("PRAGMA user_version").fetch_one(&mut *writing).await? {
-        0 => {
-            let schema = format!("{}PRAGMA user_version = {VERSION}", include_str!("schema.sql"));
-            sqlx::raw_sql(AssertSqlSafe(schema)).execute(&mut *writing).await?;
+    sqlite::open(path, OPTIONS, SCHEMA).await.map_err(|error| match error {
+        OpenError::Newer { .. } | OpenError::Older { .. } => {
+            Code::Invalid.because("another release wrote it")
         }
-        VERSION => {}
-        _ => return Err(Code::Invalid.because("another release wrote it")),
-    }
-    writing.commit().await?;
-    Ok(pool)
-}
-
-/// Begins a transaction, after other writers have ended theirs.
-pub(crate) async fn write(pool: &SqlitePool) -> Result<Transaction<'static, Sqlite>, Refusal> {
-    Ok(pool.begin_with("BEGIN IMMEDIATE").await?)
+        OpenError::Database(error) => error.into(),
+    })
 }
 
 /// Runs a statement whose `ROWS` stands for a `VALUES` list, since each statement costs a switch of threads.
@@ -63,9 +46,10 @@ pub(crate) async fn with_rows<const N: usize>(
     statement: &'static str,
     rows: Vec<[Cell; N]>,
 ) -> Result<Vec<SqliteRow>, Refusal> {
-    let (row, mut found) = (format!("({})", ["?"; N].join(",")), Vec::new());
+    let placeholders = format!("({})", ["?"; N].join(","));
+    let mut found = Vec::new();
     for rows in rows.chunks(ROWS_PER_STATEMENT) {
-        let values = format!("VALUES {}", vec![row.as_str(); rows.len()].join(","));
+        let values = format!("VALUES {}", vec![placeholders.as_str(); rows.len()].join(","));
         let mut query = sqlx::query(AssertSqlSafe(statement.replace("ROWS", &values)));
         for cell in rows.as_flattened() {
             query = match cell {
@@ -88,12 +72,7 @@ pub(crate) fn text(bytes: Vec<u8>) -> Result<String, Refusal> {
     String::from_utf8(bytes).map_err(|_| Code::Unavailable.because("the index has a damaged name"))
 }
 
-/// SQLite's integers have a sign.
-pub(crate) fn integer(number: u64) -> i64 {
-    i64::try_from(number).unwrap_or(i64::MAX)
-}
-
-/// Sorts after all names that begin with the prefix, since no UTF-8 has the byte 0xff.
+/// A bound that sorts after all names that begin with the prefix, since no UTF-8 has the byte 0xff.
 pub(crate) fn end_of(prefix: &str) -> Vec<u8> {
     [prefix.as_bytes(), &[0xff]].concat()
 }

@@ -1,41 +1,63 @@
 //! What commits do to the index, worked out in memory and then stored at once.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use alloy::primitives::B256;
+use iono_database::integer;
 use iono_storage_api::Refusal;
 use iono_vault::{Change, Commit, Head, Move, Object, ObjectName, Slice, VaultKeys, decode, encode};
 use sqlx::{Row as _, SqliteConnection};
 
-use crate::database::{self, Cell, integer, with_rows};
+use crate::database::{self, Cell, with_rows};
 
-/// All its methods need the same transaction, or one that sees the same head.
+/// Changes to the index that are not stored yet. All methods need the same transaction, or one that sees the same head.
 pub(crate) struct Draft {
     keys: Arc<VaultKeys>,
-    /// The head of the index that it changes.
+    /// The head of the index that the draft changes.
     pub(crate) base: Head,
+    /// The head after each of the draft's commits.
     heads: Vec<Head>,
-    /// The names that were looked at, as they are after the changes.
+    /// The names that were loaded, with their objects as they are after the changes.
     objects: BTreeMap<String, Option<Object>>,
     changed: BTreeSet<String>,
     /// By how many bytes the use of each slice grows.
-    pub(crate) growth: HashMap<B256, i64>,
+    growth: HashMap<B256, i64>,
     added: Vec<Slice>,
     freed: Vec<B256>,
 }
 
 impl Draft {
     pub(crate) fn new(keys: Arc<VaultKeys>, base: Head) -> Self {
-        let (objects, changed, growth) = Default::default();
-        Self { keys, base, heads: Vec::new(), objects, changed, growth, added: Vec::new(), freed: Vec::new() }
+        Self {
+            keys,
+            base,
+            heads: Vec::new(),
+            objects: BTreeMap::new(),
+            changed: BTreeSet::new(),
+            growth: HashMap::new(),
+            added: Vec::new(),
+            freed: Vec::new(),
+        }
     }
 
+    /// By how many bytes the use of a slice grows. It is negative if objects leave the slice.
+    pub(crate) fn growth_of(&self, root: B256) -> i64 {
+        self.growth.get(&root).copied().unwrap_or(0)
+    }
+
+    /// The slices of which less is used after the changes.
+    pub(crate) fn shrunk_slices(&self) -> Vec<B256> {
+        self.growth.iter().filter(|(_, bytes)| **bytes < 0).map(|(root, _)| *root).collect()
+    }
+
+    /// The head after the draft's commits.
     pub(crate) fn head(&self) -> Head {
         self.heads.last().copied().unwrap_or(self.base)
     }
 
-    /// Reads those of the objects that it does not have yet.
+    /// Reads those of the objects that the draft does not have yet.
     pub(crate) async fn load(
         &mut self,
         database: &mut SqliteConnection,
@@ -43,15 +65,15 @@ impl Draft {
     ) -> Result<(), Refusal> {
         let mut wanted = Vec::new();
         for name in names {
-            self.objects.entry(name).or_insert_with_key(|name| {
-                wanted.push([Cell::blob(name)]);
-                None
-            });
+            if let Entry::Vacant(unloaded) = self.objects.entry(name) {
+                wanted.push([Cell::blob(unloaded.key())]);
+                unloaded.insert(None);
+            }
         }
-        for row in
-            with_rows(database, "SELECT name, record FROM objects WHERE name IN (ROWS)", wanted).await?
-        {
-            let object = decode(&self.keys.open(row.try_get(1)?)?)?;
+        let select = "SELECT name, record FROM objects WHERE name IN (ROWS)";
+        for row in with_rows(database, select, wanted).await? {
+            let record = self.keys.open(row.try_get(1)?)?;
+            let object = decode(&record)?;
             self.objects.insert(database::text(row.try_get(0)?)?, Some(object));
         }
         Ok(())
@@ -69,11 +91,12 @@ impl Draft {
         prefix: &str,
         enough: u32,
     ) -> Result<Vec<String>, Refusal> {
-        let stored = sqlx::query_scalar("SELECT name FROM objects WHERE name >= ? AND name < ? LIMIT ?")
+        // Each loaded name may be one that the draft has removed, so as many more are read.
+        let query = sqlx::query_scalar("SELECT name FROM objects WHERE name >= ? AND name < ? LIMIT ?")
             .bind(prefix.as_bytes())
             .bind(database::end_of(prefix))
             .bind(i64::from(enough) + self.objects.len() as i64);
-        let stored: Vec<Vec<u8>> = stored.fetch_all(database).await?;
+        let stored: Vec<Vec<u8>> = query.fetch_all(database).await?;
         let mut names = stored.into_iter().map(database::text).collect::<Result<Vec<_>, _>>()?;
         names.retain(|name| !self.objects.contains_key(name));
         let loaded = self.objects.range(prefix.to_owned()..).take_while(|(name, _)| name.starts_with(prefix));
@@ -87,10 +110,11 @@ impl Draft {
         database: &mut SqliteConnection,
         root: B256,
     ) -> Result<Vec<(&String, &Object)>, Refusal> {
-        let stored = sqlx::query_scalar("SELECT name FROM users WHERE root = ?").bind(&root[..]);
-        let stored: Vec<Vec<u8>> = stored.fetch_all(&mut *database).await?;
+        let query = sqlx::query_scalar("SELECT name FROM users WHERE root = ?").bind(&root[..]);
+        let stored: Vec<Vec<u8>> = query.fetch_all(&mut *database).await?;
         let mut names = stored.into_iter().map(database::text).collect::<Result<BTreeSet<_>, _>>()?;
         self.load(database, Vec::from_iter(names.clone())).await?;
+        // The table does not know the objects that the draft has put into the slice.
         if self.growth.contains_key(&root) {
             names.extend(self.changed.iter().cloned());
         }
@@ -101,6 +125,7 @@ impl Draft {
         Ok(present.filter(|(_, object)| object.roots().any(|other| other == root)).collect())
     }
 
+    /// Makes the changes of a commit, in their order.
     pub(crate) async fn change(
         &mut self,
         database: &mut SqliteConnection,
@@ -110,7 +135,8 @@ impl Draft {
         for change in changes {
             match change {
                 Change::Put(name, object) => {
-                    if let Some(bucket) = name.bucket_record().filter(|bucket| self.object(bucket).is_none())
+                    if let Some(bucket) = name.bucket_record()
+                        && self.object(&bucket).is_none()
                     {
                         self.set(bucket.to_string(), Some(Object::empty(object.modified)));
                     }
@@ -120,7 +146,9 @@ impl Draft {
                 Change::DeletePrefix(prefix) => {
                     let names = self.names(database, &prefix.to_string(), u32::MAX).await?;
                     self.load(database, names.clone()).await?;
-                    names.into_iter().for_each(|name| self.set(name, None));
+                    for name in names {
+                        self.set(name, None);
+                    }
                 }
                 Change::Move(copied) => self.relocate(database, copied).await?,
             }
@@ -128,15 +156,27 @@ impl Draft {
         Ok(())
     }
 
-    /// Ends the commit whose changes it has got.
+    /// Ends the commit whose changes the draft has got.
     pub(crate) fn close(&mut self, commit: Commit, head: Head) {
         self.added.extend(commit.added);
         self.freed.extend(commit.freed);
         self.heads.push(head);
     }
 
+    /// Writes the draft into the index.
     pub(crate) async fn store(mut self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
-        let (mut put, mut deleted, mut users) = (Vec::new(), Vec::new(), Vec::new());
+        self.store_objects(writing).await?;
+        self.store_slices(writing).await?;
+        let row = |head: &Head| [Cell::Integer(integer(head.number)), Cell::blob(head.hash)];
+        let commits: Vec<_> = self.heads.iter().map(row).collect();
+        with_rows(writing, "INSERT INTO commits ROWS", commits).await?;
+        Ok(())
+    }
+
+    async fn store_objects(&self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
+        let mut deleted = Vec::new();
+        let mut put = Vec::new();
+        let mut users = Vec::new();
         for name in &self.changed {
             let Some(Some(object)) = self.objects.get(name) else {
                 deleted.push([Cell::blob(name)]);
@@ -156,41 +196,41 @@ impl Draft {
         with_rows(writing, "REPLACE INTO objects (name, size, modified, hash, etag, record) ROWS", put)
             .await?;
         with_rows(writing, "INSERT OR IGNORE INTO users ROWS", users).await?;
+        Ok(())
+    }
 
-        let added = Vec::from_iter(self.added.iter().map(|slice| {
-            let (root, size) = (slice.piece.root, slice.piece.size);
-            let used = self.growth.remove(&root).unwrap_or(0);
-            [Cell::blob(root), Cell::Integer(size.into()), Cell::Integer(used), Cell::Blob(encode(slice))]
-        }));
+    async fn store_slices(&mut self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
+        let mut added = Vec::new();
+        for slice in &self.added {
+            let used_bytes = self.growth.remove(&slice.piece.root).unwrap_or(0);
+            added.push([
+                Cell::blob(slice.piece.root),
+                Cell::Integer(slice.piece.size.into()),
+                Cell::Integer(used_bytes),
+                Cell::Blob(encode(slice)),
+            ]);
+        }
         let add = "INSERT INTO slices (root, size, used, record) ROWS \
                    ON CONFLICT DO UPDATE SET used = used + excluded.used";
         with_rows(writing, add, added).await?;
+
         self.growth.retain(|_, bytes| *bytes != 0);
-        let growth =
-            Vec::from_iter(self.growth.iter().map(|(root, bytes)| [Cell::blob(root), Cell::Integer(*bytes)]));
-        with_rows(
-            writing,
-            "UPDATE slices SET used = used + column2 FROM (ROWS) WHERE root = column1",
-            growth,
-        )
-        .await?;
-        for free in
-            ["UPDATE slices SET is_freed = 1 WHERE root IN (ROWS)", "DELETE FROM users WHERE root IN (ROWS)"]
-        {
-            let freed = Vec::from_iter(self.freed.iter().map(|root| [Cell::blob(root)]));
-            with_rows(writing, free, freed).await?;
-        }
-        let heads = Vec::from_iter(
-            self.heads.iter().map(|head| [Cell::Integer(integer(head.number)), Cell::blob(head.hash)]),
-        );
-        with_rows(writing, "INSERT INTO commits ROWS", heads).await.map(drop)
+        let grown: Vec<_> =
+            self.growth.iter().map(|(root, bytes)| [Cell::blob(root), Cell::Integer(*bytes)]).collect();
+        let grow = "UPDATE slices SET used = used + column2 FROM (ROWS) WHERE root = column1";
+        with_rows(writing, grow, grown).await?;
+
+        let freed = || Vec::from_iter(self.freed.iter().map(|root| [Cell::blob(root)]));
+        with_rows(writing, "UPDATE slices SET is_freed = 1 WHERE root IN (ROWS)", freed()).await?;
+        with_rows(writing, "DELETE FROM users WHERE root IN (ROWS)", freed()).await?;
+        Ok(())
     }
 
+    /// Has the objects that use the copied ranges use the new slice.
     async fn relocate(&mut self, database: &mut SqliteConnection, copied: &Move) -> Result<(), Refusal> {
         let users = self.users(database, copied.from).await?;
-        for (name, mut object) in
-            Vec::from_iter(users.into_iter().map(|(name, object)| (name.clone(), object.clone())))
-        {
+        let users: Vec<_> = users.into_iter().map(|(name, object)| (name.clone(), object.clone())).collect();
+        for (name, mut object) in users {
             for extent in object.parts.iter_mut().flat_map(|part| &mut part.extents) {
                 if let Some(target) = copied.target(extent) {
                     *extent = target;
@@ -201,24 +241,32 @@ impl Draft {
         Ok(())
     }
 
-    fn set(&mut self, name: String, object: Option<Object>) {
+    /// Gives a loaded name another object or none, and counts what that does to the use of slices.
+    fn set(&mut self, name: String, new: Option<Object>) {
         let present = self.objects.entry(name.clone()).or_default();
-        for (object, sign) in [(&*present, -1), (&object, 1)] {
-            for extent in object.iter().flat_map(Object::extents) {
-                *self.growth.entry(extent.root).or_default() += sign * extent.range.len() as i64;
-            }
+        for extent in present.iter().flat_map(Object::extents) {
+            *self.growth.entry(extent.root).or_default() -= extent.range.len() as i64;
         }
-        *present = object;
+        for extent in new.iter().flat_map(Object::extents) {
+            *self.growth.entry(extent.root).or_default() += extent.range.len() as i64;
+        }
+        *present = new;
         self.changed.insert(name);
     }
 }
 
-/// The names that these changes need loaded.
+/// The names that have to be loaded before these changes are made.
 pub(crate) fn names_in(changes: &[Change]) -> Vec<String> {
-    let names = changes.iter().flat_map(|change| match change {
-        Change::Put(name, _) => [Some(name.to_string()), name.bucket_record().map(String::from)],
-        Change::Delete(name) => [Some(name.to_string()), None],
-        Change::DeletePrefix(_) | Change::Move(_) => [None, None],
-    });
-    names.flatten().collect()
+    let mut names = Vec::new();
+    for change in changes {
+        match change {
+            Change::Put(name, _) => {
+                names.push(name.to_string());
+                names.extend(name.bucket_record().map(String::from));
+            }
+            Change::Delete(name) => names.push(name.to_string()),
+            Change::DeletePrefix(_) | Change::Move(_) => {}
+        }
+    }
+    names
 }

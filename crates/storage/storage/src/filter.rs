@@ -8,7 +8,7 @@ const MAX_DEPTH: usize = 16;
 /// A parsed condition.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Filter {
-    /// Has none of the user's text. `?1` is the document, and the parameters follow.
+    /// The SQL has none of the user's text. `?1` is the document, and the parameters follow.
     pub(crate) sql: String,
     pub(crate) parameters: Vec<Parameter>,
 }
@@ -20,6 +20,7 @@ pub(crate) enum Parameter {
     Real(f64),
 }
 
+/// Each method reads one construct, and returns its SQL or says what it expected.
 struct Parser<'a> {
     rest: &'a str,
     parameters: Vec<Parameter>,
@@ -33,18 +34,23 @@ impl FromStr for Filter {
             return Err("a condition has at most 1,024 bytes".to_owned());
         }
         let mut parser = Parser { rest: text, parameters: Vec::new() };
-        let sql = parser.expression(0).and_then(|sql| {
-            if parser.rest.trim().is_empty() { Ok(sql) } else { Err("`and`, `or` or the end") }
-        });
-        let at = text[..text.len() - parser.rest.trim_start().len()].chars().count() + 1;
-        Ok(Self {
-            sql: sql.map_err(|wanted| format!("expected {wanted} at character {at}"))?,
-            parameters: parser.parameters,
-        })
+        match parser.whole_text() {
+            Ok(sql) => Ok(Self { sql, parameters: parser.parameters }),
+            Err(expected) => {
+                let parsed_bytes = text.len() - parser.rest.trim_start().len();
+                let position = text[..parsed_bytes].chars().count() + 1;
+                Err(format!("expected {expected} at character {position}"))
+            }
+        }
     }
 }
 
 impl<'a> Parser<'a> {
+    fn whole_text(&mut self) -> Result<String, &'static str> {
+        let sql = self.expression(0)?;
+        if self.rest.trim().is_empty() { Ok(sql) } else { Err("`and`, `or` or the end") }
+    }
+
     /// SQL has the same precedence: `not`, `and`, `or`.
     fn expression(&mut self, depth: usize) -> Result<String, &'static str> {
         let mut sql = self.operand(depth)?;
@@ -74,18 +80,26 @@ impl<'a> Parser<'a> {
         let operators = ["==", "!=", "<=", ">=", "=", "<", ">"];
         let operator =
             operators.into_iter().find(|operator| self.take(operator)).ok_or("=, !=, <, <=, > or >=")?;
-        let (kind, has_order) = (format!("json_type(?1, {path})"), operator.starts_with(['<', '>']));
-        let word = ["true", "false", "null"].into_iter().find(|word| !has_order && self.take(word));
-        let test = match word {
-            Some(word) => format!("{kind} = '{word}'"),
+        let is_ordering = operator.starts_with(['<', '>']);
+        let json_type = format!("json_type(?1, {path})");
+        let keyword = if is_ordering {
+            None
+        } else {
+            ["true", "false", "null"].into_iter().find(|word| self.take(word))
+        };
+        let test = match keyword {
+            Some(keyword) => format!("{json_type} = '{keyword}'"),
             None => {
                 let value = self.value()?;
-                let kinds = if matches!(value, Parameter::Text(_)) { "'text'" } else { "'integer', 'real'" };
-                let (value, operator) = (self.bind(value), if has_order { operator } else { "=" });
-                format!("{kind} IN ({kinds}) AND json_extract(?1, {path}) {operator} {value}")
+                let types = if matches!(value, Parameter::Text(_)) { "'text'" } else { "'integer', 'real'" };
+                let value = self.bind(value);
+                let sql_operator = if is_ordering { operator } else { "=" };
+                format!("{json_type} IN ({types}) AND json_extract(?1, {path}) {sql_operator} {value}")
             }
         };
-        Ok(format!("IFNULL({}({test}), 0)", if operator == "!=" { "NOT " } else { "" }))
+        let negation = if operator == "!=" { "NOT " } else { "" };
+        // A missing field makes the test NULL, with or without the negation.
+        Ok(format!("IFNULL({negation}({test}), 0)"))
     }
 
     fn path(&mut self) -> Result<String, &'static str> {
@@ -97,15 +111,19 @@ impl<'a> Parser<'a> {
             if self.take(".") {
                 let name = match self.quoted()? {
                     Some(name) => name,
-                    None => self.run(|c| c.is_alphanumeric() || "_-".contains(c)),
+                    None => self.take_while(|c| c.is_alphanumeric() || "_-".contains(c)),
                 };
                 if name.is_empty() || name.contains(['"', '\\', '\0']) {
                     return Err("a field's name without quotes and backslashes in it");
                 }
                 path += &format!(".\"{name}\"");
             } else if self.take("[") {
-                let position: u32 = self.run(|c| c.is_ascii_digit()).parse().map_err(|_| "a position")?;
-                path += &self.take("]").then(|| format!("[{position}]")).ok_or("`]`")?;
+                let position: u32 =
+                    self.take_while(|c| c.is_ascii_digit()).parse().map_err(|_| "a position")?;
+                if !self.take("]") {
+                    return Err("`]`");
+                }
+                path += &format!("[{position}]");
             } else {
                 return Ok(path);
             }
@@ -116,9 +134,11 @@ impl<'a> Parser<'a> {
         if let Some(text) = self.quoted()? {
             return Ok(Parameter::Text(text.to_owned()));
         }
-        let number = self.run(|c| c.is_ascii_digit() || "+-.eE".contains(c));
-        let real = || number.parse().map(Parameter::Real).map_err(|_| "a number or a text in quotes");
-        number.parse().map(Parameter::Integer).or_else(|_| real())
+        let number = self.take_while(|c| c.is_ascii_digit() || "+-.eE".contains(c));
+        if let Ok(integer) = number.parse() {
+            return Ok(Parameter::Integer(integer));
+        }
+        number.parse().map(Parameter::Real).map_err(|_| "a number or a text in quotes")
     }
 
     fn quoted(&mut self) -> Result<Option<&'a str>, &'static str> {
@@ -128,20 +148,25 @@ impl<'a> Parser<'a> {
         Ok(Some(text))
     }
 
-    fn run(&mut self, belongs: impl Fn(char) -> bool) -> &'a str {
-        let (run, rest) = self.rest.split_at(self.rest.find(|c| !belongs(c)).unwrap_or(self.rest.len()));
+    fn take_while(&mut self, belongs: impl Fn(char) -> bool) -> &'a str {
+        let end = self.rest.find(|c| !belongs(c)).unwrap_or(self.rest.len());
+        let (taken, rest) = self.rest.split_at(end);
         self.rest = rest;
-        run
+        taken
     }
 
     /// Skips spaces, and the token if it is next.
     fn take(&mut self, token: &str) -> bool {
         self.rest = self.rest.trim_start();
-        let found =
-            self.rest.split_at_checked(token.len()).filter(|(next, _)| next.eq_ignore_ascii_case(token));
-        found.inspect(|(_, rest)| self.rest = rest).is_some()
+        let Some((next, rest)) = self.rest.split_at_checked(token.len()) else { return false };
+        let is_next = next.eq_ignore_ascii_case(token);
+        if is_next {
+            self.rest = rest;
+        }
+        is_next
     }
 
+    /// Returns the parameter's placeholder.
     fn bind(&mut self, parameter: Parameter) -> String {
         self.parameters.push(parameter);
         format!("?{}", self.parameters.len() + 1)

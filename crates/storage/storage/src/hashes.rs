@@ -21,38 +21,37 @@ pub struct Hashes(Mutex<Option<Filter>>);
 
 struct Filter {
     bloom: BloomFilter,
-    /// Hashes that it can still take. It cannot delete any, so it is built anew then.
+    /// The number of hashes that the filter can still take. It cannot delete any, so it is built anew when it is full.
     room: usize,
-    /// What it has seen of the index.
-    seen: (Head, i64),
+    /// The index's head when the filter was last filled.
+    seen_head: Head,
+    /// The highest id of an object in the filter. Each write gives a higher id.
+    seen_id: i64,
 }
 
 impl Hashes {
     /// An object in a bucket that has this hash.
     pub async fn find(&self, vault: &Vault, hash: B256) -> Result<Option<Object>> {
-        if !self.may_have(&vault.index, hash).await? {
+        if !self.may_have(vault.index(), hash).await? {
             return Ok(None);
         }
-        let Some(name) = name_of(&vault.index, hash).await? else { return Ok(None) };
+        let Some(name) = name_of(vault.index(), hash).await? else { return Ok(None) };
         Ok(vault.object(&name).await?.filter(|object| object.hash == hash))
     }
 
     async fn may_have(&self, index: &Index, hash: B256) -> Result<bool, Refusal> {
-        let (mut kept, head) = (self.0.lock().await, index.head().await?);
+        let mut kept = self.0.lock().await;
+        let head = index.head().await?;
         let filter = match &mut *kept {
             Some(filter) if filter.room > 0 => filter,
-            kept => kept.insert(Filter::new((2 * index.totals().await?.0 as usize).max(MIN_CAPACITY))),
-        };
-        if filter.seen.0 != head {
-            let rows =
-                sqlx::query_as("SELECT id, hash FROM objects WHERE id > ? AND +name >= x'30' ORDER BY id");
-            let mut rows = rows.bind(filter.seen.1).fetch(&index.pool);
-            while let Some((id, hash)) = rows.try_next().await? {
-                let hash: Vec<u8> = hash;
-                filter.bloom.insert(&database::hash(&hash)?);
-                (filter.room, filter.seen.1) = (filter.room.saturating_sub(1), id);
+            missing_or_full => {
+                let objects = index.totals().await?.objects as usize;
+                missing_or_full.insert(Filter::new(MIN_CAPACITY.max(2 * objects)))
             }
-            filter.seen.0 = head;
+        };
+        if filter.seen_head != head {
+            filter.add_new_objects(index).await?;
+            filter.seen_head = head;
         }
         Ok(filter.bloom.contains(&hash))
     }
@@ -62,13 +61,27 @@ impl Filter {
     fn new(capacity: usize) -> Self {
         // Hashes of ciphertext are random, so the seed need not be.
         let bloom = BloomFilter::with_false_pos(FALSE_POSITIVES).seed(&0).expected_items(capacity);
-        Self { bloom, room: capacity, seen: (Head::default(), 0) }
+        Self { bloom, room: capacity, seen_head: Head::default(), seen_id: 0 }
+    }
+
+    async fn add_new_objects(&mut self, index: &Index) -> Result<(), Refusal> {
+        // The condition on the name leaves out internal objects.
+        let query = sqlx::query_as::<_, (i64, Vec<u8>)>(
+            "SELECT id, hash FROM objects WHERE id > ? AND +name >= x'30' ORDER BY id",
+        );
+        let mut rows = query.bind(self.seen_id).fetch(&index.pool);
+        while let Some((id, hash)) = rows.try_next().await? {
+            self.bloom.insert(&database::hash(&hash)?);
+            self.room = self.room.saturating_sub(1);
+            self.seen_id = id;
+        }
+        Ok(())
     }
 }
 
 async fn name_of(index: &Index, hash: B256) -> Result<Option<ObjectName>, Refusal> {
-    let name = sqlx::query_scalar("SELECT name FROM objects WHERE hash = ? AND +name >= x'30' LIMIT 1");
-    let Some(name) = name.bind(&hash[..]).fetch_optional(&index.pool).await? else { return Ok(None) };
+    let query = sqlx::query_scalar("SELECT name FROM objects WHERE hash = ? AND +name >= x'30' LIMIT 1");
+    let Some(name) = query.bind(&hash[..]).fetch_optional(&index.pool).await? else { return Ok(None) };
     Ok(Some(database::text(name)?.parse()?))
 }
 

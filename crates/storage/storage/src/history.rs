@@ -1,16 +1,18 @@
-//! What a machine remembers against a rollback. It is beside the cache, which `recover` deletes.
+//! What a machine remembers against a rollback. The file is beside the cache, because a recovery deletes the cache.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_vault::{Head, decode, encode};
 use serde::{Deserialize, Serialize};
 
-pub(crate) struct History(PathBuf);
+/// The file that has a vault's [`Seen`].
+pub(crate) struct History {
+    path: PathBuf,
+}
 
-#[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Seen {
     /// A commit that the journal has to have.
     pub(crate) head: Head,
@@ -20,20 +22,17 @@ pub(crate) struct Seen {
 
 impl History {
     pub(crate) fn beside(cache: &Path) -> Self {
-        Self(cache.with_extension("seen"))
+        Self { path: cache.with_extension("seen") }
     }
 
+    /// A file that is missing or damaged counts as having seen nothing.
     pub(crate) fn read(&self) -> Seen {
-        std::fs::read(&self.0).ok().and_then(|bytes| decode(&bytes).ok()).unwrap_or_default()
+        let Ok(bytes) = std::fs::read(&self.path) else { return Seen::default() };
+        decode(&bytes).unwrap_or_default()
     }
 
     pub(crate) fn write(&self, seen: &Seen) -> Result<()> {
-        let write = || {
-            let mut file = tempfile::NamedTempFile::new_in(self.0.parent().unwrap_or(Path::new(".")))?;
-            file.write_all(&encode(seen))?;
-            file.as_file().sync_all()?;
-            std::io::Result::Ok(file.persist(&self.0).map(drop)?)
-        };
-        write().or_fail(ErrorKind::Setup, format_args!("cannot write {}", self.0.display()))
+        iono_files::replace(&self.path, iono_files::OWNER_ONLY, &encode(seen))
+            .or_fail(ErrorKind::Setup, format_args!("cannot write {}", self.path.display()))
     }
 }

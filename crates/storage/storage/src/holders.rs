@@ -1,4 +1,6 @@
-//! A vault's holders, and its former ones. The chain names their providers, and each provider its holder.
+//! A vault's holders, and its former ones. The chain names their providers, and each provider names its holder.
+
+mod ranking;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,203 +8,227 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use futures::StreamExt as _;
 use futures::future::join_all;
-use futures::stream::FuturesUnordered;
+use futures::stream::{self, FuturesUnordered};
 use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, Refusal, STORAGE, Sources};
+use iono_vault::Endpoint;
 use parking_lot::Mutex;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::history::History;
+use self::ranking::Standing;
 use crate::index::Index;
 
-/// How long the others are waited for when all but two have answered.
-const STRAGGLER_PATIENCE: Duration = Duration::from_secs(1);
-/// For holders that have left, which are asked once.
-const FORMER_PATIENCE: Duration = Duration::from_secs(10);
-/// Holders that may be slow or gone without delaying a command.
-const SPARE: usize = 2;
+/// So many holders may be slow or gone without delaying a command.
+const SPARE_HOLDERS: usize = 2;
+/// How long the present holders are waited for at most.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long the last holders are waited for when all but [`SPARE_HOLDERS`] have answered.
+const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a holder that has left is waited for. It is asked only once.
+const FORMER_TIMEOUT: Duration = Duration::from_secs(10);
+const CONCURRENT_FORMER_REQUESTS: usize = 64;
+/// How long holders get to take their receipts when the vault is closed.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Knows where each holder is, and how well it has worked for this process.
 pub(crate) struct Holders {
     pub(crate) vault: B256,
     pub(crate) dialer: Dialer,
     pub(crate) market: Market,
-    pub(crate) history: History,
-    known: Mutex<BTreeMap<u32, Known>>,
+    by_provider: Mutex<BTreeMap<u32, Known>>,
 }
 
 #[derive(Default)]
 struct Known {
+    /// `None` until the provider's holder has been found.
     holder: Option<Holder>,
-    is_former: bool,
-    failures: u32,
-    /// Of its last answer about its state.
-    latency: Option<Duration>,
-    free: Option<u64>,
+    standing: Standing,
 }
 
-/// A holder that has answered.
+/// A holder that has told its state.
 pub(crate) struct Answer {
     pub(crate) provider: u32,
     pub(crate) holder: Holder,
     pub(crate) state: HolderState,
 }
 
+/// Why a holder does not count.
+pub(crate) struct Refused {
+    pub(crate) provider: u32,
+    pub(crate) refusal: Refusal,
+}
+
+/// What the present holders said when they were asked for their state.
+#[derive(Default)]
+pub(crate) struct Replies {
+    pub(crate) answers: Vec<Answer>,
+    pub(crate) refusals: Vec<Refused>,
+}
+
 impl Holders {
-    pub(crate) fn new(vault: B256, dialer: Dialer, market: Market, history: History) -> Self {
-        Self { vault, dialer, market, history, known: Mutex::default() }
+    pub(crate) fn new(vault: B256, dialer: Dialer, market: Market) -> Self {
+        Self { vault, dialer, market, by_provider: Mutex::default() }
     }
 
+    /// Learns from the fund's channels who holds the vault, and who once did.
     pub(crate) fn follow(&self, fund: &FundView) {
-        let (present, mut known) = (fund.providers(), self.known.lock());
+        let present = fund.providers();
+        let mut by_provider = self.by_provider.lock();
         for provider in fund.all_providers() {
-            known.entry(provider).or_default().is_former = !present.contains(&provider);
+            by_provider.entry(provider).or_default().standing.is_former = !present.contains(&provider);
         }
     }
 
-    /// The present ones, or the former ones.
-    pub(crate) fn providers(&self, is_former: bool) -> BTreeSet<u32> {
-        self.known
-            .lock()
-            .iter()
-            .filter(|(_, known)| known.is_former == is_former)
-            .map(|(provider, _)| *provider)
-            .collect()
+    pub(crate) fn present_providers(&self) -> BTreeSet<u32> {
+        self.providers_with(|standing| !standing.is_former)
     }
 
+    pub(crate) fn former_providers(&self) -> BTreeSet<u32> {
+        self.providers_with(|standing| standing.is_former)
+    }
+
+    /// The provider's holder, if it has been found and has not left.
     pub(crate) fn present(&self, provider: u32) -> Option<Holder> {
-        self.known.lock().get(&provider).filter(|known| !known.is_former)?.holder.clone()
+        let by_provider = self.by_provider.lock();
+        let known = by_provider.get(&provider)?;
+        if known.standing.is_former { None } else { known.holder.clone() }
     }
 
-    /// Signs for what has been read. A holder that does not take it soon is not waited for.
+    /// Those of `among` that have room for a piece, in the order in which they should be tried.
+    pub(crate) fn for_writing(&self, among: &[u32], piece_bytes: u32) -> Vec<(u32, Holder)> {
+        self.ranked(|standings| ranking::for_writing(standings, among, piece_bytes, &mut rand::rng()))
+    }
+
+    /// Signs for what has been read. A holder that does not take its receipt soon is not waited for.
     pub(crate) async fn send_receipts(&self) {
-        let all: Vec<Holder> = self.known.lock().values().filter_map(|known| known.holder.clone()).collect();
-        let _ = tokio::time::timeout(3 * STRAGGLER_PATIENCE, join_all(all.iter().map(Holder::send_receipt)))
-            .await;
+        let all: Vec<Holder> =
+            self.by_provider.lock().values().filter_map(|known| known.holder.clone()).collect();
+        let _ = timeout(RECEIPT_TIMEOUT, join_all(all.iter().map(Holder::send_receipt))).await;
     }
 
-    /// The answers of these former holders.
-    pub(crate) async fn ask_former(
-        &self,
-        index: &Index,
-        providers: impl Iterator<Item = &u32>,
-    ) -> Vec<Answer> {
-        let asking = providers
-            .map(|provider| tokio::time::timeout(FORMER_PATIENCE, self.ask(index, *provider)))
-            .collect::<Vec<_>>();
+    /// Asks the present holders for their state.
+    pub(crate) async fn ask_present(&self, index: &Index) -> Replies {
+        let mut waiting = self.present_providers();
+        let mut requests = FuturesUnordered::new();
+        for &provider in &waiting {
+            requests.push(async move { (provider, self.ask(index, provider).await) });
+        }
+        let enough = waiting.len().saturating_sub(SPARE_HOLDERS).max(1);
+        let mut replies = Replies::default();
+        let mut deadline = Instant::now() + ANSWER_TIMEOUT;
+        while let Ok(Some((provider, reply))) = timeout_at(deadline, requests.next()).await {
+            waiting.remove(&provider);
+            match reply {
+                Ok(answer) => replies.answers.push(answer),
+                Err(refusal) => replies.refusals.push(Refused { provider, refusal }),
+            }
+            if replies.answers.len() == enough {
+                deadline = deadline.min(Instant::now() + STRAGGLER_TIMEOUT);
+            }
+        }
+        for provider in waiting {
+            replies.refusals.push(Refused { provider, refusal: Code::Unavailable.because("it is slow") });
+        }
+        for refused in &replies.refusals {
+            self.note_failure(refused.provider);
+        }
+        replies
+    }
+
+    /// Asks these former holders for their state, and returns the answers that come in time.
+    pub(crate) async fn ask_former(&self, index: &Index, providers: BTreeSet<u32>) -> Vec<Answer> {
+        let ask = |provider| timeout(FORMER_TIMEOUT, self.ask(index, provider));
+        let requests: Vec<_> = providers.into_iter().map(ask).collect();
+        let mut replies = stream::iter(requests).buffer_unordered(CONCURRENT_FORMER_REQUESTS);
         let mut answers = Vec::new();
-        let mut asked = futures::stream::iter(asking).buffer_unordered(64);
-        while let Some(answer) = asked.next().await {
-            answers.extend(answer.ok().and_then(|(_, answer)| answer.ok()));
+        while let Some(reply) = replies.next().await {
+            if let Ok(Ok(answer)) = reply {
+                answers.push(answer);
+            }
         }
         answers
     }
 
-    /// Those of `among` that have not failed and have room, at random by their free space; then those that have failed.
-    pub(crate) fn for_writing(&self, among: &[u32], bytes: u32) -> Vec<(u32, Holder)> {
-        let known = self.known.lock();
-        let weighted = known
-            .iter()
-            .filter(|(provider, known)| !known.is_former && among.contains(provider))
-            .filter_map(|(provider, known)| {
-                Some((
-                    (*provider, known.holder.clone()?),
-                    (known.free.unwrap_or(u64::MAX).saturating_sub(bytes.into()).min(10 << 40) as f64).sqrt(),
-                ))
-            });
-        let mut all = iono_vault::choose(weighted, usize::MAX, &mut rand::rng());
-        all.sort_by_key(|(provider, _)| known[provider].failures);
-        all
-    }
-
-    /// Asks the present ones for their state. Returns the answers, and why the others gave none.
-    pub(crate) async fn ask_all(&self, index: &Index) -> (Vec<Answer>, Vec<(u32, Refusal)>) {
-        let mut waiting = self.providers(false);
-        let mut asking: FuturesUnordered<_> =
-            waiting.iter().map(|provider| self.ask(index, *provider)).collect();
-        let enough = waiting.len().saturating_sub(SPARE).max(1);
-        let (mut answers, mut refusals, mut deadline) =
-            (Vec::new(), Vec::new(), Instant::now() + Duration::from_secs(120));
-        while let Ok(Some((provider, asked))) = timeout_at(deadline, asking.next()).await {
-            waiting.remove(&provider);
-            match asked {
-                Ok(answer) => answers.push(answer),
-                Err(refusal) => refusals.push((provider, refusal)),
-            }
-            if answers.len() == enough {
-                deadline = deadline.min(Instant::now() + STRAGGLER_PATIENCE);
-            }
-        }
-        refusals
-            .extend(waiting.into_iter().map(|provider| (provider, Code::Unavailable.because("it is slow"))));
-        refusals.iter().for_each(|(provider, _)| self.note_failure(*provider));
-        (answers, refusals)
-    }
-
-    async fn ask(&self, index: &Index, provider: u32) -> (u32, Result<Answer, Refusal>) {
-        let asked = async {
-            let mut cached = self.known.lock().get(&provider).and_then(|known| known.holder.clone());
-            if cached.is_none() {
-                cached = index
-                    .endpoint(provider)
-                    .await?
-                    .and_then(|endpoint| Holder::new(&self.dialer, endpoint, self.vault).ok());
-            }
-            let first = match &cached {
-                Some(holder) => Some(self.state_of(provider, holder.clone()).await),
-                None => None,
-            };
-            if let Some(Ok(answer)) = first {
-                return Ok(answer);
-            }
-            // It may have moved.
-            match (self.market.find_service(provider, STORAGE).await, first) {
-                (Ok(endpoint), _) if cached.is_none_or(|holder| holder.endpoint != endpoint) => {
-                    index.keep_endpoint(provider, &endpoint).await?;
-                    self.state_of(provider, Holder::new(&self.dialer, endpoint, self.vault)?).await
-                }
-                (_, Some(failed)) => failed,
-                (found, None) => {
-                    Err(Code::Unavailable.because(found.err().map(|error| error.message).unwrap_or_default()))
-                }
-            }
+    async fn ask(&self, index: &Index, provider: u32) -> Result<Answer, Refusal> {
+        let Some(cached) = self.cached_holder(index, provider).await? else {
+            let endpoint = self.market.find_service(provider, STORAGE).await;
+            let endpoint = endpoint.map_err(|error| Code::Unavailable.because(error.message))?;
+            return self.ask_at_new_endpoint(index, provider, endpoint).await;
         };
-        (provider, asked.await)
+        let refusal = match self.read_state(provider, cached.clone()).await {
+            Ok(answer) => return Ok(answer),
+            Err(refusal) => refusal,
+        };
+        // The holder may have moved.
+        match self.market.find_service(provider, STORAGE).await {
+            Ok(endpoint) if endpoint != cached.endpoint => {
+                self.ask_at_new_endpoint(index, provider, endpoint).await
+            }
+            _ => Err(refusal),
+        }
     }
 
-    async fn state_of(&self, provider: u32, holder: Holder) -> Result<Answer, Refusal> {
-        // So that it is tried later, also if this request is given up.
-        self.known.lock().entry(provider).or_default().holder = Some(holder.clone());
+    /// The holder where this process, or an earlier one, has found it.
+    async fn cached_holder(&self, index: &Index, provider: u32) -> Result<Option<Holder>, Refusal> {
+        let in_memory = self.by_provider.lock().get(&provider).and_then(|known| known.holder.clone());
+        if in_memory.is_some() {
+            return Ok(in_memory);
+        }
+        let Some(endpoint) = index.endpoint(provider).await? else { return Ok(None) };
+        Ok(Holder::new(&self.dialer, endpoint, self.vault).ok())
+    }
+
+    async fn ask_at_new_endpoint(
+        &self,
+        index: &Index,
+        provider: u32,
+        endpoint: Endpoint,
+    ) -> Result<Answer, Refusal> {
+        index.keep_endpoint(provider, &endpoint).await?;
+        let holder = Holder::new(&self.dialer, endpoint, self.vault)?;
+        self.read_state(provider, holder).await
+    }
+
+    async fn read_state(&self, provider: u32, holder: Holder) -> Result<Answer, Refusal> {
+        // The holder is noted first, so that it is tried later even if this request is given up.
+        self.by_provider.lock().entry(provider).or_default().holder = Some(holder.clone());
         let start = Instant::now();
         let state = holder.state().await?;
-        self.known.lock().entry(provider).and_modify(|known| {
-            (known.latency, known.free, known.failures) = (Some(start.elapsed()), Some(state.free), 0)
-        });
+        if let Some(known) = self.by_provider.lock().get_mut(&provider) {
+            known.standing.latency = Some(start.elapsed());
+            known.standing.free_bytes = Some(state.free);
+            known.standing.failures = 0;
+        }
         Ok(Answer { provider, holder, state })
+    }
+
+    fn providers_with(&self, is_wanted: fn(&Standing) -> bool) -> BTreeSet<u32> {
+        let by_provider = self.by_provider.lock();
+        let wanted = by_provider.iter().filter(|(_, known)| is_wanted(&known.standing));
+        wanted.map(|(provider, _)| *provider).collect()
+    }
+
+    /// The holders that have been found, in the order that `rank` gives their providers.
+    fn ranked(&self, rank: impl FnOnce(&BTreeMap<u32, Standing>) -> Vec<u32>) -> Vec<(u32, Holder)> {
+        let by_provider = self.by_provider.lock();
+        let standings = by_provider.iter().map(|(provider, known)| (*provider, known.standing)).collect();
+        let with_holder = |provider| Some((provider, by_provider[&provider].holder.clone()?));
+        rank(&standings).into_iter().filter_map(with_holder).collect()
     }
 }
 
 impl Sources for Holders {
-    /// By failures, then those in `first`, then the fastest.
     fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)> {
-        let known = self.known.lock();
-        let mut all: Vec<_> =
-            known.iter().filter_map(|(provider, known)| Some((*provider, known.holder.clone()?))).collect();
-        all.sort_by_cached_key(|(provider, _)| {
-            let known = &known[provider];
-            // Those within about twice the latency share the reads.
-            let speed = known.latency.map_or(u32::MAX, |latency| (latency.as_millis() / 20 + 1).ilog2());
-            (known.is_former, known.failures > 0, !first.contains(provider), speed, rand::random::<u8>())
-        });
-        all
+        self.ranked(|standings| ranking::for_reading(standings, first, &mut rand::rng()))
     }
 
     fn is_failing(&self, provider: u32) -> bool {
-        self.known.lock().get(&provider).is_none_or(|known| known.failures > 0 || known.is_former)
+        let by_provider = self.by_provider.lock();
+        by_provider.get(&provider).is_none_or(|known| known.standing.failures > 0 || known.standing.is_former)
     }
 
     fn note_failure(&self, provider: u32) {
-        self.known
-            .lock()
-            .entry(provider)
-            .and_modify(|known| known.failures = known.failures.saturating_add(1));
+        if let Some(known) = self.by_provider.lock().get_mut(&provider) {
+            known.standing.failures = known.standing.failures.saturating_add(1);
+        }
     }
 }

@@ -5,26 +5,41 @@ use std::path::Path;
 use std::sync::Arc;
 
 use alloy::primitives::B256;
+use iono_database::sqlite::begin_write;
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{Commit, Endpoint, Head, Object, ObjectName, Signed, Slice, VaultKeys, decode};
 use lru::LruCache;
 use parking_lot::Mutex;
-use sqlx::{SqliteExecutor, SqlitePool};
+use sqlx::{SqliteConnection, SqliteExecutor, SqlitePool};
 
 use crate::database;
 use crate::draft::Draft;
 
 const CACHED_SLICES: NonZeroUsize = NonZeroUsize::new(1_024).unwrap();
 
-/// Commits and the records of slices are never changed or removed, so what is cached of them stays true.
+/// The local tables of commits, objects and slices.
+///
+/// Commits and the records of slices are never changed or removed, so what is cached of them in memory stays true.
 pub(crate) struct Index {
     pub(crate) pool: SqlitePool,
-    keys: Arc<VaultKeys>,
-    /// The heads before and after the commit that this process sends, or has sent last.
-    sent: Mutex<[Head; 2]>,
+    pub(crate) keys: Arc<VaultKeys>,
+    /// The commit that this process sends, or has sent last.
+    sent: Mutex<SentCommit>,
     /// The last head that [`Index::knows`] has found in the database.
     found: Mutex<Head>,
     slices: Mutex<LruCache<B256, Slice>>,
+}
+
+#[derive(Default, Clone, Copy)]
+struct SentCommit {
+    head_before: Head,
+    head_after: Head,
+}
+
+/// What all buckets have together.
+pub(crate) struct Totals {
+    pub(crate) objects: u64,
+    pub(crate) bytes: u64,
 }
 
 impl Index {
@@ -49,7 +64,8 @@ impl Index {
 
     /// Whether a journal that ends here has nothing to fetch: the commit is applied, or this process is sending it.
     pub(crate) async fn knows(&self, head: Head) -> Result<bool, Refusal> {
-        if self.sent.lock().contains(&head) || *self.found.lock() == head {
+        let sent = *self.sent.lock();
+        if head == sent.head_before || head == sent.head_after || *self.found.lock() == head {
             return Ok(true);
         }
         let is_applied = self.has(head).await?;
@@ -59,8 +75,18 @@ impl Index {
         Ok(is_applied)
     }
 
-    pub(crate) fn note_sent(&self, heads: [Head; 2]) {
-        *self.sent.lock() = heads;
+    pub(crate) fn note_sent(&self, draft: &Draft) {
+        *self.sent.lock() = SentCommit { head_before: draft.base, head_after: draft.head() };
+    }
+
+    /// After a failure this process will not apply its commit, so readers have to fetch it like any other.
+    pub(crate) fn forget_sent(&self) {
+        *self.sent.lock() = SentCommit::default();
+    }
+
+    /// An empty draft on the head that this transaction sees.
+    pub(crate) async fn new_draft(&self, transaction: &mut SqliteConnection) -> Result<Draft, Refusal> {
+        Ok(Draft::new(Arc::clone(&self.keys), head(transaction).await?))
     }
 
     /// Applies those of the commits that are new, all or none. Returns the head of the last one.
@@ -68,8 +94,8 @@ impl Index {
         let key = self.keys.signing.public();
         let checked = commits.iter().map(|commit| commit.check(&key)).collect::<Result<Vec<_>, _>>()?;
         let last = checked.last().map(|(_, head)| *head).unwrap_or_default();
-        let mut writing = database::write(&self.pool).await?;
-        let mut draft = Draft::new(Arc::clone(&self.keys), head(&mut *writing).await?);
+        let mut writing = begin_write(&self.pool).await?;
+        let mut draft = self.new_draft(&mut writing).await?;
         for (commit, after) in checked {
             if draft.head() == commit.previous {
                 draft.change(&mut writing, &commit.changes(&self.keys)?).await?;
@@ -85,7 +111,7 @@ impl Index {
 
     /// Applies this process's own commit, unless a reader has fetched it meanwhile.
     pub(crate) async fn apply_draft(&self, draft: Draft) -> Result<(), Refusal> {
-        let mut writing = database::write(&self.pool).await?;
+        let mut writing = begin_write(&self.pool).await?;
         if head(&mut *writing).await? == draft.base {
             draft.store(&mut writing).await?;
         } else if !has(&mut *writing, draft.head()).await? {
@@ -95,34 +121,40 @@ impl Index {
     }
 
     pub(crate) async fn object(&self, name: &ObjectName) -> Result<Option<Object>, Refusal> {
-        let record = sqlx::query_scalar("SELECT record FROM objects WHERE name = ?")
-            .bind(name.to_string().into_bytes());
-        let Some(record): Option<Vec<u8>> = record.fetch_optional(&self.pool).await? else { return Ok(None) };
-        Ok(Some(decode(&self.keys.open(&record)?)?))
+        let query = sqlx::query_scalar("SELECT record FROM objects WHERE name = ?");
+        let sealed: Option<Vec<u8>> =
+            query.bind(name.to_string().into_bytes()).fetch_optional(&self.pool).await?;
+        let Some(sealed) = sealed else { return Ok(None) };
+        let record = self.keys.open(&sealed)?;
+        Ok(Some(decode(&record)?))
     }
 
     pub(crate) async fn slice(&self, root: B256) -> Result<Slice, Refusal> {
         if let Some(slice) = self.slices.lock().get(&root) {
             return Ok(slice.clone());
         }
-        let record = sqlx::query_scalar("SELECT record FROM slices WHERE root = ?").bind(&root[..]);
-        let record: Option<Vec<u8>> = record.fetch_optional(&self.pool).await?;
-        let slice: Slice =
-            decode(&record.ok_or_else(|| Code::Invalid.because("the journal lacks a slice of the object"))?)?;
+        let query = sqlx::query_scalar("SELECT record FROM slices WHERE root = ?").bind(&root[..]);
+        let record: Option<Vec<u8>> = query.fetch_optional(&self.pool).await?;
+        let record =
+            record.ok_or_else(|| Code::Invalid.because("the journal lacks a slice of the object"))?;
+        let slice: Slice = decode(&record)?;
         self.slices.lock().put(root, slice.clone());
         Ok(slice)
     }
 
-    /// The number of objects in buckets, and their bytes.
-    pub(crate) async fn totals(&self) -> Result<(u64, u64), Refusal> {
-        let totals =
+    pub(crate) async fn totals(&self) -> Result<Totals, Refusal> {
+        // Internal names begin with a slash, which sorts before 0x30. The plus keeps SQLite from using the names' index.
+        let query =
             sqlx::query_as("SELECT COUNT(*), COALESCE(SUM(size), 0) FROM objects WHERE +name >= x'30'");
-        Ok(totals.fetch_one(&self.pool).await?)
+        let (objects, bytes) = query.fetch_one(&self.pool).await?;
+        Ok(Totals { objects, bytes })
     }
 
+    /// Where a provider's holder was found last.
     pub(crate) async fn endpoint(&self, provider: u32) -> Result<Option<Endpoint>, Refusal> {
-        let text = sqlx::query_scalar("SELECT endpoint FROM holders WHERE provider = ?").bind(provider);
-        Ok(text.fetch_optional(&self.pool).await?.and_then(|text: String| text.parse().ok()))
+        let query = sqlx::query_scalar("SELECT endpoint FROM holders WHERE provider = ?").bind(provider);
+        let text: Option<String> = query.fetch_optional(&self.pool).await?;
+        Ok(text.and_then(|text| text.parse().ok()))
     }
 
     pub(crate) async fn keep_endpoint(&self, provider: u32, endpoint: &Endpoint) -> Result<(), Refusal> {
@@ -135,14 +167,20 @@ impl Index {
     }
 }
 
-pub(crate) async fn head(database: impl SqliteExecutor<'_>) -> Result<Head, Refusal> {
-    let last = sqlx::query_as("SELECT number, hash FROM commits ORDER BY number DESC LIMIT 1");
-    let last: Option<(u64, Vec<u8>)> = last.fetch_optional(database).await?;
-    last.map_or(Ok(Head::default()), |(number, hash)| Ok(Head { number, hash: database::hash(&hash)? }))
+async fn head(database: impl SqliteExecutor<'_>) -> Result<Head, Refusal> {
+    let query = sqlx::query_as("SELECT number, hash FROM commits ORDER BY number DESC LIMIT 1");
+    let last: Option<(u64, Vec<u8>)> = query.fetch_optional(database).await?;
+    let Some((number, hash)) = last else { return Ok(Head::default()) };
+    Ok(Head { number, hash: database::hash(&hash)? })
 }
 
 async fn has(database: impl SqliteExecutor<'_>, head: Head) -> Result<bool, Refusal> {
-    let row = sqlx::query("SELECT 1 FROM commits WHERE number = ? AND hash = ?")
-        .bind(database::integer(head.number));
-    Ok(head == Head::default() || row.bind(&head.hash[..]).fetch_optional(database).await?.is_some())
+    // Every journal continues the empty one.
+    if head == Head::default() {
+        return Ok(true);
+    }
+    let query = sqlx::query("SELECT 1 FROM commits WHERE number = ? AND hash = ?")
+        .bind(iono_database::integer(head.number))
+        .bind(&head.hash[..]);
+    Ok(query.fetch_optional(database).await?.is_some())
 }

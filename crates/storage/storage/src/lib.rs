@@ -1,19 +1,43 @@
-//! The client of storage. It encrypts objects, packs them into slices, and keeps the names in a journal that only the
-//! wallet's key can read. Its folder is a cache. `docs/storage.md` is the manual.
+//! Keeps files at providers of Ionosphere, encrypted and stored several times.
+//!
+//! A [`Vault`] has a wallet's objects, each with an [`ObjectName`] of the form `BUCKET/KEY`. Their bytes are encrypted
+//! on this machine, packed into **slices**, and sent to **holders**. Their names are in a **journal** of commits, which
+//! only the wallet's key can read. An **indexer** orders the commits, and chooses, audits and pays the holders from
+//! the vault's fund. The folder on this machine is only a cache. `docs/storage.md` is the manual.
+//!
+//! | to | use |
+//! |---|---|
+//! | create or open a vault | [`Vault::init`], [`Vault::open`] |
+//! | copy files and folders | [`Vault::put_path`], [`Vault::get_path`] |
+//! | write many objects from streams | [`Writer`] |
+//! | change several objects at once, on a [`Condition`] | [`Vault::stage`], [`Write`], [`Vault::write`] |
+//! | read and find objects | [`Vault::read`], [`Vault::list`], [`Vault::query`] |
+//! | give files to others | [`Vault::share`], [`Vault::publish_site`] |
+//! | see health and costs | [`Vault::status`] |
+//!
+//! This program stores a note in a vault that `iono storage init` has created, and reads it back:
+//!
+//! ```no_run
+#![doc = include_str!("../examples/notes.rs")]
+//! ```
 
+mod access;
 mod commit;
 mod compact;
 mod database;
 mod draft;
+mod enlist;
 mod files;
 mod filter;
 mod hashes;
 mod history;
 mod holders;
 mod index;
+mod journal;
 mod listing;
+mod operations;
 mod pay;
-mod prepare;
+mod progress;
 mod query;
 mod queue;
 mod reader;
@@ -24,26 +48,26 @@ mod sharing;
 mod slices;
 mod stage;
 mod status;
-mod sync;
 mod terms;
 mod vault;
-mod work;
 mod write;
 mod writer;
 
 pub use iono_storage_api::HolderHealth;
 pub use iono_vault::{Endpoint, ObjectName, Price};
 
-pub use self::files::{Progress, Transferred};
+pub use self::access::Access;
+pub use self::files::Transferred;
 pub use self::filter::Filter;
 pub use self::hashes::Hashes;
 pub use self::listing::{Entry, Listing, Page};
 pub use self::pay::Debt;
+pub use self::progress::Progress;
 pub use self::query::{Document, Matches};
 pub use self::setup::InitOptions;
 pub use self::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, SiteState, Source};
 pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
-pub use self::vault::{Access, Vault};
+pub use self::vault::Vault;
 pub use self::write::{Condition, Write, WriteError};
 pub use self::writer::Writer;

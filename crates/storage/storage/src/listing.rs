@@ -1,15 +1,25 @@
 //! Sorted listings. A page costs the same however many objects the vault has.
 
 use alloy::primitives::B256;
-use iono_client::Result;
 use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
 use serde::Serialize;
+use sqlx::Row as _;
+use sqlx::sqlite::SqliteRow;
 use ts_rs::TS;
 
 use crate::database::{self, end_of};
 use crate::index::Index;
-use crate::vault::Vault;
+
+/// The number of entries that are read at a time where all are wanted.
+pub(crate) const ENTRIES_PER_READ: u32 = 1_000;
+/// The rows that a listing with a delimiter reads first. Most of them may belong to one common prefix.
+const FIRST_ROWS_WITH_DELIMITER: usize = 32;
+/// Each further read takes so many rows for each item that the read before gave. So few rows are read in vain where
+/// common prefixes are large, and few statements are needed where they are not.
+const ROWS_PER_FOUND_ITEM: usize = 4;
+/// Internal names begin with a slash. Every bucket's name sorts after that, from this on.
+const FIRST_BUCKET: &str = "0";
 
 /// An object in a listing.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -29,10 +39,17 @@ pub struct Entry {
     pub etag: String,
 }
 
+impl Entry {
+    /// Whether this is one of the empty objects with which S3 clients mark folders.
+    pub(crate) fn is_folder_marker(&self) -> bool {
+        self.size == 0 && self.name.key().ends_with('/')
+    }
+}
+
 /// Which page of names is wanted. All are written `BUCKET/KEY`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Listing<'a> {
-    /// What they begin with.
+    /// What the names begin with.
     pub prefix: &'a str,
     /// Unless it is empty, names that have it after the prefix are given once, up to its end.
     pub delimiter: &'a str,
@@ -40,14 +57,14 @@ pub struct Listing<'a> {
     pub suffix_bytes: usize,
     /// The page begins after this name or common prefix.
     pub after: &'a str,
-    /// Of objects and common prefixes together.
+    /// Largest number of objects and common prefixes together.
     pub limit: usize,
 }
 
 /// A part of a listing.
 #[derive(Debug, Clone, Default)]
 pub struct Page {
-    /// Sorted by their bytes.
+    /// The objects, sorted by the bytes of their names.
     pub entries: Vec<Entry>,
     /// The common prefixes, sorted too.
     pub prefixes: Vec<String>,
@@ -56,80 +73,133 @@ pub struct Page {
 }
 
 impl Listing<'_> {
+    /// The name up to the end of the first delimiter after the prefix.
     fn common_prefix<'n>(&self, name: &'n str) -> Option<&'n str> {
-        let rest = name.get(self.prefix.len()..name.len().saturating_sub(self.suffix_bytes))?;
-        let at = rest.find(self.delimiter).filter(|_| !self.delimiter.is_empty())?;
-        Some(&name[..self.prefix.len() + at + self.delimiter.len()])
+        if self.delimiter.is_empty() {
+            return None;
+        }
+        let searched = name.get(self.prefix.len()..name.len().saturating_sub(self.suffix_bytes))?;
+        let position = searched.find(self.delimiter)?;
+        Some(&name[..self.prefix.len() + position + self.delimiter.len()])
     }
 }
 
-impl Vault {
-    /// Objects whose `BUCKET/KEY` begins with `prefix`, sorted by their bytes.
-    pub async fn list(&self, prefix: &str, after: Option<&ObjectName>, limit: u32) -> Result<Vec<Entry>> {
-        Ok(self.index.list(prefix, after, limit).await?)
+/// Fills a page from sorted rows, and says which rows it needs next.
+struct PageBuilder<'a> {
+    listing: Listing<'a>,
+    page: Page,
+    /// The last name or common prefix that the page, or the one before it, has.
+    last: String,
+    /// The next rows begin at this name.
+    next_name: Vec<u8>,
+    wanted_rows: usize,
+    is_complete: bool,
+}
+
+impl<'a> PageBuilder<'a> {
+    fn new(listing: Listing<'a>) -> Self {
+        // One row beyond the limit shows whether there is a next page.
+        let wanted_rows =
+            if listing.delimiter.is_empty() { listing.limit + 1 } else { FIRST_ROWS_WITH_DELIMITER };
+        Self {
+            listing,
+            page: Page::default(),
+            last: listing.after.to_owned(),
+            next_name: successor(listing.after),
+            wanted_rows,
+            is_complete: listing.limit == 0,
+        }
     }
 
-    /// One page. It seeks past the names of each common prefix.
-    pub async fn page(&self, listing: Listing<'_>) -> Result<Page> {
-        let (mut page, mut last, mut count) = (Page::default(), listing.after.to_owned(), 0);
-        let mut from = successor(listing.after);
-        let mut rows = if listing.delimiter.is_empty() { listing.limit + 1 } else { 32 };
-        if listing.limit == 0 {
-            return Ok(page);
-        }
-        loop {
-            let entries = self.index.entries(listing.prefix, from.clone(), rows as u32).await?;
-            let (is_end, count_before) = (entries.len() < rows, count);
-            for entry in entries {
-                let name = entry.name.to_string();
-                let common = listing.common_prefix(&name);
-                from = common.map_or_else(|| successor(&name), end_of);
-                if common.is_some_and(|common| common <= last.as_str()) {
-                    continue;
-                }
-                if count == listing.limit {
-                    return Ok(Page { next: Some(last), ..page });
-                }
-                (count, last) = (count + 1, common.unwrap_or(&name).to_owned());
-                if common.is_some() { page.prefixes.push(last.clone()) } else { page.entries.push(entry) }
+    fn item_count(&self) -> usize {
+        self.page.entries.len() + self.page.prefixes.len()
+    }
+
+    fn add(&mut self, rows: Vec<Entry>) {
+        self.is_complete = rows.len() < self.wanted_rows;
+        let count_before = self.item_count();
+        for entry in rows {
+            let name = entry.name.to_string();
+            let common_prefix = self.listing.common_prefix(&name);
+            self.next_name = common_prefix.map_or_else(|| successor(&name), end_of);
+            let is_listed_already = common_prefix.is_some_and(|prefix| prefix <= self.last.as_str());
+            if is_listed_already {
+                continue;
             }
-            if is_end {
-                break;
+            if self.item_count() == self.listing.limit {
+                self.page.next = Some(self.last.clone());
+                self.is_complete = true;
+                return;
             }
-            // Few rows are read in vain where prefixes are large, and few statements are needed where they are not.
-            rows = (4 * (count - count_before)).clamp(1, listing.limit - count + 1);
+            self.last = common_prefix.unwrap_or(&name).to_owned();
+            match common_prefix {
+                Some(prefix) => self.page.prefixes.push(prefix.to_owned()),
+                None => self.page.entries.push(entry),
+            }
         }
-        Ok(page)
+        let found = self.item_count() - count_before;
+        let missing = self.listing.limit - self.item_count();
+        self.wanted_rows = (ROWS_PER_FOUND_ITEM * found).clamp(1, missing + 1);
     }
 }
 
-impl Index {
-    pub(crate) async fn list(
-        &self,
-        prefix: &str,
-        after: Option<&ObjectName>,
-        limit: u32,
-    ) -> Result<Vec<Entry>, Refusal> {
-        self.entries(prefix, after.map_or_else(Vec::new, |name| successor(&name.to_string())), limit).await
+pub(crate) async fn page(index: &Index, listing: Listing<'_>) -> Result<Page, Refusal> {
+    let mut builder = PageBuilder::new(listing);
+    while !builder.is_complete {
+        let rows = read_entries(index, listing.prefix, builder.next_name.clone(), builder.wanted_rows as u32)
+            .await?;
+        builder.add(rows);
     }
+    Ok(builder.page)
+}
 
-    async fn entries(&self, prefix: &str, from: Vec<u8>, limit: u32) -> Result<Vec<Entry>, Refusal> {
-        // Internal names begin with a slash, which sorts before every bucket.
-        let first = if prefix.is_empty() { "0" } else { prefix };
-        let rows = sqlx::query_as(
-            "SELECT name, size, modified, hash, etag FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?",
-        );
-        let rows =
-            rows.bind(from.max(first.into())).bind(end_of(prefix)).bind(limit).fetch_all(&self.pool).await?;
-        let entry = |(name, size, modified, hash, etag): (Vec<u8>, u64, u64, Vec<u8>, Vec<u8>)| {
-            let (name, hash) = (database::text(name)?.try_into()?, database::hash(&hash)?);
-            Ok(Entry { name, size, modified, hash, etag: database::text(etag)? })
-        };
-        rows.into_iter().map(entry).collect()
+pub(crate) async fn list(
+    index: &Index,
+    prefix: &str,
+    after: Option<&ObjectName>,
+    limit: u32,
+) -> Result<Vec<Entry>, Refusal> {
+    let from = after.map_or_else(Vec::new, |name| successor(&name.to_string()));
+    read_entries(index, prefix, from, limit).await
+}
+
+pub(crate) async fn list_all(index: &Index, prefix: &str) -> Result<Vec<Entry>, Refusal> {
+    let mut all: Vec<Entry> = Vec::new();
+    loop {
+        let after = all.last().map(|entry| &entry.name);
+        let entries = list(index, prefix, after, ENTRIES_PER_READ).await?;
+        let is_last = entries.len() < ENTRIES_PER_READ as usize;
+        all.extend(entries);
+        if is_last {
+            return Ok(all);
+        }
     }
+}
+
+/// Reads the entries that have the prefix, beginning at the name `from`.
+async fn read_entries(index: &Index, prefix: &str, from: Vec<u8>, limit: u32) -> Result<Vec<Entry>, Refusal> {
+    let lowest = if prefix.is_empty() { FIRST_BUCKET } else { prefix };
+    let query = sqlx::query(
+        "SELECT name, size, modified, hash, etag FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?",
+    );
+    let query = query.bind(from.max(lowest.into())).bind(end_of(prefix)).bind(limit);
+    query.fetch_all(&index.pool).await?.iter().map(entry_of).collect()
+}
+
+fn entry_of(row: &SqliteRow) -> Result<Entry, Refusal> {
+    Ok(Entry {
+        name: database::text(row.try_get(0)?)?.try_into()?,
+        size: row.try_get(1)?,
+        modified: row.try_get(2)?,
+        hash: database::hash(row.try_get(3)?)?,
+        etag: database::text(row.try_get(4)?)?,
+    })
 }
 
 /// The first possible name after this one.
 fn successor(name: &str) -> Vec<u8> {
     [name.as_bytes(), &[0]].concat()
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,4 +1,4 @@
-//! The owner pays holders without an indexer.
+//! Lets the owner pay holders when no indexer does.
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
@@ -8,78 +8,111 @@ use iono_storage_api::{Code, FundView, is_lasting};
 use iono_usage::UsageBook;
 use serde::Serialize;
 
-use crate::holders::Answer;
-use crate::sync::{Synced, sync};
-use crate::vault::{Access, Vault};
+use crate::access::Access;
+use crate::holders::{Answer, Holders};
+use crate::journal::{Journal, Synced};
 
 /// What a holder says that the vault owes it.
 #[derive(Debug, Clone, Serialize)]
 pub struct Debt {
-    /// Its provider.
+    /// The holder's provider.
     pub provider: u32,
-    /// Nobody has checked it.
+    /// The amount that the holder asks for. Nobody has checked it.
     pub amount: Amount,
-    /// Whether it has now been paid.
+    /// Whether the debt has now been paid.
     pub is_paid: bool,
 }
 
-impl Vault {
-    /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.
-    /// If it cannot pay one, it pays the others and then fails.
-    pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
-        let view = self.holders.market.fund(self.id).await?;
-        let mut left = most.map(|text| view.token.parse(text)).transpose()?.unwrap_or_default();
-        let Synced { answers: mut unpaid, refusals } = sync(&self.index, &self.holders).await?;
-        // The journal needs no slow holder, but a slow holder needs its rent.
-        let ask_again = async |provider: u32| {
-            let holder = self.holders.present(provider)?;
-            Some(Answer { provider, state: holder.state().await.ok()?, holder })
-        };
-        let missed = refusals.into_iter().filter(|(_, refusal)| refusal.code == Code::Unavailable);
-        unpaid.extend(join_all(missed.map(|(provider, _)| ask_again(provider))).await.into_iter().flatten());
-        unpaid.retain(|answer| answer.state.is_unpaid);
-        unpaid.sort_by_key(|answer| answer.state.debt);
-        let (mut debts, mut failures) = (Vec::new(), Vec::new());
-        for answer in &unpaid {
-            let amount = view.units(answer.state.debt).saturating_add(U256::ONE);
-            let is_paid = amount <= left;
-            if is_paid {
-                // One that refuses its voucher has got it all the same.
-                failures.extend(pay_holder(access, &view, answer, amount).await.err());
-                left -= amount;
-            }
-            debts.push(Debt { provider: answer.provider, amount: view.token.amount(amount), is_paid });
+/// `budget` is in whole tokens. Without one, the debts are only listed.
+pub(crate) async fn pay_debts(journal: &Journal, access: &Access, budget: Option<&str>) -> Result<Vec<Debt>> {
+    let fund = journal.holders.market.fund(journal.holders.vault).await?;
+    let budget = match budget {
+        Some(text) => fund.token.parse(text)?,
+        None => U256::ZERO,
+    };
+    let mut unpaid = ask_all_holders(journal).await?;
+    unpaid.retain(|answer| answer.state.is_unpaid);
+    // The smallest debts come first, so a holder that exaggerates cannot take the others' money.
+    unpaid.sort_by_key(|answer| answer.state.debt);
+    // A debt is rounded down to the token's units, so one more unit is needed to cover it.
+    let amounts: Vec<U256> =
+        unpaid.iter().map(|answer| fund.units(answer.state.debt).saturating_add(U256::ONE)).collect();
+    let affordable = count_affordable(&amounts, budget);
+
+    let mut debts = Vec::new();
+    let mut failures = Vec::new();
+    for (position, (answer, amount)) in unpaid.iter().zip(amounts).enumerate() {
+        let is_paid = position < affordable;
+        // A holder that refuses its voucher has got it all the same, so a failure frees no money for the next one.
+        if is_paid && let Err(failure) = pay_holder(access, &fund, answer, amount).await {
+            failures.push(failure);
         }
-        let join = |first: Error, next| Error { message: format!("{first}; {next}"), ..first };
-        failures.into_iter().reduce(join).map_or(Ok(debts), Err)
+        debts.push(Debt { provider: answer.provider, amount: fund.token.amount(amount), is_paid });
+    }
+    let join = |first: Error, next| Error { message: format!("{first}; {next}"), ..first };
+    match failures.into_iter().reduce(join) {
+        Some(failure) => Err(failure),
+        None => Ok(debts),
     }
 }
 
-async fn pay_holder(
-    access: &Access,
-    view: &FundView,
-    Answer { provider, holder, state }: &Answer,
-    amount: U256,
-) -> Result<()> {
-    // It opens none: the channels name the holders, so a few new ones would hide the others.
-    let channel = view.channels_of(*provider).rfind(|channel| is_lasting(channel)).ok_or_else(|| {
+/// How many of the first amounts the budget covers in full. No debt is paid in part.
+fn count_affordable(amounts: &[U256], budget: U256) -> usize {
+    let mut left = budget;
+    for (count, amount) in amounts.iter().enumerate() {
+        if *amount > left {
+            return count;
+        }
+        left -= amount;
+    }
+    amounts.len()
+}
+
+/// The total of the voucher that pays `amount` more. A voucher promises all that a channel has ever paid, so it
+/// continues the holder's last one, or what the chain has paid out if that is more.
+fn next_total(last_voucher_total: Option<U256>, paid_on_chain: U256, amount: U256) -> U256 {
+    last_voucher_total.unwrap_or_default().max(paid_on_chain) + amount
+}
+
+/// A sync does not wait for slow holders, but they need their rent too. So they are asked once more.
+async fn ask_all_holders(journal: &Journal) -> Result<Vec<Answer>> {
+    let Synced { mut answers, mut refusals } = journal.sync().await?;
+    refusals.retain(|refused| refused.refusal.code == Code::Unavailable);
+    let requests = refusals.into_iter().map(|refused| ask_again(&journal.holders, refused.provider));
+    answers.extend(join_all(requests).await.into_iter().flatten());
+    Ok(answers)
+}
+
+async fn ask_again(holders: &Holders, provider: u32) -> Option<Answer> {
+    let holder = holders.present(provider)?;
+    let state = holder.state().await.ok()?;
+    Some(Answer { provider, holder, state })
+}
+
+async fn pay_holder(access: &Access, fund: &FundView, answer: &Answer, amount: U256) -> Result<()> {
+    let provider = answer.provider;
+    // No channel is opened here: the channels name the holders, so a few new ones would hide the others.
+    let channel = fund.channels_of(provider).rfind(|channel| is_lasting(channel)).ok_or_else(|| {
         Error::new(ErrorKind::Funds, format!("the channel to provider {provider} has ended"))
             .hint("`iono storage init` has an indexer open new ones")
     })?;
-    let (usage, key) = (UsageBook::of(&access.client)?, channel.key.clone());
-    let last = state
-        .voucher
-        .as_ref()
-        .filter(|voucher| usage.vouchers().check(voucher, channel, view.fund.owner).is_ok());
-    let total = last.map_or(U256::ZERO, |last| U256::from(last.total)).max(channel.paid) + amount;
-    let traffic = last.map_or(U96::ZERO, |last| last.traffic);
+    let usage = UsageBook::of(&access.client)?;
+    // The holder reports its last voucher itself, so that counts only with a valid signature.
+    let last_voucher = answer.state.voucher.as_ref();
+    let last_voucher =
+        last_voucher.filter(|voucher| usage.vouchers().check(voucher, channel, fund.fund.owner).is_ok());
+    let total = next_total(last_voucher.map(|last| U256::from(last.total)), channel.paid, amount);
+    let traffic = last_voucher.map_or(U96::ZERO, |last| last.traffic);
     if total > channel.limit {
-        usage.raise(key.clone(), total.saturating_to()).await?;
+        usage.raise(channel.key.clone(), total.saturating_to()).await?;
     }
-    let taken =
-        holder.pay(&usage.vouchers().sign(&access.wallet, key, total.saturating_to(), traffic)?).await;
-    taken.map_err(|refusal| {
+    let voucher =
+        usage.vouchers().sign(&access.wallet, channel.key.clone(), total.saturating_to(), traffic)?;
+    answer.holder.pay(&voucher).await.map_err(|refusal| {
         Error::new(ErrorKind::Provider, format!("provider {provider} takes no voucher: {refusal}"))
             .hint("repeat the command")
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,25 +9,24 @@ use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
 
 use crate::filter::{Filter, Parameter};
-use crate::listing::Entry;
+use crate::listing::{ENTRIES_PER_READ, Entry};
 use crate::vault::Vault;
 
 const MAX_DOCUMENT_BYTES: u64 = 1 << 20;
 const MAX_RESULT_BYTES: usize = 16 << 20;
 const MAX_REASONS: usize = 10;
-const DOWNLOADS: usize = 16;
-const PAGE: u32 = 1_000;
+const CONCURRENT_DOWNLOADS: usize = 16;
 
 /// The result of a query.
 #[derive(Debug, Default, Serialize)]
 pub struct Matches {
-    /// Sorted by name.
+    /// The objects that match, sorted by name.
     pub documents: Vec<Document>,
-    /// Whether it has stopped before a further match.
+    /// Whether the query has stopped before a further match.
     pub is_truncated: bool,
     /// The number of objects that are no JSON, or too large.
     pub skipped: usize,
-    /// Why, for the first ten.
+    /// Why the first ten of them were skipped.
     pub reasons: Vec<String>,
 }
 
@@ -40,68 +39,91 @@ pub struct Document {
     pub value: Value,
 }
 
-impl Vault {
-    /// Reads the objects whose names begin with `prefix`, until `limit` of them match.
-    pub async fn query(&self, prefix: &ObjectName, filter: &Filter, limit: usize) -> Result<Matches> {
-        if let Some(bucket) = prefix.bucket_record()
-            && self.object(&bucket).await?.is_none()
-        {
-            return Err(Error::new(ErrorKind::NotFound, format!("there is no bucket {}", prefix.bucket())));
-        }
-        let mut database = SqliteConnection::connect("sqlite::memory:").await.map_err(Refusal::from)?;
-        let (mut found, mut after, mut bytes) = (Matches::default(), None, 0);
-        loop {
-            let page = self.list(&prefix.to_string(), after.as_ref(), PAGE).await?;
-            let Some(last) = page.last() else { return Ok(found) };
-            after = Some(last.name.clone());
-            let files = page.into_iter().filter(|entry| entry.size > 0 || !entry.name.key().ends_with('/'));
-            let mut contents = stream::iter(files).map(|entry| self.content(entry)).buffered(DOWNLOADS);
-            while let Some((name, content)) = contents.try_next().await? {
-                let value = match content.ok_or_else(|| "has more than 1 MiB".to_owned()).and_then(parse) {
-                    Ok(value) => value,
-                    Err(why) => {
-                        found.skipped += 1;
-                        found.reasons.extend(
-                            (found.skipped <= MAX_REASONS).then(|| format!("{:?} {why}", name.to_string())),
-                        );
-                        continue;
-                    }
-                };
-                let text = value.to_string();
-                if holds(&mut database, filter, &text).await? {
-                    bytes += text.len();
-                    if found.documents.len() == limit || bytes > MAX_RESULT_BYTES {
-                        return Ok(Matches { is_truncated: true, ..found });
-                    }
-                    found.documents.push(Document { name, value });
-                }
-            }
-        }
-    }
+/// An object that was read, with its bytes or the reason why they were not fetched.
+struct Fetched {
+    name: ObjectName,
+    content: Result<Vec<u8>, String>,
+}
 
-    async fn content(&self, Entry { name, size, .. }: Entry) -> Result<(ObjectName, Option<Vec<u8>>)> {
-        if size > MAX_DOCUMENT_BYTES {
-            return Ok((name, None));
+impl Matches {
+    fn skip(&mut self, name: &ObjectName, why: &str) {
+        self.skipped += 1;
+        if self.skipped <= MAX_REASONS {
+            self.reasons.push(format!("{:?} {why}", name.to_string()));
         }
-        let chunks: Vec<_> = self.read(&name, 0..MAX_DOCUMENT_BYTES).await?.try_collect().await?;
-        Ok((name, Some(chunks.concat())))
     }
 }
 
+pub(crate) async fn query(
+    vault: &Vault,
+    prefix: &ObjectName,
+    filter: &Filter,
+    limit: usize,
+) -> Result<Matches> {
+    if let Some(bucket) = prefix.bucket_record()
+        && vault.object(&bucket).await?.is_none()
+    {
+        return Err(Error::new(ErrorKind::NotFound, format!("there is no bucket {}", prefix.bucket())));
+    }
+    let mut database = SqliteConnection::connect("sqlite::memory:").await.map_err(Refusal::from)?;
+    let mut matches = Matches::default();
+    let mut result_bytes = 0;
+    let mut after = None;
+    loop {
+        let mut entries = vault.list(&prefix.to_string(), after.as_ref(), ENTRIES_PER_READ).await?;
+        let Some(last) = entries.last() else { return Ok(matches) };
+        after = Some(last.name.clone());
+        entries.retain(|entry| !entry.is_folder_marker());
+        let mut downloads =
+            stream::iter(entries).map(|entry| fetch(vault, entry)).buffered(CONCURRENT_DOWNLOADS);
+        while let Some(Fetched { name, content }) = downloads.try_next().await? {
+            let value = match content.and_then(parse) {
+                Ok(value) => value,
+                Err(why) => {
+                    matches.skip(&name, &why);
+                    continue;
+                }
+            };
+            let text = value.to_string();
+            if !holds(&mut database, filter, &text).await? {
+                continue;
+            }
+            result_bytes += text.len();
+            if matches.documents.len() == limit || result_bytes > MAX_RESULT_BYTES {
+                return Ok(Matches { is_truncated: true, ..matches });
+            }
+            matches.documents.push(Document { name, value });
+        }
+    }
+}
+
+async fn fetch(vault: &Vault, Entry { name, size, .. }: Entry) -> Result<Fetched> {
+    if size > MAX_DOCUMENT_BYTES {
+        return Ok(Fetched { name, content: Err("has more than 1 MiB".to_owned()) });
+    }
+    let chunks: Vec<_> = vault.read(&name, 0..MAX_DOCUMENT_BYTES).await?.try_collect().await?;
+    Ok(Fetched { name, content: Ok(chunks.concat()) })
+}
+
 fn parse(bytes: Vec<u8>) -> Result<Value, String> {
-    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| match rest.as_chunks() {
-        (pairs, []) => String::from_utf16(&Vec::from_iter(pairs.iter().copied().map(unit))).ok(),
-        _ => None,
-    };
     let text = match &bytes[..] {
-        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
+        [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8(rest.to_vec()).ok(),
     };
-    let text = text
-        .filter(|text| !text.contains('\0'))
-        .ok_or("is neither UTF-8 nor UTF-16 with a byte order mark")?;
+    // UTF-16 without a mark can pass as UTF-8, but then it has zeros.
+    let text = text.filter(|text| !text.contains('\0'));
+    let text = text.ok_or("is neither UTF-8 nor UTF-16 with a byte order mark")?;
     serde_json::from_str(&text).map_err(|why| format!("is no JSON: {why}"))
+}
+
+fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Option<String> {
+    let (pairs, odd_byte) = bytes.as_chunks();
+    if !odd_byte.is_empty() {
+        return None;
+    }
+    let units: Vec<u16> = pairs.iter().copied().map(to_unit).collect();
+    String::from_utf16(&units).ok()
 }
 
 async fn holds(database: &mut SqliteConnection, filter: &Filter, document: &str) -> Result<bool, Refusal> {
@@ -158,7 +180,8 @@ mod tests {
         let mut database = SqliteConnection::connect("sqlite::memory:").await.unwrap();
         let tokens =
             ["$.age>1", "$", ".é", "[0]", "='x'", "!=null", " and ", " or ", "not ", "(", ")", "'", "<1e999"];
-        let (mut random, mut valid) = (rand::rngs::StdRng::seed_from_u64(1), 0);
+        let mut random = rand::rngs::StdRng::seed_from_u64(1);
+        let mut valid = 0;
         for _ in 0..20_000 {
             let text: String =
                 (0..random.random_range(1..6)).map(|_| *tokens.choose(&mut random).unwrap()).collect();

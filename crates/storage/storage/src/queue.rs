@@ -1,48 +1,73 @@
-//! Lets concurrent writes share a commit, and concurrent reads a look at the head.
+//! Lets concurrent writes share a commit.
 
-use crate::vault::Vault;
-use crate::work::{Waiting, require_fit};
-use crate::write::{Write, WriteError};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
+
+use iono_client::{ErrorContext as _, ErrorKind};
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-impl Vault {
-    /// A secret for local access, which follows from the vault's keys and does not reveal them.
-    #[must_use]
-    pub fn secret(&self, purpose: &'static str) -> [u8; 32] {
-        blake3::derive_key(purpose, self.keys.signing.seed())
+use crate::commit::Committer;
+use crate::write::{Outcome, Write, WriteSize};
+
+/// Collects the writes that arrive while a commit is made, for the next commit.
+pub(crate) struct WriteQueue {
+    waiting: Mutex<VecDeque<Waiting>>,
+    /// The lock is held while a commit is made.
+    committer: tokio::sync::Mutex<Committer>,
+}
+
+struct Waiting {
+    write: Write,
+    size: WriteSize,
+    answer: oneshot::Sender<Outcome>,
+}
+
+impl WriteQueue {
+    pub(crate) fn new(committer: Committer) -> Self {
+        Self { waiting: Mutex::default(), committer: tokio::sync::Mutex::new(committer) }
     }
 
-    /// Returns when enough holders have synced the write's commit and each of its slices. Writes that arrive while a
-    /// commit is made share the next one, and succeed or fail each for itself.
-    pub async fn write(self: &Arc<Self>, write: Write) -> Result<(), WriteError> {
-        let (record_bytes, (answer, outcome)) = (require_fit(&write)?, oneshot::channel());
-        self.work.waiting.lock().push_back(Waiting { write, record_bytes, answer });
-        let vault = Arc::clone(self);
-        // A caller that leaves must not interrupt the commit of the others. There is a task for each write, and
-        // each takes at least one if any waits.
-        tokio::spawn(async move {
-            let _turn = vault.work.turn.lock().await;
-            let (writes, answers): (Vec<_>, Vec<_>) =
-                vault.work.next_batch().into_iter().map(|next| (next.write, next.answer)).unzip();
-            if !writes.is_empty() {
-                let outcomes = vault.commit_all(writes).await;
-                answers.into_iter().zip(outcomes).for_each(|(answer, outcome)| drop(answer.send(outcome)));
-            }
-        });
+    /// Commits the write together with others that are waiting.
+    pub(crate) async fn submit(self: &Arc<Self>, write: Write) -> Outcome {
+        let size = write.checked_size()?;
+        let (answer, outcome) = oneshot::channel();
+        self.waiting.lock().push_back(Waiting { write, size, answer });
+        self.spawn_commit();
         outcome.await.or_fail(ErrorKind::Failed, "the commit was interrupted")?
     }
 
-    /// Makes all that any client has written so far visible. Concurrent calls share one [`Vault::refresh`].
-    pub async fn catch_up(&self) -> Result<()> {
-        let begun_before = self.work.refreshes.load(SeqCst);
-        let mut last = self.work.refreshed.lock().await;
-        if last.0 <= begun_before {
-            let number = self.work.refreshes.fetch_add(1, SeqCst) + 1;
-            *last = (number, self.refresh().await);
-        }
-        last.1.clone()
+    /// Makes a commit of this write alone, in the caller's task.
+    pub(crate) async fn commit_alone(&self, write: Write) -> Outcome {
+        write.checked_size()?;
+        let committer = self.committer.lock().await;
+        committer.commit(vec![write]).await.into_iter().collect()
+    }
+
+    /// A commit runs in a task of its own, because a caller that leaves must not interrupt the writes of the others.
+    /// No write is left behind: each spawns a task, and each task takes at least one write if any waits.
+    fn spawn_commit(self: &Arc<Self>) {
+        let queue = Arc::clone(self);
+        tokio::spawn(async move {
+            let committer = queue.committer.lock().await;
+            let batch = queue.take_batch();
+            if batch.is_empty() {
+                return;
+            }
+            let (writes, answers): (Vec<_>, Vec<_>) =
+                batch.into_iter().map(|waiting| (waiting.write, waiting.answer)).unzip();
+            let outcomes = committer.commit(writes).await;
+            for (answer, outcome) in answers.into_iter().zip(outcomes) {
+                let _ = answer.send(outcome);
+            }
+        });
+    }
+
+    /// Takes the oldest writes that fit one commit, and drops those whose callers have left.
+    fn take_batch(&self) -> Vec<Waiting> {
+        let mut waiting = self.waiting.lock();
+        waiting.retain(|next| !next.answer.is_closed());
+        let count = WriteSize::count_fitting(waiting.iter().map(|next| next.size));
+        waiting.drain(..count).collect()
     }
 }

@@ -1,23 +1,41 @@
 //! Reads objects. Each range is verified, and comes from the next holder if one fails.
 
-use std::ops::{Deref, Range};
+use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
 use bytes::Bytes;
 use futures::stream::BoxStream;
-use futures::{Stream, StreamExt as _, stream};
-use iono_client::{Error, ErrorKind, Result};
+use futures::{StreamExt as _, stream};
+use iono_client::Result;
 use iono_storage_api::{Code, Refusal};
-use iono_vault::{BLOCK_BYTES, Object, ObjectName, Part, PartCipher, Slice};
-use tokio::sync::OwnedSemaphorePermit;
+use iono_vault::{BLOCK_BYTES, Object, Part, PartCipher};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::vault::Vault;
+use crate::journal::Journal;
+use crate::slices::SliceStore;
 
 const BLOCK: u64 = BLOCK_BYTES as u64;
-/// Blocks in a request, and requests at a time. While others have all the memory, a request is for one block, so that
-/// readers that stall cannot stop the rest.
-const WINDOW: (u64, usize) = (32, 4);
+/// The memory with which all readers of a vault read ahead.
+const MEMORY_BYTES: usize = 32 << 20;
+/// The number of blocks that are fetched together, while there is memory for them.
+const WINDOW_BLOCKS: u64 = 32;
+/// The number of windows that one stream fetches at a time.
+const CONCURRENT_WINDOWS: usize = 4;
+
+/// Turns records of objects into streams of their plain bytes.
+pub(crate) struct Reader {
+    journal: Arc<Journal>,
+    slices: Arc<SliceStore>,
+    /// Each permit is a byte.
+    memory: Arc<Semaphore>,
+}
+
+/// A range of a part's plain bytes.
+struct PartRange {
+    part: Arc<Part>,
+    range: Range<u64>,
+}
 
 /// Plain bytes, which count as memory for reading until they are dropped.
 struct Counted {
@@ -31,50 +49,56 @@ impl AsRef<[u8]> for Counted {
     }
 }
 
-impl Vault {
-    /// The record of an object.
-    pub async fn object(&self, name: &ObjectName) -> Result<Option<Object>> {
-        Ok(self.index.object(name).await?)
+impl Reader {
+    pub(crate) fn new(journal: Arc<Journal>, slices: Arc<SliceStore>) -> Self {
+        Self { journal, slices, memory: Arc::new(Semaphore::new(MEMORY_BYTES)) }
     }
 
-    /// A slice that an object names.
-    pub async fn slice(&self, root: B256) -> Result<Slice> {
-        Ok(self.index.slice(root).await?)
-    }
-
-    /// The bytes of an object that are in the range.
-    pub async fn read(
-        &self,
-        name: &ObjectName,
-        range: Range<u64>,
-    ) -> Result<impl Stream<Item = Result<Bytes>> + use<'_>> {
-        let missing = || Error::new(ErrorKind::NotFound, format!("there is no object {name}"));
-        Ok(read_parts(self, self.object(name).await?.ok_or_else(missing)?.parts, range))
-    }
-
-    /// The same for a record, also if its name gets another meanwhile. Dropping the stream ends its requests.
-    #[must_use]
-    pub fn read_object(
+    pub(crate) fn read(
         self: &Arc<Self>,
         object: Object,
         range: Range<u64>,
     ) -> BoxStream<'static, Result<Bytes>> {
-        read_parts(Arc::clone(self), object.parts, range)
+        let reader = Arc::clone(self);
+        let mut unread = split_among_parts(object.parts, &range);
+        let windows = std::iter::from_fn(move || {
+            let PartRange { part, range } = unread.pop_front()?;
+            let full_window = first_blocks(&range, WINDOW_BLOCKS);
+            let full_bytes = (full_window.end - full_window.start) as u32;
+            let memory = Arc::clone(&reader.memory).try_acquire_many_owned(full_bytes).ok();
+            // Without memory it goes on block by block, so that readers that stall cannot stop the others.
+            let window = if memory.is_some() { full_window } else { first_blocks(&range, 1) };
+            if window.end < range.end {
+                unread.push_front(PartRange { part: Arc::clone(&part), range: window.end..range.end });
+            }
+            let reader = Arc::clone(&reader);
+            Some(async move { reader.read_window(&part, window, memory).await })
+        });
+        stream::iter(windows).buffered(CONCURRENT_WINDOWS).boxed()
     }
 
-    async fn read_part(
+    async fn read_window(
         &self,
         part: &Part,
         range: Range<u64>,
         memory: Option<OwnedSemaphorePermit>,
     ) -> Result<Bytes> {
-        let (blocks, mut sealed) = (range.start / BLOCK..range.end.div_ceil(BLOCK), Vec::new());
+        let blocks = range.start / BLOCK..range.end.div_ceil(BLOCK);
+        let mut sealed = Vec::new();
         for extent in part.extents_of(&blocks) {
-            let bytes = self.read_slice(&self.slice(extent.root).await?, extent.range).await?;
-            if sealed.is_empty() { sealed = bytes.into() } else { sealed.extend_from_slice(&bytes) }
+            let slice = self.journal.index.slice(extent.root).await?;
+            let bytes = self.slices.read(&slice, extent.range).await?;
+            // Most windows lie in one extent, whose buffer is then taken over without a copy.
+            if sealed.is_empty() {
+                sealed = bytes.into();
+            } else {
+                sealed.extend_from_slice(&bytes);
+            }
         }
         let plain = PartCipher::new(&part.key).open(blocks.start, sealed).map_err(Refusal::from)?;
-        let [start, end] = [range.start, range.end].map(|offset| (offset - blocks.start * BLOCK) as usize);
+        let bytes_before = blocks.start * BLOCK;
+        let start = (range.start - bytes_before) as usize;
+        let end = (range.end - bytes_before) as usize;
         if plain.len() < end {
             return Err(Code::Invalid.because("the object's record is damaged").into());
         }
@@ -82,26 +106,26 @@ impl Vault {
     }
 }
 
-fn read_parts<'a>(
-    vault: impl Deref<Target = Vault> + Clone + Send + Sync + 'a,
-    parts: Vec<Part>,
-    range: Range<u64>,
-) -> BoxStream<'a, Result<Bytes>> {
-    let (mut wanted, mut at) = (Vec::new(), 0);
+/// The parts that have bytes of a range of their object, each with its share.
+fn split_among_parts(parts: Vec<Part>, wanted: &Range<u64>) -> VecDeque<PartRange> {
+    let mut shares = VecDeque::new();
+    let mut bytes_before = 0;
     for part in parts {
-        let [start, end] = [range.start, range.end].map(|offset| offset.saturating_sub(at).min(part.size));
-        at += part.size;
-        wanted.extend((start < end).then(|| (Arc::new(part), start..end)));
+        let in_part = |offset: u64| offset.saturating_sub(bytes_before).min(part.size);
+        let range = in_part(wanted.start)..in_part(wanted.end);
+        bytes_before += part.size;
+        if !range.is_empty() {
+            shares.push_back(PartRange { part: Arc::new(part), range });
+        }
     }
-    wanted.reverse();
-    let windows = std::iter::from_fn(move || {
-        let (part, Range { start, end }) = wanted.pop()?;
-        let after = |blocks: u64| ((start / BLOCK + blocks) * BLOCK).min(end);
-        let bytes = (after(WINDOW.0) - start) as u32;
-        let memory = Arc::clone(&vault.work.read_memory).try_acquire_many_owned(bytes).ok();
-        let (vault, next) = (vault.clone(), after(if memory.is_some() { WINDOW.0 } else { 1 }));
-        wanted.extend((next < end).then(|| (Arc::clone(&part), next..end)));
-        Some(async move { vault.read_part(&part, start..next, memory).await })
-    });
-    stream::iter(windows).buffered(WINDOW.1).boxed()
+    shares
 }
+
+/// The bytes of a range that lie in its first `count` blocks.
+fn first_blocks(range: &Range<u64>, count: u64) -> Range<u64> {
+    let end_block = range.start / BLOCK + count;
+    range.start..range.end.min(end_block * BLOCK)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,196 +1,207 @@
-//! Stores and reads slices. Only the signatures of holders count.
+//! Stores slices at holders, and reads them back. A piece counts as stored only when its holder has signed for it.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::{Code, Holder, Refusal, Sources as _, read_piece};
-use iono_vault::{Commit, MIN_CODED_BYTES, Piece, SHARDS, Signed, Slice, encode_shards};
+use iono_client::{Error, Result};
+use iono_storage_api::{Code, Holder, Refusal, Sources as _, read_piece, read_slice};
+use iono_vault::{MIN_CODED_BYTES, Piece, SHARDS, Slice, encode_shards};
 use parking_lot::Mutex;
 
-use crate::vault::Vault;
+use crate::holders::Holders;
+use crate::journal::Journal;
+use crate::terms::CurrentTerms;
 
-/// The pieces of a commit that each holder has synced with it.
-type Held = BTreeMap<u32, Vec<Piece>>;
+/// Moves the bytes of slices between this machine and the holders.
+pub(crate) struct SliceStore {
+    journal: Arc<Journal>,
+    terms: Arc<CurrentTerms>,
+}
 
-impl Vault {
-    /// Stores up to 16 MiB of sealed blocks. The slice is billed and kept once a commit adds it.
-    pub async fn store_slice(&self, data: Bytes) -> Result<Slice> {
-        let (descriptor, whole) = (self.descriptor(), data.clone());
-        let is_coded = descriptor.is_coded && data.len() >= MIN_CODED_BYTES;
-        let cut = move || {
-            let shards = if is_coded { encode_shards(&whole) } else { Vec::new() };
-            (
-                Piece::of(&whole),
-                shards.into_iter().map(|shard| (Piece::of(&shard), Bytes::from(shard))).collect::<Vec<_>>(),
-            )
-        };
-        let (piece, shards) = if data.len() < MIN_CODED_BYTES {
-            cut()
+/// A piece with its bytes.
+struct Upload {
+    piece: Piece,
+    data: Bytes,
+}
+
+impl Upload {
+    fn of(data: Bytes) -> Self {
+        Self { piece: Piece::of(&data), data }
+    }
+}
+
+/// A slice that is ready to be sent.
+struct Encoded {
+    whole: Upload,
+    /// Empty if the slice is replicated.
+    shards: Vec<Upload>,
+}
+
+impl Encoded {
+    fn new(data: Bytes, is_coded: bool) -> Self {
+        let shards = if is_coded { encode_shards(&data) } else { Vec::new() };
+        let shards = shards.into_iter().map(|shard| Upload::of(shard.into())).collect();
+        Self { whole: Upload::of(data), shards }
+    }
+}
+
+impl SliceStore {
+    pub(crate) fn new(journal: Arc<Journal>, terms: Arc<CurrentTerms>) -> Self {
+        Self { journal, terms }
+    }
+
+    /// Stores sealed blocks as one slice: as shards if the vault is coded and they are many, and as replicas otherwise.
+    pub(crate) async fn store(&self, data: Bytes) -> Result<Slice> {
+        let descriptor = self.terms.descriptor();
+        let encoded = if data.len() < MIN_CODED_BYTES {
+            Encoded::new(data, false)
         } else {
-            tokio::task::spawn_blocking(cut).await.map_err(Refusal::from)?
+            let is_coded = descriptor.is_coded;
+            let encoding = tokio::task::spawn_blocking(move || Encoded::new(data, is_coded));
+            encoding.await.map_err(Refusal::from)?
         };
-        let store = async |among: Vec<u32>| {
-            if is_coded {
-                self.store_shards(&shards, &among).await
-            } else {
-                self.store_replicas(piece, &data, &among, descriptor.replicas.into()).await
-            }
-        };
-        let holders = match store(self.writable().await?).await {
-            // The indexer may have replaced holders, or they may be back.
-            Err(_) if self.reload().await => store(self.writable().await?).await?,
-            stored => stored?,
-        };
+        let replicas = usize::from(descriptor.replicas);
+        let among = self.terms.writable_providers().await?;
+        let mut stored = self.store_among(&encoded, replicas, &among).await;
+        // The indexer may have replaced holders, or they may be back.
+        if stored.is_err() && self.terms.reload_after_failure().await {
+            let among = self.terms.writable_providers().await?;
+            stored = self.store_among(&encoded, replicas, &among).await;
+        }
         Ok(Slice {
-            piece,
-            shards: shards.iter().map(|(shard, _)| *shard).collect(),
-            holders,
+            piece: encoded.whole.piece,
+            shards: encoded.shards.iter().map(|shard| shard.piece).collect(),
+            holders: stored?,
             is_temporary: false,
         })
     }
 
-    pub(crate) async fn read_slice(&self, slice: &Slice, range: Range<u32>) -> Result<Bytes> {
-        let read = async || iono_storage_api::read_slice(&self.holders, slice, range.clone()).await;
-        let read = match read().await {
-            Err(_) if self.reload().await => read().await,
-            read => read,
-        };
+    /// Reads and verifies a range of a slice.
+    pub(crate) async fn read(&self, slice: &Slice, range: Range<u32>) -> Result<Bytes> {
+        let mut read = read_slice(self.holders(), slice, range.clone()).await;
+        if read.is_err() && self.terms.reload_after_failure().await {
+            read = read_slice(self.holders(), slice, range).await;
+        }
         read.map_err(|refusal| match refusal.code {
             Code::Unpaid => refusal.into(),
             _ => Error::from(refusal).hint("try again later; `iono storage status` shows the holders"),
         })
     }
 
-    /// Has the indexer order a commit, and checks that enough holders have synced it.
-    pub(crate) async fn append(&self, commit: &Signed<Commit>) -> Result<Held, Refusal> {
-        match self.append_once(commit).await {
-            // The standby may have taken over.
-            Err(refusal)
-                if matches!(refusal.code, Code::Forbidden | Code::Unavailable) && self.reload().await =>
-            {
-                self.append_once(commit).await
-            }
-            appended => appended,
-        }
-    }
-
-    /// Stores anew what a holder has not confirmed with the commit, since it has failed after the upload.
-    pub(crate) async fn complete(&self, slice: &Slice, held: &Held) -> Result<()> {
-        let wanted: usize = if slice.shards.is_empty() { self.descriptor().replicas.into() } else { 1 };
-        let mut others: Vec<u32> = held.keys().copied().collect();
-        others.retain(|provider| !slice.pieces().iter().any(|piece| held[provider].contains(piece)));
-        for (number, piece) in slice.pieces().iter().enumerate() {
-            let missing =
-                wanted.saturating_sub(held.values().filter(|pieces| pieces.contains(piece)).count());
-            if missing > 0 {
-                let copy = async {
-                    let data = read_piece(&self.holders, slice, number, 0..piece.size).await?;
-                    self.store_replicas(*piece, &data, &others, missing).await
-                };
-                let stored = copy.await.map_err(|failure| {
-                    let message =
-                        format!("the change is in the journal, but a slice has too few copies: {failure}");
-                    Error::new(ErrorKind::Provider, message).hint("repeat the command")
-                })?;
-                others.retain(|provider| !stored.contains(provider));
-            }
-        }
-        Ok(())
-    }
-
-    async fn append_once(&self, commit: &Signed<Commit>) -> Result<Held, Refusal> {
-        let (mut held, mut keys, hash) = (BTreeMap::new(), Vec::new(), commit.hash());
-        for (provider, signed) in self.indexer().append(commit).await?.into_iter().take(64) {
-            let key = self.holders.present(provider).map(|holder| holder.endpoint.key);
-            let Some(key) = key.filter(|key| !keys.contains(key)) else { continue };
-            let Ok(custody) = signed.verify(&key) else { continue };
-            if custody.vault == self.id && custody.head.is_some_and(|head| head.hash == hash) {
-                keys.push(key);
-                held.insert(provider, custody.pieces);
-            }
-        }
-        if held.len() < self.descriptor().write_quorum() {
-            return Err(Code::Unavailable.because("too few holders have signed for the commit"));
-        }
-        Ok(held)
-    }
-
-    /// Stores a piece at `count` of these holders: through a pipeline, and directly where that fails.
-    async fn store_replicas(
+    /// Reads the piece with this number, and stores it at `count` of these providers. Returns those that took it.
+    pub(crate) async fn copy_piece(
         &self,
-        piece: Piece,
-        data: &Bytes,
+        slice: &Slice,
+        number: usize,
         among: &[u32],
         count: usize,
     ) -> Result<Vec<u32>, Refusal> {
-        let (mut waiting, mut stored) = (self.holders.for_writing(among, piece.size), Vec::new());
-        let (mut refusal, mut length) = (too_few(among, count), count);
-        while stored.len() < count && !waiting.is_empty() {
-            let first = waiting.remove(0);
-            let next: Vec<_> = waiting.iter().take(length - 1).map(|(_, holder)| holder.clone()).collect();
-            match self.send(&first, &next, piece, data).await {
-                Ok(signed) => {
-                    stored.push(first.0);
-                    let mut signed = signed.into_iter().skip(1);
-                    stored.extend(
-                        waiting.extract_if(.., |_| signed.next() == Some(true)).map(|(provider, _)| provider),
-                    );
-                    length = 1;
+        let piece = slice.pieces()[number];
+        let data = read_piece(self.holders(), slice, number, 0..piece.size).await?;
+        self.store_replicas(&Upload { piece, data }, among, count).await
+    }
+
+    fn holders(&self) -> &Holders {
+        &self.journal.holders
+    }
+
+    async fn store_among(
+        &self,
+        slice: &Encoded,
+        replicas: usize,
+        among: &[u32],
+    ) -> Result<Vec<u32>, Refusal> {
+        if slice.shards.is_empty() {
+            self.store_replicas(&slice.whole, among, replicas).await
+        } else {
+            self.store_shards(&slice.shards, among).await
+        }
+    }
+
+    /// Stores a piece at `count` of these providers. The first holder that takes it passes it on to the next ones, so
+    /// that this machine sends it only once. Where that pipeline fails, the piece is sent directly.
+    async fn store_replicas(
+        &self,
+        upload: &Upload,
+        among: &[u32],
+        count: usize,
+    ) -> Result<Vec<u32>, Refusal> {
+        let mut candidates = self.holders().for_writing(among, upload.piece.size);
+        let mut stored = Vec::new();
+        let mut last_refusal = no_holder_left(among, count);
+        while stored.len() < count && !candidates.is_empty() {
+            let (provider, holder) = candidates.remove(0);
+            let follower_count = if stored.is_empty() { count - 1 } else { 0 };
+            let followers: Vec<Holder> =
+                candidates.iter().take(follower_count).map(|(_, follower)| follower.clone()).collect();
+            let followers_signed = match self.send(provider, &holder, &followers, upload).await {
+                Ok(signed) => signed,
+                Err(refusal) => {
+                    last_refusal = refusal;
+                    continue;
                 }
-                Err(why) => refusal = why,
+            };
+            stored.push(provider);
+            for ((follower, _), has_signed) in candidates.iter().zip(followers_signed) {
+                if has_signed {
+                    stored.push(*follower);
+                }
             }
+            candidates.retain(|(candidate, _)| !stored.contains(candidate));
         }
         if stored.len() < count {
-            return Err(refusal
-                .code
-                .because(format_args!("{} of {count} holders took a slice; {refusal}", stored.len())));
+            let message = format!("{} of {count} holders took a slice; {last_refusal}", stored.len());
+            return Err(last_refusal.code.because(message));
         }
         Ok(stored)
     }
 
-    /// Stores each shard at another of these holders.
-    async fn store_shards(&self, shards: &[(Piece, Bytes)], among: &[u32]) -> Result<Vec<u32>, Refusal> {
-        let waiting = Mutex::new(self.holders.for_writing(among, shards[0].0.size).into_iter());
-        let store = async |(piece, data): &(Piece, Bytes)| {
-            let mut refusal = too_few(among, SHARDS);
+    /// Stores each shard at another of these providers, and returns them in the order of the shards.
+    async fn store_shards(&self, shards: &[Upload], among: &[u32]) -> Result<Vec<u32>, Refusal> {
+        // All shards draw from one list, so no holder gets two of them.
+        let candidates = Mutex::new(self.holders().for_writing(among, shards[0].piece.size).into_iter());
+        let store_shard = async |shard: &Upload| {
+            let mut last_refusal = no_holder_left(among, SHARDS);
             loop {
-                let Some(holder) = waiting.lock().next() else { return Err(refusal) };
-                match self.send(&holder, &[], *piece, data).await {
-                    Ok(_) => return Ok(holder.0),
-                    Err(why) => refusal = why,
+                let Some((provider, holder)) = candidates.lock().next() else { return Err(last_refusal) };
+                match self.send(provider, &holder, &[], shard).await {
+                    Ok(_) => return Ok(provider),
+                    Err(refusal) => last_refusal = refusal,
                 }
             }
         };
-        let stored = join_all(shards.iter().map(store).collect::<Vec<_>>()).await;
-        let count = stored.iter().flatten().count();
-        let stored: Result<_, Refusal> = stored.into_iter().collect();
-        stored.map_err(|refusal| {
+        let uploads: Vec<_> = shards.iter().map(store_shard).collect();
+        let outcomes = join_all(uploads).await;
+        let count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+        let providers: Result<Vec<u32>, Refusal> = outcomes.into_iter().collect();
+        providers.map_err(|refusal| {
             refusal.code.because(format_args!("{count} of {SHARDS} holders took a shard; {refusal}"))
         })
     }
 
+    /// Sends a piece to a holder, which passes it on to `followers`. Returns for each follower whether it has signed.
     async fn send(
         &self,
-        (provider, holder): &(u32, Holder),
-        next: &[Holder],
-        piece: Piece,
-        data: &Bytes,
+        provider: u32,
+        holder: &Holder,
+        followers: &[Holder],
+        upload: &Upload,
     ) -> Result<Vec<bool>, Refusal> {
-        let refusal = match holder.store(next, piece, data.clone()).await {
-            Ok(signed) if signed[0] => return Ok(signed),
+        let refusal = match holder.store(followers, upload.piece, upload.data.clone()).await {
+            Ok(signed) if signed[0] => return Ok(signed[1..].to_vec()),
             Ok(_) => Code::Invalid.because("it did not sign for the piece"),
             Err(refusal) => refusal,
         };
-        self.holders.note_failure(*provider);
+        self.holders().note_failure(provider);
         Err(refusal.code.because(format_args!("provider {provider}: {refusal}")))
     }
 }
 
-fn too_few(among: &[u32], count: usize) -> Refusal {
-    if among.len() < count {
+/// Why a piece was not stored often enough, although no holder has refused it.
+fn no_holder_left(among: &[u32], needed: usize) -> Refusal {
+    if among.len() < needed {
         Code::Unavailable.because("the vault has too few holders")
     } else {
         Code::Full.because("the others have no room")

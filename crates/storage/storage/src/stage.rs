@@ -1,46 +1,77 @@
 //! Encrypts an object, and uploads its slices while the next one fills.
 
 use std::collections::VecDeque;
+use std::io;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use alloy::primitives::B256;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_vault::{
-    BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
-    Slice,
+    BLOCK_BYTES, Change, Extent, MAX_OBJECT_BYTES, MAX_PIECE_BYTES, Object, ObjectName, Part, PartCipher,
+    SEALED_BLOCK_BYTES, Slice,
 };
 use md5::{Digest as _, Md5};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::vault::Vault;
-use crate::write::{Write, WriteError};
+use crate::slices::SliceStore;
+use crate::write::{Tail, Write, WriteError};
 
-/// Of one object at a time.
-const UPLOADS: usize = 3;
-/// Less than this shares a slice with other objects.
+const BLOCK: u64 = BLOCK_BYTES as u64;
+/// The memory for all slices of a vault that are being filled or uploaded.
+const MEMORY_BYTES: usize = 80 << 20;
+/// Largest number of an object's slices that are uploaded while the next one fills.
+const MAX_UPLOADS: usize = 3;
+/// Smallest size that an owner can choose for the slices of large objects.
+const MIN_SLICE_BYTES: u32 = 2 << 20;
+/// Fewer bytes than these are a tail, which shares a slice with the tails of other objects.
 const MIN_OWN_SLICE_BYTES: usize = 1 << 20;
-pub(crate) const TOO_LARGE: &str = "an object that is written at once has at most 5 GiB";
+const TOO_LARGE: &str = "an object that is written at once has at most 5 GiB";
 
 /// An object that is encrypted, and in no commit yet. If it is dropped, its slices expire and are never billed.
 pub struct Staged {
-    /// Its ETag is the MD5 of its plain bytes. Its extents are still missing.
+    /// The object's record. Its ETag is the MD5 of its plain bytes, and its extents are still missing.
     pub object: Object,
-    pub(crate) slices: Vec<Slice>,
-    pub(crate) tail: Option<(Vec<u8>, OwnedSemaphorePermit)>,
-    pub(crate) began_at: SystemTime,
+    slices: Vec<Slice>,
     uploads: VecDeque<AbortOnDropHandle<Result<Slice>>>,
+    tail: Option<Buffer>,
+    began_at: SystemTime,
+}
+
+/// Sealed blocks, with their share of the vault's memory.
+struct Buffer {
+    sealed: Vec<u8>,
+    memory: OwnedSemaphorePermit,
 }
 
 impl Staged {
-    /// Slices that it has, or is uploading.
+    fn new(key: [u8; 32]) -> Self {
+        let part = Part { key, size: 0, extents: Vec::new() };
+        Self {
+            object: Object::new(0, B256::ZERO, vec![part]),
+            slices: Vec::new(),
+            uploads: VecDeque::new(),
+            tail: None,
+            began_at: SystemTime::now(),
+        }
+    }
+
+    /// The number of slices that the object has, or is uploading.
     pub(crate) fn slice_count(&self) -> usize {
         self.slices.len() + self.uploads.len()
     }
 
-    pub(crate) async fn wait_for_uploads(&mut self, left: usize) -> Result<()> {
+    /// Stops counting the tail against the vault's memory, and returns its size.
+    pub(crate) fn release_tail_memory(&mut self) -> usize {
+        let Some(tail) = &mut self.tail else { return 0 };
+        drop(tail.memory.split(tail.sealed.len()));
+        tail.sealed.len()
+    }
+
+    /// Waits for the oldest uploads, until at most `left` are running.
+    async fn wait_for_uploads(&mut self, left: usize) -> Result<()> {
         while self.uploads.len() > left
             && let Some(upload) = self.uploads.pop_front()
         {
@@ -56,9 +87,8 @@ impl Write {
     /// Waits for the slices of an object, and adds it under a name.
     pub async fn put(&mut self, name: ObjectName, mut staged: Staged) -> Result<(), WriteError> {
         staged.wait_for_uploads(0).await?;
-        if let Some((tail, memory)) = staged.tail {
-            self.tails.push((self.changes.len(), tail));
-            self.memory.push(memory);
+        if let Some(Buffer { sealed, memory }) = staged.tail {
+            self.tails.push(Tail { change_number: self.changes.len(), sealed, _memory: memory });
         }
         self.began_at = Some(self.began_at.map_or(staged.began_at, |other| other.min(staged.began_at)));
         self.added.extend(staged.slices);
@@ -67,95 +97,145 @@ impl Write {
     }
 }
 
-impl Vault {
-    /// Reads `data` to its end, which has to come after `size` bytes if that is known. `progress` gets the bytes of
-    /// each block. It waits while other uploads have all the memory.
-    pub async fn stage(
-        self: &Arc<Self>,
+/// Cuts objects into slices, and bounds the memory that all of them take together.
+pub(crate) struct Stager {
+    slices: Arc<SliceStore>,
+    /// Each permit is a byte.
+    memory: Arc<Semaphore>,
+    blocks_per_slice: u64,
+}
+
+impl Stager {
+    pub(crate) fn new(slices: Arc<SliceStore>, slice_mib: u8) -> Self {
+        let slice_bytes = (u32::from(slice_mib) << 20).clamp(MIN_SLICE_BYTES, MAX_PIECE_BYTES);
+        let blocks_per_slice = u64::from(slice_bytes) / SEALED_BLOCK_BYTES as u64;
+        Self { slices, memory: Arc::new(Semaphore::new(MEMORY_BYTES)), blocks_per_slice }
+    }
+
+    pub(crate) async fn stage(
+        &self,
         mut data: impl AsyncRead + Unpin,
-        size: Option<u64>,
+        announced_bytes: Option<u64>,
         progress: &(dyn Fn(u64) + Sync),
     ) -> Result<Staged, WriteError> {
-        let limit = size.unwrap_or(MAX_OBJECT_BYTES);
-        if limit > MAX_OBJECT_BYTES {
+        let max_bytes = announced_bytes.unwrap_or(MAX_OBJECT_BYTES);
+        if max_bytes > MAX_OBJECT_BYTES {
             return Err(WriteError::TooLarge(TOO_LARGE));
         }
-        let (key, began_at) = (rand::random(), SystemTime::now());
-        let object = Object::new(0, B256::ZERO, vec![Part { key, size: 0, extents: Vec::new() }]);
-        let mut staged =
-            Staged { object, slices: Vec::new(), tail: None, began_at, uploads: VecDeque::new() };
-        let (cipher, mut hash, mut md5) =
-            (PartCipher::new(&key), Box::new(blake3::Hasher::new()), Md5::new());
-        let (mut done, mut has_ended) = (0, false);
-        let blocks_per_slice = u64::from(self.slice_bytes) / SEALED_BLOCK_BYTES as u64;
+        let key = rand::random();
+        let mut staged = Staged::new(key);
+        let mut sealer = Sealer::new(&key);
+        let mut has_ended = false;
         while !has_ended {
-            staged.wait_for_uploads(UPLOADS).await?;
-            let room =
-                PartCipher::sealed_bytes((limit - done).min(blocks_per_slice * BLOCK_BYTES as u64)) as usize;
-            let mut memory = self.work.reserve_for_writing(room).await;
-            let mut slice = Vec::with_capacity(if size.is_some() || done > 0 { room } else { 0 });
+            staged.wait_for_uploads(MAX_UPLOADS).await?;
+            let plain_room = (max_bytes - sealer.plain_bytes).min(self.blocks_per_slice * BLOCK);
+            let room = PartCipher::sealed_bytes(plain_room) as usize;
+            let mut memory = self.reserve(room).await;
+            // Most objects of unknown size are small, so their first slice grows as it fills.
+            let may_be_small = announced_bytes.is_none() && sealer.plain_bytes == 0;
+            let mut sealed = Vec::with_capacity(if may_be_small { 0 } else { room });
+            // The additional byte lets a read find the end of the data without growing the block.
             let mut block = Vec::with_capacity(SEALED_BLOCK_BYTES.min(room + 1));
-            for _ in 0..blocks_per_slice {
+            for _ in 0..self.blocks_per_slice {
                 let length = read_block(&mut data, &mut block).await.map_err(WriteError::Input)?;
-                has_ended = length < BLOCK_BYTES as u64;
-                match size {
-                    None if done + length > limit => return Err(WriteError::TooLarge(TOO_LARGE)),
-                    Some(_) if done + length > limit || (has_ended && done + length < limit) => {
-                        return Err(WriteError::Input(std::io::Error::other(
-                            "it has another length than announced",
-                        )));
-                    }
-                    _ => {}
-                }
+                has_ended = length < BLOCK;
+                check_length(announced_bytes, sealer.plain_bytes + length, has_ended)?;
                 if length > 0 {
-                    md5.update(&block);
-                    cipher.seal(done / BLOCK_BYTES as u64, &mut block);
-                    hash.update(&block);
-                    slice.extend_from_slice(&block);
-                    done += length;
+                    sealer.seal(&mut block);
+                    sealed.extend_from_slice(&block);
                     progress(length);
                 }
                 if has_ended {
                     break;
                 }
             }
-            slice.shrink_to_fit();
-            drop(memory.split(room - slice.len()));
-            if slice.len() >= MIN_OWN_SLICE_BYTES {
-                let vault = Arc::clone(self);
-                staged.uploads.push_back(AbortOnDropHandle::new(tokio::spawn(async move {
-                    let _memory = memory;
-                    vault.store_slice(slice.into()).await
-                })));
-            } else if !slice.is_empty() {
-                staged.tail = Some((slice, memory));
+            sealed.shrink_to_fit();
+            drop(memory.split(room - sealed.len()));
+            if sealed.len() >= MIN_OWN_SLICE_BYTES {
+                staged.uploads.push_back(self.spawn_upload(Buffer { sealed, memory }));
+            } else if !sealed.is_empty() {
+                staged.tail = Some(Buffer { sealed, memory });
             }
         }
-        let object = &mut staged.object;
-        (object.parts[0].size, object.modified) = (done, now());
-        (object.hash, object.etag) = (B256::new(hash.finalize().into()), alloy::hex::encode(md5.finalize()));
+        sealer.describe(&mut staged.object);
         Ok(staged)
+    }
+
+    async fn reserve(&self, bytes: usize) -> OwnedSemaphorePermit {
+        let memory = Arc::clone(&self.memory).acquire_many_owned(bytes as u32).await;
+        memory.expect("the semaphore is never closed")
+    }
+
+    fn spawn_upload(&self, Buffer { sealed, memory }: Buffer) -> AbortOnDropHandle<Result<Slice>> {
+        let slices = Arc::clone(&self.slices);
+        AbortOnDropHandle::new(tokio::spawn(async move {
+            let stored = slices.store(sealed.into()).await;
+            drop(memory);
+            stored
+        }))
     }
 }
 
-/// Unix seconds, for an object's time.
-#[must_use]
-pub fn now() -> u64 {
-    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
+/// Encrypts an object's blocks in their order, and hashes them.
+struct Sealer {
+    cipher: PartCipher,
+    plain_md5: Md5,
+    /// The hasher is large, and would be part of every future that stages an object.
+    sealed_hash: Box<blake3::Hasher>,
+    plain_bytes: u64,
 }
 
-/// Only the last block is short.
-async fn read_block(data: &mut (impl AsyncRead + Unpin), block: &mut Vec<u8>) -> std::io::Result<u64> {
+impl Sealer {
+    fn new(key: &[u8; 32]) -> Self {
+        Self {
+            cipher: PartCipher::new(key),
+            plain_md5: Md5::new(),
+            sealed_hash: Box::default(),
+            plain_bytes: 0,
+        }
+    }
+
+    fn seal(&mut self, block: &mut Vec<u8>) {
+        let number = self.plain_bytes / BLOCK;
+        self.plain_bytes += block.len() as u64;
+        self.plain_md5.update(&block[..]);
+        self.cipher.seal(number, block);
+        self.sealed_hash.update(block);
+    }
+
+    /// Completes the record of the object whose blocks have been sealed.
+    fn describe(self, object: &mut Object) {
+        object.parts[0].size = self.plain_bytes;
+        object.modified = now();
+        object.hash = B256::new(self.sealed_hash.finalize().into());
+        object.etag = alloy::hex::encode(self.plain_md5.finalize());
+    }
+}
+
+/// The present time in Unix seconds, as objects record it.
+#[must_use]
+pub fn now() -> u64 {
+    iono_time::unix_now()
+}
+
+/// Replaces `block` with the next plain bytes, and returns their number. Only the last block is short.
+pub(crate) async fn read_block(data: &mut (impl AsyncRead + Unpin), block: &mut Vec<u8>) -> io::Result<u64> {
     block.clear();
-    let mut data = data.take(BLOCK_BYTES as u64);
+    let mut data = data.take(BLOCK);
     while data.read_buf(block).await? > 0 {}
     Ok(block.len() as u64)
 }
 
-pub(crate) fn require_size(name: &ObjectName, size: u64) -> Result<()> {
-    if size <= MAX_OBJECT_BYTES {
-        return Ok(());
+/// Refuses data that is too long for an object, or has another length than was announced.
+fn check_length(announced_bytes: Option<u64>, read_bytes: u64, has_ended: bool) -> Result<(), WriteError> {
+    match announced_bytes {
+        None if read_bytes > MAX_OBJECT_BYTES => Err(WriteError::TooLarge(TOO_LARGE)),
+        Some(announced) if read_bytes > announced || (has_ended && read_bytes < announced) => {
+            Err(WriteError::Input(io::Error::other("it has another length than announced")))
+        }
+        _ => Ok(()),
     }
-    Err(Error::new(ErrorKind::Usage, format!("{name} has more than 5 GiB, the limit of an object"))
-        .hint("split it"))
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,13 +1,16 @@
 //! A vault's health and costs.
 
+mod costs;
+
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{B256, U256};
 use iono_client::{Amount, Result};
-use iono_storage_api::{Fee, HolderHealth, HolderInfo};
+use iono_storage_api::{Fee, FundView, HolderHealth, HolderInfo};
 use iono_vault::{Endpoint, MONTH};
 use serde::Serialize;
 use ts_rs::TS;
 
+use self::costs::Promise;
 use crate::vault::Vault;
 
 /// What the journal, the chain and the indexer say of a vault.
@@ -78,74 +81,96 @@ pub struct HolderStatus {
     pub earned_by_traffic: Amount,
 }
 
-impl Vault {
-    /// Works without the indexer, and then says so.
-    pub async fn status(&self) -> Result<Status> {
-        let terms = self.terms();
-        let (view, descriptor, indexer) = (&terms.fund, &terms.signed.descriptor, &terms.indexer);
-        let (state, slices, problem) = match tokio::try_join!(indexer.state(), indexer.slices()) {
-            Ok((state, slices)) => (Some(state.clone()), Some(slices), state.problem),
-            Err(refusal) => (None, None, Some(self.indexer_failure(refusal).message)),
-        };
-        let (holders, fee, signed_fee) =
-            state.map(|state| (state.holders, state.fee, state.signed_fee)).unwrap_or_default();
-        let rent = |holder: &HolderInfo| {
-            holder
-                .prices
-                .map_or(U256::ZERO, |prices| prices.storage.rent(holder.bytes, MONTH, view.token.price))
-        };
-        let payees = holders
-            .iter()
-            .map(|holder| (U160::from(holder.provider), holder.signed))
-            .chain([(view.fund.settings.manager.into(), signed_fee)]);
-        let unredeemed = payees.map(|(payee, signed)| {
-            signed.saturating_sub(
-                view.channels
-                    .iter()
-                    .rfind(|channel| channel.key.payee == payee)
-                    .map_or(U256::ZERO, |channel| channel.paid),
-            )
-        });
-        let left = unredeemed.fold(view.fund.free + view.fund.reserved, U256::saturating_sub);
-        let monthly = holders.iter().map(rent).fold(U256::ZERO, U256::saturating_add);
-        let monthly_fee = monthly / U256::from(100) * U256::from(fee.percent)
-            + view.precise(view.cents(1)) * U256::from(fee.monthly_cents);
-        let holders = holders.iter().map(|holder| HolderStatus {
-            provider: holder.provider,
-            health: holder.health,
-            bytes: holder.bytes,
-            price: holder.prices.map(|prices| prices.storage.dollars()),
-            traffic_price: holder.prices.map(|prices| prices.traffic.dollars()),
-            monthly_rent: view.token.amount(view.units(rent(holder))),
-            earned: view.token.amount(holder.signed),
-            earned_by_traffic: view.token.amount(view.units(holder.traffic).min(holder.signed)),
-        });
-        let (objects, bytes) = self.index.totals().await?;
-        Ok(Status {
-            fund: self.id,
-            indexer: indexer.endpoint.clone(),
-            standby: descriptor
-                .standby
-                .clone()
-                .map(|standby| standby.endpoint)
-                .filter(|standby| *standby != indexer.endpoint),
-            commits: self.index.head().await?.number,
-            objects,
-            bytes,
-            replicas: descriptor.replicas,
-            min_replicas: slices.as_ref().and_then(|slices| slices.min_replicas),
-            is_coded: descriptor.is_coded,
-            min_shards: slices.and_then(|slices| slices.min_shards),
-            token: view.token.symbol.clone(),
-            fee,
-            monthly_fee: view.token.amount(view.units(monthly_fee)),
-            holders: holders.collect(),
-            monthly_rent: view.token.amount(view.units(monthly)),
-            money_left: view.token.amount(left),
-            days_left: (view.precise(left) * U256::from(30))
-                .checked_div(monthly + monthly_fee)
-                .map(|days| days.saturating_to()),
-            problem,
-        })
+/// What the indexer says of the vault. The default is for an indexer that does not answer.
+#[derive(Default)]
+struct IndexerReport {
+    holders: Vec<HolderInfo>,
+    fee: Fee,
+    /// The total of the indexer's own highest voucher.
+    signed_fee: U256,
+    min_replicas: Option<u32>,
+    min_shards: Option<u32>,
+    problem: Option<String>,
+}
+
+pub(crate) async fn status(vault: &Vault) -> Result<Status> {
+    let terms = vault.terms.get();
+    let fund = &terms.fund;
+    let descriptor = &terms.signed.descriptor;
+    let report = match tokio::try_join!(terms.indexer.state(), terms.indexer.slices()) {
+        Ok((state, slices)) => IndexerReport {
+            holders: state.holders,
+            fee: state.fee,
+            signed_fee: state.signed_fee,
+            min_replicas: slices.min_replicas,
+            min_shards: slices.min_shards,
+            problem: state.problem,
+        },
+        Err(refusal) => {
+            let problem = vault.terms.indexer_failure(refusal).message;
+            IndexerReport { problem: Some(problem), ..IndexerReport::default() }
+        }
+    };
+
+    let money_left = costs::money_left(fund.fund.free + fund.fund.reserved, &promises(fund, &report));
+    // Rent and fee are in 1e-18 whole tokens, since a small vault costs less than the token's smallest unit.
+    let rents = report.holders.iter().map(|holder| monthly_rent(fund, holder));
+    let monthly_rent = rents.fold(U256::ZERO, U256::saturating_add);
+    let monthly_fee = costs::monthly_fee(report.fee, monthly_rent, fund.precise(fund.cents(1)));
+
+    let indexer = terms.indexer.endpoint.clone();
+    let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
+    let totals = vault.index().totals().await?;
+    let head = vault.index().head().await?;
+    Ok(Status {
+        fund: vault.id,
+        // A standby that has taken over is shown as the indexer.
+        standby: standby.filter(|standby| *standby != indexer),
+        indexer,
+        commits: head.number,
+        objects: totals.objects,
+        bytes: totals.bytes,
+        replicas: descriptor.replicas,
+        min_replicas: report.min_replicas,
+        is_coded: descriptor.is_coded,
+        min_shards: report.min_shards,
+        holders: report.holders.iter().map(|holder| holder_status(fund, holder)).collect(),
+        token: fund.token.symbol.clone(),
+        monthly_rent: fund.token.amount(fund.units(monthly_rent)),
+        fee: report.fee,
+        monthly_fee: fund.token.amount(fund.units(monthly_fee)),
+        money_left: fund.token.amount(money_left),
+        days_left: costs::days_left(fund.precise(money_left), monthly_rent + monthly_fee),
+        problem: report.problem,
+    })
+}
+
+/// What each holder and the indexer have been promised, and what their latest channels have paid out.
+fn promises(fund: &FundView, report: &IndexerReport) -> Vec<Promise> {
+    let promise = |payee: U160, signed: U256| {
+        let channel = fund.channels.iter().rfind(|channel| channel.key.payee == payee);
+        Promise { signed, redeemed: channel.map_or(U256::ZERO, |channel| channel.paid) }
+    };
+    let mut promises = vec![promise(fund.fund.settings.manager.into(), report.signed_fee)];
+    promises.extend(report.holders.iter().map(|holder| promise(U160::from(holder.provider), holder.signed)));
+    promises
+}
+
+/// A holder's rent for 30 days, in 1e-18 whole tokens.
+fn monthly_rent(fund: &FundView, holder: &HolderInfo) -> U256 {
+    let Some(prices) = holder.prices else { return U256::ZERO };
+    prices.storage.rent(holder.bytes, MONTH, fund.token.price)
+}
+
+fn holder_status(fund: &FundView, holder: &HolderInfo) -> HolderStatus {
+    HolderStatus {
+        provider: holder.provider,
+        health: holder.health,
+        bytes: holder.bytes,
+        price: holder.prices.map(|prices| prices.storage.dollars()),
+        traffic_price: holder.prices.map(|prices| prices.traffic.dollars()),
+        monthly_rent: fund.token.amount(fund.units(monthly_rent(fund, holder))),
+        earned: fund.token.amount(holder.signed),
+        earned_by_traffic: fund.token.amount(fund.units(holder.traffic).min(holder.signed)),
     }
 }

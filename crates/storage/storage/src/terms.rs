@@ -1,23 +1,141 @@
-//! A vault's settings, fund and indexer.
+//! A vault's settings, fund and indexer. They can change while the vault is open, so they are read again.
 
-use crate::holders::Holders;
-use iono_client::Result;
-use iono_storage_api::{FundView, Indexer};
-use iono_vault::SignedDescriptor;
 use std::sync::Arc;
+use std::time::Duration;
 
-/// What the chain and the holders said last.
+use iono_client::{Error, Result};
+use iono_storage_api::{Code, Dialer, FundView, Indexer, Refusal, VaultState};
+use iono_vault::{Descriptor, Endpoint, SignedDescriptor};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::journal::Journal;
+
+/// After this time the chain and the holders are asked again, so an indexer cannot hide a commit for longer.
+const MAX_AGE: Duration = Duration::from_secs(60);
+/// However many requests fail, the chain and the holders are not asked more often than this.
+const MIN_AGE: Duration = Duration::from_secs(2);
+
+/// What the chain and the holders said at one moment.
 pub(crate) struct Terms {
     pub(crate) signed: SignedDescriptor,
     pub(crate) fund: FundView,
+    /// The indexer or its standby, whichever manages the fund.
     pub(crate) indexer: Indexer,
 }
 
 impl Terms {
-    pub(crate) fn new(signed: SignedDescriptor, fund: FundView, holders: &Holders) -> Result<Arc<Self>> {
-        let descriptor = &signed.descriptor;
-        let indexer =
-            Indexer::new(&holders.dialer, descriptor.active(fund.fund.settings.manager), descriptor.vault)?;
-        Ok(Arc::new(Self { signed, fund, indexer }))
+    pub(crate) fn new(signed: SignedDescriptor, fund: FundView, dialer: &Dialer) -> Result<Self> {
+        let endpoint = signed.descriptor.active(fund.fund.settings.manager);
+        let indexer = Indexer::new(dialer, endpoint, signed.descriptor.vault)?;
+        Ok(Self { signed, fund, indexer })
     }
+}
+
+/// Has the latest [`Terms`], and reads them again when they are old or a request has failed.
+pub(crate) struct CurrentTerms {
+    journal: Arc<Journal>,
+    latest: Mutex<Arc<Terms>>,
+    /// The lock is held while the terms are read again.
+    reloaded_at: tokio::sync::Mutex<Instant>,
+    /// The providers that the indexer last wanted new slices at.
+    writable: Mutex<Option<Vec<u32>>>,
+}
+
+impl CurrentTerms {
+    pub(crate) fn new(terms: Terms, journal: Arc<Journal>) -> Self {
+        Self {
+            journal,
+            latest: Mutex::new(Arc::new(terms)),
+            reloaded_at: tokio::sync::Mutex::new(Instant::now()),
+            writable: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn get(&self) -> Arc<Terms> {
+        Arc::clone(&self.latest.lock())
+    }
+
+    pub(crate) fn descriptor(&self) -> Descriptor {
+        self.get().signed.descriptor.clone()
+    }
+
+    pub(crate) fn indexer(&self) -> Indexer {
+        self.get().indexer.clone()
+    }
+
+    pub(crate) fn indexer_failure(&self, refusal: Refusal) -> Error {
+        indexer_failure(&self.get().indexer.endpoint, refusal)
+    }
+
+    /// Asks the indexer for the vault's state, and notes where it wants new slices.
+    pub(crate) async fn indexer_state(&self) -> Result<VaultState, Refusal> {
+        let state = self.indexer().state().await?;
+        *self.writable.lock() = Some(writable_providers(&state));
+        Ok(state)
+    }
+
+    /// The providers that the indexer wants new slices at.
+    pub(crate) async fn writable_providers(&self) -> Result<Vec<u32>> {
+        self.reload_if_stale().await;
+        if let Some(known) = self.writable.lock().clone() {
+            return Ok(known);
+        }
+        let state = self.indexer_state().await.map_err(|refusal| self.indexer_failure(refusal))?;
+        Ok(writable_providers(&state))
+    }
+
+    pub(crate) async fn reload_if_stale(&self) {
+        self.reload_if_older_than(MAX_AGE).await;
+    }
+
+    /// Returns whether the terms were read anew, and so whether the failed request is worth another try.
+    pub(crate) async fn reload_after_failure(&self) -> bool {
+        let before = self.get();
+        // This waits for a reload that is running, whose result serves as well.
+        drop(self.reloaded_at.lock().await);
+        self.reload_if_older_than(MIN_AGE).await;
+        !Arc::ptr_eq(&before, &self.get())
+    }
+
+    /// If the reload fails, the vault goes on with the terms that it has.
+    async fn reload_if_older_than(&self, age: Duration) {
+        let Ok(mut reloaded_at) = self.reloaded_at.try_lock() else { return };
+        if reloaded_at.elapsed() < age {
+            return;
+        }
+        // The box keeps this large and rare future out of the future of every read and write.
+        if let Ok(terms) = Box::pin(self.load()).await {
+            *self.latest.lock() = Arc::new(terms);
+            let _ = self.indexer_state().await;
+        }
+        *reloaded_at = Instant::now();
+    }
+
+    async fn load(&self) -> Result<Terms> {
+        let holders = &self.journal.holders;
+        let fund = holders.market.fund(holders.vault).await?;
+        let old = self.get();
+        holders.follow(&fund);
+        let synced = self.journal.sync().await?;
+        let signed = match synced.newest_descriptor(holders, &fund) {
+            Some(new) if new.descriptor.revision > old.signed.descriptor.revision => new,
+            _ => old.signed.clone(),
+        };
+        Terms::new(signed, fund, &holders.dialer)
+    }
+}
+
+fn writable_providers(state: &VaultState) -> Vec<u32> {
+    state.holders.iter().filter(|holder| holder.health.counts()).map(|holder| holder.provider).collect()
+}
+
+/// The error for an indexer's refusal. It names the indexer.
+pub(crate) fn indexer_failure(indexer: &Endpoint, refusal: Refusal) -> Error {
+    let message = format!("the indexer at {}: {refusal}", indexer.address());
+    let failure = Error::from(refusal.code.because(message));
+    if refusal.code == Code::UnknownVault {
+        return failure.hint("`iono storage recover` has it read the vault from the holders");
+    }
+    failure
 }

@@ -1,167 +1,188 @@
-//! Opens a vault from the wallet's key.
+//! An open vault: the parts that do its jobs, and its methods for single objects and slices.
+//!
+//! A write goes from the [`Stager`] through the [`WriteQueue`] to the [`Committer`]. A read goes from the [`Reader`]
+//! to the [`SliceStore`]. The module `operations` has the methods that are made of these steps.
 
-use std::path::PathBuf;
+use std::ops::Range;
 use std::sync::Arc;
 
-use alloy::primitives::{B256, keccak256};
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
-use iono_storage_api::{Dialer, FundView, Indexer, Market};
-use iono_usage::UsageBook;
-use iono_vault::{Descriptor, MAX_PIECE_BYTES, SignedDescriptor, VaultKeys};
-use parking_lot::Mutex;
-use tokio::time::Instant;
+use alloy::primitives::B256;
+use bytes::Bytes;
+use futures::Stream;
+use futures::stream::BoxStream;
+use iono_client::{Error, ErrorKind, Result};
+use iono_storage_api::Indexer;
+use iono_vault::{Change, Object, ObjectName, Slice};
+use tokio::io::AsyncRead;
 
-use crate::history::History;
-use crate::holders::Holders;
+use crate::access::{Access, Found};
+use crate::commit::Committer;
 use crate::index::Index;
-use crate::sync::{Synced, sync};
-use crate::terms::Terms;
-use crate::work::Work;
-
-/// Which vault, and whose.
-#[derive(Clone)]
-pub struct Access {
-    /// The market, with the wallet's account.
-    pub client: Client,
-    /// The key from which the vault's keys follow.
-    pub wallet: PrivateKeySigner,
-    /// A wallet can have several vaults.
-    pub name: String,
-    /// For the caches of vaults.
-    pub folder: PathBuf,
-    /// The size of the slices that large objects are cut into, from 2 to 16.
-    pub slice_mib: u8,
-}
+use crate::journal::Journal;
+use crate::listing::{self, Entry, Listing, Page};
+use crate::queue::WriteQueue;
+use crate::reader::Reader;
+use crate::refresh::Refresher;
+use crate::slices::SliceStore;
+use crate::stage::{Staged, Stager};
+use crate::terms::{CurrentTerms, Terms};
+use crate::write::{Write, WriteError};
 
 /// An open vault. It shows the journal as of its opening, or of its last write.
 pub struct Vault {
     pub(crate) id: B256,
-    pub(crate) keys: Arc<VaultKeys>,
-    pub(crate) terms: Mutex<Arc<Terms>>,
-    /// Held while the terms are read again.
-    pub(crate) reloaded_at: tokio::sync::Mutex<Instant>,
-    pub(crate) writable: Mutex<Option<Vec<u32>>>,
-    pub(crate) index: Index,
-    pub(crate) holders: Holders,
-    pub(crate) work: Work,
-    pub(crate) slice_bytes: u32,
+    pub(crate) journal: Arc<Journal>,
+    pub(crate) terms: Arc<CurrentTerms>,
+    pub(crate) slices: Arc<SliceStore>,
+    refresher: Arc<Refresher>,
+    reader: Arc<Reader>,
+    stager: Stager,
+    queue: Arc<WriteQueue>,
     warning: Option<String>,
-}
-
-/// What the chain and the holders have of a vault, which may be nothing yet.
-pub(crate) struct Found {
-    keys: Arc<VaultKeys>,
-    index: Index,
-    holders: Holders,
-    pub(crate) fund: FundView,
-    pub(crate) synced: Synced,
-    /// The newest that the owner has signed.
-    pub(crate) signed: Option<SignedDescriptor>,
-}
-
-impl Access {
-    /// The salt of the vault's fund, by which it is found again.
-    pub(crate) fn salt(&self) -> B256 {
-        keccak256(["ionosphere vault ", &self.name].concat())
-    }
-
-    pub(crate) fn keys(&self, id: B256) -> Result<VaultKeys> {
-        Ok(VaultKeys::derive(&self.wallet, Market::of(&self.client)?.book, id, self.salt()))
-    }
-
-    /// The id of the vault's fund, in whichever token.
-    pub(crate) async fn find_fund(&self) -> Result<Option<B256>> {
-        let (owner, tokens) = (self.wallet.address(), self.client.tokens().await?);
-        let possible: Vec<_> =
-            tokens.0.iter().map(|token| iono_usage::fund_id(owner, token.id, self.salt())).collect();
-        Ok(UsageBook::of(&self.client)?.funds_of(owner).await?.into_iter().find(|id| possible.contains(id)))
-    }
-
-    pub(crate) async fn existing_fund(&self) -> Result<B256> {
-        self.find_fund().await?.ok_or_else(|| {
-            Error::new(ErrorKind::NotFound, format!("{} has no vault `{}`", self.wallet.address(), self.name))
-                .hint("`iono storage init` creates one")
-        })
-    }
-
-    pub(crate) fn cache(&self, id: B256) -> Result<PathBuf> {
-        // The key differs between chains, and the id does not.
-        Ok(self.folder.join(format!("{:x}", self.keys(id)?.signing.public().0)))
-    }
-
-    pub(crate) async fn find(&self, id: B256) -> Result<Found> {
-        let (market, keys, cache) = (Market::of(&self.client)?, Arc::new(self.keys(id)?), self.cache(id)?);
-        let fund = market.fund(id).await?;
-        iono_client::files::private_dir(&cache)?;
-        let index = Index::open(&cache, Arc::clone(&keys)).await.or_hint(
-            ErrorKind::Setup,
-            format_args!("cannot open the cache in {}", cache.display()),
-            "`iono storage recover` builds it anew",
-        )?;
-        let holders = Holders::new(id, Dialer::new(&keys.signing, true)?, market, History::beside(&cache));
-        holders.follow(&fund);
-        let synced = sync(&index, &holders).await?;
-        let signed = synced.newest_descriptor(&holders, &fund);
-        Ok(Found { keys, index, holders, fund, synced, signed })
-    }
 }
 
 impl Vault {
     /// Finds the vault's fund and holders, and reads what is new in its journal.
     pub async fn open(access: &Access) -> Result<Self> {
         let id = access.existing_fund().await?;
-        let Found { keys, index, holders, fund, synced, signed } = access.find(id).await?;
+        let Found { journal, fund, synced, signed } = access.find(id).await?;
         let Some(signed) = signed else {
-            return Err(Error::new(
-                ErrorKind::Provider,
-                format!("no holder of the vault answers{}", synced.reasons()),
-            )
-            .hint("if `iono storage init` has not finished, run it again"));
+            let message = format!("no holder of the vault answers{}", synced.reasons());
+            return Err(Error::new(ErrorKind::Provider, message)
+                .hint("if `iono storage init` has not finished, run it again"));
         };
-        let (answered, all) = (synced.answers.len(), holders.providers(false).len());
-        let warning = (answered < signed.descriptor.read_quorum(all)).then(|| {
-            format!(
-                "only {answered} of {all} holders answer, so the latest changes may be missing{}",
-                synced.reasons()
-            )
-        });
-        let (terms, reloaded_at) = (Terms::new(signed, fund, &holders)?.into(), Instant::now().into());
-        Ok(Self {
-            id,
-            keys,
-            terms,
-            reloaded_at,
-            writable: Mutex::default(),
-            index,
-            holders,
-            work: Work::default(),
-            slice_bytes: (u32::from(access.slice_mib) << 20).clamp(2 << 20, MAX_PIECE_BYTES),
-            warning,
-        })
+        let warning = synced.missing_quorum(&journal.holders, &signed.descriptor);
+        let first_terms = Terms::new(signed, fund, &journal.holders.dialer)?;
+
+        let journal = Arc::new(journal);
+        let terms = Arc::new(CurrentTerms::new(first_terms, Arc::clone(&journal)));
+        let refresher = Arc::new(Refresher::new(Arc::clone(&journal), Arc::clone(&terms)));
+        let slices = Arc::new(SliceStore::new(Arc::clone(&journal), Arc::clone(&terms)));
+        let reader = Arc::new(Reader::new(Arc::clone(&journal), Arc::clone(&slices)));
+        let stager = Stager::new(Arc::clone(&slices), access.slice_mib);
+        let committer = Committer {
+            journal: Arc::clone(&journal),
+            terms: Arc::clone(&terms),
+            refresher: Arc::clone(&refresher),
+            slices: Arc::clone(&slices),
+        };
+        let queue = Arc::new(WriteQueue::new(committer));
+        Ok(Self { id, journal, terms, slices, refresher, reader, stager, queue, warning })
     }
 
     /// Signs the last receipts. Call it before the program ends, or holders wait for them.
     pub async fn close(&self) {
-        self.holders.send_receipts().await;
+        self.journal.holders.send_receipts().await;
     }
 
-    /// The indexer that works for it.
+    /// The indexer that works for the vault.
     #[must_use]
     pub fn indexer(&self) -> Indexer {
-        self.terms().indexer.clone()
+        self.terms.indexer()
     }
 
-    /// Why what it shows may be out of date.
+    /// Why what the vault shows may be out of date.
     #[must_use]
     pub fn warning(&self) -> Option<&str> {
         self.warning.as_deref()
     }
 
-    pub(crate) fn terms(&self) -> Arc<Terms> {
-        Arc::clone(&self.terms.lock())
+    /// A secret for local access, which follows from the vault's keys and does not reveal them.
+    #[must_use]
+    pub fn secret(&self, purpose: &'static str) -> [u8; 32] {
+        blake3::derive_key(purpose, self.index().keys.signing.seed())
     }
 
-    pub(crate) fn descriptor(&self) -> Descriptor {
-        self.terms().signed.descriptor.clone()
+    /// Reads what other clients have written. Call it before a read that has to see that.
+    pub async fn refresh(&self) -> Result<()> {
+        self.refresher.refresh().await
+    }
+
+    /// Makes all that any client has written so far visible. Concurrent calls share one [`Vault::refresh`].
+    pub async fn catch_up(&self) -> Result<()> {
+        self.refresher.catch_up().await
+    }
+
+    /// The record of an object.
+    pub async fn object(&self, name: &ObjectName) -> Result<Option<Object>> {
+        Ok(self.index().object(name).await?)
+    }
+
+    /// A slice that an object names.
+    pub async fn slice(&self, root: B256) -> Result<Slice> {
+        Ok(self.index().slice(root).await?)
+    }
+
+    /// Objects whose `BUCKET/KEY` begins with `prefix`, sorted by their bytes.
+    pub async fn list(&self, prefix: &str, after: Option<&ObjectName>, limit: u32) -> Result<Vec<Entry>> {
+        Ok(listing::list(self.index(), prefix, after, limit).await?)
+    }
+
+    /// All objects whose `BUCKET/KEY` begins with `prefix`.
+    pub async fn list_all(&self, prefix: &str) -> Result<Vec<Entry>> {
+        Ok(listing::list_all(self.index(), prefix).await?)
+    }
+
+    /// One page of a listing. It seeks past the names of each common prefix.
+    pub async fn page(&self, listing: Listing<'_>) -> Result<Page> {
+        Ok(listing::page(self.index(), listing).await?)
+    }
+
+    /// The bytes of an object that are in the range.
+    pub async fn read(
+        &self,
+        name: &ObjectName,
+        range: Range<u64>,
+    ) -> Result<impl Stream<Item = Result<Bytes>> + use<'_>> {
+        let Some(object) = self.object(name).await? else {
+            return Err(Error::new(ErrorKind::NotFound, format!("there is no object {name}")));
+        };
+        Ok(self.reader.read(object, range))
+    }
+
+    /// The bytes of a record that are in the range, also if its name gets another record meanwhile. Dropping the
+    /// stream ends its requests.
+    #[must_use]
+    pub fn read_object(
+        self: &Arc<Self>,
+        object: Object,
+        range: Range<u64>,
+    ) -> BoxStream<'static, Result<Bytes>> {
+        self.reader.read(object, range)
+    }
+
+    /// Encrypts an object and uploads its slices, for [`Write::put`].
+    ///
+    /// It reads `data` to its end, which has to come after `size` bytes if that is known. `progress` gets the bytes of
+    /// each block. It waits while other uploads have all the memory.
+    pub async fn stage(
+        self: &Arc<Self>,
+        data: impl AsyncRead + Unpin,
+        size: Option<u64>,
+        progress: &(dyn Fn(u64) + Sync),
+    ) -> Result<Staged, WriteError> {
+        self.stager.stage(data, size, progress).await
+    }
+
+    /// Returns when enough holders have synced the write's commit and each of its slices. Writes that arrive while a
+    /// commit is made share the next one, and succeed or fail each for itself.
+    pub async fn write(self: &Arc<Self>, write: Write) -> Result<(), WriteError> {
+        self.queue.submit(write).await
+    }
+
+    /// Stores up to 16 MiB of sealed blocks. The slice is billed and kept once a commit adds it.
+    pub async fn store_slice(&self, data: Bytes) -> Result<Slice> {
+        self.slices.store(data).await
+    }
+
+    /// Appends the changes to the journal, without conditions. Returns when enough holders have synced the commit and
+    /// each of its slices. Slices that no object uses are left out, and an object that names a freed one is refused.
+    pub async fn commit(&self, added: &[Slice], changes: &[Change]) -> Result<()> {
+        let write = Write { added: added.to_vec(), changes: changes.to_vec(), ..Write::default() };
+        Ok(self.queue.commit_alone(write).await?)
+    }
+
+    pub(crate) fn index(&self) -> &Index {
+        &self.journal.index
     }
 }

@@ -5,25 +5,55 @@ use std::time::SystemTime;
 
 use iono_client::{Error, ErrorKind};
 use iono_storage_api::Refusal;
-use iono_vault::{Change, Commit, ObjectName, Slice, encode};
+use iono_vault::{Change, Commit, Extent, MAX_PIECE_BYTES, ObjectName, Slice, encode};
 use tokio::sync::OwnedSemaphorePermit;
 
-/// Of the changes and added slices of a commit. The rest is for the slices that it frees.
-pub(crate) const MAX_WRITE_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
+/// Largest size of the changes and added slices of a commit. The rest is for the slices that it frees.
+const MAX_RECORD_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
+/// The tails of a commit share one slice.
+const MAX_TAIL_BYTES: usize = MAX_PIECE_BYTES as usize;
+/// What a tail adds to its object's record once it has an extent.
+const TAIL_EXTENT_BYTES: usize = 64;
+
+/// What became of a write.
+pub(crate) type Outcome = Result<(), WriteError>;
 
 /// What has to be true of the journal just before a write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Condition {
     /// There is such an object.
     Exists(ObjectName),
-    /// There is none.
+    /// There is no such object.
     Absent(ObjectName),
-    /// There is one with this ETag.
+    /// There is such an object with this ETag.
     Matches(ObjectName, String),
-    /// There is none with this ETag.
+    /// There is no such object with this ETag.
     Differs(ObjectName, String),
     /// No name begins with this one.
     Empty(ObjectName),
+}
+
+impl Condition {
+    pub(crate) fn name(&self) -> &ObjectName {
+        match self {
+            Self::Exists(name)
+            | Self::Absent(name)
+            | Self::Matches(name, _)
+            | Self::Differs(name, _)
+            | Self::Empty(name) => name,
+        }
+    }
+
+    /// `etag` is that of the object with the condition's name. `is_prefix_used` says whether any name begins with it.
+    pub(crate) fn holds(&self, etag: Option<&str>, is_prefix_used: bool) -> bool {
+        match self {
+            Self::Exists(_) => etag.is_some(),
+            Self::Absent(_) => etag.is_none(),
+            Self::Matches(_, wanted) => etag == Some(wanted.as_str()),
+            Self::Differs(_, unwanted) => etag != Some(unwanted.as_str()),
+            Self::Empty(_) => !is_prefix_used,
+        }
+    }
 }
 
 /// Why a write failed. Only after `Failed` can it still appear.
@@ -32,16 +62,16 @@ pub enum WriteError {
     /// The first condition that does not hold.
     #[error("a condition of the write does not hold")]
     Unmet(Condition),
-    /// It names a slice that has been freed.
+    /// The write names a slice that has been freed.
     #[error("an object was replaced or removed meanwhile")]
     Freed,
-    /// An object, or the record of the changes.
+    /// An object, or the record of the changes, is too large.
     #[error("{0}")]
     TooLarge(&'static str),
-    /// The data that was to be stored.
+    /// The data that was to be stored cannot be read.
     #[error("cannot read the data: {0}")]
     Input(io::Error),
-    /// Holders, the indexer or the index.
+    /// Holders, the indexer or the local index failed.
     #[error(transparent)]
     Failed(#[from] Error),
 }
@@ -65,18 +95,24 @@ impl From<WriteError> for Error {
     }
 }
 
-/// All or none of its changes are made. Committing consumes it, so that its slices are never added twice.
+/// Changes that are all made, or none. Committing consumes a write, so that its slices are never added twice.
 #[derive(Default)]
 pub struct Write {
     pub(crate) conditions: Vec<Condition>,
     pub(crate) changes: Vec<Change>,
+    /// The slices that were uploaded for the changes.
     pub(crate) added: Vec<Slice>,
-    /// Sealed blocks that still need a slice, each with the number of the change whose object they end.
-    pub(crate) tails: Vec<(usize, Vec<u8>)>,
-    /// For the tails.
-    pub(crate) memory: Vec<OwnedSemaphorePermit>,
-    /// Of its oldest upload.
+    pub(crate) tails: Vec<Tail>,
+    /// When the oldest upload began.
     pub(crate) began_at: Option<SystemTime>,
+}
+
+/// The last sealed blocks of an object, which are too few for a slice of their own.
+pub(crate) struct Tail {
+    /// The position of the change that puts the object.
+    pub(crate) change_number: usize,
+    pub(crate) sealed: Vec<u8>,
+    pub(crate) _memory: OwnedSemaphorePermit,
 }
 
 impl Write {
@@ -90,12 +126,65 @@ impl Write {
         self.changes.push(change);
     }
 
-    /// At least what it adds to a commit.
-    pub(crate) fn record_bytes(&self) -> usize {
-        encode(&(&self.changes, &self.added)).len() + 64 * self.tails.len()
+    pub(crate) fn tail_bytes(&self) -> usize {
+        self.tails.iter().map(|tail| tail.sealed.len()).sum()
     }
 
-    pub(crate) fn tail_bytes(&self) -> usize {
-        self.tails.iter().map(|(_, tail)| tail.len()).sum()
+    /// What the write adds to a commit. It fails if no commit could hold that.
+    pub(crate) fn checked_size(&self) -> Result<WriteSize, WriteError> {
+        let encoded_bytes = encode(&(&self.changes, &self.added)).len();
+        let size = WriteSize {
+            record_bytes: encoded_bytes + TAIL_EXTENT_BYTES * self.tails.len(),
+            tail_bytes: self.tail_bytes(),
+        };
+        if size.fits_commit() {
+            Ok(size)
+        } else {
+            Err(WriteError::TooLarge("the changes do not fit one commit"))
+        }
+    }
+
+    /// Notes that the tails lie one after another in a stored slice, from `offset` on. Returns where they end.
+    pub(crate) fn place_tails(&mut self, slice: &Slice, mut offset: u32) -> u32 {
+        for tail in self.tails.drain(..) {
+            let range = offset..offset + tail.sealed.len() as u32;
+            offset = range.end;
+            if let Change::Put(_, object) = &mut self.changes[tail.change_number] {
+                object.parts[0].extents.push(Extent { root: slice.piece.root, range });
+            }
+        }
+        self.added.push(slice.clone());
+        offset
     }
 }
+
+/// What writes take of a commit, and of the slice that its tails share.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct WriteSize {
+    record_bytes: usize,
+    tail_bytes: usize,
+}
+
+impl WriteSize {
+    /// How many of the first writes fit one commit together.
+    pub(crate) fn count_fitting(sizes: impl Iterator<Item = Self>) -> usize {
+        let mut total = Self::default();
+        let mut count = 0;
+        for size in sizes {
+            total.record_bytes += size.record_bytes;
+            total.tail_bytes += size.tail_bytes;
+            if !total.fits_commit() {
+                break;
+            }
+            count += 1;
+        }
+        count
+    }
+
+    fn fits_commit(self) -> bool {
+        self.record_bytes <= MAX_RECORD_BYTES && self.tail_bytes <= MAX_TAIL_BYTES
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -10,23 +10,45 @@ use crate::stage::Staged;
 use crate::vault::Vault;
 use crate::write::Write;
 
-/// It commits after an object that brings it to this many changes, slices, or bytes that share a slice.
-const BATCH: (usize, usize, usize) = (1_000, 64, 15 << 20);
+/// A batch is committed when it has so many changes.
+const BATCH_CHANGES: usize = 1_000;
+/// A batch is committed when its objects have so many slices.
+const BATCH_SLICES: usize = 64;
+/// A batch is committed when its tails have so many bytes. They share a slice, which must have room for the last one.
+const BATCH_TAIL_BYTES: usize = 15 << 20;
 
 /// Writes objects. They are durable when [`Writer::flush`] has returned. After an error it is dropped.
 pub struct Writer {
     vault: Arc<Vault>,
-    /// Without an object, the name is removed.
-    batch: Vec<(ObjectName, Option<Staged>)>,
+    batch: Batch,
+}
+
+/// The changes since the last commit.
+#[derive(Default)]
+struct Batch {
+    changes: Vec<Pending>,
     slices: usize,
     tail_bytes: usize,
 }
 
+enum Pending {
+    Put(ObjectName, Box<Staged>),
+    Delete(ObjectName),
+}
+
+impl Batch {
+    fn is_full(&self) -> bool {
+        self.changes.len() >= BATCH_CHANGES
+            || self.slices >= BATCH_SLICES
+            || self.tail_bytes >= BATCH_TAIL_BYTES
+    }
+}
+
 impl Writer {
-    /// Needs the vault's indexer.
+    /// Fails at once if the vault's indexer cannot be reached, since no write would succeed.
     pub async fn new(vault: Arc<Vault>) -> Result<Self> {
-        vault.writable().await?;
-        Ok(Self { vault, batch: Vec::new(), slices: 0, tail_bytes: 0 })
+        vault.terms.writable_providers().await?;
+        Ok(Self { vault, batch: Batch::default() })
     }
 
     /// Adds or replaces an object, and returns its size. `progress` gets the bytes of each block.
@@ -43,40 +65,36 @@ impl Writer {
             let failure = Error::from(failure);
             Error { message: format!("{name}: {failure}"), ..failure }
         })?;
-        if let Some((tail, memory)) = &mut staged.tail {
-            // Writers that keep memory while they wait for more could block each other. The batch has its own limit.
-            drop(memory.split(tail.len()));
-            self.tail_bytes += tail.len();
-        }
-        self.slices += staged.slice_count();
+        // Writers that keep memory while they wait for more could block each other. The batch has its own limit.
+        self.batch.tail_bytes += staged.release_tail_memory();
+        self.batch.slices += staged.slice_count();
         let size = staged.object.size();
-        self.add(name, Some(staged)).await.map(|()| size)
+        self.add(Pending::Put(name, Box::new(staged))).await?;
+        Ok(size)
     }
 
     /// Removes an object, if it is there.
     pub async fn delete(&mut self, name: ObjectName) -> Result<()> {
-        self.add(name, None).await
+        self.add(Pending::Delete(name)).await
     }
 
     /// Returns when all changes so far are durable.
     pub async fn flush(&mut self) -> Result<()> {
-        if self.batch.is_empty() {
+        if self.batch.changes.is_empty() {
             return Ok(());
         }
         let mut write = Write::default();
-        (self.slices, self.tail_bytes) = (0, 0);
-        for (name, staged) in std::mem::take(&mut self.batch) {
-            match staged {
-                Some(staged) => write.put(name, staged).await?,
-                None => write.change(Change::Delete(name)),
+        for change in std::mem::take(&mut self.batch).changes {
+            match change {
+                Pending::Put(name, staged) => write.put(name, *staged).await?,
+                Pending::Delete(name) => write.change(Change::Delete(name)),
             }
         }
         Ok(self.vault.write(write).await?)
     }
 
-    async fn add(&mut self, name: ObjectName, staged: Option<Staged>) -> Result<()> {
-        self.batch.push((name, staged));
-        let is_full = self.batch.len() >= BATCH.0 || self.slices >= BATCH.1 || self.tail_bytes >= BATCH.2;
-        if is_full { self.flush().await } else { Ok(()) }
+    async fn add(&mut self, change: Pending) -> Result<()> {
+        self.batch.changes.push(change);
+        if self.batch.is_full() { self.flush().await } else { Ok(()) }
     }
 }

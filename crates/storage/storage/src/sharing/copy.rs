@@ -6,89 +6,120 @@ use std::sync::Arc;
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{BLOCK_BYTES, Extent, MAX_PIECE_BYTES, Object, Part, PartCipher, Slice};
-use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::task::JoinSet;
+use tokio::io::AsyncRead;
+use tokio_util::task::AbortOnDropHandle;
 
-use crate::vault::Vault;
-
-/// Ranges of slices, by their numbers.
-type Ranges = Vec<(usize, Range<u32>)>;
+use crate::slices::SliceStore;
+use crate::stage::{now, read_block};
 
 /// Makes one object, with a part for each file. One slice is uploaded while the next fills.
 pub(super) struct CopyWriter {
-    vault: Arc<Vault>,
+    store: Arc<SliceStore>,
     filling: Vec<u8>,
-    upload: JoinSet<Result<Slice>>,
-    slices: Vec<Slice>,
-    parts: Vec<(Part, Ranges)>,
-    hash: Box<blake3::Hasher>,
+    uploading: Option<AbortOnDropHandle<Result<Slice>>>,
+    stored: Vec<Slice>,
+    parts: Vec<PendingPart>,
+    sealed_hash: Box<blake3::Hasher>,
+}
+
+/// A copy whose slices are at the holders, and which is in no commit yet.
+pub(super) struct StoredCopy {
+    pub(super) object: Object,
+    pub(super) slices: Vec<Slice>,
+}
+
+struct PendingPart {
+    key: [u8; 32],
+    size: u64,
+    extents: Vec<PendingExtent>,
+}
+
+/// An extent whose slice may have no root yet, because it is still filling.
+struct PendingExtent {
+    slice_number: usize,
+    range: Range<u32>,
 }
 
 impl CopyWriter {
-    pub(super) fn new(vault: &Arc<Vault>) -> Self {
-        let (filling, upload, slices, parts, hash) = Default::default();
-        Self { vault: Arc::clone(vault), filling, upload, slices, parts, hash }
+    pub(super) fn new(store: &Arc<SliceStore>) -> Self {
+        Self {
+            store: Arc::clone(store),
+            filling: Vec::new(),
+            uploading: None,
+            stored: Vec::new(),
+            parts: Vec::new(),
+            sealed_hash: Box::default(),
+        }
     }
 
-    /// Adds a part that has exactly `size` bytes, and returns their hash. The key must be a fresh one.
+    /// Adds a part that has exactly `size` bytes, and returns their hash. The key must be a fresh one. `name` is for
+    /// messages.
     pub(super) async fn add(
         &mut self,
-        (name, size): (&str, u64),
+        name: &str,
+        size: u64,
         key: [u8; 32],
         mut data: impl AsyncRead + Unpin,
         progress: &(dyn Fn(u64) + Sync),
     ) -> Result<B256> {
-        let (cipher, mut plain_hash) = (PartCipher::new(&key), Box::new(blake3::Hasher::new()));
-        let (mut block, mut ranges, mut done) = (Vec::new(), Vec::new(), 0);
+        let cipher = PartCipher::new(&key);
+        let mut plain_hash = Box::new(blake3::Hasher::new());
+        let mut extents = Vec::new();
+        let mut block = Vec::with_capacity(BLOCK_BYTES);
+        let mut left_bytes = size;
         for number in 0.. {
-            block.clear();
-            let read = (&mut data).take(BLOCK_BYTES as u64).read_to_end(&mut block).await;
-            let length = read.or_fail(ErrorKind::Failed, format_args!("cannot read {name}"))? as u64;
-            if length != (size - done).min(BLOCK_BYTES as u64) {
-                return Err(Error::new(ErrorKind::Failed, format!("{name} changed while it was read"))
-                    .hint("repeat the command"));
+            let length = read_block(&mut data, &mut block).await;
+            let length = length.or_fail(ErrorKind::Failed, format_args!("cannot read {name}"))?;
+            if length != left_bytes.min(BLOCK_BYTES as u64) {
+                let message = format!("{name} changed while it was read");
+                return Err(Error::new(ErrorKind::Failed, message).hint("repeat the command"));
             }
             if length == 0 {
                 break;
             }
             plain_hash.update(&block);
             cipher.seal(number, &mut block);
-            self.pack(&block, &mut ranges).await?;
-            done += length;
+            self.append(&block, &mut extents).await?;
+            left_bytes -= length;
             progress(length);
         }
-        self.parts.push((Part { key, size, extents: Vec::new() }, ranges));
+        self.parts.push(PendingPart { key, size, extents });
         Ok(B256::new(plain_hash.finalize().into()))
     }
 
-    /// The object and its slices, for a commit.
-    pub(super) async fn finish(mut self) -> Result<(Object, Vec<Slice>)> {
+    pub(super) async fn finish(mut self) -> Result<StoredCopy> {
         self.start_upload().await?;
         self.finish_upload().await?;
-        let extent = |(number, range): (usize, _)| Extent { root: self.slices[number].piece.root, range };
-        let place = |(part, ranges): (Part, Ranges)| Part {
-            extents: ranges.into_iter().map(extent).collect(),
-            ..part
+        let with_root = |extent: PendingExtent| Extent {
+            root: self.stored[extent.slice_number].piece.root,
+            range: extent.range,
         };
-        let parts = self.parts.into_iter().map(place).collect();
-        Ok((Object::new(crate::stage::now(), B256::new(self.hash.finalize().into()), parts), self.slices))
+        let mut parts = Vec::new();
+        for PendingPart { key, size, extents } in self.parts {
+            parts.push(Part { key, size, extents: extents.into_iter().map(with_root).collect() });
+        }
+        let hash = B256::new(self.sealed_hash.finalize().into());
+        Ok(StoredCopy { object: Object::new(now(), hash, parts), slices: self.stored })
     }
 
-    async fn pack(&mut self, mut sealed: &[u8], ranges: &mut Ranges) -> Result<()> {
-        self.hash.update(sealed);
+    /// Appends a sealed block, which may end one slice and go on in the next, and notes in `extents` where it lies.
+    async fn append(&mut self, mut sealed: &[u8], extents: &mut Vec<PendingExtent>) -> Result<()> {
+        self.sealed_hash.update(sealed);
         while !sealed.is_empty() {
-            let (number, start) = (self.slices.len() + self.upload.len(), self.filling.len() as u32);
-            let (now, later) = sealed.split_at(sealed.len().min((MAX_PIECE_BYTES - start) as usize));
-            self.filling.extend_from_slice(now);
+            let slice_number = self.stored.len() + usize::from(self.uploading.is_some());
+            let start = self.filling.len() as u32;
+            let room = (MAX_PIECE_BYTES - start) as usize;
+            let (fitting, rest) = sealed.split_at(sealed.len().min(room));
+            self.filling.extend_from_slice(fitting);
             let end = self.filling.len() as u32;
-            match ranges.last_mut().filter(|(last, _)| *last == number) {
-                Some((_, range)) => range.end = end,
-                None => ranges.push((number, start..end)),
+            match extents.last_mut() {
+                Some(last) if last.slice_number == slice_number => last.range.end = end,
+                _ => extents.push(PendingExtent { slice_number, range: start..end }),
             }
             if end == MAX_PIECE_BYTES {
                 self.start_upload().await?;
             }
-            sealed = later;
+            sealed = rest;
         }
         Ok(())
     }
@@ -96,15 +127,18 @@ impl CopyWriter {
     async fn start_upload(&mut self) -> Result<()> {
         self.finish_upload().await?;
         if !self.filling.is_empty() {
-            let (vault, data) = (Arc::clone(&self.vault), std::mem::take(&mut self.filling));
-            self.upload.spawn(async move { vault.store_slice(data.into()).await });
+            let store = Arc::clone(&self.store);
+            let data = std::mem::take(&mut self.filling);
+            let upload = tokio::spawn(async move { store.store(data.into()).await });
+            self.uploading = Some(AbortOnDropHandle::new(upload));
         }
         Ok(())
     }
 
     async fn finish_upload(&mut self) -> Result<()> {
-        if let Some(upload) = self.upload.join_next().await {
-            self.slices.push(upload.or_fail(ErrorKind::Failed, "an upload was interrupted")??);
+        if let Some(upload) = self.uploading.take() {
+            let slice = upload.await.or_fail(ErrorKind::Failed, "an upload was interrupted")??;
+            self.stored.push(slice);
         }
         Ok(())
     }

@@ -1,28 +1,32 @@
 //! Publishes, lists and removes sites. A version is the object `/sites/NAME/VERSION`, with a part for each file and a
 //! last part that lists them.
 
+mod folder;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::time::SystemTime;
 
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_sharing::{Content, Overview, Site, SiteFile, SiteName, is_site_path};
+use iono_sharing::{Content, Overview, Site, SiteFile, SiteName, SiteStatus};
 use iono_storage_api::{Code, Refusal};
-use iono_vault::{Change, Object, ObjectName, Part, decode, encode};
+use iono_vault::{Change, Object, ObjectName, decode, encode};
 use serde::{Deserialize, Serialize};
 use tokio::io::BufReader;
 use ts_rs::TS;
 
-use super::copy::CopyWriter;
-use super::{require_origins, usage};
-use crate::files::Progress;
+use self::folder::{LocalFile, SiteFolder};
+use super::copy::{CopyWriter, StoredCopy};
+use super::{overview, post_to_indexer, remove_copies, require_origins, usage_error};
+use crate::files::FILE_BUFFER_BYTES;
+use crate::progress::{Progress, ProgressCounter};
 use crate::vault::Vault;
 
-const DEFAULT_DAILY_TRAFFIC: u64 = 10 << 30;
+const DEFAULT_DAILY_TRAFFIC_BYTES: u64 = 10 << 30;
+/// A new version is higher by a random step below this, so that two clients do not choose the same one.
+const MAX_VERSION_STEP: u64 = 1 << 24;
 
 /// A site, for its owner.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -52,14 +56,14 @@ pub enum SiteState {
     Removed,
 }
 
-/// A new version.
+/// A version of a site that was just published.
 #[derive(Debug, Clone, Serialize)]
 pub struct Published {
-    /// Where it is served.
+    /// Where the site is served.
     pub url: String,
-    /// Their number.
+    /// The number of files.
     pub files: usize,
-    /// Of all of them.
+    /// The size of all files together.
     pub bytes: u64,
     /// What was left out, each with its reason.
     pub skipped: Vec<String>,
@@ -73,193 +77,184 @@ struct Manifest {
     files: Vec<(String, B256)>,
 }
 
-/// By their paths in the site, with their sizes.
-type Files = BTreeMap<String, (PathBuf, u64)>;
-
-impl Vault {
-    /// Publishes the files of a folder, and then removes the versions before. Without `daily_traffic` a site keeps its
-    /// budget.
-    pub async fn publish_site(
-        self: &Arc<Self>,
-        folder: &Path,
-        name: &SiteName,
-        daily_traffic: Option<u64>,
-        progress: Progress<'_>,
-    ) -> Result<Published> {
-        let (files, skipped) = tokio::task::block_in_place(|| find_files(folder))?;
-        Site::check_size(files.iter().map(|(path, (_, size))| (&path[..], *size))).map_err(usage)?;
-        let overview = self.overview().await?;
-        let url = require_origins(&overview)?.site(&name.label(self.id));
-        let present = overview.sites.iter().find(|site| site.name == *name);
-        if present.is_some_and(|site| site.is_removed) {
-            return Err(Error::new(
-                ErrorKind::Provider,
-                format!("the indexer's operator has removed the site {name}"),
-            ));
-        } else if present.is_none() && overview.sites.len() >= Site::MAX_SITES {
-            return Err(Error::new(ErrorKind::Usage, "a vault has at most 100 sites")
-                .hint("`iono storage site rm` removes one"));
-        }
-        let daily_traffic =
-            daily_traffic.or(present.map(|site| site.daily_traffic)).unwrap_or(DEFAULT_DAILY_TRAFFIC);
-        let (mut writer, mut manifest) =
-            (CopyWriter::new(self), Manifest { daily_traffic, files: Vec::new() });
-        let (bytes, sent) = (files.values().map(|(_, size)| size).sum(), AtomicU64::new(0));
-        let progress = |more| progress(sent.fetch_add(more, Relaxed) + more, bytes);
-        for (path, (local, size)) in &files {
-            let file = tokio::fs::File::open(local).await;
-            let file = file.or_fail(ErrorKind::Failed, format_args!("cannot read {}", local.display()))?;
-            let data = BufReader::with_capacity(256 << 10, file);
-            manifest
-                .files
-                .push((path.clone(), writer.add((path, *size), rand::random(), data, &progress).await?));
-        }
-        let encoded = encode(&manifest);
-        writer.add(("the manifest", encoded.len() as u64), rand::random(), &encoded[..], &|_| {}).await?;
-        let (object, slices) = writer.finish().await?;
-
-        let before = self.site_versions().await?.remove(name).unwrap_or_default();
-        let version = next_version(before.last().copied().max(present.map(|site| site.version)));
-        let site = describe(name, version, manifest, &object);
-        self.commit(&slices, &[Change::Put(copy_name(name, version), object)]).await?;
-        let hint =
-            "the files are stored, and billed: `iono storage recover` serves them, `site rm` removes them";
-        self.serve_site(&site, before).await.map_err(|failure| failure.hint(hint))?;
-        Ok(Published { url, files: files.len(), bytes, skipped })
+pub(crate) async fn publish(
+    vault: &Arc<Vault>,
+    folder: &Path,
+    name: &SiteName,
+    daily_traffic: Option<u64>,
+    progress: Progress<'_>,
+) -> Result<Published> {
+    let SiteFolder { files, skipped } = tokio::task::block_in_place(|| folder::scan(folder))?;
+    Site::check_size(files.iter().map(|(path, file)| (path.as_str(), file.size))).map_err(usage_error)?;
+    let overview = overview(vault).await?;
+    let url = require_origins(&overview)?.site(&name.label(vault.id));
+    let served = overview.sites.iter().find(|site| site.name == *name);
+    if served.is_some_and(|site| site.is_removed) {
+        let message = format!("the indexer's operator has removed the site {name}");
+        return Err(Error::new(ErrorKind::Provider, message));
+    }
+    if served.is_none() && overview.sites.len() >= Site::MAX_SITES {
+        return Err(Error::new(ErrorKind::Usage, "a vault has at most 100 sites")
+            .hint("`iono storage site rm` removes one"));
     }
 
-    /// Those in the vault, and those that the indexer has.
-    pub async fn sites(&self) -> Result<Vec<SiteInfo>> {
-        let Overview { origins, sites, .. } = self.overview().await?;
-        let names = self.site_versions().await?.into_keys().chain(sites.iter().map(|site| site.name.clone()));
-        let info = |name: SiteName| {
-            let site = sites.iter().find(|site| site.name == name);
-            SiteInfo {
-                url: origins.as_ref().map(|origins| origins.site(&name.label(self.id))),
-                state: match site {
-                    Some(site) if site.is_removed => SiteState::Removed,
-                    Some(_) if origins.is_some() => SiteState::Served,
-                    _ => SiteState::Missing,
-                },
-                daily_traffic: site.map(|site| site.daily_traffic),
-                traffic_today: site.map_or(0, |site| site.traffic_today),
-                name,
-            }
-        };
-        Ok(BTreeSet::from_iter(names).into_iter().map(info).collect())
-    }
+    let present_traffic = served.map(|site| site.daily_traffic);
+    let daily_traffic = daily_traffic.or(present_traffic).unwrap_or(DEFAULT_DAILY_TRAFFIC_BYTES);
+    let bytes = files.values().map(|file| file.size).sum();
+    let mut writer = CopyWriter::new(&vault.slices);
+    let hashes = add_files(&mut writer, &files, &ProgressCounter::new(progress, bytes)).await?;
+    let manifest = Manifest { daily_traffic, files: hashes };
+    let encoded = encode(&manifest);
+    writer.add("the manifest", encoded.len() as u64, rand::random(), &encoded[..], &|_| {}).await?;
+    let StoredCopy { object, slices } = writer.finish().await?;
 
-    /// Ends a site, and removes its copy.
-    pub async fn remove_site(&self, name: &SiteName) -> Result<()> {
-        if !self.sites().await?.iter().any(|site| site.name == *name) {
-            return Err(Error::new(ErrorKind::NotFound, format!("the vault has no site {name}"))
-                .hint("`iono storage site ls` shows all"));
-        }
-        let () = self
-            .indexer()
-            .post("/sites/delete", name)
-            .await
-            .map_err(|refusal| self.indexer_failure(refusal))?;
-        self.remove_versions(name, self.site_versions().await?.remove(name).unwrap_or_default()).await
-    }
-
-    /// Gives the indexer the newest version of each site, where it lacks that.
-    pub(super) async fn restore_sites(&self, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
-        let versions = self.site_versions().await?;
-        let served = if versions.is_empty() { Vec::new() } else { self.overview().await?.sites };
-        for (name, mut before) in versions {
-            let Some(version) = before.pop_last() else { continue };
-            if served.iter().any(|site| site.name == name && (site.is_removed || site.version >= version)) {
-                continue;
-            }
-            let restore = async { self.serve_site(&self.read_site(&name, version).await?, before).await };
-            note(&match restore.await {
-                Ok(()) => format!("the site {name} is served again"),
-                Err(failure) => format!("the site {name} is not served: {failure}"),
-            });
-        }
-        Ok(())
-    }
-
-    /// `before` has lower versions.
-    async fn serve_site(&self, site: &Site, before: BTreeSet<u64>) -> Result<()> {
-        let () =
-            self.indexer().post("/sites", site).await.map_err(|refusal| self.indexer_failure(refusal))?;
-        self.remove_versions(&site.name, before).await
-    }
-
-    async fn remove_versions(&self, name: &SiteName, versions: BTreeSet<u64>) -> Result<()> {
-        self.remove_copies(Vec::from_iter(versions.into_iter().map(|version| copy_name(name, version)))).await
-    }
-
-    async fn site_versions(&self) -> Result<BTreeMap<SiteName, BTreeSet<u64>>> {
-        let parse = |name: &ObjectName| {
-            let (site, version) = name.key().strip_prefix("sites/")?.split_once('/')?;
-            Some((site.parse().ok()?, version.parse().ok()?))
-        };
-        let mut versions = BTreeMap::<_, BTreeSet<_>>::new();
-        for (site, version) in self.list_all("/sites/").await?.iter().filter_map(|copy| parse(&copy.name)) {
-            versions.entry(site).or_default().insert(version);
-        }
-        Ok(versions)
-    }
-
-    async fn read_site(&self, name: &SiteName, version: u64) -> Result<Site> {
-        let copy = copy_name(name, version);
-        let object =
-            self.object(&copy).await?.ok_or_else(|| Code::Conflict.because("it was replaced meanwhile"))?;
-        let last = object.size() - object.parts.last().map_or(0, |part| part.size)..object.size();
-        let chunks: Vec<_> = self.read(&copy, last).await?.try_collect().await?;
-        Ok(describe(name, version, decode(&chunks.concat()).map_err(Refusal::from)?, &object))
-    }
+    let older_versions = stored_versions_of(vault, name).await?;
+    let last_stored = older_versions.last().copied();
+    let last_served = served.map(|site| site.version);
+    let version = next_version(last_stored.max(last_served));
+    let site = record_for_indexer(name, version, manifest, &object);
+    vault.commit(&slices, &[Change::Put(copy_name(name, version), object)]).await?;
+    let hint = "the files are stored, and billed: `iono storage recover` serves them, `site rm` removes them";
+    switch_to(vault, &site, older_versions).await.map_err(|failure| failure.hint(hint))?;
+    Ok(Published { url, files: files.len(), bytes, skipped })
 }
 
-/// What the indexer gets: the keys of the files, and no other.
-fn describe(name: &SiteName, version: u64, manifest: Manifest, object: &Object) -> Site {
-    let file = |((path, hash), part): ((String, B256), &Part)| SiteFile {
-        path,
-        hash,
-        key: part.key,
-        content: Content { size: part.size, extents: part.extents.clone() },
+pub(crate) async fn list(vault: &Vault) -> Result<Vec<SiteInfo>> {
+    let Overview { origins, sites, .. } = overview(vault).await?;
+    let mut names: BTreeSet<SiteName> = stored_versions(vault).await?.into_keys().collect();
+    names.extend(sites.iter().map(|site| site.name.clone()));
+    let describe = |name: SiteName| {
+        let served = sites.iter().find(|site| site.name == name);
+        let state = match served {
+            Some(site) if site.is_removed => SiteState::Removed,
+            Some(_) if origins.is_some() => SiteState::Served,
+            _ => SiteState::Missing,
+        };
+        SiteInfo {
+            url: origins.as_ref().map(|origins| origins.site(&name.label(vault.id))),
+            state,
+            daily_traffic: served.map(|site| site.daily_traffic),
+            traffic_today: served.map_or(0, |site| site.traffic_today),
+            name,
+        }
     };
-    let files = manifest.files.into_iter().zip(&object.parts).map(file).collect();
+    Ok(names.into_iter().map(describe).collect())
+}
+
+pub(crate) async fn remove(vault: &Vault, name: &SiteName) -> Result<()> {
+    if !list(vault).await?.iter().any(|site| site.name == *name) {
+        return Err(Error::new(ErrorKind::NotFound, format!("the vault has no site {name}"))
+            .hint("`iono storage site ls` shows all"));
+    }
+    post_to_indexer::<()>(vault, "/sites/delete", name).await?;
+    let versions = stored_versions_of(vault, name).await?;
+    remove_versions(vault, name, versions).await
+}
+
+/// Gives the indexer the newest version of each site, where it lacks that.
+pub(super) async fn restore(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
+    let stored = stored_versions(vault).await?;
+    if stored.is_empty() {
+        return Ok(());
+    }
+    let served = overview(vault).await?.sites;
+    for (name, mut versions) in stored {
+        let Some(newest) = versions.pop_last() else { continue };
+        let needs_nothing =
+            |site: &SiteStatus| site.name == name && (site.is_removed || site.version >= newest);
+        if served.iter().any(needs_nothing) {
+            continue;
+        }
+        let restored = match read_version(vault, &name, newest).await {
+            Ok(site) => switch_to(vault, &site, versions).await,
+            Err(failure) => Err(failure),
+        };
+        match restored {
+            Ok(()) => note(&format!("the site {name} is served again")),
+            Err(failure) => note(&format!("the site {name} is not served: {failure}")),
+        }
+    }
+    Ok(())
+}
+
+/// Adds a part for each file, each with a key of its own. Returns the files' paths and hashes.
+async fn add_files(
+    writer: &mut CopyWriter,
+    files: &BTreeMap<String, LocalFile>,
+    counter: &ProgressCounter<'_>,
+) -> Result<Vec<(String, B256)>> {
+    let mut hashes = Vec::new();
+    for (site_path, local) in files {
+        let file = tokio::fs::File::open(&local.path).await;
+        let file = file.or_fail(ErrorKind::Failed, format_args!("cannot read {}", local.path.display()))?;
+        let data = BufReader::with_capacity(FILE_BUFFER_BYTES, file);
+        let hash =
+            writer.add(site_path, local.size, rand::random(), data, &|bytes| counter.add(bytes)).await?;
+        hashes.push((site_path.clone(), hash));
+    }
+    Ok(hashes)
+}
+
+/// Has the indexer serve this version. The older ones are removed only then, so the site is never down.
+async fn switch_to(vault: &Vault, site: &Site, older_versions: BTreeSet<u64>) -> Result<()> {
+    post_to_indexer::<()>(vault, "/sites", site).await?;
+    remove_versions(vault, &site.name, older_versions).await
+}
+
+async fn remove_versions(vault: &Vault, name: &SiteName, versions: BTreeSet<u64>) -> Result<()> {
+    let copies = versions.into_iter().map(|version| copy_name(name, version)).collect();
+    remove_copies(vault, copies).await
+}
+
+/// The versions that the vault has of each site.
+async fn stored_versions(vault: &Vault) -> Result<BTreeMap<SiteName, BTreeSet<u64>>> {
+    let mut versions = BTreeMap::<SiteName, BTreeSet<u64>>::new();
+    for copy in vault.list_all("/sites/").await? {
+        if let Some((site, version)) = parse_copy_name(&copy.name) {
+            versions.entry(site).or_default().insert(version);
+        }
+    }
+    Ok(versions)
+}
+
+async fn stored_versions_of(vault: &Vault, name: &SiteName) -> Result<BTreeSet<u64>> {
+    Ok(stored_versions(vault).await?.remove(name).unwrap_or_default())
+}
+
+async fn read_version(vault: &Vault, name: &SiteName, version: u64) -> Result<Site> {
+    let copy = copy_name(name, version);
+    let object =
+        vault.object(&copy).await?.ok_or_else(|| Code::Conflict.because("it was replaced meanwhile"))?;
+    let manifest_bytes = object.parts.last().map_or(0, |part| part.size);
+    let manifest_range = object.size() - manifest_bytes..object.size();
+    let chunks: Vec<_> = vault.read(&copy, manifest_range).await?.try_collect().await?;
+    let manifest = decode(&chunks.concat()).map_err(Refusal::from)?;
+    Ok(record_for_indexer(name, version, manifest, &object))
+}
+
+/// The indexer gets the keys of the site's files, and no other.
+fn record_for_indexer(name: &SiteName, version: u64, manifest: Manifest, object: &Object) -> Site {
+    let mut files = Vec::new();
+    for ((path, hash), part) in manifest.files.into_iter().zip(&object.parts) {
+        let content = Content { size: part.size, extents: part.extents.clone() };
+        files.push(SiteFile { path, hash, key: part.key, content });
+    }
     Site { name: name.clone(), version, daily_traffic: manifest.daily_traffic, files }
 }
 
-/// Above the last one whatever the clock says, and unlike that of another client.
+/// A version is the time in nanoseconds, but it is above the last one whatever the clock says.
 fn next_version(last: Option<u64>) -> u64 {
-    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as u64;
-    now.max(last.unwrap_or_default()).saturating_add(rand::random_range(1..1 << 24))
+    let now = iono_time::since_unix_epoch().as_nanos() as u64;
+    let step = rand::random_range(1..MAX_VERSION_STEP);
+    now.max(last.unwrap_or_default()).saturating_add(step)
 }
 
 fn copy_name(name: &SiteName, version: u64) -> ObjectName {
     ObjectName::internal(&format!("sites/{name}/{version}"))
 }
 
-/// Also returns what it leaves out: hidden files such as `.git` and `.env`, and links, which may lead anywhere.
-fn find_files(folder: &Path) -> Result<(Files, Vec<String>)> {
-    let (mut files, mut skipped, mut folders) = (Files::new(), Vec::new(), vec![folder.to_owned()]);
-    while let Some(current) = folders.pop().filter(|_| files.len() <= Site::MAX_FILES) {
-        let doing = format!("cannot read the folder {}", current.display());
-        for entry in current.read_dir().or_fail(ErrorKind::Usage, &doing)? {
-            let entry = entry.or_fail(ErrorKind::Failed, &doing)?;
-            let (local, about) = (entry.path(), entry.metadata().or_fail(ErrorKind::Failed, &doing)?);
-            let path =
-                local.strip_prefix(folder).ok().and_then(Path::to_str).filter(|path| is_site_path(path));
-            if entry.file_name().as_encoded_bytes().starts_with(b".") && path != Some(".well-known") {
-                skipped.push(format!("{} is hidden", local.display()));
-            } else if about.is_dir() {
-                folders.push(local);
-            } else if !about.is_file() {
-                skipped.push(format!("{} is a link or a special file", local.display()));
-            } else if let Some(path) = path {
-                files.insert(path.to_owned(), (local.clone(), about.len()));
-            } else {
-                let rule = "a path in a site is UTF-8 of at most 1,024 bytes, without backslashes and control characters";
-                return Err(Error::new(ErrorKind::Usage, format!("{}: {rule}", local.display()))
-                    .hint("nothing was sent"));
-            }
-        }
-    }
-    Ok((files, skipped))
+/// The site and the version in a name that [`copy_name`] made.
+fn parse_copy_name(name: &ObjectName) -> Option<(SiteName, u64)> {
+    let (site, version) = name.key().strip_prefix("sites/")?.split_once('/')?;
+    Some((site.parse().ok()?, version.parse().ok()?))
 }

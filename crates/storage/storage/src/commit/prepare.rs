@@ -1,0 +1,153 @@
+//! Works out the next commit from the index: which writes it has, and which slices it adds and frees.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use alloy::primitives::B256;
+use iono_storage_api::Refusal;
+use iono_vault::{Change, Commit, Signed, Slice, encode};
+use sqlx::{Row as _, SqliteConnection};
+
+use super::usage::{SliceState, room_for_freed};
+use crate::database::{self, Cell, with_rows};
+use crate::draft::{Draft, names_in};
+use crate::index::Index;
+use crate::write::{Condition, Outcome, Write, WriteError};
+
+pub(super) struct Prepared {
+    /// What becomes of each write if the commit enters the journal.
+    pub(super) outcomes: Vec<Outcome>,
+    /// What the commit does to the index.
+    pub(super) draft: Draft,
+    /// `None` if there is nothing to change or free.
+    pub(super) commit: Option<Signed<Commit>>,
+    /// The slices that the commit adds.
+    pub(super) added: Vec<Slice>,
+}
+
+/// Prepares a commit on the index's head, and changes nothing. Each write sees the changes of those before it.
+pub(super) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared, Refusal> {
+    let mut reading = index.pool.begin().await?;
+    let mut draft = index.new_draft(&mut reading).await?;
+    let mut names = Vec::new();
+    let mut named_roots = Vec::new();
+    for write in writes {
+        names.extend(names_in(&write.changes));
+        names.extend(write.conditions.iter().map(|condition| condition.name().to_string()));
+        named_roots.extend(roots_in(&write.changes));
+    }
+    draft.load(&mut reading, names).await?;
+    let mut states = SliceStates::default();
+    states.load(&mut reading, &named_roots).await?;
+
+    let mut outcomes = Vec::new();
+    let mut changes = Vec::new();
+    let mut uploaded = BTreeMap::new();
+    for write in writes {
+        if let Some(condition) = first_unmet(&draft, &mut reading, &write.conditions).await? {
+            outcomes.push(Err(WriteError::Unmet(condition)));
+        } else if !states.may_all_be_named_by(write) {
+            outcomes.push(Err(WriteError::Freed));
+        } else {
+            draft.change(&mut reading, &write.changes).await?;
+            changes.extend(write.changes.iter().cloned());
+            uploaded.extend(write.added.iter().map(|slice| (slice.piece.root, slice)));
+            outcomes.push(Ok(()));
+        }
+    }
+    uploaded.retain(|root, _| states.get(*root).is_added(draft.growth_of(*root)));
+    let added: Vec<Slice> = uploaded.into_values().cloned().collect();
+    let room = room_for_freed(encode(&(&changes, &added)).len());
+    let freed = unused_slices(&draft, &mut reading, states, room).await?;
+    reading.rollback().await?;
+
+    if changes.is_empty() && freed.is_empty() {
+        return Ok(Prepared { outcomes, draft, commit: None, added });
+    }
+    let signed = Commit::sign(&index.keys, draft.base, (added.clone(), freed), &changes);
+    let (commit, new_head) = signed.check(&index.keys.signing.public())?;
+    draft.close(commit, new_head);
+    Ok(Prepared { outcomes, draft, commit: Some(signed), added })
+}
+
+async fn first_unmet(
+    draft: &Draft,
+    reading: &mut SqliteConnection,
+    conditions: &[Condition],
+) -> Result<Option<Condition>, Refusal> {
+    for condition in conditions {
+        let etag = draft.object(condition.name()).map(|object| object.etag.as_str());
+        let is_prefix_used = match condition {
+            Condition::Empty(prefix) => !draft.names(reading, &prefix.to_string(), 1).await?.is_empty(),
+            _ => false,
+        };
+        if !condition.holds(etag, is_prefix_used) {
+            return Ok(Some(condition.clone()));
+        }
+    }
+    Ok(None)
+}
+
+/// The slices that these changes have objects use.
+fn roots_in(changes: &[Change]) -> Vec<B256> {
+    let mut roots = Vec::new();
+    for change in changes {
+        match change {
+            Change::Put(_, object) => roots.extend(object.roots()),
+            Change::Move(copied) => roots.push(copied.to),
+            Change::Delete(_) | Change::DeletePrefix(_) => {}
+        }
+    }
+    roots
+}
+
+/// At most `room` slices that nothing uses after the draft. Later commits free the rest.
+async fn unused_slices(
+    draft: &Draft,
+    reading: &mut SqliteConnection,
+    mut states: SliceStates,
+    room: usize,
+) -> Result<Vec<B256>, Refusal> {
+    states.load(reading, &draft.shrunk_slices()).await?;
+    // The middle condition lets SQLite use the index `sparse_slices`.
+    let query = sqlx::query_scalar(
+        "SELECT root FROM slices WHERE is_freed = 0 AND used * 2 <= size AND used = 0 LIMIT ?",
+    );
+    let left_by_earlier_commits: Vec<Vec<u8>> = query.bind(room as i64).fetch_all(reading).await?;
+    for root in left_by_earlier_commits {
+        states.by_root.insert(database::hash(&root)?, SliceState::Kept { used_bytes: 0 });
+    }
+    states.by_root.retain(|root, state| state.is_freed(draft.growth_of(*root)));
+    Ok(states.by_root.into_keys().take(room).collect())
+}
+
+/// The states of the slices that have been read from the index.
+#[derive(Default)]
+struct SliceStates {
+    by_root: HashMap<B256, SliceState>,
+}
+
+impl SliceStates {
+    async fn load(&mut self, reading: &mut SqliteConnection, roots: &[B256]) -> Result<(), Refusal> {
+        let missing: HashSet<&B256> = roots.iter().filter(|root| !self.by_root.contains_key(*root)).collect();
+        let rows: Vec<_> = missing.into_iter().map(|root| [Cell::blob(root)]).collect();
+        let select = "SELECT root, IIF(is_freed, NULL, used) FROM slices WHERE root IN (ROWS)";
+        for row in with_rows(reading, select, rows).await? {
+            let root = database::hash(row.try_get(0)?)?;
+            let state = match row.try_get(1)? {
+                Some(used_bytes) => SliceState::Kept { used_bytes },
+                None => SliceState::Freed,
+            };
+            self.by_root.insert(root, state);
+        }
+        Ok(())
+    }
+
+    fn get(&self, root: B256) -> SliceState {
+        self.by_root.get(&root).copied().unwrap_or(SliceState::Unknown)
+    }
+
+    fn may_all_be_named_by(&self, write: &Write) -> bool {
+        let uploaded: HashSet<B256> = write.added.iter().map(|slice| slice.piece.root).collect();
+        roots_in(&write.changes).into_iter().all(|root| self.get(root).may_be_named(uploaded.contains(&root)))
+    }
+}

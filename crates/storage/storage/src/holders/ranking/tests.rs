@@ -1,0 +1,52 @@
+use super::*;
+
+const GOOD: Standing = Standing {
+    is_former: false,
+    failures: 0,
+    latency: Some(Duration::from_millis(5)),
+    free_bytes: Some(1 << 30),
+};
+
+#[test]
+fn writes_go_to_present_holders_with_room_and_last_to_those_that_failed() {
+    let standings = BTreeMap::from([
+        (1, Standing { failures: 2, ..GOOD }),
+        (2, Standing { failures: 1, ..GOOD }),
+        (3, GOOD),
+        (4, Standing { is_former: true, ..GOOD }),
+        (5, Standing { free_bytes: Some(100), ..GOOD }),
+        (6, GOOD),
+    ]);
+    assert_eq!(for_writing(&standings, &[1, 2, 3, 4, 5], 100, &mut rand::rng()), [3, 2, 1]);
+}
+
+#[test]
+fn the_weight_is_the_root_of_the_room_that_is_left() {
+    let most = (MAX_COUNTED_FREE_BYTES as f64).sqrt();
+    for (free_bytes, weight) in
+        [(Some(99), 0.0), (Some(100), 0.0), (Some(109), 3.0), (Some(u64::MAX), most), (None, most)]
+    {
+        assert_eq!(write_weight(free_bytes, 100), weight, "{free_bytes:?}");
+    }
+}
+
+#[test]
+fn reads_go_by_presence_then_failures_then_preference_then_speed() {
+    let slow = Standing { latency: Some(Duration::from_secs(1)), ..GOOD };
+    let standings = BTreeMap::from([
+        (1, Standing { is_former: true, ..GOOD }),
+        (2, Standing { failures: 1, ..GOOD }),
+        (3, Standing { latency: None, ..GOOD }),
+        (4, slow),
+        (5, GOOD),
+        (6, slow),
+    ]);
+    assert_eq!(for_reading(&standings, &[1, 2, 6], &mut rand::rng()), [6, 5, 4, 3, 2, 1]);
+}
+
+#[test]
+fn similar_latencies_share_a_class() {
+    for (millis, class) in [(0, 0), (19, 0), (20, 1), (59, 1), (60, 2), (139, 2), (140, 3)] {
+        assert_eq!(latency_class(Some(Duration::from_millis(millis))), class, "{millis} ms");
+    }
+}

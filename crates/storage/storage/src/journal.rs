@@ -1,0 +1,155 @@
+//! Reads the journal from the holders. The indexer is not asked, and holders that it has sent away are asked once, so
+//! it cannot roll a vault back while one of them has the journal.
+
+mod verdict;
+
+use std::cmp::Reverse;
+
+use iono_client::{Error, ErrorKind, Result};
+use iono_storage_api::{Code, FundView, Refusal, Sources as _};
+use iono_vault::{Descriptor, Head, SignedDescriptor};
+
+use self::verdict::{Comparison, Verdict};
+use crate::history::{History, Seen};
+use crate::holders::{Answer, Holders, Refused, Replies};
+use crate::index::Index;
+
+/// This machine's copy of the journal, and the holders from which it comes.
+pub(crate) struct Journal {
+    pub(crate) index: Index,
+    pub(crate) holders: Holders,
+    history: History,
+}
+
+/// What the holders said during a [`Journal::sync`].
+pub(crate) struct Synced {
+    /// The present holders that have the local journal, or a part of it.
+    pub(crate) answers: Vec<Answer>,
+    /// Why the others do not count.
+    pub(crate) refusals: Vec<Refused>,
+}
+
+impl Journal {
+    pub(crate) fn new(index: Index, holders: Holders, history: History) -> Self {
+        Self { index, holders, history }
+    }
+
+    /// Brings the index to the longest journal that continues the one which most holders have.
+    pub(crate) async fn sync(&self) -> Result<Synced> {
+        let head_before = self.index.head().await?;
+        let seen = self.history.read();
+        let former = self.holders.former_providers();
+        let not_yet_asked = &former - &seen.former;
+        let (Replies { mut answers, refusals }, former_answers) = tokio::join!(
+            self.holders.ask_present(&self.index),
+            self.holders.ask_former(&self.index, not_yet_asked)
+        );
+        answers.extend(former_answers);
+
+        // The first journal that is pulled decides which of the others agree, so the most common one comes first.
+        let heads: Vec<Head> = answers.iter().map(|answer| answer.state.head).collect();
+        answers.sort_by_key(|answer| Reverse(verdict::support(answer.state.head, &heads)));
+        let mut synced = Synced { answers: Vec::new(), refusals };
+        let mut agreeing_lengths = Vec::new();
+        for answer in answers {
+            if let Err(refusal) = self.pull(&answer).await {
+                self.holders.note_failure(answer.provider);
+                synced.refusals.push(Refused { provider: answer.provider, refusal });
+                continue;
+            }
+            agreeing_lengths.push(answer.state.head.number);
+            if !former.contains(&answer.provider) {
+                synced.answers.push(answer);
+            }
+        }
+
+        let comparison = Comparison {
+            answered: heads.len(),
+            agreeing_lengths,
+            conflicting: synced.count_refusals(Code::Conflict),
+            local_length: head_before.number,
+            has_seen_commit: self.index.has(seen.head).await?,
+        };
+        match comparison.verdict() {
+            Verdict::Accepted => {}
+            Verdict::Forked => return Err(synced.rejection("the holders have different journals")),
+            Verdict::RolledBack => {
+                return Err(
+                    synced.rejection("the holders that answer lack commits that this machine has seen")
+                );
+            }
+        }
+        if former != seen.former && !heads.is_empty() {
+            let head = self.index.head().await?;
+            self.history.write(&Seen { head, former })?;
+        }
+        Ok(synced)
+    }
+
+    /// Applies the commits that a holder has announced. It fails with [`Code::Conflict`] if they prove a fork.
+    async fn pull(&self, answer: &Answer) -> Result<(), Refusal> {
+        let announced = answer.state.head;
+        loop {
+            let local = self.index.head().await?;
+            if local.number >= announced.number {
+                break;
+            }
+            let commits = answer.holder.commits(local.number).await.map_err(unproven)?;
+            let last = self.index.apply(&commits).await?;
+            if last.number <= local.number {
+                return Err(Code::Invalid.because("it lacks commits that it has announced"));
+            }
+        }
+        if self.index.has(announced).await? {
+            return Ok(());
+        }
+        // Only a commit that the vault has signed shows a fork.
+        let commit = answer.holder.commit(announced.number).await.map_err(unproven)?;
+        let (_, shown) = commit.check(&self.holders.dialer.key())?;
+        let conflict = Code::Conflict.because("it has another journal");
+        Err(if shown == announced { conflict } else { unproven(conflict) })
+    }
+}
+
+/// Drops the code that a holder chose, so that a mere claim of a conflict does not count as a fork.
+fn unproven(refusal: Refusal) -> Refusal {
+    Code::Unavailable.because(refusal)
+}
+
+impl Synced {
+    /// Why holders do not count, as the end of a message.
+    pub(crate) fn reasons(&self) -> String {
+        let reason = |Refused { provider, refusal }: &Refused| format!("; provider {provider}: {refusal}");
+        self.refusals.iter().map(reason).collect()
+    }
+
+    pub(crate) fn count_refusals(&self, code: Code) -> usize {
+        self.refusals.iter().filter(|refused| refused.refusal.code == code).count()
+    }
+
+    /// The newest of the holders' descriptors that the owner has signed.
+    pub(crate) fn newest_descriptor(&self, holders: &Holders, fund: &FundView) -> Option<SignedDescriptor> {
+        let all = self.answers.iter().map(|answer| &answer.state.descriptor);
+        let valid =
+            all.filter(|signed| signed.verify(holders.vault, fund.fund.owner, holders.market.book).is_ok());
+        valid.max_by_key(|signed| signed.descriptor.revision).cloned()
+    }
+
+    /// A warning, if so few holders answered that all of them could lack the last commit.
+    pub(crate) fn missing_quorum(&self, holders: &Holders, descriptor: &Descriptor) -> Option<String> {
+        let answered = self.answers.len();
+        let all = holders.present_providers().len();
+        if answered >= descriptor.read_quorum(all) {
+            return None;
+        }
+        let reasons = self.reasons();
+        Some(format!(
+            "only {answered} of {all} holders answer, so the latest changes may be missing{reasons}"
+        ))
+    }
+
+    fn rejection(&self, problem: &str) -> Error {
+        Error::new(ErrorKind::Provider, format!("{problem}{}", self.reasons()))
+            .hint("try again later; `iono storage recover --force` takes what the present holders have")
+    }
+}
