@@ -24,14 +24,17 @@ use crate::headers::text;
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The library keeps each chunk of `aws-chunked` in memory until it is whole.
 const MAX_CHUNK_BYTES: usize = 16 << 20;
+const MD5_BYTES: usize = 16;
 
 /// Counts the bytes that were received and not yet taken by an upload.
 #[derive(Clone, Default)]
 pub(crate) struct Unread(Arc<AtomicUsize>);
 
 impl Unread {
+    /// Has a body fail when the library holds more of it than one chunk may have.
     pub(crate) fn limit(self, body: Body) -> Body {
-        if hyper::body::Body::size_hint(&body).exact().is_some_and(|bytes| bytes <= MAX_CHUNK_BYTES as u64) {
+        let known_bytes = hyper::body::Body::size_hint(&body).exact();
+        if known_bytes.is_some_and(|bytes| bytes <= MAX_CHUNK_BYTES as u64) {
             return body;
         }
         Body::from_stream(body.into_data_stream().map(move |data| {
@@ -42,63 +45,87 @@ impl Unread {
             Ok(data)
         }))
     }
+
+    /// Notes that the library has passed on what it held.
+    fn reset(&self) {
+        self.0.store(0, Relaxed);
+    }
 }
 
-/// Stages the body. Its object gets the checksums that the request has sent or asked for, and `also`.
+/// Stages the body. Its object gets the checksums that the request has sent or asked for, and that of `also_algorithm`.
 pub(crate) async fn receive<T>(
     vault: &Arc<Vault>,
     request: &S3Request<T>,
     body: Option<StreamingBlob>,
-    also: Option<&str>,
+    also_algorithm: Option<&str>,
 ) -> S3Result<Staged> {
-    let (headers, wanted) = (&request.headers, wanted_checksums(&request.headers, also)?);
-    let md5 = text(headers, "content-md5").map(|value| {
-        let digest = BASE64_STANDARD.decode(value).ok().filter(|digest| digest.len() == 16);
-        digest
-            .map(alloy::hex::encode)
-            .ok_or_else(|| s3_error!(InvalidDigest, "Content-MD5 is no MD5 in base64"))
-    });
-    let md5 = md5.transpose()?;
-    let size = text(headers, "x-amz-decoded-content-length").or(text(headers, "content-length"));
-    let (size, mut hasher) = (size.and_then(|size| size.parse().ok()), checksums::hasher(&wanted));
+    let headers = &request.headers;
+    let mut hasher = checksums::hasher(&wanted_checksums(headers, also_algorithm)?);
+    let stated_md5 = stated_md5(headers)?;
     let unread = request.extensions.get::<Unread>().cloned().unwrap_or_default();
-    let chunks =
-        Box::pin(stream::try_unfold(body, next_chunk)).map_err(io::Error::other).inspect_ok(|chunk| {
-            unread.0.store(0, Relaxed);
-            hasher.update(chunk);
-        });
-    let mut staged = vault.stage(StreamReader::new(chunks), size, &|_| {}).await.map_err(not_written)?;
+    let chunks = Box::pin(stream::try_unfold(body, next_chunk)).map_err(io::Error::other);
+    let data = StreamReader::new(chunks.inspect_ok(|chunk| {
+        unread.reset();
+        hasher.update(chunk);
+    }));
+    let mut staged = vault.stage(data, stated_size(headers), &|_| {}).await.map_err(not_written)?;
 
-    if md5.is_some_and(|md5| md5 != staged.object.etag) {
+    if stated_md5.is_some_and(|md5| md5 != staged.object.etag) {
         return Err(s3_error!(BadDigest, "the body does not have its Content-MD5"));
     }
     let trailers = request.trailing_headers.as_ref().and_then(|trailers| trailers.take()).unwrap_or_default();
-    for (name, value) in checksums::finish(hasher) {
-        let is_announced = announced(headers).any(|other| other.eq_ignore_ascii_case(name));
-        if is_announced && !trailers.contains_key(name) {
-            return Err(s3_error!(IncompleteBody, "the trailer {name} is missing"));
-        }
-        if headers.get_all(name).iter().chain(trailers.get_all(name)).any(|sent| *sent != value) {
-            return Err(s3_error!(BadDigest, "the body does not have its {name}"));
-        }
-        staged.object.headers.insert(name.to_owned(), value);
+    for (name, computed) in checksums::finish(hasher) {
+        verify_checksum(name, &computed, headers, &trailers)?;
+        staged.object.headers.insert(name.to_owned(), computed);
     }
     metrics::counter!("iono_s3_received_bytes_total").increment(staged.object.size());
     Ok(staged)
 }
 
-fn announced(headers: &HeaderMap) -> impl Iterator<Item = &str> {
+/// With `aws-chunked`, the length of the body includes its framing, so the object's is stated apart.
+fn stated_size(headers: &HeaderMap) -> Option<u64> {
+    let size = text(headers, "x-amz-decoded-content-length").or(text(headers, "content-length"))?;
+    size.parse().ok()
+}
+
+/// The request's `Content-MD5` in hexadecimal digits, as an ETag has it.
+fn stated_md5(headers: &HeaderMap) -> S3Result<Option<String>> {
+    let Some(value) = text(headers, "content-md5") else { return Ok(None) };
+    match BASE64_STANDARD.decode(value) {
+        Ok(digest) if digest.len() == MD5_BYTES => Ok(Some(alloy::hex::encode(digest))),
+        _ => Err(s3_error!(InvalidDigest, "Content-MD5 is no MD5 in base64")),
+    }
+}
+
+/// Compares a computed checksum with each value that the client has sent before or after the body.
+fn verify_checksum(name: &str, computed: &str, headers: &HeaderMap, trailers: &HeaderMap) -> S3Result {
+    let is_announced = announced_trailers(headers).any(|announced| announced.eq_ignore_ascii_case(name));
+    if is_announced && !trailers.contains_key(name) {
+        return Err(s3_error!(IncompleteBody, "the trailer {name} is missing"));
+    }
+    let mut sent = headers.get_all(name).iter().chain(trailers.get_all(name));
+    if sent.any(|sent| sent != computed) {
+        return Err(s3_error!(BadDigest, "the body does not have its {name}"));
+    }
+    Ok(())
+}
+
+fn announced_trailers(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     text(headers, "x-amz-trailer").into_iter().flat_map(|names| names.split(',')).map(str::trim)
 }
 
-/// One that cannot be verified is refused.
-fn wanted_checksums(headers: &HeaderMap, also: Option<&str>) -> S3Result<Vec<&'static str>> {
-    let names = headers.keys().map(|name| name.as_str()).chain(announced(headers));
-    let sent = names.filter_map(|name| name.strip_prefix(checksums::PREFIX));
-    let sent = sent.filter(|name| !["algorithm", "mode", "type"].contains(name));
-    sent.chain(text(headers, "x-amz-sdk-checksum-algorithm")).chain(also).map(checksums::header_of).collect()
+/// The headers of the checksums to compute. A checksum that cannot be verified is refused.
+fn wanted_checksums(headers: &HeaderMap, also_algorithm: Option<&str>) -> S3Result<Vec<&'static str>> {
+    let names = headers.keys().map(|name| name.as_str()).chain(announced_trailers(headers));
+    let mut algorithms: Vec<&str> = names.filter_map(|name| name.strip_prefix(checksums::PREFIX)).collect();
+    // These headers have the same prefix, and are no checksums.
+    algorithms.retain(|name| !["algorithm", "mode", "type"].contains(name));
+    algorithms.extend(text(headers, "x-amz-sdk-checksum-algorithm"));
+    algorithms.extend(also_algorithm);
+    algorithms.into_iter().map(checksums::header_of).collect()
 }
 
+/// Returns the next chunk together with the rest of the body.
 async fn next_chunk(body: Option<StreamingBlob>) -> S3Result<Option<(Bytes, Option<StreamingBlob>)>> {
     let Some(mut body) = body else { return Ok(None) };
     match tokio::time::timeout(STALL_TIMEOUT, body.try_next()).await {
@@ -108,7 +135,7 @@ async fn next_chunk(body: Option<StreamingBlob>) -> S3Result<Option<(Bytes, Opti
     }
 }
 
-/// The library does not export the types of these errors.
+/// The library does not export the types of these errors, so only their text tells them apart. Its version is pinned.
 fn unreadable(why: &str) -> S3Error {
     if why.contains("Sha256Mismatch") {
         let code = S3ErrorCode::Custom("XAmzContentSHA256Mismatch".into());

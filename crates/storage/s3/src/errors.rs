@@ -1,9 +1,8 @@
-//! The vault's failures as S3's errors.
+//! The vault's failures as the errors of S3 and of the file API.
 
-use axum::Json;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
 use iono_client::{Error, ErrorKind};
+use iono_http::ErrorResponse;
 use iono_storage::{Condition, WriteError};
 use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
@@ -11,47 +10,56 @@ use s3s::{S3Error, S3ErrorCode, s3_error};
 
 use crate::names::UPLOADS;
 
+/// Why the vault failed, as far as that tells a client whether to try again.
+#[derive(Debug, Clone, Copy)]
+enum Cause {
+    /// The vault owes rent.
+    Unpaid,
+    /// The holders are full.
+    NoRoom,
+    /// Holders, the indexer or the chain do not answer now.
+    Unavailable,
+    Internal,
+}
+
+impl Cause {
+    fn of(failure: &Error) -> Self {
+        match failure.kind {
+            ErrorKind::Funds => Self::Unpaid,
+            ErrorKind::Provider if Refusal::is_no_room(failure) => Self::NoRoom,
+            ErrorKind::Provider | ErrorKind::Rpc | ErrorKind::Timeout => Self::Unavailable,
+            _ => Self::Internal,
+        }
+    }
+
+    fn status(self) -> StatusCode {
+        match self {
+            Self::Unpaid => StatusCode::FORBIDDEN,
+            Self::NoRoom => StatusCode::INSUFFICIENT_STORAGE,
+            Self::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Internal => StatusCode::INTERNAL_SERVER_ERROR,
+        }
+    }
+
+    fn s3_code(self) -> S3ErrorCode {
+        match self {
+            Self::Unpaid => S3ErrorCode::AccountProblem,
+            Self::NoRoom => S3ErrorCode::Custom("InsufficientStorage".into()),
+            Self::Unavailable => S3ErrorCode::ServiceUnavailable,
+            Self::Internal => S3ErrorCode::InternalError,
+        }
+    }
+}
+
+/// S3's error for a failure of the vault.
 pub(crate) fn failed(failure: Error) -> S3Error {
-    let (code, status) = match failure.kind {
-        ErrorKind::Funds => (S3ErrorCode::AccountProblem, StatusCode::FORBIDDEN),
-        _ if failure.hint.as_deref() == Some(Refusal::NO_ROOM) => {
-            (S3ErrorCode::Custom("InsufficientStorage".into()), StatusCode::INSUFFICIENT_STORAGE)
-        }
-        ErrorKind::Provider | ErrorKind::Rpc | ErrorKind::Timeout => {
-            (S3ErrorCode::ServiceUnavailable, StatusCode::SERVICE_UNAVAILABLE)
-        }
-        _ => (S3ErrorCode::InternalError, StatusCode::INTERNAL_SERVER_ERROR),
-    };
-    let hint = failure.hint.map_or(String::new(), |hint| format!("; {hint}"));
-    let mut error = S3Error::with_message(code, failure.message + &hint);
-    error.set_status_code(status);
+    let cause = Cause::of(&failure);
+    let mut error = S3Error::with_message(cause.s3_code(), message_with_hint(failure));
+    error.set_status_code(cause.status());
     error
 }
 
-/// Of a request that is not S3's.
-pub(crate) struct Failure(pub(crate) StatusCode, pub(crate) String);
-
-impl From<Error> for Failure {
-    fn from(failure: Error) -> Self {
-        match failure.kind {
-            ErrorKind::Usage => return Self(StatusCode::BAD_REQUEST, failure.message),
-            ErrorKind::NotFound => return Self(StatusCode::NOT_FOUND, failure.message),
-            _ => {}
-        }
-        let error = failed(failure);
-        Self(
-            error.status_code().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
-            error.message().unwrap_or_default().to_owned(),
-        )
-    }
-}
-
-impl IntoResponse for Failure {
-    fn into_response(self) -> Response {
-        (self.0, Json(serde_json::json!({ "error": self.1 }))).into_response()
-    }
-}
-
+/// S3's error for a write that was not made.
 pub(crate) fn not_written(failure: WriteError) -> S3Error {
     match failure {
         WriteError::Unmet(Condition::Exists(name)) => missing(&name),
@@ -59,21 +67,51 @@ pub(crate) fn not_written(failure: WriteError) -> S3Error {
         WriteError::Unmet(_) => precondition_failed(),
         WriteError::Freed => s3_error!(OperationAborted, "{failure}; try again"),
         WriteError::TooLarge(why) => s3_error!(EntityTooLarge, "{why}"),
-        WriteError::Input(error) => {
-            error.downcast::<S3Error>().unwrap_or_else(|error| s3_error!(IncompleteBody, "{error}"))
-        }
+        // The reader of a request's body passes its own errors through the vault.
+        WriteError::Input(error) => match error.downcast::<S3Error>() {
+            Ok(own) => own,
+            Err(error) => s3_error!(IncompleteBody, "{error}"),
+        },
         WriteError::Failed(failure) => failed(failure),
     }
 }
 
+/// S3's error for a bucket, an upload or an object that is not there.
 pub(crate) fn missing(name: &ObjectName) -> S3Error {
-    match name.to_string() {
-        name if name.starts_with(ObjectName::BUCKETS) => s3_error!(NoSuchBucket, "there is no such bucket"),
-        name if name.starts_with(UPLOADS) => s3_error!(NoSuchUpload, "there is no such upload"),
-        _ => s3_error!(NoSuchKey, "there is no such key"),
+    let name = name.to_string();
+    if name.starts_with(ObjectName::BUCKETS) {
+        s3_error!(NoSuchBucket, "there is no such bucket")
+    } else if name.starts_with(UPLOADS) {
+        s3_error!(NoSuchUpload, "there is no such upload")
+    } else {
+        s3_error!(NoSuchKey, "there is no such key")
     }
 }
 
 pub(crate) fn precondition_failed() -> S3Error {
     s3_error!(PreconditionFailed, "a condition of the request does not hold")
 }
+
+/// An error of the APIs for files and links, which are not S3.
+pub(crate) fn api_error(status: StatusCode, message: &str) -> ErrorResponse {
+    ErrorResponse::json(status, &serde_json::json!({ "error": message }))
+}
+
+/// The error of these APIs for a failure of the vault.
+pub(crate) fn api_failure(failure: Error) -> ErrorResponse {
+    match failure.kind {
+        ErrorKind::Usage => api_error(StatusCode::BAD_REQUEST, &failure.message),
+        ErrorKind::NotFound => api_error(StatusCode::NOT_FOUND, &failure.message),
+        _ => api_error(Cause::of(&failure).status(), &message_with_hint(failure)),
+    }
+}
+
+fn message_with_hint(failure: Error) -> String {
+    match failure.hint {
+        Some(hint) => format!("{}; {hint}", failure.message),
+        None => failure.message,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -11,12 +11,14 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_http::ErrorResponse;
 use iono_storage::{Entry, Hashes, Listing, Vault};
 use serde::{Deserialize, Serialize};
 
-use crate::errors::Failure;
+use crate::errors::{api_error, api_failure};
+use crate::ranges;
 
-const PAGE: usize = 1_000;
+const PAGE_SIZE: usize = 1_000;
 
 struct Files {
     vault: Arc<Vault>,
@@ -44,7 +46,7 @@ struct RangeQuery {
 }
 
 pub(crate) fn router(vault: Arc<Vault>, token: &str) -> Router {
-    // Hashes are compared in constant time.
+    // The token is compared by its hash, since that takes constant time.
     let wanted = blake3::hash(format!("Bearer {token}").as_bytes());
     Router::new()
         .route("/v1/index", get(index))
@@ -55,26 +57,23 @@ pub(crate) fn router(vault: Arc<Vault>, token: &str) -> Router {
 }
 
 async fn authorize(State(wanted): State<blake3::Hash>, request: Request, next: Next) -> Response {
-    if request
-        .headers()
-        .get(header::AUTHORIZATION)
-        .is_some_and(|sent| blake3::hash(sent.as_bytes()) == wanted)
-    {
+    let sent = request.headers().get(header::AUTHORIZATION).map(|sent| blake3::hash(sent.as_bytes()));
+    if sent == Some(wanted) {
         return next.run(request).await;
     }
-    let why = "send the bearer token that `iono storage serve --settings` prints".to_owned();
-    ([(header::WWW_AUTHENTICATE, "Bearer")], Failure(StatusCode::UNAUTHORIZED, why)).into_response()
+    let why = "send the bearer token that `iono storage serve --settings` prints";
+    ([(header::WWW_AUTHENTICATE, "Bearer")], api_error(StatusCode::UNAUTHORIZED, why)).into_response()
 }
 
 async fn index(
     State(files): State<Arc<Files>>,
     Query(query): Query<IndexQuery>,
-) -> Result<Json<Index>, Failure> {
-    files.vault.catch_up().await?;
+) -> Result<Json<Index>, ErrorResponse> {
+    files.vault.catch_up().await.map_err(api_failure)?;
     // Names that begin with a slash are the vault's own.
     let prefix = query.path.trim_start_matches('/');
-    let page =
-        files.vault.page(Listing { prefix, after: &query.after, limit: PAGE, ..Listing::default() }).await?;
+    let listing = Listing { prefix, after: &query.after, limit: PAGE_SIZE, ..Listing::default() };
+    let page = files.vault.page(listing).await.map_err(api_failure)?;
     Ok(Json(Index { files: page.entries, next: page.next }))
 }
 
@@ -83,25 +82,24 @@ async fn file(
     method: Method,
     Path(hash): Path<B256>,
     Query(query): Query<RangeQuery>,
-) -> Result<Response, Failure> {
-    files.vault.catch_up().await?;
-    let object = files.hashes.find(&files.vault, hash).await?;
-    let object =
-        object.ok_or_else(|| Failure(StatusCode::NOT_FOUND, "no object has this hash".to_owned()))?;
-    let offset =
-        |given: Option<i64>, open| given.filter(|at| *at != -1).map_or(Some(open), |at| at.try_into().ok());
-    let (size, etag) = (object.size(), format!("\"{}\"", object.etag));
-    let range = offset(query.start, 0)
-        .zip(offset(query.end, size))
-        .filter(|(start, end)| start <= end && *end <= size);
-    let outside = || Failure(StatusCode::RANGE_NOT_SATISFIABLE, format!("the object has {size} bytes"));
-    let (start, end) = range.ok_or_else(outside)?;
-    let mut chunks = files.vault.read_object(object, if method == Method::HEAD { 0..0 } else { start..end });
-    let body = Body::from_stream(stream::iter(chunks.try_next().await?.map(Ok)).chain(chunks));
+) -> Result<Response, ErrorResponse> {
+    files.vault.catch_up().await.map_err(api_failure)?;
+    let Some(object) = files.hashes.find(&files.vault, hash).await.map_err(api_failure)? else {
+        return Err(api_error(StatusCode::NOT_FOUND, "no object has this hash"));
+    };
+    let size = object.size();
+    let Some(range) = ranges::of_file(query.start, query.end, size) else {
+        return Err(api_error(StatusCode::RANGE_NOT_SATISFIABLE, &format!("the object has {size} bytes")));
+    };
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
-        (header::CONTENT_LENGTH, (end - start).to_string()),
-        (header::ETAG, etag),
+        (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
+        (header::ETAG, format!("\"{}\"", object.etag)),
     ];
+    let fetched = if method == Method::HEAD { 0..0 } else { range };
+    let mut chunks = files.vault.read_object(object, fetched);
+    // The first chunk is read before the status is sent, so that a failure can still be told.
+    let first = chunks.try_next().await.map_err(api_failure)?;
+    let body = Body::from_stream(stream::iter(first.map(Ok)).chain(chunks));
     Ok((headers, body).into_response())
 }

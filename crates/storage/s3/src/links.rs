@@ -6,11 +6,12 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{delete, get};
 use axum::{Json, Router};
-use iono_client::{Error, ErrorKind};
+use iono_http::ErrorResponse;
 use iono_storage::{LinkInfo, LinkTerms, ObjectName, Source, Vault};
+use iono_vault::FormatError;
 use serde::Deserialize;
 
-use crate::errors::Failure;
+use crate::errors::{api_error, api_failure};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,23 +29,32 @@ pub(crate) fn router<S>(vault: Arc<Vault>) -> Router<S> {
         .with_state(vault)
 }
 
-async fn list(State(vault): State<Arc<Vault>>) -> Result<Json<Vec<LinkInfo>>, Failure> {
-    vault.catch_up().await?;
-    Ok(Json(vault.links().await?))
+async fn list(State(vault): State<Arc<Vault>>) -> Result<Json<Vec<LinkInfo>>, ErrorResponse> {
+    vault.catch_up().await.map_err(api_failure)?;
+    vault.links().await.map(Json).map_err(api_failure)
 }
 
 async fn create(
     State(vault): State<Arc<Vault>>,
     Json(new): Json<NewLink>,
-) -> Result<Json<LinkInfo>, Failure> {
-    // Unlike its deserialisation, this refuses the vault's internal names.
-    let name: ObjectName = new.object.parse().map_err(|why| Error::new(ErrorKind::Usage, why))?;
-    vault.catch_up().await?;
+) -> Result<Json<LinkInfo>, ErrorResponse> {
+    // Unlike its deserialisation, parsing a name refuses the vault's internal ones.
+    let name: ObjectName = new.object.parse().map_err(bad_request)?;
+    vault.catch_up().await.map_err(api_failure)?;
     let terms = LinkTerms { downloads: new.downloads, lifetime: new.seconds };
-    Ok(Json(vault.share(&Source::Object(name), terms, &|_, _| {}).await?))
+    let link = vault.share(&Source::Object(name), terms, &|_, _| {}).await.map_err(api_failure)?;
+    Ok(Json(link))
 }
 
-async fn revoke(State(vault): State<Arc<Vault>>, Path(id): Path<String>) -> Result<StatusCode, Failure> {
-    vault.revoke_link(id.parse().map_err(|why| Error::new(ErrorKind::Usage, why))?).await?;
+async fn revoke(
+    State(vault): State<Arc<Vault>>,
+    Path(id): Path<String>,
+) -> Result<StatusCode, ErrorResponse> {
+    let id = id.parse().map_err(bad_request)?;
+    vault.revoke_link(id).await.map_err(api_failure)?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+fn bad_request(why: FormatError) -> ErrorResponse {
+    api_error(StatusCode::BAD_REQUEST, &why.to_string())
 }

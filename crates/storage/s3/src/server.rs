@@ -3,115 +3,118 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{Method, StatusCode, header};
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulShutdown;
-use hyper_util::service::TowerToHyperService;
+use futures::future::BoxFuture;
+use iono_http::{ConnectionLimits, Http1, Protocol, Server, WhenFull};
 use iono_storage::Vault;
+use iono_time::Periodic;
 use s3s::auth::SimpleAuth;
 use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::{S3Service, S3ServiceBuilder};
 use s3s::{S3Error, s3_error};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use crate::body::Unread;
-use crate::multipart::abort_abandoned;
 use crate::operations::Operations;
 use crate::settings::Settings;
+use crate::upload::abort_abandoned;
 
-/// Further ones wait. With their buffers this bounds the memory.
-const CONNECTIONS: usize = 256;
-const BUFFER_BYTES: usize = 128 << 10;
-/// Enough to complete 10,000 parts, or to delete 1,000 keys.
+/// Further connections wait. With the size of their buffers, this bounds the memory.
+const LIMITS: ConnectionLimits =
+    ConnectionLimits { total: 256, when_full: WhenFull::Wait, ..ConnectionLimits::NONE };
+const PROTOCOL: Protocol =
+    Protocol::Http1(Http1 { header_timeout: Duration::from_secs(60), max_buffer_bytes: Some(128 << 10) });
+/// This is enough to complete 10,000 parts, or to delete 1,000 keys.
 const MAX_XML_BYTES: usize = 4 << 20;
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the requests in progress get to finish when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Serves until `stop`, and then finishes the requests in hand. `warn` gets the failures of compaction.
-pub async fn serve(
+///
+/// This is not an `async fn`, since such a function is compiled in the crate that awaits it. The server would then be
+/// optimised for size, as the programs are, and not for speed.
+pub fn serve<'a>(
     vault: Arc<Vault>,
     listener: TcpListener,
     settings: &Settings,
     stop: CancellationToken,
-    warn: &(dyn Fn(&str) + Sync),
-) {
-    let s3 = s3_service(Arc::clone(&vault), settings);
-    let router = crate::files::router(Arc::clone(&vault), &settings.token)
-        .fallback(move |request: Request| answer(s3.clone(), request));
-    let (connections, slots) = (GracefulShutdown::new(), Arc::new(Semaphore::new(CONNECTIONS)));
-    let accept = async {
-        while let Ok(slot) = Arc::clone(&slots).acquire_owned().await {
-            let Ok((socket, _)) = listener.accept().await else {
-                // No file descriptor may be left.
-                tokio::time::sleep(Duration::from_millis(100)).await;
-                continue;
-            };
-            _ = socket.set_nodelay(true);
-            let connection = http1::Builder::new()
-                .timer(TokioTimer::new())
-                .header_read_timeout(IDLE_TIMEOUT)
-                .max_buf_size(BUFFER_BYTES)
-                .serve_connection(TokioIo::new(socket), TowerToHyperService::new(router.clone()));
-            let connection = connections.watch(connection);
-            tokio::spawn(async move { drop((connection.await, slot)) });
+    warn: &'a (dyn Fn(&str) + Sync),
+) -> BoxFuture<'a, ()> {
+    let router = router(&vault, settings);
+    Box::pin(async move {
+        let mut server = Server::new(listener, LIMITS);
+        let work = futures::future::join(server.serve(router, PROTOCOL), compact_periodically(&vault, warn));
+        stop.run_until_cancelled(work).await;
+        if !server.drain(DRAIN_TIMEOUT).await {
+            warn("requests that had not finished were ended");
         }
-    };
-    let compact = async {
-        loop {
-            if let Err(failure) = vault.compact().await.and(abort_abandoned(&vault).await) {
-                warn(&format!("cannot compact the vault: {failure}"));
-            }
-            tokio::time::sleep(COMPACTION_INTERVAL).await;
+    })
+}
+
+async fn compact_periodically(vault: &Arc<Vault>, warn: &(dyn Fn(&str) + Sync)) {
+    let mut rounds = Periodic::starting_now(COMPACTION_INTERVAL);
+    while rounds.next().await {
+        let compacted = vault.compact().await;
+        let aborted = abort_abandoned(vault).await;
+        if let Err(failure) = compacted.and(aborted) {
+            warn(&format!("cannot compact the vault: {failure}"));
         }
-    };
-    stop.run_until_cancelled(futures::future::join(accept, compact)).await;
-    drop(listener);
-    if tokio::time::timeout(DRAIN_TIMEOUT, connections.shutdown()).await.is_err() {
-        warn("requests that had not finished were ended");
     }
 }
 
+/// All requests that are not for the file API are S3's.
+fn router(vault: &Arc<Vault>, settings: &Settings) -> Router {
+    let s3 = s3_service(Arc::clone(vault), settings);
+    let file_api = crate::files::router(Arc::clone(vault), &settings.token);
+    file_api.fallback(move |request: Request| answer(s3.clone(), request))
+}
+
 fn s3_service(vault: Arc<Vault>, settings: &Settings) -> S3Service {
-    let (mut builder, mut config) = (S3ServiceBuilder::new(Operations { vault }), S3Config::default());
+    let mut config = S3Config::default();
     config.xml_max_body_size = MAX_XML_BYTES;
+    let mut builder = S3ServiceBuilder::new(Operations { vault });
     builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
     builder.set_auth(SimpleAuth::from_single(settings.access_key.clone(), settings.secret_key.clone()));
     builder.build()
 }
 
 async fn answer(mut s3: S3Service, mut request: Request) -> Response {
-    let (method, kind) = (request.method().clone(), request.headers().get(header::CONTENT_TYPE));
-    let is_form =
-        kind.is_some_and(|kind| kind.as_bytes().to_ascii_lowercase().starts_with(b"multipart/form-data"));
+    let method = request.method().clone();
     // The library would keep a form in memory, before it looks at the signature.
-    if method == Method::POST && is_form {
+    if method == Method::POST && is_form(request.headers()) {
         return refusal(s3_error!(NotImplemented, "uploads by forms are not supported"));
     }
     let unread = Unread::default();
     request.extensions_mut().insert(unread.clone());
-    let mut response = match tower::Service::call(&mut s3, request.map(|body| unread.limit(body))).await {
+    let request = request.map(|body| unread.limit(body));
+    let mut response = match tower::Service::call(&mut s3, request).await {
         Ok(response) => response.map(Body::new),
         Err(_) => refusal(s3_error!(InternalError, "the answer cannot be written")),
     };
-    if method == Method::HEAD
-        && response.status().is_success()
-        && response.headers().contains_key(header::CONTENT_RANGE)
-    {
+    // The library sets this status only for a GET of a range.
+    let is_range = response.status().is_success() && response.headers().contains_key(header::CONTENT_RANGE);
+    if method == Method::HEAD && is_range {
         *response.status_mut() = StatusCode::PARTIAL_CONTENT;
     }
-    metrics::counter!("iono_s3_requests_total", "status" => response.status().as_str().to_owned())
-        .increment(1);
+    let status = response.status().as_str().to_owned();
+    metrics::counter!("iono_s3_requests_total", "status" => status).increment(1);
     response
 }
 
+fn is_form(headers: &HeaderMap) -> bool {
+    let Some(content_type) = headers.get(header::CONTENT_TYPE) else { return false };
+    content_type.as_bytes().to_ascii_lowercase().starts_with(b"multipart/form-data")
+}
+
 fn refusal(error: S3Error) -> Response {
-    let response = error.to_http_response();
-    response.map_or(StatusCode::INTERNAL_SERVER_ERROR.into_response(), |response| response.map(Body::new))
+    match error.to_http_response() {
+        Ok(response) => response.map(Body::new),
+        Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+    }
 }

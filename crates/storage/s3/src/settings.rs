@@ -4,15 +4,15 @@ use alloy::hex;
 use iono_storage::Vault;
 use serde::Serialize;
 
-/// Clients may sign for any other too.
+/// The region that clients are told. They may sign for any other too.
 const REGION: &str = "us-east-1";
 
 /// The address and the credentials. These follow from the vault's keys, and do not reveal them.
 #[derive(Clone, Serialize)]
 pub struct Settings {
-    /// The endpoint.
+    /// The server's endpoint.
     pub url: String,
-    /// For signatures.
+    /// The region that signatures name.
     pub region: &'static str,
     /// Names the secret key.
     pub access_key: String,
@@ -26,13 +26,11 @@ impl Settings {
     /// For a server on this port of loopback.
     #[must_use]
     pub fn new(vault: &Vault, port: u16) -> Self {
+        let access_key = hex::encode_upper(&vault.secret("ionosphere s3 access key 1")[..8]);
         Self {
             url: format!("http://127.0.0.1:{port}"),
             region: REGION,
-            access_key: format!(
-                "IONO{}",
-                hex::encode_upper(&vault.secret("ionosphere s3 access key 1")[..8])
-            ),
+            access_key: format!("IONO{access_key}"),
             secret_key: hex::encode(&vault.secret("ionosphere s3 secret key 1")[..20]),
             token: hex::encode(vault.secret("ionosphere file api token 1")),
         }

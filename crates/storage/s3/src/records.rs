@@ -1,0 +1,50 @@
+//! Reads and writes the vault's records, with S3's errors.
+
+use std::sync::Arc;
+
+use iono_storage::{Condition, Vault, Write};
+use iono_vault::{Object, ObjectName};
+use s3s::S3Result;
+
+use crate::errors::{failed, missing, not_written};
+
+/// How often a write that shares the slices of other objects is tried, while these are replaced or compacted.
+pub(crate) const SHARING_ATTEMPTS: usize = 5;
+
+/// An object as this machine's index has it.
+pub(crate) async fn local(vault: &Vault, name: &ObjectName) -> S3Result<Option<Object>> {
+    vault.object(name).await.map_err(failed)
+}
+
+/// An object as the last write of any client has left it.
+pub(crate) async fn current(vault: &Vault, name: &ObjectName) -> S3Result<Object> {
+    vault.catch_up().await.map_err(failed)?;
+    if let Some(object) = local(vault, name).await? {
+        return Ok(object);
+    }
+    if let Some(bucket) = name.bucket_record()
+        && local(vault, &bucket).await?.is_none()
+    {
+        return Err(missing(&bucket));
+    }
+    Err(missing(name))
+}
+
+/// A record that may be out of date. It serves to refuse an upload before its body, and the commit checks again.
+pub(crate) async fn cached(vault: &Vault, name: &ObjectName) -> S3Result<Object> {
+    match local(vault, name).await? {
+        Some(object) => Ok(object),
+        None => current(vault, name).await,
+    }
+}
+
+/// A write that fails unless this record of a bucket or an upload exists.
+pub(crate) fn write_in(record: ObjectName) -> Write {
+    let mut write = Write::default();
+    write.require(Condition::Exists(record));
+    write
+}
+
+pub(crate) async fn commit(vault: &Arc<Vault>, write: Write) -> S3Result {
+    vault.write(write).await.map_err(not_written)
+}
