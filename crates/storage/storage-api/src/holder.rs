@@ -22,23 +22,26 @@ use tokio::time::Instant;
 use crate::meter::{Meter, Reading};
 use crate::types::{Attach, HolderState, Offer};
 
-/// Has the signed grant of an upload, in Base64.
+/// The header that has the signed grant of an upload, in Base64.
 pub const GRANT_HEADER: &str = "iono-grant";
-/// For an upload without progress. Longer than a holder waits for the next one in the pipeline.
+/// Longest time for which an upload may make no progress. It is longer than a holder waits for the next holder.
 const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
+/// Largest answer to an upload, which has a statement of each holder.
+const MAX_STATEMENTS_BYTES: usize = 8 << 10;
 /// Hashing a shorter proof takes less time than a switch of threads.
 const LONG_PROOF_BYTES: usize = 128 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
 pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
-    Ok(decode(&STANDARD.decode(value).map_err(|_| Code::Invalid.because("the grant is no Base64"))?)?)
+    let record = STANDARD.decode(value).map_err(|_| Code::Invalid.because("the grant is no Base64"))?;
+    Ok(decode(&record)?)
 }
 
-/// A holder; cheap to clone.
+/// A connection to a holder, for one vault. It is cheap to clone.
 #[derive(Clone)]
 pub struct Holder {
-    /// Where it is.
+    /// The address and key of the holder.
     pub endpoint: Endpoint,
     vault: B256,
     peer: Peer,
@@ -49,22 +52,23 @@ pub struct Holder {
 impl Holder {
     /// Connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, Refusal> {
-        let (peer, key) = (dialer.peer(&endpoint)?, Arc::clone(&dialer.secret));
+        let peer = dialer.peer(&endpoint)?;
+        let key = Arc::clone(&dialer.secret);
         let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
         Ok(Self { endpoint, vault, peer, key, meter })
     }
 
-    /// Its terms for a new vault.
+    /// Asks for the holder's terms for a new vault.
     pub async fn offer(&self) -> Result<Offer, Refusal> {
         self.peer.get("offer").await
     }
 
-    /// Has it keep the vault. It can be repeated.
+    /// Has the holder keep the vault. It can be repeated.
     pub async fn attach(&self, attach: &Attach) -> Result<HolderState, Refusal> {
         self.peer.post(&self.path(""), attach, PATIENCE).await
     }
 
-    /// What it has of the vault.
+    /// Asks what the holder has of the vault, and what it is owed.
     pub async fn state(&self) -> Result<HolderState, Refusal> {
         self.peer.get(&self.path("")).await
     }
@@ -83,9 +87,9 @@ impl Holder {
     pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, Refusal> {
         let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PATIENCE).await?;
         let custody = signed.verify(&self.endpoint.key)?;
-        if custody.vault != self.vault
-            || custody.head.map(|head| head.hash) != commits.last().map(Signed::hash)
-        {
+        let acknowledged_hash = custody.head.map(|head| head.hash);
+        let last_hash = commits.last().map(Signed::hash);
+        if custody.vault != self.vault || acknowledged_hash != last_hash {
             return Err(Code::Invalid.because("it acknowledged another commit"));
         }
         Ok(signed)
@@ -99,8 +103,12 @@ impl Holder {
 
     /// A verified range of a piece. A receipt for it follows.
     pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
-        let mut reading = Reading(&self.meter, piece.sent_bytes(&range));
-        self.fetch(piece, range, "").await.inspect_err(|_| reading.1 = 0)
+        let mut reading = Reading::begin(&self.meter, piece.sent_bytes(&range));
+        let data = self.fetch(piece, range, "").await;
+        if data.is_err() {
+            reading.count_nothing();
+        }
+        data
     }
 
     /// Verifies the block with this byte. It is free for the indexer.
@@ -127,23 +135,18 @@ impl Holder {
     /// whether it has signed that it has the piece.
     pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, Refusal> {
         let holders: Vec<_> = [self].into_iter().chain(next).map(|holder| holder.endpoint.clone()).collect();
-        let grant = Grant {
-            vault: self.vault,
-            piece,
-            holders: holders.clone(),
-            signed_at: iono_identity::unix_now(),
-        };
+        let grant =
+            Grant { vault: self.vault, piece, holders: holders.clone(), signed_at: iono_time::unix_now() };
         let grant = Signed::new(&grant, &self.key);
         let starts = (0..data.len()).step_by(UPLOAD_CHUNK_BYTES);
         let chunks = stream::iter(starts)
             .map(move |start| data.slice(start..data.len().min(start + UPLOAD_CHUNK_BYTES)));
         let statements = self.upload(&grant, piece, chunks, UPLOAD_PATIENCE).await?;
         let expected = Custody { vault: self.vault, head: None, pieces: vec![piece] };
+        // Verifying takes time, so a holder cannot have more statements checked than a grant can name holders.
+        let statements = &statements[..statements.len().min(Grant::MAX_HOLDERS)];
         let has_signed = |holder: &Endpoint| {
-            statements
-                .iter()
-                .take(Grant::MAX_HOLDERS)
-                .any(|signed| signed.verify(&holder.key).as_ref() == Ok(&expected))
+            statements.iter().any(|signed| signed.verify(&holder.key).as_ref() == Ok(&expected))
         };
         Ok(holders.iter().map(has_signed).collect())
     }
@@ -157,35 +160,45 @@ impl Holder {
         patience: Duration,
     ) -> Result<Vec<Signed<Custody>>, Refusal> {
         let moved_at = Arc::new(Mutex::new(Instant::now()));
-        let noted = Arc::clone(&moved_at);
-        let chunks = chunks.inspect(move |_| *noted.lock() = Instant::now()).map(Ok::<_, std::io::Error>);
-        let request = self.peer.request(Method::PUT, &self.path("/pieces"));
-        let request =
-            request.header(GRANT_HEADER, STANDARD.encode(encode(grant))).header("content-length", piece.size);
-        let mut sending = std::pin::pin!(request.body(Body::wrap_stream(chunks)).send());
+        let chunks = chunks.map({
+            let moved_at = Arc::clone(&moved_at);
+            move |chunk| {
+                *moved_at.lock() = Instant::now();
+                Ok::<_, std::io::Error>(chunk)
+            }
+        });
+        let request = self
+            .peer
+            .request(Method::PUT, &self.path("/pieces"))
+            .header(GRANT_HEADER, STANDARD.encode(encode(grant)))
+            .header("content-length", piece.size)
+            .body(Body::wrap_stream(chunks));
+        let mut sending = std::pin::pin!(request.send());
         loop {
             let deadline = *moved_at.lock() + patience;
             if deadline <= Instant::now() {
                 return Err(too_slow());
             }
             if let Ok(response) = tokio::time::timeout_at(deadline, &mut sending).await {
-                return Ok(decode(&read_answer(response, 8 << 10).await?)?);
+                let answer = read_answer(response, MAX_STATEMENTS_BYTES).await?;
+                return Ok(decode(&answer)?);
             }
         }
     }
 
-    /// Pays rent.
+    /// Gives the holder a voucher for its rent and traffic.
     pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), Refusal> {
         self.peer.post(&self.path("/vouchers"), voucher, PATIENCE).await
     }
 
-    async fn fetch(&self, piece: Piece, range: Range<u32>, more: &str) -> Result<Bytes, Refusal> {
-        let path =
-            self.path(&format!("/pieces/{}?start={}&end={}{more}", piece.root, range.start, range.end));
+    async fn fetch(&self, piece: Piece, range: Range<u32>, further_query: &str) -> Result<Bytes, Refusal> {
+        let path = self
+            .path(&format!("/pieces/{}?start={}&end={}{further_query}", piece.root, range.start, range.end));
         let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
         let is_long = proof.len() >= LONG_PROOF_BYTES;
         let verify = move || piece.verify(&proof, &range);
-        Ok(if is_long { tokio::task::spawn_blocking(verify).await? } else { verify() }?.into())
+        let data = if is_long { tokio::task::spawn_blocking(verify).await?? } else { verify()? };
+        Ok(data.into())
     }
 
     fn path(&self, rest: &str) -> String {

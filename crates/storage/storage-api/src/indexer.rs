@@ -11,13 +11,13 @@ use serde::de::DeserializeOwned;
 
 use crate::types::{Acknowledgements, IndexerInfo, SliceCount, VaultState};
 
-/// It may wait for holders meanwhile.
+/// Longest time for a request that changes something. The indexer may wait for holders meanwhile.
 const COMMIT_PATIENCE: Duration = Duration::from_secs(60);
 
-/// An indexer; cheap to clone.
+/// A connection to an indexer, for one vault. It is cheap to clone.
 #[derive(Clone)]
 pub struct Indexer {
-    /// Where it is.
+    /// The address and key of the indexer.
     pub endpoint: Endpoint,
     vault: B256,
     peer: Peer,
@@ -29,17 +29,17 @@ impl Indexer {
         Ok(Self { peer: dialer.peer(endpoint)?, endpoint: endpoint.clone(), vault })
     }
 
-    /// Who it is, and whether it works for this owner.
+    /// Asks who the indexer is, and whether it works for this owner.
     pub async fn info(&self, owner: Address) -> Result<IndexerInfo, Refusal> {
         self.peer.get(&format!("indexer?owner={owner}")).await
     }
 
-    /// Has it manage the vault; it then finds or chooses the holders. It can be repeated.
+    /// Has the indexer manage the vault; it then finds or chooses the holders. It can be repeated.
     pub async fn register(&self, descriptor: &SignedDescriptor) -> Result<(), Refusal> {
         self.post("", descriptor).await
     }
 
-    /// Holders and health.
+    /// Asks for the vault's holders and their health.
     pub async fn state(&self) -> Result<VaultState, Refusal> {
         let state: VaultState = self.get("").await?;
         Ok(VaultState { problem: state.problem.as_deref().map(printable), ..state })

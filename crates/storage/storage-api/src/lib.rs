@@ -1,6 +1,10 @@
 //! The requests of clients, holders and indexers of storage, over the connections of `iono-metered`. Bodies are records
 //! of `iono-vault`. `docs/storage-nodes.md` lists them.
+//!
+//! [`Holder`] and [`Indexer`] send the requests for one vault. [`read_slice`] reads from whichever holders have the
+//! data, and a [`Holder`] signs receipts for what it has read by itself.
 
+mod amounts;
 mod holder;
 mod indexer;
 mod meter;
@@ -10,10 +14,14 @@ mod types;
 pub use iono_metered::peer::MAX_BODY_BYTES;
 pub use iono_metered::{Code, Dialer, FundView, Market, Refusal, database, is_lasting, server};
 
+pub use self::amounts::{PreciseAmount, TokenUnits};
 pub use self::holder::{GRANT_HEADER, Holder, read_grant};
 pub use self::indexer::Indexer;
 pub use self::reading::{Sources, read_piece, read_slice};
 pub use self::types::*;
+
+// A body has to have room for the largest commit, and for two pages of a list around it.
+const _: () = assert!(iono_vault::Commit::MAX_BYTES + 2 * PAGE_BYTES <= MAX_BODY_BYTES);
 
 /// The key of a holder in the `services` of a provider.
 pub const STORAGE: &str = "storage";

@@ -4,16 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_identity::unix_now;
 use iono_metered::Refusal;
 use iono_metered::peer::{PATIENCE, Peer};
+use iono_time::unix_now;
 use iono_vault::{PublicKey, Receipt, SESSION_SECONDS, Session, Signed, SigningKey, UNRECEIPTED_BYTES};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// A receipt is sent after this time, or for this many bytes.
-const BATCH: (Duration, u64) = (Duration::from_secs(2), UNRECEIPTED_BYTES / 8);
+/// A receipt is sent this long after the first read that it covers.
+const RECEIPT_DELAY: Duration = Duration::from_secs(2);
+/// A receipt for this many bytes is sent at once, well before the holder stops sending.
+const RECEIPT_BYTES: u64 = UNRECEIPTED_BYTES / 8;
 
+/// The bytes that one holder has sent to this reader.
 pub(crate) struct Meter {
     peer: Peer,
     key: Arc<SigningKey>,
@@ -27,33 +30,71 @@ pub(crate) struct Meter {
 #[derive(Default)]
 struct Counts {
     session: Session,
-    signed: u64,
-    unsigned: u64,
+    /// The bytes in the session's last receipt.
+    signed_bytes: u64,
+    /// The bytes that are in no receipt yet.
+    unsigned_bytes: u64,
     /// The holder has not confirmed the last receipt.
     is_unconfirmed: bool,
+    /// A task waits to send the next receipt.
     has_timer: bool,
+    /// The unix time at which a holder's claim was last accepted.
     accepted_claim_at: u64,
 }
 
-/// Counts a read when it is dropped. A holder has also sent what the reader no longer waits for.
-pub(crate) struct Reading<'a>(pub(crate) &'a Arc<Meter>, pub(crate) u64);
+impl Counts {
+    /// Adds what a holder may have sent to an earlier reader that was killed before its receipt. Nothing proves that, so
+    /// it is believed only once in the time of a session.
+    fn accept_claim(&mut self, unix_now: u64) {
+        if unix_now >= self.accepted_claim_at + SESSION_SECONDS {
+            self.accepted_claim_at = unix_now;
+            self.unsigned_bytes += UNRECEIPTED_BYTES;
+        }
+    }
+
+    fn needs_receipt(&self) -> bool {
+        self.unsigned_bytes > 0 || self.is_unconfirmed
+    }
+
+    /// Moves the unsigned bytes into the session's total. A session that is too old is first replaced.
+    fn sign(&mut self, unix_now: u64) {
+        if unix_now.abs_diff(self.session.began_at()) >= SESSION_SECONDS {
+            self.session = Session::begin(unix_now);
+            self.signed_bytes = 0;
+        }
+        self.signed_bytes += self.unsigned_bytes;
+        self.unsigned_bytes = 0;
+        self.is_unconfirmed = true;
+    }
+}
+
+/// Counts a read when it is dropped, because a holder has also sent what the reader no longer waits for.
+pub(crate) struct Reading<'a> {
+    meter: &'a Arc<Meter>,
+    bytes: u64,
+}
+
+impl<'a> Reading<'a> {
+    pub(crate) fn begin(meter: &'a Arc<Meter>, bytes: u64) -> Self {
+        Self { meter, bytes }
+    }
+
+    /// Notes that the read has failed, and is not paid.
+    pub(crate) fn count_nothing(&mut self) {
+        self.bytes = 0;
+    }
+}
 
 impl Drop for Reading<'_> {
     fn drop(&mut self) {
-        let mut counts = self.0.counts.lock();
-        counts.unsigned += self.1;
-        if counts.unsigned >= BATCH.1 {
-            self.0.is_due.notify_one();
+        let mut counts = self.meter.counts.lock();
+        counts.unsigned_bytes += self.bytes;
+        if counts.unsigned_bytes >= RECEIPT_BYTES {
+            self.meter.is_due.notify_one();
         }
-        if self.1 > 0 && !std::mem::replace(&mut counts.has_timer, true) {
-            let meter = Arc::clone(self.0);
-            tokio::spawn(async move {
-                let _ = tokio::time::timeout(BATCH.0, meter.is_due.notified()).await;
-                meter.counts.lock().has_timer = false;
-                if let Err(error) = meter.send().await {
-                    tracing::debug!(%error, "a holder took no receipt");
-                }
-            });
+        if self.bytes > 0 && !counts.has_timer {
+            counts.has_timer = true;
+            tokio::spawn(Arc::clone(self.meter).send_when_due());
         }
     }
 }
@@ -71,28 +112,34 @@ impl Meter {
         }
     }
 
-    /// Adds what the holder says it sent to a reader that was killed; once in the time of a session.
+    /// See [`Counts::accept_claim`].
     pub(crate) fn accept_claim(&self) {
-        let mut counts = self.counts.lock();
-        if unix_now() >= counts.accepted_claim_at + SESSION_SECONDS {
-            (counts.accepted_claim_at, counts.unsigned) = (unix_now(), counts.unsigned + UNRECEIPTED_BYTES);
+        self.counts.lock().accept_claim(unix_now());
+    }
+
+    async fn send_when_due(self: Arc<Self>) {
+        let _ = tokio::time::timeout(RECEIPT_DELAY, self.is_due.notified()).await;
+        self.counts.lock().has_timer = false;
+        if let Err(error) = self.send().await {
+            tracing::debug!(%error, "a holder took no receipt");
         }
     }
 
-    /// Signs for all that is counted.
+    /// Sends a receipt for all that is counted.
     pub(crate) async fn send(&self) -> Result<(), Refusal> {
-        let _one = self.sending.lock().await;
+        let _sending = self.sending.lock().await;
         let receipt = {
             let mut counts = self.counts.lock();
-            if counts.unsigned == 0 && !counts.is_unconfirmed {
+            if !counts.needs_receipt() {
                 return Ok(());
             }
-            if unix_now().abs_diff(counts.session.began_at()) >= SESSION_SECONDS {
-                (counts.session, counts.signed) = (Session::begin(unix_now()), 0);
+            counts.sign(unix_now());
+            Receipt {
+                vault: self.vault,
+                holder: self.holder,
+                session: counts.session,
+                bytes: counts.signed_bytes,
             }
-            (counts.signed, counts.unsigned, counts.is_unconfirmed) =
-                (counts.signed + counts.unsigned, 0, true);
-            Receipt { vault: self.vault, holder: self.holder, session: counts.session, bytes: counts.signed }
         };
         let path = format!("vaults/{}/receipts", self.vault);
         self.peer.post::<()>(&path, &Signed::new(&receipt, &self.key), PATIENCE).await?;
@@ -100,3 +147,6 @@ impl Meter {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,11 +13,12 @@ use crate::holder::Holder;
 
 /// The holders of a vault.
 pub trait Sources: Sync {
-    /// All of them, in the order in which to try them. Repairs move pieces, so `first` is only likely to have it.
+    /// All holders, in the order in which to try them. Repairs move pieces, so those in `first` are only likely to have
+    /// the piece.
     fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)>;
-    /// Whether it has failed lately.
+    /// Whether a holder has failed lately.
     fn is_failing(&self, provider: u32) -> bool;
-    /// It gave no answer, or a wrong one.
+    /// Notes that a holder gave no answer, or a wrong one.
     fn note_failure(&self, provider: u32);
 }
 
@@ -25,7 +26,8 @@ pub trait Sources: Sync {
 pub async fn read_slice(sources: &dyn Sources, slice: &Slice, range: Range<u32>) -> Result<Bytes, Refusal> {
     if !slice.piece.contains(&range) {
         return Err(Code::Invalid.because("the range is outside the slice"));
-    } else if slice.shards.is_empty() {
+    }
+    if slice.shards.is_empty() {
         return read_piece(sources, slice, 0, range).await;
     }
     let parts = slice.shard_ranges(range).map(|(number, range)| read_piece(sources, slice, number, range));
@@ -40,35 +42,49 @@ pub async fn read_piece(
     number: usize,
     range: Range<u32>,
 ) -> Result<Bytes, Refusal> {
-    let attempt = async |is_last| {
-        let search = Search { sources, slice, is_last };
-        match search.copies(number, range.clone()).await {
-            Err(refusal) if !slice.shards.is_empty() => search.restore(number, range.clone(), refusal).await,
-            read => read,
-        }
-    };
-    match attempt(false).await {
-        Ok(data) => Ok(data),
-        Err(_) => attempt(true).await,
+    let quick = Search { sources, slice, effort: Effort::Quick };
+    if let Ok(data) = quick.read(number, range.clone()).await {
+        return Ok(data);
     }
+    let thorough = Search { sources, slice, effort: Effort::Thorough };
+    thorough.read(number, range).await
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effort {
+    /// Skips the holders that have failed lately.
+    Quick,
+    /// Also waits for those, pieces a range together from damaged copies, and signs for what a holder claims.
+    Thorough,
+}
+
+/// One attempt to read from a slice.
 struct Search<'a> {
     sources: &'a dyn Sources,
     slice: &'a Slice,
-    /// Also waits for failing holders, and signs what one asks for.
-    is_last: bool,
+    effort: Effort,
 }
 
 impl Search<'_> {
-    fn copies(&self, number: usize, range: Range<u32>) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+    async fn read(&self, number: usize, range: Range<u32>) -> Result<Bytes, Refusal> {
+        let is_coded = !self.slice.shards.is_empty();
+        match self.read_any_copy(number, range.clone()).await {
+            Err(refusal) if is_coded => self.restore_from_other_shards(number, range, refusal).await,
+            read => read,
+        }
+    }
+
+    /// Tries the holders one after the other. The future is boxed because it calls itself for the halves of a range.
+    fn read_any_copy(&self, number: usize, range: Range<u32>) -> BoxFuture<'_, Result<Bytes, Refusal>> {
         Box::pin(async move {
-            let (piece, mut reasons, mut codes) = (self.slice.pieces()[number], String::new(), Vec::new());
+            let piece = self.slice.pieces()[number];
+            let mut reasons = String::new();
+            let mut codes = Vec::new();
             for (provider, holder) in self.sources.ordered(self.slice.holders_of(number)) {
-                if !self.is_last && self.sources.is_failing(provider) {
+                if self.effort == Effort::Quick && self.sources.is_failing(provider) {
                     continue;
                 }
-                let refusal = match self.read(&holder, piece, &range).await {
+                let refusal = match self.read_from(&holder, piece, &range).await {
                     Ok(data) => return Ok(data),
                     Err(refusal) => refusal,
                 };
@@ -78,57 +94,76 @@ impl Search<'_> {
                 codes.push(refusal.code);
                 reasons += &format!("; provider {provider}: {refusal}");
             }
-            let middle = range.start.midpoint(range.end).next_multiple_of(PROOF_BLOCK_BYTES);
-            let middle = if middle < range.end { middle } else { middle - PROOF_BLOCK_BYTES };
-            if self.is_last && codes.contains(&Code::Damaged) && middle > range.start {
-                let first = self.copies(number, range.start..middle).await?;
-                return Ok([first, self.copies(number, middle..range.end).await?].concat().into());
+            // Copies are seldom damaged in the same block, so each half may be intact at some holder.
+            if self.effort == Effort::Thorough
+                && codes.contains(&Code::Damaged)
+                && let Some(middle) = block_boundary_within(&range)
+            {
+                let first_half = self.read_any_copy(number, range.start..middle).await?;
+                let second_half = self.read_any_copy(number, middle..range.end).await?;
+                return Ok([first_half, second_half].concat().into());
             }
             let code = if codes.contains(&Code::Unpaid) { Code::Unpaid } else { Code::Unavailable };
             Err(code.because(format_args!("no holder gives piece {:#}{reasons}", piece.root)))
         })
     }
 
-    async fn read(&self, holder: &Holder, piece: Piece, range: &Range<u32>) -> Result<Bytes, Refusal> {
-        let mut read = holder.read(piece, range.clone()).await;
-        for accepts_claim in [false, true].into_iter().take(1 + usize::from(self.is_last)) {
-            if read.as_ref().is_err_and(|refusal| refusal.code == Code::ReceiptNeeded) {
-                if accepts_claim {
-                    holder.meter.accept_claim();
-                }
-                holder.send_receipt().await?;
-                read = holder.read(piece, range.clone()).await;
-            }
+    /// Reads from one holder, and gives it the receipt that it may ask for first.
+    async fn read_from(&self, holder: &Holder, piece: Piece, range: &Range<u32>) -> Result<Bytes, Refusal> {
+        let mut answer = holder.read(piece, range.clone()).await;
+        if asks_for_receipt(&answer) {
+            holder.send_receipt().await?;
+            answer = holder.read(piece, range.clone()).await;
         }
-        read
+        // All that this reader has got is signed, so the holder misses the receipt of another.
+        if asks_for_receipt(&answer) && self.effort == Effort::Thorough {
+            holder.meter.accept_claim();
+            holder.send_receipt().await?;
+            answer = holder.read(piece, range.clone()).await;
+        }
+        answer
     }
 
-    async fn restore(
+    /// Computes a range of a shard. It reads no more other shards at a time than it still needs, since each is paid.
+    async fn restore_from_other_shards(
         &self,
         number: usize,
         range: Range<u32>,
-        mut refusal: Refusal,
+        mut last_refusal: Refusal,
     ) -> Result<Bytes, Refusal> {
         let columns = columns_of(&range);
-        let fetch = async |other: usize| (other, self.copies(other, columns.clone()).await);
-        let mut waiting = (0..self.slice.shards.len()).filter(|other| *other != number);
-        let (mut reading, mut found) = (FuturesUnordered::new(), Vec::new());
+        let fetch = async |other: usize| (other, self.read_any_copy(other, columns.clone()).await);
+        let mut untried = (0..self.slice.shards.len()).filter(|other| *other != number);
+        let mut reading = FuturesUnordered::new();
+        let mut found = Vec::new();
         while found.len() < DATA_SHARDS {
-            for other in waiting.by_ref().take(DATA_SHARDS - found.len() - reading.len()) {
+            let missing = DATA_SHARDS - found.len() - reading.len();
+            for other in untried.by_ref().take(missing) {
                 reading.push(fetch(other));
             }
             match reading.next().await {
                 Some((other, Ok(data))) => found.push((other, data)),
-                Some((_, Err(why))) => refusal = why,
+                Some((_, Err(refusal))) => last_refusal = refusal,
                 None => {
-                    return Err(refusal
-                        .code
-                        .because(format_args!("{} of six shards can be read; {refusal}", found.len())));
+                    let message = format!("{} of six shards can be read; {last_refusal}", found.len());
+                    return Err(last_refusal.code.because(message));
                 }
             }
         }
-        let restored =
-            Bytes::from(tokio::task::spawn_blocking(move || restore_shard(number, &found)).await??);
-        Ok(restored.slice((range.start - columns.start) as usize..(range.end - columns.start) as usize))
+        let restored = tokio::task::spawn_blocking(move || restore_shard(number, &found)).await??;
+        let start = (range.start - columns.start) as usize;
+        let end = (range.end - columns.start) as usize;
+        Ok(Bytes::from(restored).slice(start..end))
     }
+}
+
+fn asks_for_receipt(answer: &Result<Bytes, Refusal>) -> bool {
+    answer.as_ref().is_err_and(|refusal| refusal.code == Code::ReceiptNeeded)
+}
+
+/// A boundary between two proof blocks near the middle of a range, or `None` if the range lies within one block.
+fn block_boundary_within(range: &Range<u32>) -> Option<u32> {
+    let after_middle = range.start.midpoint(range.end).next_multiple_of(PROOF_BLOCK_BYTES);
+    let boundary = if after_middle < range.end { after_middle } else { after_middle - PROOF_BLOCK_BYTES };
+    (boundary > range.start).then_some(boundary)
 }

@@ -1,21 +1,23 @@
 //! Bodies of requests and answers.
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::Address;
 use iono_usage::{ChannelKey, SignedVoucher};
 use iono_vault::{Custody, Head, Prices, Signed, SignedDescriptor};
 use serde::{Deserialize, Serialize};
 
-/// A page of commits ends with the one that reaches this. It fits into [`crate::MAX_BODY_BYTES`].
+use crate::amounts::{PreciseAmount, TokenUnits};
+
+/// A page of commits ends with the one that reaches this size. It fits into [`crate::MAX_BODY_BYTES`].
 pub const PAGE_BYTES: usize = 1 << 20;
-/// Commits or roots in a page, at most.
+/// Largest number of commits, roots or receipts in a page.
 pub const PAGE_ITEMS: usize = 2_000;
 
 /// What a holder offers to a new vault.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Offer {
-    /// Whom its rent is paid to.
+    /// The provider that gets the rent.
     pub provider: u32,
-    /// They stay the same for a vault.
+    /// The prices, which stay the same for a vault that it has taken.
     pub prices: Prices,
     /// Bytes that it can take.
     pub free: u64,
@@ -24,7 +26,7 @@ pub struct Offer {
 /// Makes a vault known to a holder, or tells it of a new descriptor.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Attach {
-    /// From the fund's owner.
+    /// The vault's settings, signed by the fund's owner.
     pub descriptor: SignedDescriptor,
     /// An open channel of the fund to the holder's provider.
     pub channel: ChannelKey,
@@ -33,9 +35,9 @@ pub struct Attach {
 /// What a holder has of a vault.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HolderState {
-    /// The newest that it knows.
+    /// The newest descriptor that the holder knows.
     pub descriptor: SignedDescriptor,
-    /// Of its journal.
+    /// The last commit of its journal.
     pub head: Head,
     /// What this vault pays.
     pub prices: Prices,
@@ -51,11 +53,11 @@ pub struct HolderState {
     pub voucher: Option<SignedVoucher>,
     /// The chain's time at which a voucher last settled its account, or at which it took the vault.
     pub paid_at: u64,
-    /// What it misses, in 1e-18 whole tokens.
-    pub debt: U256,
-    /// The chain's time up to which it has counted that.
+    /// What it is owed and has no voucher for, in 1e-18 whole tokens.
+    pub debt: PreciseAmount,
+    /// The chain's time up to which it has counted its debt.
     pub counted_at: u64,
-    /// The debt is above its credit, so it neither stores nor sends pieces.
+    /// The debt is above its credit, or it has no open channel. It then takes no pieces and no commits.
     pub is_unpaid: bool,
 }
 
@@ -63,11 +65,11 @@ pub struct HolderState {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Fee {
-    /// Once for a vault.
+    /// Cents that a vault pays once.
     pub setup_cents: u32,
-    /// For a vault and 30 days.
+    /// Cents that a vault pays for 30 days.
     pub monthly_cents: u32,
-    /// Of what the holders earn.
+    /// The indexer's pay as a percentage of what the holders earn, on top of that.
     pub percent: u8,
 }
 
@@ -95,14 +97,14 @@ pub struct IndexerInfo {
 /// What an indexer knows of a vault.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct VaultState {
-    /// Of its journal.
+    /// The last commit of its journal.
     pub head: Head,
-    /// All that are not released.
+    /// All holders that are not released.
     pub holders: Vec<HolderInfo>,
     /// What the indexer charges.
     pub fee: Fee,
     /// The total of its own highest voucher.
-    pub signed_fee: U256,
+    pub signed_fee: TokenUnits,
     /// Whether it has finished a round since the vault was last registered.
     pub is_settled: bool,
     /// What the indexer could not do in its last round.
@@ -112,9 +114,9 @@ pub struct VaultState {
 /// A vault's holder.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HolderInfo {
-    /// Its provider.
+    /// The id of the holder's provider.
     pub provider: u32,
-    /// Whether it is used.
+    /// Whether the holder is used.
     pub health: HolderHealth,
     /// What the vault pays it; `None` until it has taken the vault.
     pub prices: Option<Prices>,
@@ -123,9 +125,9 @@ pub struct HolderInfo {
     /// Bytes that it can take.
     pub free: u64,
     /// The total of its highest voucher, in the smallest unit of the fund's token.
-    pub signed: U256,
+    pub signed: TokenUnits,
     /// What it has earned by traffic, in 1e-18 whole tokens.
-    pub traffic: U256,
+    pub traffic: PreciseAmount,
 }
 
 /// What an indexer thinks of a holder.
@@ -158,9 +160,9 @@ pub type Acknowledgements = Vec<(u32, Signed<Custody>)>;
 /// A vault's slices that are not freed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SliceCount {
-    /// Their number.
+    /// The number of slices.
     pub slices: u64,
-    /// Of one replica.
+    /// The size of all slices, each counted once.
     pub bytes: u64,
     /// The fewest replicas that a replicated one has at holders that count.
     pub min_replicas: Option<u32>,
