@@ -1,4 +1,4 @@
-//! The indexer's requests.
+//! The requests that the indexer answers for a vault's owner.
 
 use std::sync::Arc;
 
@@ -12,7 +12,6 @@ use iono_storage_api::{Acknowledgements, IndexerInfo, MAX_BODY_BYTES, Refusal, S
 use iono_vault::SignedDescriptor;
 use serde::Deserialize;
 
-use crate::copies::count_slices;
 use crate::node::Node;
 
 type Shared = State<Arc<Node>>;
@@ -54,7 +53,7 @@ async fn state(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<VaultState> {
-    node.vault_for(caller, id)?.state().await.map(Record)
+    node.find_for(caller, id)?.state().await.map(Record)
 }
 
 async fn slices(
@@ -62,8 +61,8 @@ async fn slices(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<SliceCount> {
-    node.vault_for(caller, id)?;
-    count_slices(&node.parts.database, id).await.map(Record)
+    let managed = node.find_for(caller, id)?;
+    managed.vault.index.pieces.count_slices().await.map(Record)
 }
 
 async fn append(
@@ -72,6 +71,8 @@ async fn append(
     Path(id): Path<B256>,
     body: Body,
 ) -> Answer<Acknowledgements> {
-    let vault = node.vault_for(caller, id)?;
-    vault.append(Record::read(body, MAX_BODY_BYTES).await?).await.map(Record)
+    // The caller is checked before the body is read, since a commit can be large.
+    let managed = node.find_for(caller, id)?;
+    let commit = Record::read(body, MAX_BODY_BYTES).await?;
+    managed.append(commit).await.map(Record)
 }

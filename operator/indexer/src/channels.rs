@@ -1,46 +1,58 @@
-//! Opens, raises and ends channels, and signs their vouchers.
+//! Opens, raises and ends the channels of a vault's fund, and signs their vouchers.
+//!
+//! A channel reserves money of the fund for one payee, up to its *limit*. A voucher states the total that the channel
+//! owes, and the payee redeems it on the chain. A channel is *lasting* until it gets a notice or is closed.
 
-use alloy::primitives::aliases::{U96, U160};
-use alloy::primitives::{U256, keccak256};
+pub(crate) mod rules;
+
+use alloy::primitives::aliases::U160;
+use alloy::primitives::keccak256;
 use alloy::sol_types::SolCall;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, Refusal, is_lasting};
+use iono_storage_api::{Code, FundView, Refusal, TokenUnits, is_lasting};
 use iono_telemetry::fail_point;
 use iono_usage::{Channel, ChannelKey, SignedVoucher};
 
+use self::rules::{Coverage, Ending, MIN_RESERVE_CENTS, Reserve};
 use crate::account::Account;
 use crate::vault::Vault;
 
-/// What a new channel reserves, and the least that is added.
-pub(crate) const MIN_RESERVE_CENTS: u64 = 10;
-/// A channel with less left may have promised all of it, in a voucher that is not worth its gas yet.
-const MIN_UNSPENT_CENTS: u64 = 200;
+/// The indexer's transactions and signatures for one fund.
+#[derive(Clone, Copy)]
+pub(crate) struct Channels<'a> {
+    vault: &'a Vault,
+}
 
-impl Vault {
-    pub(crate) fn channel_key(&self, payee: U160, account: &Account) -> ChannelKey {
-        ChannelKey { fund: self.id, payee, salt: account.salt.unwrap_or_default() }
+impl<'a> Channels<'a> {
+    pub(crate) fn of(vault: &'a Vault) -> Self {
+        Self { vault }
     }
 
-    /// The payee's channel that this indexer signs for; a new one reserves `least` at least. `view` follows.
-    pub(crate) async fn open_channel(
-        &self,
+    /// The key of the channel that an account is about.
+    pub(crate) fn key(self, payee: U160, account: &Account) -> ChannelKey {
+        ChannelKey { fund: self.vault.id, payee, salt: account.salt.unwrap_or_default() }
+    }
+
+    pub(crate) fn holder_key(self, provider: u32, account: &Account) -> ChannelKey {
+        self.key(U160::from(provider), account)
+    }
+
+    /// Returns the payee's lasting channel that this indexer signs for. If there is none, it opens one that reserves at
+    /// least `min_limit`, and adds it to `view`.
+    pub(crate) async fn open(
+        self,
         view: &mut FundView,
         payee: U160,
-        least: U256,
+        min_limit: TokenUnits,
     ) -> Result<Channel, Refusal> {
-        let signer = self.parts.sender.address();
-        let earlier = || view.channels.iter().filter(|channel| channel.key.payee == payee);
-        if let Some(own) = earlier().rfind(|channel| is_lasting(channel) && channel.signer == signer) {
+        let signer = self.vault.parts.sender.address();
+        if let Some(own) = rules::lasting_channel(view, payee, signer) {
             return Ok(own.clone());
         }
-        // So a repeated attempt opens no second one.
-        let salt =
-            earlier().map(|channel| channel.key.salt.saturating_add(U96::ONE)).max().unwrap_or_default();
-        let (key, limit) = (
-            ChannelKey { fund: self.id, payee, salt },
-            reserve(view, least.max(view.cents(MIN_RESERVE_CENTS))),
-        );
-        if limit < least.max(U256::ONE) {
+        let key = ChannelKey { fund: self.vault.id, payee, salt: rules::next_salt(view, payee) };
+        let wanted = min_limit.max(view.cents(MIN_RESERVE_CENTS));
+        let limit = rules::reserve(view, wanted);
+        if limit.is_zero() || limit < min_limit {
             return Err(no_money());
         }
         self.submit(IUsageBook::openCall { key: key.clone(), signer, limit: limit.saturating_to() }).await?;
@@ -50,108 +62,102 @@ impl Vault {
         Ok(channel)
     }
 
-    /// Raises a channel that has less than `low` left to `high`, as far as the money goes. Notes in the account what can
-    /// then be signed, and returns whether `low` is left.
+    /// Raises the account's channel if it runs low, as far as the money goes. Then it raises the account's signed total
+    /// to what is earned, as far as the channel's limit goes. The caller saves the account before it sends a voucher.
     pub(crate) async fn cover(
-        &self,
+        self,
         view: &mut FundView,
         payee: U160,
         account: &mut Account,
-        [low, high]: [U256; 2],
-    ) -> Result<bool, Refusal> {
-        let key = self.channel_key(payee, account);
-        let Some(place) = view.channels.iter().position(|channel| channel.key == key && !channel.closed)
+        reserve: Reserve,
+    ) -> Result<Coverage, Refusal> {
+        let key = self.key(payee, account);
+        let Some(position) = view.channels.iter().position(|channel| channel.key == key && !channel.closed)
         else {
-            return Ok(true);
+            return Ok(Coverage::Sufficient);
         };
-        let (mut limit, needed) = (view.channels[place].limit, view.units(account.earned + low));
-        if limit <= needed && is_lasting(&view.channels[place]) {
-            let more = reserve(
-                view,
-                view.units(account.earned + high).saturating_sub(limit).max(view.cents(MIN_RESERVE_CENTS)),
-            );
-            if !more.is_zero() {
-                limit += more;
+        let mut limit = view.channels[position].limit;
+        if is_lasting(&view.channels[position]) {
+            let wanted = reserve.wanted_raise(account.earned, limit, view);
+            let raise = rules::reserve(view, wanted);
+            if !raise.is_zero() {
+                limit += raise;
                 self.submit(IUsageBook::raiseCall { key, limit: limit.saturating_to() }).await?;
-                view.channels[place].limit = limit;
+                view.channels[position].limit = limit;
             }
         }
-        account.signed = view.units(account.earned).min(limit).max(account.signed);
-        Ok(limit > needed)
+        account.sign_up_to(limit, view);
+        Ok(reserve.coverage(account.earned, limit, view))
     }
 
+    /// Signs a voucher for the account's signed total.
     pub(crate) async fn voucher(
-        &self,
+        self,
         view: &FundView,
         payee: U160,
         account: &Account,
     ) -> Result<SignedVoucher, Refusal> {
-        let (total, traffic) =
-            (account.signed.saturating_to(), view.units(account.traffic).min(account.signed).saturating_to());
-        Ok(self.parts.market.usage().await?.vouchers().sign(
-            &self.parts.gas_key,
-            self.channel_key(payee, account),
-            total,
-            traffic,
-        )?)
+        let parts = &self.vault.parts;
+        let total = account.signed.saturating_to();
+        let traffic = view.units(account.traffic).min(account.signed).saturating_to();
+        let vouchers = parts.market.usage().await?.vouchers();
+        Ok(vouchers.sign(&parts.gas_key, self.key(payee, account), total, traffic)?)
+    }
+
+    /// Has the contract pay out the account's signed total.
+    pub(crate) async fn redeem(self, view: &FundView, payee: U160, account: &Account) -> Result<(), Refusal> {
+        let voucher = self.voucher(view, payee, account).await?;
+        self.submit(IUsageBook::redeemCall { vouchers: vec![voucher] }).await
+    }
+
+    /// Gives each member a channel. It tries all of them, and returns the last failure.
+    pub(crate) async fn open_for_members(self, view: &mut FundView) -> Result<(), Refusal> {
+        let members = &self.vault.members;
+        let mut outcome = Ok(());
+        for provider in members.providers_where(|member| !member.has_closed_channel) {
+            match self.open(view, U160::from(provider), TokenUnits::ZERO).await {
+                Ok(channel) => {
+                    members.update(provider, |member| member.account.follow(&channel, view)).await?
+                }
+                Err(refusal) => outcome = Err(refusal),
+            }
+        }
+        outcome
     }
 
     /// Gives notice to the channels of former indexers, and closes all whose notice has ended.
-    pub(crate) async fn end_old_channels(&self, view: &FundView) -> Result<(), Refusal> {
-        let manager = self.parts.sender.address();
-        // Without free money no new channel can be opened. So one ends first, while the others name the holders.
-        let is_ending = view.channels.iter().any(|channel| !channel.closed && !is_lasting(channel));
-        let needed = fullest_channel(view).filter(|_| view.fund.free.is_zero() && !is_ending);
-        for Channel { key, signer, closesAt: closes_at, .. } in
-            view.channels.iter().filter(|channel| !channel.closed).cloned()
-        {
-            // A holder keeps the old one until it has a new one, since the channels name the holders.
-            let is_holder =
-                key.payee.try_into().is_ok_and(|provider: u32| self.members().contains_key(&provider));
-            let is_replaced = view
-                .channels
-                .iter()
-                .any(|new| new.key.payee == key.payee && new.signer == manager && is_lasting(new));
-            let is_needed = needed.is_some_and(|channel| channel.key == key);
-            if closes_at.is_zero() && signer != manager && (is_replaced || !is_holder || is_needed) {
-                self.submit(IUsageBook::giveNoticeCall { key }).await?;
-            } else if !closes_at.is_zero() && closes_at <= U256::from(view.now) {
-                self.submit(IUsageBook::closeCall { key }).await?;
+    pub(crate) async fn end_old(self, view: &FundView) -> Result<(), Refusal> {
+        let manager = self.vault.parts.sender.address();
+        let holders = self.vault.members.providers();
+        for channel in &view.channels {
+            let key = channel.key.clone();
+            match rules::ending(channel, view, manager, &holders) {
+                Ending::Keep => {}
+                Ending::GiveNotice => self.submit(IUsageBook::giveNoticeCall { key }).await?,
+                Ending::Close => self.submit(IUsageBook::closeCall { key }).await?,
             }
         }
         Ok(())
     }
 
-    pub(crate) async fn submit<C: SolCall>(&self, call: C) -> Result<(), Refusal> {
-        let (name, data) = (C::SIGNATURE.split('(').next().unwrap_or_default(), call.abi_encode());
-        let intent = format!("{name}:{}", keccak256(&data));
-        let sent = self.parts.sender.submit_again(&intent, self.parts.market.book.1, data.into()).await;
-        sent.map(drop).map_err(|error| {
-            tracing::warn!(vault = %self.id, %error, "cannot call {name}");
-            Code::Unavailable
-                .because(format_args!("the indexer cannot call `{name}` of UsageBook; its log says why"))
-        })
+    /// Sends a transaction to `UsageBook`, and waits for it.
+    pub(crate) async fn submit<C: SolCall>(self, call: C) -> Result<(), Refusal> {
+        let function = C::SIGNATURE.split('(').next().unwrap_or_default();
+        let data = call.abi_encode();
+        self.submit_encoded(function, data).await
     }
-}
 
-/// The lasting channel with the most money left, if that is more than a little.
-pub(crate) fn fullest_channel(view: &FundView) -> Option<&Channel> {
-    let left = |channel: &&Channel| channel.limit.saturating_sub(channel.paid);
-    let fullest = view.channels.iter().filter(|channel| is_lasting(channel)).max_by_key(left);
-    fullest.filter(|channel| left(channel) >= view.cents(MIN_UNSPENT_CENTS))
-}
-
-/// What the fund and its daily limit allow.
-pub(crate) fn reservable(FundView { fund, .. }: &FundView) -> U256 {
-    fund.free.min(U256::from(fund.settings.dailyLimit).saturating_sub(fund.reservedToday))
-}
-
-/// As much of `wanted` as is allowed; notes it in the view.
-pub(crate) fn reserve(view: &mut FundView, wanted: U256) -> U256 {
-    let amount = wanted.min(reservable(view));
-    let fund = &mut view.fund;
-    (fund.free, fund.reservedToday) = (fund.free - amount, fund.reservedToday + amount);
-    amount
+    async fn submit_encoded(self, function: &str, data: Vec<u8>) -> Result<(), Refusal> {
+        let parts = &self.vault.parts;
+        let usage_book = parts.market.usage_book_address();
+        let intent = format!("{function}:{}", keccak256(&data));
+        if let Err(error) = parts.sender.submit_again(&intent, usage_book, data.into()).await {
+            tracing::warn!(vault = %self.vault.id, %error, "cannot call {function}");
+            let message = format!("the indexer cannot call `{function}` of UsageBook; its log says why");
+            return Err(Code::Unavailable.because(message));
+        }
+        Ok(())
+    }
 }
 
 pub(crate) fn no_money() -> Refusal {

@@ -13,16 +13,20 @@ use iono_daemon::check::{Connected, Findings};
 use iono_daemon::settings::Settings as _;
 use iono_database::{SharedStore, StoreError};
 use iono_storage_api::{Dialer, HolderHealth, Market, SliceCount, server};
+use iono_time::Periodic;
 use iono_vault::{Endpoint, SigningKey};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
 use crate::config::Config;
-use crate::copies::count_slices;
-use crate::node::{Node, descriptors};
-use crate::repair::MAX_COPIES;
-use crate::vault::{Parts, load_members};
-use crate::{FAIL_POINTS, api, commits, database, sharing};
+use crate::index::Index;
+use crate::node::{Node, read_descriptors};
+use crate::parts::Parts;
+use crate::repair::MAX_PARALLEL_REPAIRS;
+use crate::{FAIL_POINTS, api, database, members, sharing};
+
+/// Time between two checks that no other indexer has claimed the database.
+const CLAIM_CHECK_PAUSE: Duration = Duration::from_secs(2);
 
 #[derive(Serialize)]
 pub(crate) struct Initialised {
@@ -70,45 +74,47 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         database: database::open(&config).await?,
         sender: daemon.sender.clone(),
         gas_key: daemon.key.clone(),
-        copies: Semaphore::new(MAX_COPIES),
+        repair_permits: Semaphore::new(MAX_PARALLEL_REPAIRS),
         settings: config.indexer.clone(),
         dialer: dialer.clone(),
         key,
     };
     let node = Arc::new(Node::start(parts, daemon.shutdown.clone()).await?);
-    let routes =
-        sharing::start(&node, config.sharing.as_ref(), &daemon.shutdown).await?.merge(api::routes(node));
+    let sharing_routes = sharing::start(&node, config.sharing.as_ref(), &daemon.shutdown).await?;
+    let routes = sharing_routes.merge(api::routes(node));
     server::serve(config.indexer.listen, &dialer, routes, &daemon.shutdown).await?;
     tracing::info!(manager = %daemon.key.address(), "indexer running");
     // It reads state before each audit, and follows no logs.
     daemon.follower_check.ok();
     tokio::select! {
-        busy = lost_claim(daemon.store.clone()) => Err(busy.into()),
+        () = wait_for_lost_claim(daemon.store.clone()) => Err(StoreError::ClaimLost.into()),
         drained = daemon.drain() => drained,
     }
 }
 
 /// Returns when another indexer has claimed the database, as it can after a failover.
-async fn lost_claim(store: SharedStore) -> StoreError {
-    loop {
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        if let Err(StoreError::Busy(why)) = store.change(&[]).await
-            && why.contains("claimed")
-        {
-            return StoreError::Busy(why);
+async fn wait_for_lost_claim(store: SharedStore) {
+    let mut checks = Periodic::starting_after_pause(CLAIM_CHECK_PAUSE);
+    while checks.next().await {
+        // An empty change writes nothing, and fails like any other if the claim is lost.
+        if let Err(StoreError::ClaimLost) = store.change(&[]).await {
+            return;
         }
     }
 }
 
 pub(crate) async fn status(config: &Config) -> Result<Status> {
-    let (database, mut vaults) = (database::open(config).await?, Vec::new());
-    for vault in descriptors(&database).await?.into_iter().map(|signed| signed.descriptor.vault) {
-        let members = load_members(&database, vault).await?;
+    let database = database::open(config).await?;
+    let mut vaults = Vec::new();
+    for signed in read_descriptors(&database).await? {
+        let vault = signed.descriptor.vault;
+        let members = members::read_records(&database, vault).await?;
+        let index = Index::new(vault, &database);
         vaults.push(VaultStatus {
             vault,
-            commits: commits::head(&database, vault).await?.number,
-            slices: count_slices(&database, vault).await?,
-            holders: members.iter().map(|(id, member)| (*id, member.health())).collect(),
+            commits: index.commits.head().await?.number,
+            slices: index.pieces.count_slices().await?,
+            holders: members.iter().map(|(provider, member)| (*provider, member.health())).collect(),
         });
     }
     Ok(Status { vaults })
@@ -132,16 +138,14 @@ impl fmt::Display for Initialised {
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} vaults", self.vaults.len())?;
-        self.vaults.iter().try_for_each(|VaultStatus { vault, commits, slices, holders }| {
+        for VaultStatus { vault, commits, slices, holders } in &self.vaults {
+            write!(f, "\n{vault:#}  {commits} commits, {} MiB", slices.bytes >> 20)?;
+            if let Some(fewest) = slices.min_replicas {
+                write!(f, ", {fewest} replicas or more")?;
+            }
             let healthy = holders.values().filter(|health| **health == HolderHealth::Healthy).count();
-            let replicas =
-                slices.min_replicas.map_or(String::new(), |fewest| format!(", {fewest} replicas or more"));
-            write!(
-                f,
-                "\n{vault:#}  {commits} commits, {} MiB{replicas}; {healthy} of {} holders are healthy",
-                slices.bytes >> 20,
-                holders.len()
-            )
-        })
+            write!(f, "; {healthy} of {} holders are healthy", holders.len())?;
+        }
+        Ok(())
     }
 }

@@ -12,7 +12,7 @@ iono_daemon::daemon_settings! {
     variables: "IONO_INDEXER",
     pub(crate) struct Config {
         pub(crate) indexer: Settings,
-        pub(crate) sharing: Option<iono_sharing::Settings>,
+        pub(crate) sharing: Option<iono_sharing_server::Settings>,
     }
 }
 
@@ -41,6 +41,12 @@ pub(crate) struct Settings {
 impl Settings {
     pub(crate) fn accepts(&self, owner: Address) -> bool {
         self.accepts_anyone || self.owners.contains(&owner)
+    }
+
+    /// The longest time between two audit rounds of an indexer that runs. A round can take long, so it is twice the
+    /// interval.
+    pub(crate) fn max_seconds_between_audits(&self) -> u64 {
+        2 * self.audit_seconds.get()
     }
 }
 

@@ -1,33 +1,48 @@
-//! `indexer`: orders the commits of vaults, chooses their holders, audits, repairs and pays them. It cannot read names
-//! or content, and its database can be rebuilt from the holders. See docs/storage-nodes.md.
+//! `indexer`: orders the commits of vaults, chooses their holders, and audits, repairs and pays them. It cannot read
+//! names or content, and its database can be rebuilt from the holders. docs/storage-nodes.md says how to run it.
+//!
+//! # Where to read what
+//! Begin with [`round`]: it has all of a vault's work in its order.
+//!
+//! | question | module |
+//! |---|---|
+//! | When is a holder paid, and how much? | [`pay`], with the sums in an [`account`] and the money in [`channels`] |
+//! | When is a holder audited, and what does a late answer count? | [`audit::rules`], after its [`heartbeat`] |
+//! | When is a holder healthy, silent or failed? | [`member`], by each audit's [`verdict`] |
+//! | Which providers become holders, and when do they leave? | [`placement`] |
+//! | When is a piece copied, and when is a copy deleted? | [`repair`] and [`surplus`] |
+//! | When is a commit accepted and acknowledged? | [`managed`], then [`journal`] |
+//! | Which indexer manages a fund? | [`mandate`] and [`standby`] |
+//! | What is stored? | [`vault`], with its [`members`] and its [`index`] |
+//! | Which requests are there? | [`api`] and [`sharing`], which find a vault in the [`node`] |
+//!
+//! Rules are functions without I/O, and their tests are tables of cases. Rent and retention go by the chain's time,
+//! called `now`. Silence and readers' sessions go by this machine's clock, called `unix_now`.
 
 mod account;
 mod api;
 mod audit;
-mod candidate;
 mod channels;
 mod commands;
-mod commits;
 mod config;
-mod copies;
 mod database;
-mod deposit;
-mod fee;
 mod heartbeat;
+mod index;
 mod journal;
+mod managed;
+mod mandate;
 mod member;
+mod members;
 mod node;
-mod open_audit;
-mod proof;
-mod recruit;
-mod rent;
+mod parts;
+mod pay;
+mod placement;
+mod progress;
 mod repair;
 mod round;
 mod sharing;
 mod standby;
 mod surplus;
-mod traffic;
-mod unused;
 mod vault;
 mod verdict;
 
@@ -91,9 +106,13 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
             clap_complete::generate(shell, &mut Cli::command(), "indexer", &mut std::io::stdout());
         }
         Command::Remove(reported) => {
-            options.print(&sharing::remove(&database::open(&options.settings()?).await?, reported).await?)?
+            let database = database::open(&options.settings()?).await?;
+            options.print(&sharing::remove(&database, reported).await?)?;
         }
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
     }
     Ok(ExitCode::SUCCESS)
 }
+
+#[cfg(test)]
+mod fixtures;

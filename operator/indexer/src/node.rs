@@ -1,34 +1,42 @@
-//! All vaults of the indexer, each with a task for its rounds.
+//! All vaults of the indexer: it takes new ones, and runs a task for the rounds of each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, Refusal};
 use iono_telemetry::Shutdown;
-use iono_vault::{SignedDescriptor, decode, encode};
+use iono_vault::{Descriptor, SignedDescriptor, decode, encode};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
 
 use crate::account::Account;
-use crate::vault::{Parts, Vault};
+use crate::managed::ManagedVault;
+use crate::parts::Parts;
+use crate::round::Rounds;
 
-/// Between two registrations, since strangers can make it read the chain with them.
+/// Least time between two registrations, since strangers can make the indexer read the chain with them.
 const REGISTRATION_PAUSE: Duration = Duration::from_millis(100);
 
 pub(crate) struct Node {
     pub(crate) parts: Arc<Parts>,
     shutdown: Shutdown,
-    vaults: Mutex<BTreeMap<B256, Arc<Vault>>>,
+    vaults: Mutex<BTreeMap<B256, Arc<ManagedVault>>>,
+    /// Held during a registration.
     registering: tokio::sync::Mutex<()>,
 }
 
-pub(crate) async fn descriptors(database: &AnyPool) -> Result<Vec<SignedDescriptor>, Refusal> {
+/// The descriptors of all vaults in the database.
+pub(crate) async fn read_descriptors(database: &AnyPool) -> Result<Vec<SignedDescriptor>, Refusal> {
     let rows: Vec<Vec<u8>> =
         sqlx::query_scalar("SELECT descriptor FROM index_vaults").fetch_all(database).await?;
-    Ok(rows.iter().map(|row| decode(row)).collect::<Result<_, _>>()?)
+    rows.iter().map(|row| Ok(decode(row)?)).collect()
+}
+
+fn may_replace(new: &Descriptor, old: &Descriptor) -> bool {
+    new.continues(old) && new.revision >= old.revision
 }
 
 impl Node {
@@ -37,78 +45,81 @@ impl Node {
             parts: Arc::new(parts),
             shutdown,
             vaults: Mutex::default(),
-            registering: Default::default(),
+            registering: tokio::sync::Mutex::default(),
         };
-        for signed in descriptors(&node.parts.database).await? {
+        for signed in read_descriptors(&node.parts.database).await? {
             node.manage(signed).await?;
         }
         Ok(node)
     }
 
-    pub(crate) fn vault(&self, id: B256) -> Result<Arc<Vault>, Refusal> {
-        self.vaults
-            .lock()
-            .get(&id)
-            .cloned()
-            .ok_or_else(|| Code::UnknownVault.because("the indexer has no such vault"))
+    pub(crate) fn find(&self, id: B256) -> Result<Arc<ManagedVault>, Refusal> {
+        let found = self.vaults.lock().get(&id).cloned();
+        found.ok_or_else(|| Code::UnknownVault.because("the indexer has no such vault"))
     }
 
-    /// For the vault's own key.
-    pub(crate) fn vault_for(&self, caller: Caller, id: B256) -> Result<Arc<Vault>, Refusal> {
-        let vault = self.vault(id)?;
-        caller.require(&[vault.descriptor().key])?;
-        Ok(vault)
+    /// Finds a vault for a caller, which has to have the vault's own key.
+    pub(crate) fn find_for(&self, caller: Caller, id: B256) -> Result<Arc<ManagedVault>, Refusal> {
+        let managed = self.find(id)?;
+        caller.require(&[managed.vault.descriptor().key])?;
+        Ok(managed)
     }
 
+    /// Takes a new vault, or a known vault's descriptor.
     pub(crate) async fn register(
         &self,
         caller: Caller,
         id: B256,
         signed: SignedDescriptor,
     ) -> Result<(), Refusal> {
-        caller.require(&[signed.descriptor.key])?;
-        let (_one, parts) = (self.registering.lock().await, &self.parts);
+        let parts = &self.parts;
+        let descriptor = &signed.descriptor;
+        caller.require(&[descriptor.key])?;
+        let _registering = self.registering.lock().await;
         tokio::time::sleep(REGISTRATION_PAUSE).await;
+
         let fund = parts.market.usage().await?.fund(id).await?;
         signed.verify(id, fund.owner, parts.market.book)?;
-        if !parts.settings.accepts(fund.owner) || !signed.descriptor.keys().contains(&parts.key.public()) {
+        let names_this_indexer = descriptor.keys().contains(&parts.key.public());
+        if !parts.settings.accepts(fund.owner) || !names_this_indexer {
             return Err(Code::Forbidden.because(format_args!("the indexer does not work for {}", fund.owner)));
         }
-        let known = self.vault(id).ok();
-        if known.is_none() && (fund.free + fund.reserved).is_zero() {
-            return Err(Code::Invalid.because("the fund has no money"));
+
+        let Ok(known) = self.find(id) else {
+            if (fund.free + fund.reserved).is_zero() {
+                return Err(Code::Invalid.because("the fund has no money"));
+            }
+            self.save_descriptor(id, &signed).await?;
+            return self.manage(signed).await;
+        };
+        if !may_replace(descriptor, &known.vault.descriptor()) {
+            let message = "the indexer has a newer descriptor, or one with another key or redundancy";
+            return Err(Code::Conflict.because(message));
         }
-        if let Some(old) = known.as_ref().map(|vault| vault.descriptor())
-            && (!signed.descriptor.continues(&old) || old.revision > signed.descriptor.revision)
-        {
-            return Err(Code::Conflict
-                .because("the indexer has a newer descriptor, or one with another key or redundancy"));
-        }
-        let save = sqlx::query(
-            "INSERT INTO index_vaults (vault, descriptor, fee) VALUES ($1, $2, $3) ON CONFLICT (vault) DO UPDATE SET descriptor = $2",
-        );
-        save.bind(&id[..])
-            .bind(encode(&signed))
-            .bind(encode(&Account::default()))
-            .execute(&parts.database)
-            .await?;
-        let Some(vault) = known else { return self.manage(signed).await };
-        (*vault.signed.lock(), *vault.problem.lock(), *vault.registered_at.lock()) =
-            (signed, None, Instant::now());
-        // Another indexer may have managed it meanwhile.
-        *vault.is_caught_up.lock().await = false;
-        vault.registrations.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
-        vault.wake.notify_one();
+        self.save_descriptor(id, &signed).await?;
+        known.register_again(signed).await;
         Ok(())
     }
 
+    async fn save_descriptor(&self, id: B256, signed: &SignedDescriptor) -> Result<(), Refusal> {
+        sqlx::query(
+            "INSERT INTO index_vaults (vault, descriptor, fee) VALUES ($1, $2, $3)
+             ON CONFLICT (vault) DO UPDATE SET descriptor = $2",
+        )
+        .bind(&id[..])
+        .bind(encode(signed))
+        .bind(encode(&Account::default()))
+        .execute(&self.parts.database)
+        .await?;
+        Ok(())
+    }
+
+    /// Loads a vault from the database, and starts its rounds.
     async fn manage(&self, signed: SignedDescriptor) -> Result<(), Refusal> {
-        let (vault, token) =
-            (Arc::new(Vault::load(Arc::clone(&self.parts), signed).await?), self.shutdown.token());
-        self.vaults.lock().insert(vault.id, Arc::clone(&vault));
+        let managed = Arc::new(ManagedVault::load(Arc::clone(&self.parts), signed).await?);
+        self.vaults.lock().insert(managed.vault.id, Arc::clone(&managed));
         metrics::gauge!("iono_indexer_vaults").increment(1);
-        self.shutdown
-            .spawn("vault", async move { token.run_until_cancelled(vault.run()).await.unwrap_or_default() });
+        self.shutdown.spawn_cancellable("vault", Rounds::new(managed).run());
         Ok(())
     }
 }

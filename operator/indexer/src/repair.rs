@@ -2,126 +2,129 @@
 
 use std::time::{Duration, Instant};
 
+use alloy::primitives::B256;
+use bytes::Bytes;
 use futures::{StreamExt as _, stream};
 use iono_storage_api::{Code, Refusal, Sources as _, read_piece};
 use iono_telemetry::fail_point;
 use iono_vault::{DATA_SHARDS, Piece, Slice, choose};
 
-use crate::candidate::MAX_COUNTED_FREE;
+use crate::index::copies::PlacedCopy;
+use crate::index::pieces::wanted_copies;
+use crate::placement::MAX_COUNTED_FREE_BYTES;
 use crate::vault::Vault;
 
-/// Copies at a time, of all vaults.
-pub(crate) const MAX_COPIES: usize = 4;
-/// After this time heartbeats and rent have their turn.
-pub(crate) const MAX_TIME: Duration = Duration::from_secs(600);
+/// Pieces that the indexer repairs at the same time, in all vaults together.
+pub(crate) const MAX_PARALLEL_REPAIRS: usize = 4;
+/// After this time a vault's repair pauses, so that heartbeats and rent have their turn.
+pub(crate) const MAX_REPAIR_TIME: Duration = Duration::from_secs(600);
 
-impl Vault {
-    /// Those with the fewest copies come first. Fails if any is left.
-    pub(crate) async fn repair(&self) -> Result<(), Refusal> {
-        // An index that was lost may have deleted them.
-        let deleted = sqlx::query(
-            "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND is_temporary = 1 AND wanted > 0 AND NOT EXISTS
-             (SELECT 1 FROM index_pieces p JOIN index_copies c ON c.vault = p.vault AND c.root = p.root
-              JOIN index_holders h ON h.vault = c.vault AND h.provider = c.provider WHERE p.vault = $1 AND p.slice = index_pieces.slice)",
-        );
-        deleted.bind(&self.id[..]).execute(self.database()).await?;
-        let (start, mut outcome) = (Instant::now(), Ok(()));
-        for copies in 0..self.descriptor().replicas {
-            let mut after = Vec::new();
-            loop {
-                let page = sqlx::query_scalar(
-                    "SELECT DISTINCT slice FROM index_health WHERE vault = $1 AND slice > $2 AND wanted > $3 AND copies = $3 ORDER BY slice LIMIT 64",
-                );
-                let page: Vec<Vec<u8>> = page
-                    .bind(&self.id[..])
-                    .bind(after.clone())
-                    .bind(i64::from(copies))
-                    .fetch_all(self.database())
-                    .await?;
-                let Some(last) = page.last() else { break };
-                after.clone_from(last);
-                let repairs: Vec<_> = page.iter().map(|root| self.repair_slice(root)).collect();
-                let repaired: Vec<_> = stream::iter(repairs).buffer_unordered(MAX_COPIES).collect().await;
-                outcome = outcome.and(repaired.into_iter().collect());
-                if start.elapsed() > MAX_TIME {
-                    return Err(Code::Unavailable.because("more slices wait for their repair"));
-                }
+/// Repairs a vault's slices, those with the fewest copies first. It fails if any is left.
+pub(crate) async fn repair(vault: &Vault) -> Result<(), Refusal> {
+    vault.index.pieces.give_up_vanished_temporary().await?;
+    let began_at = Instant::now();
+    let mut outcome = Ok(());
+    for copies in 0..vault.descriptor().replicas {
+        let mut after = None;
+        loop {
+            let roots = vault.index.pieces.slices_to_repair(copies, after).await?;
+            let Some(last) = roots.last() else { break };
+            after = Some(*last);
+            let repairs = stream::iter(roots).map(|root| repair_slice(vault, root));
+            let results: Vec<_> = repairs.buffer_unordered(MAX_PARALLEL_REPAIRS).collect().await;
+            for result in results {
+                outcome = outcome.and(result);
+            }
+            if began_at.elapsed() > MAX_REPAIR_TIME {
+                return Err(Code::Unavailable.because("more slices wait for their repair"));
             }
         }
-        outcome
     }
+    outcome
+}
 
-    async fn repair_slice(&self, root: &[u8]) -> Result<(), Refusal> {
-        let slice = match self.slice(root).await {
-            Err(refusal) if refusal.code == Code::UnknownPiece => return Ok(()),
-            found => found?,
+async fn repair_slice(vault: &Vault, root: B256) -> Result<(), Refusal> {
+    let slice = match vault.index.pieces.slice(root).await {
+        Ok(slice) => slice,
+        // It has been freed meanwhile.
+        Err(refusal) if refusal.code == Code::UnknownPiece => return Ok(()),
+        Err(refusal) => return Err(refusal),
+    };
+    let copies = vault.index.copies.of_slice(&slice).await?;
+    let counted_holders = vault.members.counted();
+    let wanted = usize::from(wanted_copies(&slice, &vault.descriptor()));
+    // Such a slice cannot be restored, and reading its shards would only cost traffic.
+    if !slice.shards.is_empty() && copies.len() < DATA_SHARDS {
+        let message = format!("slice {} has fewer than six shards", slice.piece.root);
+        return Err(Code::Unavailable.because(message));
+    }
+    let mut targets = choose_targets(vault, &slice, &copies);
+    for (piece_number, piece) in slice.pieces().iter().enumerate() {
+        let counts = |copy: &&PlacedCopy| copy.root == piece.root && counted_holders.contains(&copy.provider);
+        let present = copies.iter().filter(counts).count();
+        if present < wanted {
+            copy_piece(vault, &slice, piece_number, wanted - present, &mut targets).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The holders that can take a piece of the slice, in a random order that prefers those with much room.
+fn choose_targets(vault: &Vault, slice: &Slice, copies: &[PlacedCopy]) -> Vec<u32> {
+    let piece_bytes = u64::from(slice.pieces()[0].size);
+    let mut weighted = Vec::new();
+    for (provider, member) in vault.members.all() {
+        // No holder gets two pieces of one slice, or its loss would take both.
+        let has_a_piece = copies.iter().any(|copy| copy.provider == provider);
+        if member.health().counts() && !vault.members.is_failing(provider) && !has_a_piece {
+            let room = member.free_bytes.min(MAX_COUNTED_FREE_BYTES).saturating_sub(piece_bytes);
+            weighted.push((provider, room as f64));
+        }
+    }
+    choose(weighted, usize::MAX, &mut rand::rng())
+}
+
+/// Reads a piece and gives it to the first `missing` of the `targets` that take it. Each that is tried leaves the list.
+async fn copy_piece(
+    vault: &Vault,
+    slice: &Slice,
+    piece_number: usize,
+    mut missing: usize,
+    targets: &mut Vec<u32>,
+) -> Result<(), Refusal> {
+    let mut last_refusal = Code::Unavailable.because("a slice needs a repair, and no other holder has room");
+    if targets.is_empty() {
+        return Err(last_refusal);
+    }
+    let _permit = vault.parts.repair_permits.acquire().await;
+    let piece = slice.pieces()[piece_number];
+    let data = read_whole_piece(vault, slice, piece_number).await?;
+    while missing > 0 && !targets.is_empty() {
+        let provider = targets.remove(0);
+        let reason = match vault.members.holder(provider)?.store(&[], piece, data.clone()).await {
+            Ok(has_signed) if has_signed == [true] => {
+                fail_point("indexer.after_copy");
+                vault.index.copies.add(provider, piece.root).await?;
+                metrics::counter!("iono_indexer_repaired_bytes_total").increment(piece.size.into());
+                missing -= 1;
+                continue;
+            }
+            Ok(_) => "it signed nothing".to_owned(),
+            Err(refusal) => refusal.message,
         };
-        let (copies, counted) = (self.copies_of(&slice).await?, self.counted());
-        let wanted = if slice.shards.is_empty() { self.descriptor().replicas.into() } else { 1_usize };
-        // Reading the others would only cost traffic.
-        if !slice.shards.is_empty() && copies.len() < DATA_SHARDS {
-            return Err(Code::Unavailable
-                .because(format_args!("slice {} has fewer than six shards", slice.piece.root)));
-        }
-        // No holder gets two pieces of one slice.
-        let weighted = self.members().into_iter().filter_map(|(provider, member)| {
-            let is_free = member.health().counts()
-                && !self.is_failing(provider)
-                && copies.iter().all(|(_, other)| *other != provider);
-            is_free.then(|| {
-                (
-                    provider,
-                    member.free.min(MAX_COUNTED_FREE).saturating_sub(slice.pieces()[0].size.into()) as f64,
-                )
-            })
-        });
-        let mut targets = choose(weighted, usize::MAX, &mut rand::rng());
-        for (number, piece) in slice.pieces().iter().enumerate() {
-            let present = copies
-                .iter()
-                .filter(|(root, provider)| *root == piece.root && counted.contains(provider))
-                .count();
-            if present < wanted {
-                self.copy(&slice, number, wanted - present, &mut targets).await?;
-            }
-        }
-        Ok(())
+        vault.members.note_failure(provider);
+        last_refusal = Code::Unavailable.because(format_args!("provider {provider} takes no copy: {reason}"));
     }
+    if missing == 0 { Ok(()) } else { Err(last_refusal) }
+}
 
-    async fn copy(
-        &self,
-        slice: &Slice,
-        number: usize,
-        mut missing: usize,
-        targets: &mut Vec<u32>,
-    ) -> Result<(), Refusal> {
-        let mut refusal = Code::Unavailable.because("a slice needs a repair, and no other holder has room");
-        if targets.is_empty() {
-            return Err(refusal);
-        }
-        let (_turn, piece) = (self.parts.copies.acquire().await, slice.pieces()[number]);
-        let data = read_piece(self, slice, number, 0..piece.size).await?;
-        if !slice.shards.is_empty() && Piece::of(&data) != piece {
-            return Err(Code::Invalid
-                .because(format_args!("the shards of slice {} do not fit each other", slice.piece.root)));
-        }
-        while missing > 0 && !targets.is_empty() {
-            let provider = targets.remove(0);
-            match self.holder(provider)?.store(&[], piece, data.clone()).await {
-                Ok(signed) if signed == [true] => {
-                    fail_point("indexer.after_copy");
-                    self.note_copy(provider, piece.root).await?;
-                    metrics::counter!("iono_indexer_repaired_bytes_total").increment(piece.size.into());
-                    missing -= 1;
-                }
-                other => {
-                    self.note_failure(provider);
-                    let why = other.err().map_or("it signed nothing".to_owned(), |refusal| refusal.message);
-                    refusal =
-                        Code::Unavailable.because(format_args!("provider {provider} takes no copy: {why}"));
-                }
-            }
-        }
-        if missing == 0 { Ok(()) } else { Err(refusal) }
+async fn read_whole_piece(vault: &Vault, slice: &Slice, piece_number: usize) -> Result<Bytes, Refusal> {
+    let piece = slice.pieces()[piece_number];
+    let data = read_piece(&vault.members, slice, piece_number, 0..piece.size).await?;
+    // A shard may have been computed from the others, and nothing proves that the owner coded them rightly.
+    if !slice.shards.is_empty() && Piece::of(&data) != piece {
+        let message = format!("the shards of slice {} do not fit each other", slice.piece.root);
+        return Err(Code::Invalid.because(message));
     }
+    Ok(data)
 }

@@ -1,117 +1,186 @@
-//! A vault's work: heartbeats in each round; the chain, audits, traffic and rent in some.
+//! A vault's work, in the order in which it is done. [`Rounds::round`] runs once for each heartbeat, and [`schedule`]
+//! says which of its steps are due.
+//!
+//! An *audit round* is one in which audits are due and the fund could be read from the chain. Only such a round chooses
+//! holders and counts rent.
 
-use std::num::NonZeroU64;
+mod schedule;
+
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, Refusal};
-use iono_vault::Head;
+use iono_storage_api::{Code, FundView, Refusal};
 
-use crate::heartbeat::{States, Visit};
-use crate::repair;
+use self::schedule::Schedule;
+use crate::audit::Auditor;
+use crate::audit::rules::Visit;
+use crate::channels::Channels;
+use crate::heartbeat::{self, States};
+use crate::managed::ManagedVault;
+use crate::mandate::Role;
+use crate::member::Member;
+use crate::pay::terms;
+use crate::placement::{recruit, release, roster};
+use crate::standby::RentWatch;
 use crate::vault::Vault;
-use crate::verdict::Verdict;
+use crate::{repair, surplus};
 
-/// What one round leaves to the next.
-#[derive(Default)]
-struct Schedule {
-    audited_at: Option<Instant>,
-    cycle_began_at: Option<Instant>,
-    /// The holders that counted at the last repair that did not run out of time.
-    repaired_with: Option<Vec<u32>>,
+/// For this time after a registration the RPC may not show the fund's new manager yet, so each round looks again.
+const RPC_LAG: Duration = Duration::from_secs(600);
+
+/// The task of one vault, with what each round leaves to the next.
+pub(crate) struct Rounds {
+    managed: Arc<ManagedVault>,
+    schedule: Schedule,
+    auditor: Auditor,
+    rent_watch: RentWatch,
+    /// The last repair has left slices with too few copies.
+    is_degraded: bool,
 }
 
-fn is_due(last: Option<Instant>, seconds: NonZeroU64) -> bool {
-    last.is_none_or(|at| at.elapsed().as_secs() >= seconds.get())
-}
+impl Rounds {
+    pub(crate) fn new(managed: Arc<ManagedVault>) -> Self {
+        let settings = &managed.vault.parts.settings;
+        let audit_interval = Duration::from_secs(settings.audit_seconds.get());
+        let cycle_interval = Duration::from_secs(settings.cycle_seconds.get());
+        Self {
+            schedule: Schedule::new(audit_interval, cycle_interval),
+            auditor: Auditor::new(Arc::clone(&managed.vault)),
+            rent_watch: RentWatch::default(),
+            is_degraded: false,
+            managed,
+        }
+    }
 
-impl Vault {
-    pub(crate) async fn run(self: Arc<Self>) {
-        let (settings, mut schedule) = (&self.parts.settings, Schedule::default());
+    /// Runs rounds until its future is dropped.
+    pub(crate) async fn run(mut self) {
+        let pause = Duration::from_secs(self.vault().parts.settings.heartbeat_seconds.get());
         loop {
-            let audits = is_due(schedule.audited_at, settings.audit_seconds);
-            let problem = self.round(audits, &mut schedule).await.err().map(|refusal| refusal.message);
-            if problem.is_some() && problem != *self.problem.lock() {
-                tracing::warn!(vault = %self.id, problem, "a round was not complete");
-            }
-            if audits || problem.is_some() {
-                *self.problem.lock() = problem;
-            }
-            let pause = Duration::from_secs(settings.heartbeat_seconds.get());
-            if tokio::time::timeout(pause, self.wake.notified()).await.is_ok() {
-                schedule.audited_at = None;
+            let are_audits_due = self.schedule.are_audits_due(Instant::now());
+            let outcome = self.round(are_audits_due).await;
+            self.report(outcome, are_audits_due);
+            let registration = self.managed.progress.wait_for_registration();
+            if tokio::time::timeout(pause, registration).await.is_ok() {
+                self.schedule.make_audits_due();
             }
         }
     }
 
     /// Does all that it can, and returns the first failure.
-    async fn round(&self, audits: bool, schedule: &mut Schedule) -> Result<(), Refusal> {
-        let (mut outcome, mut view, registration) = (Ok(()), None, self.registrations.load(SeqCst));
-        if audits {
-            // Repairs go on while the RPC is down.
-            view = self.parts.market.fund(self.id).await.map_err(|error| outcome = Err(error.into())).ok();
-        }
-        if let Some(view) = &mut view {
-            outcome = self.redeem_fee(view).await;
-            let is_manager = self.take_charge(view).await;
-            // Soon after a registration, the RPC may not show the manager yet.
-            if !matches!(is_manager, Ok(true))
-                && self.registered_at.lock().elapsed() > Duration::from_secs(600)
-            {
-                schedule.audited_at = Some(Instant::now());
+    async fn round(&mut self, are_audits_due: bool) -> Result<(), Refusal> {
+        let managed = Arc::clone(&self.managed);
+        let vault = &managed.vault;
+        let registration = managed.progress.registration();
+        let mut outcome = Ok(());
+
+        // Only an audit round has a view of the fund. Without one, heartbeats and repairs go on while the RPC is down.
+        let mut view = None;
+        if are_audits_due {
+            match vault.read_fund().await {
+                Ok(fund) => view = Some(fund),
+                Err(refusal) => outcome = Err(refusal),
             }
-            if is_manager? {
+        }
+        let is_audit_round = view.is_some();
+        if let Some(view) = &mut view {
+            outcome = managed.payments.fee.redeem_if_worth_it(view).await;
+            if self.is_manager(view).await? {
                 outcome = outcome.and(self.choose_holders(view).await);
             }
         }
-        if self.is_dismissed.load(SeqCst) {
+        if managed.mandate.is_dismissed() {
             return outcome;
         }
-        let mut states = self.heartbeats(view.is_some()).await?;
-        if let Some(view) = &view {
-            if self.has_older_database(&states, view).await? {
-                tracing::warn!(vault = %self.id, "the database lacks payments; taking them from the holders");
-                self.reset_accounts().await?;
-                states = self.heartbeats(true).await?;
-            }
-            self.note_terms(&states, view).await?;
-        }
-        let head = match self.journal_end().await {
+
+        let states = self.send_heartbeats(view.as_ref()).await?;
+        let head = match managed.journal.current_head().await {
             Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
-        let visits = self.visit_all(&states, head, view.is_some()).await?;
-        if view.is_some() {
-            self.settled.store(registration, SeqCst);
+        let visits = self.auditor.visit_all(&states, head, is_audit_round).await?;
+        if is_audit_round {
+            managed.progress.note_settled(registration);
             // A new vault tries again in each round, until enough holders have taken it.
-            if self.members().values().filter(|member| member.prices.is_some()).count()
-                >= self.descriptor().needed_holders()
-            {
-                schedule.audited_at = Some(Instant::now());
+            let holders = vault.members.providers_where(Member::has_taken_vault);
+            if holders.len() >= vault.descriptor().needed_holders() {
+                self.schedule.note_audits(Instant::now());
             }
         }
-        // Before the repair, which needs holders that are paid, and takes long.
-        if view.is_some() || is_due(schedule.cycle_began_at, self.parts.settings.cycle_seconds) {
-            schedule.cycle_began_at = Some(Instant::now());
-            outcome = outcome.and(self.settle(view.as_mut(), &states, &visits).await);
+
+        // Payments come before the repair, which needs holders that are paid, and takes long.
+        if let Some(view) = &mut view {
+            self.schedule.note_cycle(Instant::now());
+            outcome = outcome.and(managed.payments.settle_after_audit(view, &states, &visits).await);
+        } else if self.schedule.is_cycle_due(Instant::now()) {
+            self.schedule.note_cycle(Instant::now());
+            outcome = outcome.and(managed.payments.settle_traffic(&states).await);
         }
-        let counted = Some(self.counted());
-        let is_answered = |visit: &Visit| visit.verdict.is_some_and(|verdict| verdict != Verdict::Unanswered);
-        let has_answered_audits = visits.iter().any(is_answered);
-        if schedule.repaired_with != counted || has_answered_audits {
-            let (start, repaired) = (Instant::now(), self.repair().await);
-            self.note_repair(repaired.is_ok());
-            // One that has failed waits for the next audit, since each attempt costs traffic.
-            schedule.repaired_with = counted.filter(|_| start.elapsed() < repair::MAX_TIME);
-            outcome = outcome.and(repaired);
+
+        let counted_holders = vault.members.counted();
+        if self.schedule.is_repair_due(&counted_holders, &visits) {
+            outcome = outcome.and(self.repair(counted_holders).await);
         }
-        // Releases count only the copies of holders that have answered their audit. They follow a late answer too, or a
-        // holder could prevent them by being late each time.
-        if view.is_some() || has_answered_audits {
+        if schedule::are_releases_due(is_audit_round, &visits) {
             outcome = outcome.and(self.release_holders_and_copies(view, &visits).await);
         }
+        outcome
+    }
+
+    /// Whether the indexer manages the fund. A standby gets false, and an indexer that is neither gets an error.
+    async fn is_manager(&mut self, view: &mut FundView) -> Result<bool, Refusal> {
+        let managed = &self.managed;
+        let answer = match managed.mandate.renew(view, &managed.journal).await {
+            Ok(Role::Manager) => return Ok(true),
+            Ok(Role::Standby) => self.rent_watch.check(&managed.vault, view).await.map(|()| false),
+            Ok(Role::Outsider) => Err(Code::Forbidden
+                .because("the fund has another manager, or none: `iono storage init` names one")),
+            Err(refusal) => Err(refusal),
+        };
+        if managed.progress.time_since_registration() > RPC_LAG {
+            self.schedule.note_audits(Instant::now());
+        }
+        answer
+    }
+
+    /// Brings the members and their channels up to date.
+    async fn choose_holders(&self, view: &mut FundView) -> Result<(), Refusal> {
+        let vault = self.vault();
+        let channels = Channels::of(vault);
+        roster::follow_chain(vault, view, &self.managed.journal).await?;
+        // The fee for the setup pays the gas of the holders' channels, so it is reserved first. But a vault that has
+        // holders is kept even if the fee cannot be reserved.
+        let mut outcome = self.managed.payments.fee.open_channel(view).await;
+        if outcome.is_ok() || !vault.members.providers().is_empty() {
+            outcome = outcome.and(recruit::fill_vacancies(vault, view).await);
+            outcome = outcome.and(channels.open_for_members(view).await);
+        }
+        outcome.and(channels.end_old(view).await)
+    }
+
+    /// Asks the holders for their states. In an audit round it also learns their terms from the answers.
+    async fn send_heartbeats(&self, view: Option<&FundView>) -> Result<States, Refusal> {
+        let vault = self.vault();
+        let is_audit_round = view.is_some();
+        let mut states = heartbeat::send_all(vault, is_audit_round).await?;
+        let Some(view) = view else { return Ok(states) };
+        if terms::database_lacks_payments(vault, &states, view).await? {
+            tracing::warn!(vault = %vault.id, "the database lacks payments; taking them from the holders");
+            terms::forget(vault).await?;
+            // The holders are now attached anew, which has them bring their debts up to date.
+            states = heartbeat::send_all(vault, is_audit_round).await?;
+        }
+        terms::learn(vault, &states, view).await?;
+        Ok(states)
+    }
+
+    async fn repair(&mut self, counted_holders: Vec<u32>) -> Result<(), Refusal> {
+        let began_at = Instant::now();
+        let outcome = repair::repair(self.vault()).await;
+        let is_degraded = outcome.is_err();
+        let change = f64::from(is_degraded) - f64::from(self.is_degraded);
+        metrics::gauge!("iono_indexer_degraded_vaults").increment(change);
+        self.is_degraded = is_degraded;
+        self.schedule.note_repair(counted_holders, began_at.elapsed());
         outcome
     }
 
@@ -120,70 +189,33 @@ impl Vault {
         view: Option<FundView>,
         visits: &[Visit],
     ) -> Result<(), Refusal> {
+        let vault = self.vault();
         let view = match view {
             Some(view) => view,
-            None => self.parts.market.fund(self.id).await?,
+            None => vault.read_fund().await?,
         };
-        let of_holders = self.release(&view, visits).await;
-        let of_copies = self.release_surplus().await;
-        of_holders.and(of_copies)
+        let holders_released = release::release_holders(vault, &view, visits, &self.auditor).await;
+        let copies_released = surplus::release_copies(vault).await;
+        holders_released.and(copies_released)
     }
 
-    async fn choose_holders(&self, view: &mut FundView) -> Result<(), Refusal> {
-        self.adopt(view).await?;
-        let mut outcome = self.open_fee_channel(view).await;
-        // A vault that has holders is kept, also when the fee cannot be reserved.
-        if outcome.is_ok() || !self.members().is_empty() {
-            outcome = outcome.and(self.recruit(view).await).and(self.open_channels(view).await);
+    /// Shows the owner a round's failure. Only a round with audits tries everything, so no other clears the problem.
+    fn report(&self, outcome: Result<(), Refusal>, were_audits_due: bool) {
+        let progress = &self.managed.progress;
+        match outcome {
+            Ok(()) if were_audits_due => progress.set_problem(None),
+            Ok(()) => {}
+            Err(refusal) => {
+                let problem = Some(refusal.message);
+                if problem != progress.problem() {
+                    tracing::warn!(vault = %self.vault().id, problem, "a round was not complete");
+                }
+                progress.set_problem(problem);
+            }
         }
-        outcome.and(self.end_old_channels(view).await)
     }
 
-    /// Pays traffic; with the view of an audit, also rent.
-    async fn settle(
-        &self,
-        audited: Option<&mut FundView>,
-        states: &States,
-        visits: &[Visit],
-    ) -> Result<(), Refusal> {
-        let (members, audits, mut own_view) = (self.members(), audited.is_some(), None);
-        let senders: Vec<_> =
-            states.iter().filter(|(provider, state)| members[provider].has_new_traffic(state)).collect();
-        let view = match audited {
-            // If nobody answers, the fault is likely the indexer's.
-            _ if states.is_empty() => return Ok(()),
-            Some(view) => view,
-            None if senders.is_empty() => return Ok(()),
-            None => own_view.insert(self.parts.market.fund(self.id).await?),
-        };
-        let (mut outcome, mut earned) = (Ok(()), U256::ZERO);
-        if audits {
-            earned = self.count_rent(view, states, visits).await?;
-        }
-        for (provider, state) in senders {
-            outcome =
-                outcome.and(self.count_traffic(view, *provider, state).await.map(|amount| earned += amount));
-        }
-        let spare = self.spare_money(view);
-        for (provider, state) in states {
-            outcome = outcome.and(self.pay(view, *provider, state, spare).await);
-        }
-        outcome = outcome.and(self.count_fee(view, earned).await).and(self.show_activity(view).await);
-        if audits { self.reserve_deposits(view).await.and(outcome) } else { outcome }
-    }
-
-    fn note_repair(&self, is_complete: bool) {
-        let change = f64::from(u8::from(!is_complete))
-            - f64::from(u8::from(self.is_degraded.swap(!is_complete, SeqCst)));
-        metrics::gauge!("iono_indexer_degraded_vaults").increment(change);
-    }
-
-    async fn journal_end(&self) -> Result<Head, Refusal> {
-        let mut is_caught_up = self.is_caught_up.lock().await;
-        if !*is_caught_up {
-            self.catch_up().await?;
-            *is_caught_up = true;
-        }
-        self.head().await
+    fn vault(&self) -> &Vault {
+        &self.managed.vault
     }
 }

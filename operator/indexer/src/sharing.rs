@@ -12,9 +12,10 @@ use axum::extract::{Path, State};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use bytes::Bytes;
-use iono_sharing::{Id, Link, LinkStatus, Overview, Removed, Settings, Sharing, Site, SiteName, Slices};
-use iono_storage_api::Refusal;
+use iono_sharing::{Id, Link, LinkStatus, Overview, Site, SiteName};
+use iono_sharing_server::{Removed, Settings, Sharing, Slices};
 use iono_storage_api::server::{Caller, Record};
+use iono_storage_api::{Refusal, read_slice};
 use iono_telemetry::Shutdown;
 use serde::Serialize;
 use sqlx::AnyPool;
@@ -22,6 +23,7 @@ use tokio::net::TcpListener;
 use url::Url;
 
 use crate::node::Node;
+use crate::surplus;
 
 type Shared = State<(Arc<Node>, Arc<Sharing>)>;
 type Answer<T> = Result<Record<T>, Refusal>;
@@ -47,11 +49,14 @@ pub(crate) enum Outcome {
 #[async_trait]
 impl Slices for Node {
     async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
-        self.vault(vault)?.read_slice(root, range).await
+        let managed = self.find(vault)?;
+        let slice = managed.vault.index.pieces.slice(root).await?;
+        read_slice(&managed.vault.members, &slice, range).await
     }
 
     async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal> {
-        self.vault(vault)?.delete_temporary(roots).await
+        let managed = self.find(vault)?;
+        surplus::delete_temporary(&managed.vault, roots).await
     }
 }
 
@@ -61,17 +66,15 @@ pub(crate) async fn start(
     settings: Option<&Settings>,
     shutdown: &Shutdown,
 ) -> Result<Router> {
-    let sharing =
-        Arc::new(Sharing::new(node.parts.database.clone(), settings.cloned(), Arc::<Node>::clone(node))?);
+    let sharing = Sharing::new(node.parts.database.clone(), settings.cloned(), Arc::<Node>::clone(node))?;
+    let sharing = Arc::new(sharing);
     if let Some(Settings { listen, .. }) = settings {
         let listener =
             TcpListener::bind(listen).await.with_context(|| format!("cannot listen at {listen}"))?;
-        let serving = shutdown.token().run_until_cancelled_owned(Arc::clone(&sharing).serve(listener));
-        shutdown.spawn("sharing", async { serving.await.unwrap_or_default() });
+        shutdown.spawn_cancellable("sharing", Arc::clone(&sharing).serve(listener));
     }
-    let (token, sweeper) = (shutdown.token(), Arc::clone(&sharing));
-    shutdown
-        .spawn("sweep", async move { token.run_until_cancelled(sweeper.sweep()).await.unwrap_or_default() });
+    let sweeper = Arc::clone(&sharing);
+    shutdown.spawn_cancellable("sweep", async move { sweeper.sweep().await });
     Ok(Router::new()
         .route("/v1/vaults/{vault}/sharing", get(overview))
         .route("/v1/vaults/{vault}/links", post(add_link))
@@ -83,8 +86,8 @@ pub(crate) async fn start(
 
 pub(crate) async fn remove(database: &AnyPool, reported: Reported) -> Result<Outcome> {
     Ok(match reported.url {
-        Some(url) => Outcome::One(iono_sharing::remove_reported(database, &url).await?),
-        None => Outcome::All { links: iono_sharing::remove_all_links(database).await? },
+        Some(url) => Outcome::One(iono_sharing_server::remove_reported(database, &url).await?),
+        None => Outcome::All { links: iono_sharing_server::remove_all_links(database).await? },
     })
 }
 
@@ -93,7 +96,7 @@ async fn overview(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
 ) -> Answer<Overview> {
-    node.vault_for(caller, vault)?;
+    node.find_for(caller, vault)?;
     sharing.overview(vault).await.map(Record)
 }
 
@@ -103,8 +106,9 @@ async fn add_link(
     Path(vault): Path<B256>,
     body: Body,
 ) -> Answer<LinkStatus> {
-    node.vault_for(caller, vault)?;
-    sharing.add_link(vault, &Record::read(body, Link::MAX_BYTES).await?).await.map(Record)
+    node.find_for(caller, vault)?;
+    let link = Record::read(body, Link::MAX_BYTES).await?;
+    sharing.add_link(vault, &link).await.map(Record)
 }
 
 async fn revoke_link(
@@ -113,7 +117,7 @@ async fn revoke_link(
     Path(vault): Path<B256>,
     Record(id): Record<Id>,
 ) -> Answer<()> {
-    node.vault_for(caller, vault)?;
+    node.find_for(caller, vault)?;
     sharing.revoke_link(vault, id).await.map(Record)
 }
 
@@ -123,8 +127,9 @@ async fn publish_site(
     Path(vault): Path<B256>,
     body: Body,
 ) -> Answer<()> {
-    node.vault_for(caller, vault)?;
-    sharing.publish_site(vault, &Record::read(body, Site::MAX_BYTES).await?).await.map(Record)
+    node.find_for(caller, vault)?;
+    let site = Record::read(body, Site::MAX_BYTES).await?;
+    sharing.publish_site(vault, &site).await.map(Record)
 }
 
 async fn delete_site(
@@ -133,7 +138,7 @@ async fn delete_site(
     Path(vault): Path<B256>,
     Record(name): Record<SiteName>,
 ) -> Answer<()> {
-    node.vault_for(caller, vault)?;
+    node.find_for(caller, vault)?;
     sharing.delete_site(vault, &name).await.map(Record)
 }
 

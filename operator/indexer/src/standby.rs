@@ -1,92 +1,83 @@
-//! A standby takes over from a manager that is silent or pays no rent. A manager shows that it is neither.
-
-use std::sync::atomic::Ordering::SeqCst;
+//! A fund's standby may take over from a manager that is silent or pays no rent. This is the indexer's part on both
+//! sides: as a standby it watches the rent, and as the manager it shows that it is at work.
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, Holder, Refusal, STORAGE};
-use iono_vault::DAY;
+use iono_storage_api::{FundView, Holder, Refusal, STORAGE};
+use iono_time::DAY;
 
-use crate::channels::fullest_channel;
+use crate::channels::Channels;
+use crate::channels::rules::fullest_channel;
 use crate::vault::Vault;
 
-/// A manager acts when a takeover is this near, and a standby when holders have waited this long.
-const MARGIN: u64 = 2 * DAY;
+/// A manager acts when a takeover is this near.
+const TAKEOVER_MARGIN_SECONDS: u64 = 2 * DAY;
+/// A holder misses its rent when no voucher has settled its account for this time.
+const MAX_RENT_DELAY_SECONDS: u64 = 2 * DAY;
+/// The contract takes a request for rent every three days. One just before a takeover would put that off.
+const RENT_REQUEST_PAUSE_SECONDS: u64 = 4 * DAY;
 
-impl Vault {
-    /// Whether it manages the fund, or has now taken it over. A standby that waits gets false.
-    pub(crate) async fn take_charge(&self, view: &mut FundView) -> Result<bool, Refusal> {
-        let account = self.parts.sender.address();
-        if view.fund.settings.manager != account
-            && view.fund.settings.standby == account
-            && view.fund.takeOverAt <= U256::from(view.now)
-        {
-            self.submit(IUsageBook::takeOverCall { fund: self.id }).await?;
-            tracing::warn!(vault = %self.id, from = %view.fund.settings.manager, "took a vault over");
-            (view.fund.settings.manager, view.fund.settings.standby) = (account, Default::default());
-        }
-        let is_manager = view.fund.settings.manager == account;
-        if self.is_dismissed.swap(!is_manager, SeqCst) && is_manager {
-            *self.is_caught_up.lock().await = false;
-            // Another indexer has paid meanwhile.
-            self.reset_accounts().await?;
-        }
-        if is_manager {
-            Ok(true)
-        } else if view.fund.settings.standby == account {
-            self.watch_rent(view).await.map(|()| false)
-        } else {
-            Err(Code::Forbidden
-                .because("the fund has another manager, or none: `iono storage init` names one"))
+/// As the manager, keeps the standby from taking over.
+pub(crate) async fn prevent_takeover(vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+    let is_near = |time: U256| time <= U256::from(view.now + TAKEOVER_MARGIN_SECONDS);
+    if view.fund.settings.standby.is_zero() || !is_near(view.fund.takeOverAt) {
+        return Ok(());
+    }
+    let channels = Channels::of(vault);
+    channels.submit(IUsageBook::pingCall {}).await?;
+    let fund_after_ping = vault.parts.market.usage().await?.fund(vault.id).await?;
+    if !is_near(fund_after_ping.takeOverAt) {
+        return Ok(());
+    }
+    // The standby has asked for rent, and only a payment on the chain answers that.
+    for (provider, member) in vault.members.all() {
+        let channel = view.channel(&channels.holder_key(provider, &member.account));
+        if channel.is_some_and(|channel| !channel.closed && channel.paid < member.account.signed) {
+            return channels.redeem(view, U160::from(provider), &member.account).await;
         }
     }
+    Ok(())
+}
 
-    /// Keeps the standby from taking over.
-    pub(crate) async fn show_activity(&self, view: &FundView) -> Result<(), Refusal> {
-        let is_near = |time: U256| time <= U256::from(view.now + MARGIN);
-        if view.fund.settings.standby.is_zero() || !is_near(view.fund.takeOverAt) {
-            return Ok(());
-        }
-        self.submit(IUsageBook::pingCall {}).await?;
-        if !is_near(self.parts.market.usage().await?.fund(self.id).await?.takeOverAt) {
-            return Ok(());
-        }
-        // The standby has asked for rent, and only a payment on the chain answers that.
-        for (provider, member) in self.members() {
-            let payee = U160::from(provider);
-            let channel = view.channel(&self.channel_key(payee, &member.account));
-            if channel.is_some_and(|channel| !channel.closed && channel.paid < member.account.signed) {
-                let vouchers = vec![self.voucher(view, payee, &member.account).await?];
-                return self.submit(IUsageBook::redeemCall { vouchers }).await;
-            }
+/// What the indexer does for a fund whose standby it is.
+#[derive(Default)]
+pub(crate) struct RentWatch {
+    /// The chain's time of the last request for rent.
+    requested_at: u64,
+}
+
+impl RentWatch {
+    /// Asks the manager on the chain for rent if the holders miss theirs. If it does not pay, the standby may take over.
+    pub(crate) async fn check(&mut self, vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+        let asking = view.providers().into_iter().map(|provider| misses_rent(vault, view, provider));
+        let answers = join_all(asking).await;
+        let waiting_holders = answers.iter().filter(|answer| **answer == Some(true)).count();
+        if self.is_request_due(waiting_holders, answers.len(), view) {
+            Channels::of(vault).submit(IUsageBook::requestRentCall { fund: vault.id }).await?;
+            self.requested_at = view.now;
+            tracing::warn!(vault = %vault.id, "asked the manager for the holders' rent");
         }
         Ok(())
     }
 
-    /// Asks for rent on the chain if most holders miss theirs, although the fund has money.
-    async fn watch_rent(&self, view: &FundView) -> Result<(), Refusal> {
-        let is_waiting = async |provider: u32| {
-            let holder = Holder::new(
-                &self.parts.dialer,
-                self.parts.market.find_service(provider, STORAGE).await.ok()?,
-                self.id,
-            )
-            .ok()?;
-            let state = holder.state().await.ok()?;
-            Some(state.paid_at.saturating_add(MARGIN) < view.now && !view.units(state.debt).is_zero())
-        };
-        let answers = join_all(view.providers().into_iter().map(is_waiting)).await;
-        let waiting = answers.iter().filter(|answer| **answer == Some(true)).count();
-        // The contract takes a request every three days. One just before a takeover would put that off.
-        let may_ask = view.now >= self.requested_rent_at.load(SeqCst) + 4 * DAY;
+    /// A request is due if most holders wait although the fund has money.
+    fn is_request_due(&self, waiting_holders: usize, all_holders: usize, view: &FundView) -> bool {
+        let may_ask = view.now >= self.requested_at + RENT_REQUEST_PAUSE_SECONDS;
         let has_money = !view.fund.free.is_zero() || fullest_channel(view).is_some();
-        if may_ask && 2 * waiting > answers.len() && has_money {
-            self.submit(IUsageBook::requestRentCall { fund: self.id }).await?;
-            self.requested_rent_at.store(view.now, SeqCst);
-            tracing::warn!(vault = %self.id, "asked the manager for the holders' rent");
-        }
-        Ok(())
+        may_ask && 2 * waiting_holders > all_holders && has_money
     }
 }
+
+/// Whether a holder says that it misses rent, or `None` if it cannot be asked.
+async fn misses_rent(vault: &Vault, view: &FundView, provider: u32) -> Option<bool> {
+    let endpoint = vault.parts.market.find_service(provider, STORAGE).await.ok()?;
+    let holder = Holder::new(&vault.parts.dialer, endpoint, vault.id).ok()?;
+    let state = holder.state().await.ok()?;
+    let has_waited_long = state.paid_at.saturating_add(MAX_RENT_DELAY_SECONDS) < view.now;
+    Some(has_waited_long && !view.units(state.debt).is_zero())
+}
+
+#[cfg(test)]
+mod tests;

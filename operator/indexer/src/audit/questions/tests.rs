@@ -1,0 +1,22 @@
+use super::*;
+
+#[test]
+fn the_same_questions_choose_the_same_and_others_do_not() {
+    let piece = Piece { root: B256::repeat_byte(1), size: u32::MAX };
+    let first = Questions { seed: B256::repeat_byte(1), commit: None };
+    let again = first;
+    let other = Questions { seed: B256::repeat_byte(2), commit: None };
+
+    assert_eq!(first.start_of_sample(0), again.start_of_sample(0));
+    assert_eq!(first.byte_in(piece), again.byte_in(piece));
+    assert_ne!(first.start_of_sample(0), first.start_of_sample(1));
+    assert_ne!(first.start_of_sample(0), other.start_of_sample(0));
+    assert_ne!(first.byte_in(piece), other.byte_in(piece));
+}
+
+#[test]
+fn the_choices_lie_inside_the_piece_and_the_journal() {
+    assert_eq!(Questions::random(0).commit, None);
+    assert_eq!(Questions::random(1).commit, Some(1));
+    assert_eq!(Questions::random(0).byte_in(Piece { root: B256::ZERO, size: 1 }), 0);
+}

@@ -1,0 +1,111 @@
+//! Finds out which freed and released pieces a holder still keeps, and so is paid for. The journal alone does not tell.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::B256;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_storage_api::{PAGE_ITEMS, Refusal};
+
+use super::questions::{SAMPLE_PIECES, min_piece_bytes};
+use super::{MAX_NEW_COPIES, PROOFS_AT_ONCE, Subject};
+use crate::index::unused::UnusedCopy;
+use crate::verdict::Verdict;
+
+/// Time after which no further page of a holder's unused pieces is read.
+const MAX_LISTING_TIME: Duration = Duration::from_secs(180);
+/// A holder is believed to have its freed copies when it has proven this many in a row.
+const FREED_PROOFS: u64 = 2 * SAMPLE_PIECES as u64;
+
+/// Checks a holder once after the journal has been read from the holders.
+pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+    let Subject { vault, provider, .. } = subject;
+    if vault.index.unused.is_checked(provider) {
+        return Ok(Verdict::Passed);
+    }
+    // Once rent has been counted the index knows the unused copies, and a holder must not renew their time.
+    let is_new = vault.members.get(provider).is_some_and(|member| member.bytes == 0);
+    let mut verdict = forget_deleted(subject).await?;
+    if verdict == Verdict::Passed && is_new {
+        verdict = add_listed(subject).await?;
+    }
+    if verdict == Verdict::Passed {
+        vault.index.unused.note_checked(provider);
+    }
+    Ok(verdict)
+}
+
+/// Forgets the freed copies that the holder has deleted.
+///
+/// Commits have no time, so a journal that is read anew seems to free all its slices now. Holders delete them in the
+/// order of their commits: one that is missing ends the rent of all that were freed before it.
+async fn forget_deleted(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+    let mut question = 0;
+    while question < FREED_PROOFS {
+        let Some(copy) = choose_freed(subject, question).await? else {
+            let was_any_size_allowed = min_piece_bytes(question) == 0;
+            if was_any_size_allowed {
+                break;
+            }
+            question += 1;
+            continue;
+        };
+        match subject.prove(copy.piece).await {
+            Verdict::Passed => question += 1,
+            Verdict::Unanswered => return Ok(Verdict::Unanswered),
+            // A holder may delete a freed piece, so this is no failure of the audit.
+            Verdict::Failed => {
+                subject.vault.index.unused.forget_freed_up_to(subject.provider, copy).await?;
+                question = 0;
+            }
+        }
+    }
+    Ok(Verdict::Passed)
+}
+
+/// The freed copy that the question with this number is about, or `None` if the holder has none of the size.
+async fn choose_freed(subject: Subject<'_>, question: u64) -> Result<Option<UnusedCopy>, Refusal> {
+    let Subject { vault, provider, questions, .. } = subject;
+    for from in [questions.start_of_sample(question), B256::ZERO] {
+        let found = vault.index.unused.first_freed(provider, from, min_piece_bytes(question)).await?;
+        if found.is_some() {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
+/// Adds the unused copies that the holder lists and proves. An earlier index may have made or released them.
+async fn add_listed(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+    let began_at = Instant::now();
+    let mut after = B256::ZERO;
+    for _ in 0..MAX_NEW_COPIES.div_ceil(PAGE_ITEMS) {
+        let page = match subject.holder.roots(after, true).await {
+            Ok(page) => page,
+            Err(refusal) => return Ok(Verdict::of_refusal(&refusal)),
+        };
+        let end_of_full_page = page.get(PAGE_ITEMS - 1).copied();
+        let roots = stream::iter(page).take(PAGE_ITEMS);
+        let mut proofs = roots.map(|root| add_if_proven(subject, root)).buffer_unordered(PROOFS_AT_ONCE);
+        while let Some(verdict) = proofs.try_next().await? {
+            // A piece with a false proof is only left out, since nobody needs it.
+            if verdict == Verdict::Unanswered {
+                return Ok(verdict);
+            }
+        }
+        match end_of_full_page {
+            Some(last) if last > after && began_at.elapsed() < MAX_LISTING_TIME => after = last,
+            _ => break,
+        }
+    }
+    Ok(Verdict::Passed)
+}
+
+async fn add_if_proven(subject: Subject<'_>, root: B256) -> Result<Verdict, Refusal> {
+    let unused = &subject.vault.index.unused;
+    let Some(copy) = unused.recognise(subject.provider, root).await? else { return Ok(Verdict::Passed) };
+    let verdict = subject.prove(copy.piece).await;
+    if verdict == Verdict::Passed {
+        unused.add(subject.provider, copy).await?;
+    }
+    Ok(verdict)
+}

@@ -1,0 +1,128 @@
+//! How much a channel reserves, and when it ends. No I/O.
+
+use alloy::primitives::aliases::{U96, U160};
+use alloy::primitives::{Address, U256};
+use iono_storage_api::{FundView, PreciseAmount, TokenUnits, is_lasting};
+use iono_usage::Channel;
+
+/// A new channel reserves this much, and a raise adds at least this much.
+pub(crate) const MIN_RESERVE_CENTS: u64 = 10;
+/// A channel with less left may have promised all of it, in a voucher that is not worth its gas yet.
+const MIN_UNSPENT_CENTS: u64 = 200;
+
+/// The money that a channel should have beyond what its payee has earned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Reserve {
+    /// A channel that has no more than this is raised.
+    pub(crate) minimum: PreciseAmount,
+    /// A raise restores this much.
+    pub(crate) target: PreciseAmount,
+}
+
+/// Whether a channel has more than the minimum of its [`Reserve`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Coverage {
+    Sufficient,
+    Short,
+}
+
+impl Reserve {
+    pub(super) fn coverage(self, earned: PreciseAmount, limit: TokenUnits, view: &FundView) -> Coverage {
+        if limit > view.units(earned + self.minimum) { Coverage::Sufficient } else { Coverage::Short }
+    }
+
+    /// By how much a channel's limit should rise, if the fund has the money.
+    pub(super) fn wanted_raise(
+        self,
+        earned: PreciseAmount,
+        limit: TokenUnits,
+        view: &FundView,
+    ) -> TokenUnits {
+        if self.coverage(earned, limit, view) == Coverage::Sufficient {
+            return TokenUnits::ZERO;
+        }
+        let missing = view.units(earned + self.target).saturating_sub(limit);
+        missing.max(view.cents(MIN_RESERVE_CENTS))
+    }
+}
+
+/// What the fund's free money and its daily limit allow the indexer to reserve.
+pub(crate) fn reservable(view: &FundView) -> TokenUnits {
+    let fund = &view.fund;
+    let left_today = U256::from(fund.settings.dailyLimit).saturating_sub(fund.reservedToday);
+    fund.free.min(left_today)
+}
+
+/// Takes as much of `wanted` from the view's free money as is allowed, and returns that amount.
+pub(crate) fn reserve(view: &mut FundView, wanted: TokenUnits) -> TokenUnits {
+    let amount = wanted.min(reservable(view));
+    view.fund.free -= amount;
+    view.fund.reservedToday += amount;
+    amount
+}
+
+/// The newest lasting channel to `payee` that `signer` signs for.
+pub(super) fn lasting_channel(view: &FundView, payee: U160, signer: Address) -> Option<&Channel> {
+    view.channels
+        .iter()
+        .rfind(|channel| channel.key.payee == payee && channel.signer == signer && is_lasting(channel))
+}
+
+/// The salt of a payee's next channel. It follows from the chain, so a repeated attempt opens no second channel.
+pub(super) fn next_salt(view: &FundView, payee: U160) -> U96 {
+    let earlier = view.channels.iter().filter(|channel| channel.key.payee == payee);
+    match earlier.map(|channel| channel.key.salt).max() {
+        Some(highest) => highest.saturating_add(U96::ONE),
+        None => U96::ZERO,
+    }
+}
+
+/// The lasting channel with the most money left, if that is more than a little.
+pub(crate) fn fullest_channel(view: &FundView) -> Option<&Channel> {
+    let unspent = |channel: &Channel| channel.limit.saturating_sub(channel.paid);
+    let lasting = view.channels.iter().filter(|channel| is_lasting(channel));
+    let fullest = lasting.max_by_key(|channel| unspent(channel))?;
+    (unspent(fullest) >= view.cents(MIN_UNSPENT_CENTS)).then_some(fullest)
+}
+
+/// The next step towards the end of a channel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Keep,
+    GiveNotice,
+    Close,
+}
+
+/// Decides what the fund's `manager` does with a channel. `holders` are the providers of the vault's members.
+pub(super) fn ending(channel: &Channel, view: &FundView, manager: Address, holders: &[u32]) -> Ending {
+    if channel.closed {
+        return Ending::Keep;
+    }
+    let has_notice = !channel.closesAt.is_zero();
+    if has_notice {
+        let is_over = channel.closesAt <= U256::from(view.now);
+        return if is_over { Ending::Close } else { Ending::Keep };
+    }
+    if channel.signer == manager {
+        return Ending::Keep;
+    }
+    // The channels name the holders, so a holder keeps the channel of a former indexer until it has a new one.
+    let payee = channel.key.payee;
+    let is_holder = holders.iter().any(|provider| U160::from(*provider) == payee);
+    let is_replaced = lasting_channel(view, payee, manager).is_some();
+    if is_replaced || !is_holder || has_to_free_money(channel, view) {
+        Ending::GiveNotice
+    } else {
+        Ending::Keep
+    }
+}
+
+/// Without free money no new channel can be opened. So the fullest ends first, while the others name the holders.
+fn has_to_free_money(channel: &Channel, view: &FundView) -> bool {
+    let is_any_ending = view.channels.iter().any(|other| !other.closed && !is_lasting(other));
+    let is_fullest = fullest_channel(view).is_some_and(|fullest| fullest.key == channel.key);
+    view.fund.free.is_zero() && !is_any_ending && is_fullest
+}
+
+#[cfg(test)]
+mod tests;

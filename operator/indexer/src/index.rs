@@ -1,0 +1,37 @@
+//! A vault's rows in the database: its journal, and the pieces and copies that follow from it. `schema.sql` describes
+//! the tables.
+//!
+//! A *slice* is what a commit adds or frees. A replicated slice is one *piece*, and a coded slice has a piece for each
+//! shard. A *copy* is one piece at one holder.
+
+pub(crate) mod commits;
+pub(crate) mod copies;
+pub(crate) mod pieces;
+pub(crate) mod receipts;
+pub(crate) mod unused;
+
+use alloy::primitives::B256;
+use sqlx::AnyPool;
+
+use self::commits::Commits;
+use self::copies::Copies;
+use self::pieces::Pieces;
+use self::unused::UnusedCopies;
+
+pub(crate) struct Index {
+    pub(crate) commits: Commits,
+    pub(crate) pieces: Pieces,
+    pub(crate) copies: Copies,
+    pub(crate) unused: UnusedCopies,
+}
+
+impl Index {
+    pub(crate) fn new(vault: B256, database: &AnyPool) -> Self {
+        Self {
+            commits: Commits::new(vault, database.clone()),
+            pieces: Pieces::new(vault, database.clone()),
+            copies: Copies::new(vault, database.clone()),
+            unused: UnusedCopies::new(vault, database.clone()),
+        }
+    }
+}

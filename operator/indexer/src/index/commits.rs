@@ -1,0 +1,207 @@
+//! The indexer's copy of a vault's journal. Storing a commit also adds and frees the slices that it names.
+
+use alloy::primitives::B256;
+use futures::TryStreamExt as _;
+use iono_storage_api::database::{hash, integer};
+use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, Refusal};
+use iono_vault::{Commit, Descriptor, Head, RETENTION, Signed, Slice, decode, encode};
+use sqlx::{AnyConnection, AnyExecutor, AnyPool};
+
+use super::pieces::wanted_copies;
+use crate::database;
+
+pub(crate) struct Commits {
+    vault: B256,
+    database: AnyPool,
+}
+
+impl Commits {
+    pub(super) fn new(vault: B256, database: AnyPool) -> Self {
+        Self { vault, database }
+    }
+
+    pub(crate) async fn head(&self) -> Result<Head, Refusal> {
+        read_head(&self.database, self.vault).await
+    }
+
+    /// A page of the commits with numbers above `after`, up to `last`.
+    pub(crate) async fn page(&self, after: u64, last: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
+        let last = last.min(after + PAGE_ITEMS as u64);
+        let mut rows = sqlx::query_scalar::<_, Vec<u8>>(
+            "SELECT body FROM index_commits WHERE vault = $1 AND number > $2 AND number <= $3 ORDER BY number",
+        )
+        .bind(&self.vault[..])
+        .bind(integer(after))
+        .bind(integer(last))
+        .fetch(&self.database);
+        let mut page = Vec::new();
+        let mut bytes = 0;
+        while bytes < PAGE_BYTES {
+            let Some(body) = rows.try_next().await? else { break };
+            bytes += body.len();
+            page.push(decode(&body)?);
+        }
+        Ok(page)
+    }
+
+    /// Appends the commits that are new, all or none. Returns the head of the last of `commits`.
+    pub(crate) async fn store(
+        &self,
+        commits: &[Signed<Commit>],
+        descriptor: &Descriptor,
+    ) -> Result<Head, Refusal> {
+        let mut checked = Vec::new();
+        for signed in commits {
+            checked.push(signed.check(&descriptor.key)?);
+        }
+        let mut writing = database::write(&self.database).await?;
+        let mut present = read_head(&mut *writing, self.vault).await?;
+        for (signed, (commit, head)) in commits.iter().zip(&checked) {
+            if present == commit.previous {
+                self.insert(&mut writing, signed, *head).await?;
+                for slice in &commit.added {
+                    self.add_slice(&mut writing, slice, head.number, descriptor).await?;
+                }
+                for root in &commit.freed {
+                    self.free_slice(&mut writing, *root, head.number).await?;
+                }
+                present = *head;
+            } else if present.number < commit.previous.number {
+                return Err(
+                    Code::Behind.because(format_args!("the journal ends with commit {}", present.number))
+                );
+            } else if !self.contains(&mut writing, *head).await? {
+                return Err(Code::Conflict.because("the journal has another commit there"));
+            }
+        }
+        writing.commit().await?;
+        Ok(checked.last().map(|(_, head)| *head).unwrap_or_default())
+    }
+
+    /// Forgets the journal and all that follows from it.
+    pub(crate) async fn clear(&self) -> Result<(), Refusal> {
+        let mut writing = database::write(&self.database).await?;
+        for statement in [
+            "DELETE FROM index_commits WHERE vault = $1",
+            "DELETE FROM index_slices WHERE vault = $1",
+            "DELETE FROM index_pieces WHERE vault = $1",
+            "DELETE FROM index_copies WHERE vault = $1",
+            "UPDATE index_vaults SET journal_bytes = 0 WHERE vault = $1",
+        ] {
+            sqlx::query(statement).bind(&self.vault[..]).execute(&mut *writing).await?;
+        }
+        Ok(writing.commit().await?)
+    }
+
+    async fn contains(&self, writing: &mut AnyConnection, head: Head) -> Result<bool, Refusal> {
+        let row = sqlx::query("SELECT 1 FROM index_commits WHERE vault = $1 AND number = $2 AND hash = $3")
+            .bind(&self.vault[..])
+            .bind(integer(head.number))
+            .bind(&head.hash[..])
+            .fetch_optional(writing)
+            .await?;
+        Ok(row.is_some())
+    }
+
+    async fn insert(
+        &self,
+        writing: &mut AnyConnection,
+        signed: &Signed<Commit>,
+        head: Head,
+    ) -> Result<(), Refusal> {
+        let body = encode(signed);
+        sqlx::query("UPDATE index_vaults SET journal_bytes = journal_bytes + $2 WHERE vault = $1")
+            .bind(&self.vault[..])
+            .bind(body.len() as i64)
+            .execute(&mut *writing)
+            .await?;
+        sqlx::query("INSERT INTO index_commits VALUES ($1, $2, $3, $4)")
+            .bind(&self.vault[..])
+            .bind(integer(head.number))
+            .bind(&head.hash[..])
+            .bind(body)
+            .execute(&mut *writing)
+            .await?;
+        Ok(())
+    }
+
+    /// Adds a slice, its pieces, and a copy for each holder that the commit names.
+    async fn add_slice(
+        &self,
+        writing: &mut AnyConnection,
+        slice: &Slice,
+        commit_number: u64,
+        descriptor: &Descriptor,
+    ) -> Result<(), Refusal> {
+        sqlx::query("INSERT INTO index_slices VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING")
+            .bind(&self.vault[..])
+            .bind(&slice.piece.root[..])
+            .bind(i64::from(slice.piece.size))
+            .bind(encode(slice))
+            .execute(&mut *writing)
+            .await?;
+        for (piece_number, piece) in slice.pieces().iter().enumerate() {
+            sqlx::query("INSERT INTO index_pieces VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING")
+                .bind(&self.vault[..])
+                .bind(&piece.root[..])
+                .bind(&slice.piece.root[..])
+                .bind(i64::from(piece.size))
+                .bind(i64::from(wanted_copies(slice, descriptor)))
+                .bind(i64::from(slice.is_temporary))
+                .execute(&mut *writing)
+                .await?;
+            for provider in slice.holders_of(piece_number) {
+                sqlx::query("INSERT INTO index_copies VALUES ($1, $2, $3, $4, $5, 0) ON CONFLICT DO NOTHING")
+                    .bind(&self.vault[..])
+                    .bind(i64::from(*provider))
+                    .bind(&piece.root[..])
+                    .bind(i64::from(piece.size))
+                    .bind(integer(commit_number))
+                    .execute(&mut *writing)
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes a slice and its pieces. Its copies become unused, but holders delete those of a temporary slice at once.
+    async fn free_slice(
+        &self,
+        writing: &mut AnyConnection,
+        root: B256,
+        commit_number: u64,
+    ) -> Result<(), Refusal> {
+        sqlx::query(
+            "UPDATE index_copies SET kept_until = $3, number = $4 WHERE vault = $1 AND kept_until = 0
+             AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2)",
+        )
+        .bind(&self.vault[..])
+        .bind(&root[..])
+        .bind(-integer(RETENTION))
+        .bind(-integer(commit_number))
+        .execute(&mut *writing)
+        .await?;
+        for statement in [
+            "DELETE FROM index_copies WHERE vault = $1
+             AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 1)",
+            "DELETE FROM index_pieces WHERE vault = $1 AND slice = $2",
+            "DELETE FROM index_slices WHERE vault = $1 AND root = $2",
+        ] {
+            sqlx::query(statement).bind(&self.vault[..]).bind(&root[..]).execute(&mut *writing).await?;
+        }
+        Ok(())
+    }
+}
+
+async fn read_head(database: impl AnyExecutor<'_>, vault: B256) -> Result<Head, Refusal> {
+    let last: Option<(i64, Vec<u8>)> = sqlx::query_as(
+        "SELECT number, hash FROM index_commits WHERE vault = $1 ORDER BY number DESC LIMIT 1",
+    )
+    .bind(&vault[..])
+    .fetch_optional(database)
+    .await?;
+    match last {
+        Some((number, bytes)) => Ok(Head { number: number as u64, hash: hash(&bytes)? }),
+        None => Ok(Head::default()),
+    }
+}

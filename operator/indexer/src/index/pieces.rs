@@ -1,0 +1,151 @@
+//! The slices and pieces that are in use, and which of them have too few or too many copies.
+
+use alloy::primitives::B256;
+use iono_storage_api::database::hash;
+use iono_storage_api::{Code, Refusal, SliceCount};
+use iono_vault::{Descriptor, Piece, Slice, decode};
+use sqlx::AnyPool;
+
+/// Slices in a page of [`Pieces::slices_to_repair`].
+const REPAIR_PAGE_SLICES: i64 = 64;
+/// Largest number of pieces that [`Pieces::with_surplus`] returns.
+const MAX_SURPLUS_PIECES: i64 = 1_000;
+
+/// How many holders should have each piece of a slice. The shards of a coded slice need no replicas.
+pub(crate) fn wanted_copies(slice: &Slice, descriptor: &Descriptor) -> u8 {
+    if slice.shards.is_empty() { descriptor.replicas } else { 1 }
+}
+
+/// A piece that has more copies at healthy holders than it needs.
+pub(crate) struct SurplusPiece {
+    pub(crate) piece: Piece,
+    pub(crate) wanted_copies: i64,
+    pub(crate) is_temporary: bool,
+}
+
+pub(crate) struct Pieces {
+    vault: B256,
+    database: AnyPool,
+}
+
+impl Pieces {
+    pub(super) fn new(vault: B256, database: AnyPool) -> Self {
+        Self { vault, database }
+    }
+
+    /// A slice that is not freed.
+    pub(crate) async fn slice(&self, root: B256) -> Result<Slice, Refusal> {
+        let record: Option<Vec<u8>> =
+            sqlx::query_scalar("SELECT record FROM index_slices WHERE vault = $1 AND root = $2")
+                .bind(&self.vault[..])
+                .bind(&root[..])
+                .fetch_optional(&self.database)
+                .await?;
+        let record = record.ok_or_else(|| Code::UnknownPiece.because("the vault has no such slice"))?;
+        Ok(decode(&record)?)
+    }
+
+    /// The piece with this root, if it is in use.
+    pub(crate) async fn get(&self, root: B256) -> Result<Option<Piece>, Refusal> {
+        let size: Option<i64> =
+            sqlx::query_scalar("SELECT size FROM index_pieces WHERE vault = $1 AND root = $2")
+                .bind(&self.vault[..])
+                .bind(&root[..])
+                .fetch_optional(&self.database)
+                .await?;
+        Ok(size.map(|size| Piece { root, size: size as u32 }))
+    }
+
+    pub(crate) async fn count_slices(&self) -> Result<SliceCount, Refusal> {
+        let (slices, bytes, replicas, shards): (i64, i64, i64, i64) = sqlx::query_as(
+            "SELECT COUNT(*), CAST(COALESCE(SUM(size), 0) AS BIGINT),
+                (SELECT COALESCE(MIN(copies), -1) FROM index_health WHERE vault = $1 AND root = slice AND wanted > 0),
+                (SELECT COALESCE(MIN(shards), -1) FROM (SELECT COUNT(NULLIF(copies, 0)) AS shards FROM index_health
+                    WHERE vault = $1 AND root <> slice AND wanted > 0 GROUP BY slice) AS coded)
+             FROM index_slices WHERE vault = $1",
+        )
+        .bind(&self.vault[..])
+        .fetch_one(&self.database)
+        .await?;
+        // A minimum of -1 says that the vault has no slice of that kind.
+        Ok(SliceCount {
+            slices: slices as u64,
+            bytes: bytes as u64,
+            min_replicas: replicas.try_into().ok(),
+            min_shards: shards.try_into().ok(),
+        })
+    }
+
+    /// A page of the slices that have a piece with exactly `copies` copies, which is too few.
+    pub(crate) async fn slices_to_repair(
+        &self,
+        copies: u8,
+        after: Option<B256>,
+    ) -> Result<Vec<B256>, Refusal> {
+        let after = after.map(|root| root.to_vec()).unwrap_or_default();
+        let roots: Vec<Vec<u8>> = sqlx::query_scalar(
+            "SELECT DISTINCT slice FROM index_health WHERE vault = $1 AND slice > $2 AND wanted > $3 AND copies = $3
+             ORDER BY slice LIMIT $4",
+        )
+        .bind(&self.vault[..])
+        .bind(after)
+        .bind(i64::from(copies))
+        .bind(REPAIR_PAGE_SLICES)
+        .fetch_all(&self.database)
+        .await?;
+        roots.iter().map(|root| hash(root)).collect()
+    }
+
+    /// Whether healthy holders alone have all wanted copies of every piece.
+    pub(crate) async fn are_all_at_healthy_holders(&self) -> Result<bool, Refusal> {
+        let lacking =
+            sqlx::query("SELECT 1 FROM index_health WHERE vault = $1 AND healthy_copies < wanted LIMIT 1")
+                .bind(&self.vault[..])
+                .fetch_optional(&self.database)
+                .await?;
+        Ok(lacking.is_none())
+    }
+
+    pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, Refusal> {
+        let rows: Vec<(Vec<u8>, i64, i64, i64)> = sqlx::query_as(
+            "SELECT root, size, wanted, is_temporary FROM index_health
+             WHERE vault = $1 AND healthy_copies > wanted LIMIT $2",
+        )
+        .bind(&self.vault[..])
+        .bind(MAX_SURPLUS_PIECES)
+        .fetch_all(&self.database)
+        .await?;
+        let mut pieces = Vec::new();
+        for (root, size, wanted_copies, is_temporary) in rows {
+            let piece = Piece { root: hash(&root)?, size: size as u32 };
+            pieces.push(SurplusPiece { piece, wanted_copies, is_temporary: is_temporary == 1 });
+        }
+        Ok(pieces)
+    }
+
+    /// Wants no more copies of a slice if it is temporary. Returns whether it is.
+    pub(crate) async fn give_up_if_temporary(&self, slice: B256) -> Result<bool, Refusal> {
+        let updated = sqlx::query(
+            "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND slice = $2 AND is_temporary = 1",
+        )
+        .bind(&self.vault[..])
+        .bind(&slice[..])
+        .execute(&self.database)
+        .await?;
+        Ok(updated.rows_affected() > 0)
+    }
+
+    /// Wants no more copies of temporary slices that no member has. An index that was lost may have deleted them.
+    pub(crate) async fn give_up_vanished_temporary(&self) -> Result<(), Refusal> {
+        sqlx::query(
+            "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND is_temporary = 1 AND wanted > 0 AND NOT EXISTS
+             (SELECT 1 FROM index_pieces p JOIN index_copies c ON c.vault = p.vault AND c.root = p.root
+              JOIN index_holders h ON h.vault = c.vault AND h.provider = c.provider
+              WHERE p.vault = $1 AND p.slice = index_pieces.slice)",
+        )
+        .bind(&self.vault[..])
+        .execute(&self.database)
+        .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,176 @@
+//! Copies that nobody needs any more, and that holders keep and bill for a while: for [`RETENTION`] after the vault has
+//! freed them, and for [`GRACE`] after the indexer has released them.
+//!
+//! A row first has minus that time in `kept_until`. [`UnusedCopies::begin_retention`] makes it the chain's time of the
+//! end, and [`UnusedCopies::forget_expired`] removes the row then.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::B256;
+use iono_storage_api::Refusal;
+use iono_storage_api::database::{hash, integer};
+use iono_vault::{GRACE, MIN_BILLED_BYTES, Piece, RETENTION};
+use parking_lot::Mutex;
+use sqlx::AnyPool;
+
+/// A piece that a holder keeps although it is not needed there.
+#[derive(Clone, Copy)]
+pub(crate) struct UnusedCopy {
+    pub(crate) piece: Piece,
+    /// Minus the number of the commit that freed the piece, or 0 if the piece is in use at other holders.
+    number: i64,
+}
+
+impl UnusedCopy {
+    fn kept_seconds(self) -> u64 {
+        let is_freed = self.number < 0;
+        if is_freed { RETENTION } else { GRACE }
+    }
+}
+
+pub(crate) struct UnusedCopies {
+    vault: B256,
+    database: AnyPool,
+    /// Holders that have shown which unused copies they still keep.
+    checked: Mutex<BTreeSet<u32>>,
+}
+
+impl UnusedCopies {
+    pub(super) fn new(vault: B256, database: AnyPool) -> Self {
+        Self { vault, database, checked: Mutex::default() }
+    }
+
+    pub(crate) fn is_checked(&self, provider: u32) -> bool {
+        self.checked.lock().contains(&provider)
+    }
+
+    pub(crate) fn note_checked(&self, provider: u32) {
+        self.checked.lock().insert(provider);
+    }
+
+    /// Has each holder show its unused copies at its next audit.
+    pub(crate) fn check_all_again(&self) {
+        self.checked.lock().clear();
+    }
+
+    /// The bytes for which a holder earns rent: the journal, its copies in use, and the unused copies that it keeps
+    /// beyond the chain's time `since`.
+    pub(crate) async fn billed_bytes(&self, provider: u32, since: u64) -> Result<u64, Refusal> {
+        let bytes: i64 = sqlx::query_scalar(
+            "SELECT journal_bytes + (SELECT CAST(COALESCE(SUM(CASE WHEN size < $3 THEN $3 ELSE size END), 0) AS BIGINT)
+                FROM index_copies WHERE vault = $1 AND provider = $2 AND (kept_until <= 0 OR kept_until > $4))
+             FROM index_vaults WHERE vault = $1",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(i64::from(MIN_BILLED_BYTES))
+        .bind(integer(since))
+        .fetch_one(&self.database)
+        .await?;
+        Ok(bytes as u64)
+    }
+
+    /// Turns a copy that is in use into one that the indexer has released.
+    pub(crate) async fn note_released(&self, provider: u32, root: B256) -> Result<(), Refusal> {
+        sqlx::query(
+            "UPDATE index_copies SET kept_until = $4 WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until = 0",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(&root[..])
+        .bind(-integer(GRACE))
+        .execute(&self.database)
+        .await?;
+        Ok(())
+    }
+
+    /// Lets the time for which a holder keeps its newly unused copies run from the chain's time `now`.
+    pub(crate) async fn begin_retention(&self, provider: u32, now: u64) -> Result<(), Refusal> {
+        sqlx::query(
+            "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(integer(now))
+        .execute(&self.database)
+        .await?;
+        Ok(())
+    }
+
+    /// Forgets the copies that their holders have deleted by the chain's time `now`.
+    pub(crate) async fn forget_expired(&self, now: u64) -> Result<(), Refusal> {
+        sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND kept_until > 0 AND kept_until <= $2")
+            .bind(&self.vault[..])
+            .bind(integer(now))
+            .execute(&self.database)
+            .await?;
+        Ok(())
+    }
+
+    /// Looks up a root that a holder lists as unused. It has to be a lasting piece in use, or a freed piece that the
+    /// index knows only at other holders.
+    pub(crate) async fn recognise(&self, provider: u32, root: B256) -> Result<Option<UnusedCopy>, Refusal> {
+        let row: Option<(i64, i64)> = sqlx::query_as(
+            "SELECT size, CAST(0 AS BIGINT) FROM index_pieces WHERE vault = $1 AND root = $2 AND is_temporary = 0
+             UNION ALL SELECT size, number FROM index_copies WHERE vault = $1 AND root = $2 AND number < 0 AND NOT EXISTS
+             (SELECT 1 FROM index_copies WHERE vault = $1 AND provider = $3 AND root = $2) LIMIT 1",
+        )
+        .bind(&self.vault[..])
+        .bind(&root[..])
+        .bind(i64::from(provider))
+        .fetch_optional(&self.database)
+        .await?;
+        Ok(row.map(|(size, number)| UnusedCopy { piece: Piece { root, size: size as u32 }, number }))
+    }
+
+    /// Notes an unused copy. One that is known to be unused keeps its time.
+    pub(crate) async fn add(&self, provider: u32, copy: UnusedCopy) -> Result<(), Refusal> {
+        sqlx::query(
+            "INSERT INTO index_copies VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (vault, provider, root)
+             DO UPDATE SET kept_until = $6 WHERE index_copies.kept_until = 0",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(&copy.piece.root[..])
+        .bind(i64::from(copy.piece.size))
+        .bind(copy.number)
+        .bind(-integer(copy.kept_seconds()))
+        .execute(&self.database)
+        .await?;
+        Ok(())
+    }
+
+    /// A holder's first freed copy from the root `from` on that has at least `min_bytes`.
+    pub(crate) async fn first_freed(
+        &self,
+        provider: u32,
+        from: B256,
+        min_bytes: u32,
+    ) -> Result<Option<UnusedCopy>, Refusal> {
+        let row: Option<(Vec<u8>, i64, i64)> = sqlx::query_as(
+            "SELECT root, size, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND number < 0
+             AND size >= $4 ORDER BY root LIMIT 1",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(&from[..])
+        .bind(i64::from(min_bytes))
+        .fetch_optional(&self.database)
+        .await?;
+        let Some((root, size, number)) = row else { return Ok(None) };
+        Ok(Some(UnusedCopy { piece: Piece { root: hash(&root)?, size: size as u32 }, number }))
+    }
+
+    /// Forgets a holder's copies that were freed by the same commit as `copy`, or by an earlier one.
+    pub(crate) async fn forget_freed_up_to(&self, provider: u32, copy: UnusedCopy) -> Result<(), Refusal> {
+        sqlx::query(
+            "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(copy.number)
+        .execute(&self.database)
+        .await?;
+        Ok(())
+    }
+}

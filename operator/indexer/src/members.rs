@@ -1,0 +1,186 @@
+//! A vault's holders: their records, in memory and in the database, and the connections to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy::primitives::B256;
+use iono_storage_api::{Code, Dialer, Holder, HolderHealth, Refusal, Sources};
+use iono_vault::{decode, encode};
+use parking_lot::Mutex;
+use sqlx::{Any, AnyPool, Transaction};
+
+use crate::database;
+use crate::member::Member;
+
+/// Members by the id of their provider.
+pub(crate) type MemberMap = BTreeMap<u32, Member>;
+
+pub(crate) struct Members {
+    vault: B256,
+    database: AnyPool,
+    dialer: Dialer,
+    /// Only the vault's round changes the records, so nothing comes between its reading and its writing of one.
+    records: Mutex<MemberMap>,
+    connections: Mutex<BTreeMap<u32, Holder>>,
+    /// Holders that have missed the last heartbeat, or failed a request since.
+    failing: Mutex<BTreeSet<u32>>,
+}
+
+pub(crate) async fn read_records(database: &AnyPool, vault: B256) -> Result<MemberMap, Refusal> {
+    let rows: Vec<(i64, Vec<u8>)> =
+        sqlx::query_as("SELECT provider, record FROM index_holders WHERE vault = $1")
+            .bind(&vault[..])
+            .fetch_all(database)
+            .await?;
+    rows.into_iter().map(|(provider, record)| Ok((provider as u32, decode(&record)?))).collect()
+}
+
+/// The column by which the view `index_health` counts a holder's copies.
+fn standing(health: HolderHealth) -> i64 {
+    match health {
+        HolderHealth::Healthy => 2,
+        _ if health.counts() => 1,
+        _ => 0,
+    }
+}
+
+impl Members {
+    pub(crate) async fn load(vault: B256, database: AnyPool, dialer: Dialer) -> Result<Self, Refusal> {
+        let records = read_records(&database, vault).await?;
+        Ok(Self {
+            vault,
+            database,
+            dialer,
+            records: Mutex::new(records),
+            connections: Mutex::default(),
+            failing: Mutex::default(),
+        })
+    }
+
+    /// A copy of all records.
+    pub(crate) fn all(&self) -> MemberMap {
+        self.records.lock().clone()
+    }
+
+    /// A copy of one record.
+    pub(crate) fn get(&self, provider: u32) -> Option<Member> {
+        self.records.lock().get(&provider).cloned()
+    }
+
+    pub(crate) fn providers(&self) -> Vec<u32> {
+        self.providers_where(|_| true)
+    }
+
+    /// The holders whose copies count.
+    pub(crate) fn counted(&self) -> Vec<u32> {
+        self.providers_where(|member| member.health().counts())
+    }
+
+    pub(crate) fn providers_where(&self, is_wanted: fn(&Member) -> bool) -> Vec<u32> {
+        let records = self.records.lock();
+        records.iter().filter(|(_, member)| is_wanted(member)).map(|(provider, _)| *provider).collect()
+    }
+
+    /// Changes a member or adds one, durably. Nothing is written if nothing changes.
+    pub(crate) async fn update(
+        &self,
+        provider: u32,
+        change: impl FnOnce(&mut Member),
+    ) -> Result<(), Refusal> {
+        let before = self.get(provider);
+        let mut member = before.clone().unwrap_or_default();
+        change(&mut member);
+        if before.is_some_and(|before| encode(&before) == encode(&member)) {
+            return Ok(());
+        }
+        self.save(MemberMap::from([(provider, member)])).await
+    }
+
+    /// Writes members, all or none.
+    pub(crate) async fn save(&self, changed: MemberMap) -> Result<(), Refusal> {
+        let writing = database::write(&self.database).await?;
+        self.save_and_commit(writing, changed).await
+    }
+
+    /// Writes members together with what the transaction has written already.
+    pub(crate) async fn save_and_commit(
+        &self,
+        mut writing: Transaction<'static, Any>,
+        changed: MemberMap,
+    ) -> Result<(), Refusal> {
+        for (provider, member) in &changed {
+            sqlx::query(
+                "INSERT INTO index_holders VALUES ($1, $2, $3, $4)
+                 ON CONFLICT (vault, provider) DO UPDATE SET standing = $3, record = $4",
+            )
+            .bind(&self.vault[..])
+            .bind(i64::from(*provider))
+            .bind(standing(member.health()))
+            .bind(encode(member))
+            .execute(&mut *writing)
+            .await?;
+        }
+        writing.commit().await?;
+        self.records.lock().extend(changed);
+        Ok(())
+    }
+
+    /// Forgets a holder and its copies.
+    pub(crate) async fn remove(&self, provider: u32) -> Result<(), Refusal> {
+        for statement in [
+            "DELETE FROM index_copies WHERE vault = $1 AND provider = $2",
+            "DELETE FROM index_holders WHERE vault = $1 AND provider = $2",
+        ] {
+            sqlx::query(statement)
+                .bind(&self.vault[..])
+                .bind(i64::from(provider))
+                .execute(&self.database)
+                .await?;
+        }
+        self.records.lock().remove(&provider);
+        self.connections.lock().remove(&provider);
+        Ok(())
+    }
+
+    /// The connection to a member's holder.
+    pub(crate) fn holder(&self, provider: u32) -> Result<Holder, Refusal> {
+        let endpoint = self.records.lock().get(&provider).and_then(|member| member.endpoint.clone());
+        let Some(endpoint) = endpoint else {
+            return Err(Code::Unavailable.because("its provider has not said where it is"));
+        };
+        let mut connections = self.connections.lock();
+        if connections.get(&provider).is_none_or(|holder| holder.endpoint != endpoint) {
+            connections.insert(provider, Holder::new(&self.dialer, endpoint, self.vault)?);
+        }
+        Ok(connections[&provider].clone())
+    }
+
+    pub(crate) fn replace_failing(&self, providers: BTreeSet<u32>) {
+        *self.failing.lock() = providers;
+    }
+}
+
+impl Sources for Members {
+    fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)> {
+        let members = self.all();
+        let mut holders = Vec::new();
+        for &provider in members.keys() {
+            if let Ok(holder) = self.holder(provider) {
+                holders.push((provider, holder));
+            }
+        }
+        holders.sort_by_cached_key(|(provider, _)| {
+            // Otherwise a holder could hide a piece, and earn by sending it for its repair.
+            let is_suspect = members[provider].has_failed_an_audit_lately();
+            (self.is_failing(*provider), is_suspect, !first.contains(provider), rand::random::<u8>())
+        });
+        holders
+    }
+
+    fn is_failing(&self, provider: u32) -> bool {
+        self.failing.lock().contains(&provider)
+    }
+
+    fn note_failure(&self, provider: u32) {
+        self.failing.lock().insert(provider);
+    }
+}

@@ -1,0 +1,100 @@
+//! When a holder is paid, and how much.
+//!
+//! A holder first *earns* into its [`Account`](crate::account::Account), in two ways:
+//!
+//! - [`rent`], in an audit round (hourly by default), for the time since its rent was last counted, and only if it
+//!   has passed that round's audit at the first attempt;
+//! - [`traffic`], in each cycle (ten minutes by default), for the bytes that readers have signed receipts for.
+//!
+//! Right after that, [`payout`] sends each holder that has answered the round's heartbeat a voucher for all that it has
+//! earned, as far as the fund has money for its channel. The holder redeems vouchers on the chain by itself.
+//!
+//! [`terms`] sets a holder's prices and the time from which it earns. [`fee`] is the indexer's own pay, and [`deposit`]
+//! is money that stays reserved without being owed.
+
+pub(crate) mod deposit;
+pub(crate) mod fee;
+mod payout;
+mod rent;
+pub(crate) mod terms;
+mod traffic;
+
+use std::sync::Arc;
+
+use iono_storage_api::{FundView, PreciseAmount, Refusal};
+
+use self::deposit::Deposit;
+use self::fee::IndexerFee;
+use crate::audit::rules::Visit;
+use crate::heartbeat::States;
+use crate::standby;
+use crate::vault::Vault;
+
+/// All payments of one vault.
+pub(crate) struct Payments {
+    vault: Arc<Vault>,
+    pub(crate) fee: IndexerFee,
+    pub(crate) deposit: Deposit,
+}
+
+impl Payments {
+    pub(crate) async fn load(vault: Arc<Vault>) -> Result<Self, Refusal> {
+        Ok(Self {
+            fee: IndexerFee::load(Arc::clone(&vault)).await?,
+            deposit: Deposit::new(Arc::clone(&vault)),
+            vault,
+        })
+    }
+
+    /// Pays rent and traffic in an audit round, and then tops the deposits up.
+    pub(crate) async fn settle_after_audit(
+        &self,
+        view: &mut FundView,
+        states: &States,
+        visits: &[Visit],
+    ) -> Result<(), Refusal> {
+        // If nobody answers, the fault is likely the indexer's, and no holder should lose rent by it.
+        if states.is_empty() {
+            return Ok(());
+        }
+        let senders = traffic::senders(&self.vault, states);
+        let rent = rent::count(&self.vault, view, states, visits).await?;
+        let paid = self.count_traffic_and_pay(view, states, &senders, rent).await;
+        self.deposit.top_up(view).await?;
+        paid
+    }
+
+    /// Pays traffic in a cycle between two audit rounds. Without new traffic it does not read the chain.
+    pub(crate) async fn settle_traffic(&self, states: &States) -> Result<(), Refusal> {
+        let senders = traffic::senders(&self.vault, states);
+        if senders.is_empty() {
+            return Ok(());
+        }
+        let mut view = self.vault.read_fund().await?;
+        self.count_traffic_and_pay(&mut view, states, &senders, PreciseAmount::ZERO).await
+    }
+
+    /// Does all that it can, and returns the first failure. `rent` is what all holders have just earned as rent.
+    async fn count_traffic_and_pay(
+        &self,
+        view: &mut FundView,
+        states: &States,
+        senders: &[u32],
+        rent: PreciseAmount,
+    ) -> Result<(), Refusal> {
+        let mut outcome = Ok(());
+        let mut earned_by_holders = rent;
+        for provider in senders {
+            match traffic::count(&self.vault, view, *provider, &states[provider]).await {
+                Ok(amount) => earned_by_holders += amount,
+                Err(refusal) => outcome = outcome.and(Err(refusal)),
+            }
+        }
+        let max_reserve = payout::max_reserve(&self.vault, view);
+        for (provider, state) in states {
+            outcome = outcome.and(payout::pay(&self.vault, view, *provider, state, max_reserve).await);
+        }
+        outcome = outcome.and(self.fee.count(view, earned_by_holders).await);
+        outcome.and(standby::prevent_takeover(&self.vault, view).await)
+    }
+}

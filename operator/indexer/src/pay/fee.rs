@@ -1,0 +1,133 @@
+//! The indexer's own pay, through a channel like a holder's.
+
+use std::sync::Arc;
+
+use alloy::primitives::U256;
+use alloy::primitives::aliases::U160;
+use iono_storage_api::{Fee, FundView, PreciseAmount, Refusal, TokenUnits, is_lasting};
+use iono_usage::Channel;
+use iono_vault::{MONTH, decode, encode};
+use parking_lot::Mutex;
+
+use crate::account::Account;
+use crate::channels::Channels;
+use crate::channels::rules::Reserve;
+use crate::vault::Vault;
+
+/// A smaller amount is not worth the gas of redeeming it, unless its channel is ending.
+const MIN_REDEEM_CENTS: u64 = 100;
+
+/// What the indexer earns in `seconds` during which the holders have earned `earned_by_holders`.
+fn earned_fee(fee: Fee, earned_by_holders: PreciseAmount, seconds: u64, view: &FundView) -> PreciseAmount {
+    let share = earned_by_holders * U256::from(fee.percent) / U256::from(100);
+    let monthly_part = amount_of_cents(fee.monthly_cents, view) * U256::from(seconds) / U256::from(MONTH);
+    share + monthly_part
+}
+
+fn is_worth_redeeming(signed: TokenUnits, channel: &Channel, view: &FundView) -> bool {
+    let minimum = if is_lasting(channel) { view.cents(MIN_REDEEM_CENTS) } else { TokenUnits::ONE };
+    !channel.closed && signed >= channel.paid + minimum
+}
+
+/// Unlike [`FundView::cents`], this gives nothing for no cents.
+fn amount_of_cents(cents: u32, view: &FundView) -> PreciseAmount {
+    if cents == 0 { PreciseAmount::ZERO } else { view.precise(view.cents(cents.into())) }
+}
+
+/// The indexer's account with one vault.
+pub(crate) struct IndexerFee {
+    vault: Arc<Vault>,
+    account: Mutex<Account>,
+}
+
+impl IndexerFee {
+    pub(super) async fn load(vault: Arc<Vault>) -> Result<Self, Refusal> {
+        let record: Vec<u8> = sqlx::query_scalar("SELECT fee FROM index_vaults WHERE vault = $1")
+            .bind(&vault.id[..])
+            .fetch_one(&vault.parts.database)
+            .await?;
+        Ok(Self { account: Mutex::new(decode(&record)?), vault })
+    }
+
+    pub(crate) fn signed(&self) -> TokenUnits {
+        self.account.lock().signed
+    }
+
+    /// Opens the indexer's channel. The first one that it has with a fund pays the fee for the setup.
+    pub(crate) async fn open_channel(&self, view: &mut FundView) -> Result<(), Refusal> {
+        let fee = self.vault.parts.settings.fee;
+        if fee == Fee::default() {
+            return Ok(());
+        }
+        let mut account = self.account();
+        let payee = self.payee();
+        let had_channel =
+            account.has_channel() || view.channels.iter().any(|channel| channel.key.payee == payee);
+        let setup_fee =
+            if had_channel { PreciseAmount::ZERO } else { amount_of_cents(fee.setup_cents, view) };
+        let setup_units = view.units(setup_fee);
+        let channel = Channels::of(&self.vault).open(view, payee, setup_units).await?;
+        account.follow(&channel, view);
+        account.earned += setup_fee;
+        account.signed = account.signed.max(setup_units);
+        self.save(account).await
+    }
+
+    /// Adds the fee since it was last counted, and signs it.
+    pub(super) async fn count(
+        &self,
+        view: &mut FundView,
+        earned_by_holders: PreciseAmount,
+    ) -> Result<(), Refusal> {
+        let settings = &self.vault.parts.settings;
+        let mut account = self.account();
+        if !account.has_channel() {
+            return Ok(());
+        }
+        let elapsed_seconds = account.counted_at.map_or(0, |counted_at| view.now.saturating_sub(counted_at));
+        // The indexer does not bill the time for which it was stopped.
+        let seconds = elapsed_seconds.min(settings.max_seconds_between_audits());
+        account.earned += earned_fee(settings.fee, earned_by_holders, seconds, view);
+        account.counted_at = account.counted_at.max(Some(view.now));
+
+        let reserve = Reserve {
+            minimum: PreciseAmount::ZERO,
+            target: amount_of_cents(settings.fee.monthly_cents, view),
+        };
+        let covered = Channels::of(&self.vault).cover(view, self.payee(), &mut account, reserve).await;
+        // What is earned is saved even if the channel could not be raised.
+        self.save(account).await?;
+        covered.map(drop)
+    }
+
+    pub(crate) async fn redeem_if_worth_it(&self, view: &FundView) -> Result<(), Refusal> {
+        let channels = Channels::of(&self.vault);
+        let account = self.account();
+        let channel = view.channel(&channels.key(self.payee(), &account));
+        if channel.is_some_and(|channel| is_worth_redeeming(account.signed, channel, view)) {
+            channels.redeem(view, self.payee(), &account).await?;
+        }
+        Ok(())
+    }
+
+    fn account(&self) -> Account {
+        self.account.lock().clone()
+    }
+
+    fn payee(&self) -> U160 {
+        self.vault.parts.sender.address().into()
+    }
+
+    async fn save(&self, account: Account) -> Result<(), Refusal> {
+        sqlx::query("UPDATE index_vaults SET fee = $2 WHERE vault = $1")
+            .bind(&self.vault.id[..])
+            .bind(encode(&account))
+            .execute(&self.vault.parts.database)
+            .await?;
+        *self.account.lock() = account;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

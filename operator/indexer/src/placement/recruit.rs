@@ -1,0 +1,163 @@
+//! Chooses new holders: at random by their weights, and with different owners and networks.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use alloy::primitives::{Address, U256};
+use futures::future::join_all;
+use iono_client::chain::CallContext as _;
+use iono_client::providers::Provider;
+use iono_storage_api::{Code, FundView, Holder, Refusal, STORAGE};
+use iono_usage::Channel;
+use iono_vault::{Endpoint, GRACE, MAX_PIECE_BYTES, choose};
+use rand::seq::SliceRandom as _;
+
+use super::candidate::Candidate;
+use super::roster;
+use crate::members::MemberMap;
+use crate::vault::Vault;
+
+/// Providers that are asked for an offer at the same time.
+const PROVIDERS_AT_ONCE: usize = 32;
+/// No more providers are asked when there are this many candidates for each vacancy.
+const CANDIDATES_PER_VACANCY: usize = 4;
+/// An offer with less room is ignored.
+const MIN_OFFERED_BYTES: u64 = 8 * MAX_PIECE_BYTES as u64;
+/// A former holder is not chosen again for this time. By then it has deleted the vault, and asks for no arrears.
+const RETURN_AFTER_SECONDS: u64 = 2 * GRACE;
+
+/// Adds members until the vault has as many as it wants. It fails if the vault then has too few for a write.
+pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+    let descriptor = vault.descriptor();
+    let mut vacancies = roster::count_vacancies(vault).await?;
+    if vacancies == 0 {
+        return Ok(());
+    }
+    let members = vault.members.all();
+    let mut providers = Provider::all(vault.parts.market.client().await?.chain()).await?;
+    let holding = providers.iter().filter(|provider| members.contains_key(&provider.id));
+    let mut regions: Vec<u16> = holding.map(|provider| provider.record.region).collect();
+    providers.retain(|provider| !members.contains_key(&provider.id) && is_eligible(provider, view));
+    providers.shuffle(&mut rand::rng());
+    let mut candidates = ask_for_offers(vault, &providers, vacancies * CANDIDATES_PER_VACANCY).await;
+    let mut taken = Taken::by(vault, &members).await;
+
+    while vacancies > 0 {
+        let weights = candidates.iter().map(|candidate| candidate.weight(&regions)).enumerate();
+        let Some(position) = choose(weights, 1, &mut rand::rng()).pop() else { break };
+        let Candidate { provider, endpoint, region, .. } = candidates.swap_remove(position);
+        let owner = owner_of(vault, provider).await?;
+        let network = network_of(&endpoint).await;
+        if taken.includes(owner, network) {
+            continue;
+        }
+        vault.members.update(provider, |member| member.endpoint = Some(endpoint)).await?;
+        tracing::info!(vault = %vault.id, provider, "chose a holder");
+        taken.owners.insert(owner);
+        taken.networks.extend(network);
+        regions.push(region);
+        vacancies -= 1;
+    }
+
+    let found = vault.members.counted().len();
+    let needed = descriptor.needed_holders();
+    if found < needed {
+        let message = format!(
+            "{found} of {needed} providers with different owners and networks offer storage for at most {}",
+            descriptor.ceiling
+        );
+        return Err(Code::Unavailable.because(message));
+    }
+    Ok(())
+}
+
+fn is_eligible(provider: &Provider, view: &FundView) -> bool {
+    let has_ended_long_ago = |channel: &Channel| {
+        let had_notice = !channel.closesAt.is_zero();
+        channel.closed
+            && had_notice
+            && channel.closesAt + U256::from(RETURN_AFTER_SECONDS) < U256::from(view.now)
+    };
+    let takes_token = provider.record.tokens.bit(view.token.id.into());
+    let is_in_business = ["open", "gateway"].contains(&provider.state());
+    takes_token && is_in_business && view.channels_of(provider.id).all(has_ended_long_ago)
+}
+
+/// Asks the providers in their order, until there are `enough` candidates.
+async fn ask_for_offers(vault: &Vault, providers: &[Provider], enough: usize) -> Vec<Candidate> {
+    let mut candidates = Vec::new();
+    for batch in providers.chunks(PROVIDERS_AT_ONCE) {
+        let answers = join_all(batch.iter().map(|provider| ask_for_offer(vault, provider))).await;
+        candidates.extend(answers.into_iter().flatten());
+        if candidates.len() >= enough {
+            break;
+        }
+    }
+    candidates
+}
+
+async fn ask_for_offer(vault: &Vault, provider: &Provider) -> Option<Candidate> {
+    let endpoint = vault.parts.market.service_of(provider, STORAGE).await.ok()??;
+    let holder = Holder::new(&vault.parts.dialer, endpoint.clone(), vault.id).ok()?;
+    let offer = holder.offer().await.ok()?;
+    let is_usable = offer.provider == provider.id
+        && offer.prices.is_within(vault.descriptor().ceiling)
+        && offer.free >= MIN_OFFERED_BYTES;
+    is_usable.then_some(Candidate {
+        provider: provider.id,
+        endpoint,
+        free_bytes: offer.free,
+        region: provider.record.region,
+        trust_tier: provider.profile.trust_tier,
+    })
+}
+
+/// The first 24 bits of a public IPv4 address, or the first 48 of an IPv6 address.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Network {
+    V4(u32),
+    V6(u128),
+}
+
+/// The owners and networks that a vault's members have. Holders that share one are likely to fail together.
+#[derive(Default)]
+struct Taken {
+    owners: BTreeSet<Address>,
+    networks: BTreeSet<Network>,
+}
+
+impl Taken {
+    async fn by(vault: &Vault, members: &MemberMap) -> Self {
+        let mut taken = Self::default();
+        for (provider, member) in members {
+            taken.owners.extend(owner_of(vault, *provider).await.ok());
+            if let Some(endpoint) = &member.endpoint {
+                taken.networks.extend(network_of(endpoint).await);
+            }
+        }
+        taken
+    }
+
+    fn includes(&self, owner: Address, network: Option<Network>) -> bool {
+        self.owners.contains(&owner) || network.is_some_and(|network| self.networks.contains(&network))
+    }
+}
+
+async fn owner_of(vault: &Vault, provider: u32) -> Result<Address, Refusal> {
+    let registry = vault.parts.market.client().await?.chain().registry();
+    let owner = registry.ownerOf(U256::from(provider)).call().await;
+    Ok(owner.or_call("cannot read a provider's owner")?)
+}
+
+/// Returns `None` if the endpoint has no address, or a private one.
+async fn network_of(endpoint: &Endpoint) -> Option<Network> {
+    let mut addresses = tokio::net::lookup_host(endpoint.address()).await.ok()?;
+    let address = addresses.next()?.ip();
+    if !iono_net::is_public(address) {
+        return None;
+    }
+    Some(match address {
+        IpAddr::V4(address) => Network::V4(address.to_bits() >> (32 - 24)),
+        IpAddr::V6(address) => Network::V6(address.to_bits() >> (128 - 48)),
+    })
+}

@@ -1,0 +1,66 @@
+//! Which steps of a round are due. No I/O.
+
+use std::time::{Duration, Instant};
+
+use crate::audit::rules::Visit;
+use crate::repair::MAX_REPAIR_TIME;
+
+pub(super) struct Schedule {
+    audit_interval: Duration,
+    /// The time between two payments of traffic.
+    cycle_interval: Duration,
+    audited_at: Option<Instant>,
+    cycle_began_at: Option<Instant>,
+    /// The holders that counted at the last repair, or `None` if that ran out of time.
+    repaired_with: Option<Vec<u32>>,
+}
+
+impl Schedule {
+    /// A schedule in which everything is due.
+    pub(super) fn new(audit_interval: Duration, cycle_interval: Duration) -> Self {
+        Self { audit_interval, cycle_interval, audited_at: None, cycle_began_at: None, repaired_with: None }
+    }
+
+    pub(super) fn are_audits_due(&self, now: Instant) -> bool {
+        self.audited_at.is_none_or(|audited_at| now - audited_at >= self.audit_interval)
+    }
+
+    pub(super) fn note_audits(&mut self, now: Instant) {
+        self.audited_at = Some(now);
+    }
+
+    pub(super) fn make_audits_due(&mut self) {
+        self.audited_at = None;
+    }
+
+    pub(super) fn is_cycle_due(&self, now: Instant) -> bool {
+        self.cycle_began_at.is_none_or(|began_at| now - began_at >= self.cycle_interval)
+    }
+
+    pub(super) fn note_cycle(&mut self, now: Instant) {
+        self.cycle_began_at = Some(now);
+    }
+
+    /// A repair is due when other holders count than at the last one, and after every answer to an audit, also a late
+    /// one, since that may have shown lost copies.
+    pub(super) fn is_repair_due(&self, counted_holders: &[u32], visits: &[Visit]) -> bool {
+        self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(Visit::has_answered_audit)
+    }
+
+    /// A repair that ran out of time goes on in the next round. One that has failed is not repeated before it is due
+    /// again, since each attempt costs traffic.
+    pub(super) fn note_repair(&mut self, counted_holders: Vec<u32>, duration: Duration) {
+        self.repaired_with = (duration < MAX_REPAIR_TIME).then_some(counted_holders);
+    }
+}
+
+/// Whether holders and copies that are not needed are released in this round.
+///
+/// A release counts only the copies of healthy holders, and a holder is not healthy while its audit is unanswered. So
+/// releases also follow a late answer, or a holder could prevent them by being late each time.
+pub(super) fn are_releases_due(is_audit_round: bool, visits: &[Visit]) -> bool {
+    is_audit_round || visits.iter().any(Visit::has_answered_audit)
+}
+
+#[cfg(test)]
+mod tests;
