@@ -1,4 +1,4 @@
-//! The holder's requests.
+//! The requests that the holder answers. A large body is read only after its caller has been checked.
 
 use std::sync::Arc;
 
@@ -16,7 +16,13 @@ use iono_usage::SignedVoucher;
 use iono_vault::{Commit, Custody, Receipt, Session, Signed};
 use serde::Deserialize;
 
-use crate::node::{Node, Vault};
+use crate::admission::Read;
+use crate::node::Node;
+use crate::vault::Vault;
+use crate::{attach, expiry, journal, receipts};
+
+/// Largest body of a release, which has room for a page of roots.
+const MAX_RELEASE_BYTES: usize = 64 * PAGE_ITEMS;
 
 type Shared = State<Arc<Node>>;
 type Answer<T> = Result<Record<T>, Refusal>;
@@ -56,16 +62,16 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
 }
 
 async fn offer(State(node): Shared) -> Answer<Offer> {
-    node.offer().map(Record)
+    node.parts.offer().map(Record)
 }
 
 async fn attach(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-    Record(attach): Record<Attach>,
+    Record(request): Record<Attach>,
 ) -> Answer<HolderState> {
-    node.attach(caller, id, attach).await.map(Record)
+    attach::attach(&node.parts, &node.ledger, caller, id, request).await.map(Record)
 }
 
 async fn state(
@@ -73,9 +79,10 @@ async fn state(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<HolderState> {
-    // Also for the standby, which watches whether rent is paid.
-    caller.require(&Vault::load(&node.database, id).await?.descriptor().keys())?;
-    node.state(id).await.map(Record)
+    let vault = Vault::load(&node.parts.database, id).await?;
+    // The standby may ask too, since it watches whether rent is paid.
+    caller.require(&vault.descriptor().keys())?;
+    attach::state(&node.parts, id).await.map(Record)
 }
 
 async fn commits(
@@ -84,8 +91,8 @@ async fn commits(
     Path(id): Path<B256>,
     Query(page): Query<After>,
 ) -> Answer<Vec<Signed<Commit>>> {
-    node.vault_for(caller, id).await?;
-    node.commits(id, page.after, PAGE_ITEMS).await.map(Record)
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    journal::page(&node.parts.database, id, page.after, PAGE_ITEMS).await.map(Record)
 }
 
 async fn commit(
@@ -93,8 +100,8 @@ async fn commit(
     Extension(caller): Extension<Caller>,
     Path((id, number)): Path<(B256, u64)>,
 ) -> Answer<Signed<Commit>> {
-    node.vault_for(caller, id).await?;
-    let found = node.commits(id, number.saturating_sub(1), 1).await?.pop();
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    let found = journal::page(&node.parts.database, id, number.saturating_sub(1), 1).await?.pop();
     found.map(Record).ok_or_else(|| Code::Behind.because("the journal ends before that commit"))
 }
 
@@ -104,8 +111,9 @@ async fn append(
     Path(id): Path<B256>,
     body: Body,
 ) -> Answer<Signed<Custody>> {
-    let vault = node.vault_for(caller, id).await?;
-    node.append(&vault, Record::read(body, MAX_BODY_BYTES).await?).await.map(Record)
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    let commits = Record::read(body, MAX_BODY_BYTES).await?;
+    journal::append(&node.parts, &vault, commits).await.map(Record)
 }
 
 async fn roots(
@@ -114,8 +122,8 @@ async fn roots(
     Path(id): Path<B256>,
     Query(page): Query<Roots>,
 ) -> Answer<Vec<B256>> {
-    node.vault_for(caller, id).await?;
-    node.roots(id, page.after, page.unused).await.map(Record)
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    node.downloads.roots(id, page.after, page.unused).await.map(Record)
 }
 
 /// The grant authorises it, since the caller may be the holder before this one.
@@ -125,14 +133,11 @@ async fn upload(
     headers: HeaderMap,
     body: Body,
 ) -> Answer<Vec<Signed<Custody>>> {
-    let grant = read_grant(
-        headers
-            .get(GRANT_HEADER)
-            .ok_or_else(|| Code::Forbidden.because("an upload needs a grant"))?
-            .as_bytes(),
-    )?;
-    // In a task of its own, so that a closed connection leaves no file without a row.
-    tokio::spawn(async move { node.upload(id, grant, body).await }).await?.map(Record)
+    let header =
+        headers.get(GRANT_HEADER).ok_or_else(|| Code::Forbidden.because("an upload needs a grant"))?;
+    let grant = read_grant(header.as_bytes())?;
+    // It runs in a task of its own, so that a closed connection leaves no file without a row.
+    tokio::spawn(async move { node.uploads.upload(id, grant, body).await }).await?.map(Record)
 }
 
 async fn read(
@@ -141,7 +146,7 @@ async fn read(
     Path((id, root)): Path<(B256, B256)>,
     Query(Wanted { start, end, audit }): Query<Wanted>,
 ) -> Result<Vec<u8>, Refusal> {
-    node.read((caller, id), root, start..end, audit).await
+    node.downloads.read(caller, id, Read { root, range: start..end, is_audit: audit }).await
 }
 
 async fn receipts(
@@ -150,8 +155,8 @@ async fn receipts(
     Path(id): Path<B256>,
     Query(page): Query<After>,
 ) -> Answer<Vec<Signed<Receipt>>> {
-    node.vault_for(caller, id).await?;
-    node.receipts(id, Session(page.after)).await.map(Record)
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    receipts::page(&node.parts.database, id, Session(page.after)).await.map(Record)
 }
 
 async fn take_receipt(
@@ -160,7 +165,8 @@ async fn take_receipt(
     Path(id): Path<B256>,
     Record(receipt): Record<Signed<Receipt>>,
 ) -> Answer<()> {
-    node.take_receipt(caller, &node.vault_for(caller, id).await?, receipt).await.map(Record)
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    node.downloads.take_receipt(caller, &vault, receipt).await.map(Record)
 }
 
 async fn release(
@@ -169,8 +175,9 @@ async fn release(
     Path(id): Path<B256>,
     body: Body,
 ) -> Answer<()> {
-    node.vault_for(caller, id).await?;
-    node.release(id, Record::read(body, 64 * PAGE_ITEMS).await?).await.map(Record)
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    let roots = Record::read(body, MAX_RELEASE_BYTES).await?;
+    expiry::release(&node.parts, id, roots).await.map(Record)
 }
 
 async fn pay(
@@ -179,6 +186,6 @@ async fn pay(
     Path(id): Path<B256>,
     Record(voucher): Record<SignedVoucher>,
 ) -> Answer<()> {
-    node.vault_for(caller, id).await?;
-    node.take_voucher(id, voucher).await.map(Record)
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    node.ledger.take_voucher(id, voucher).await.map(Record)
 }

@@ -21,9 +21,9 @@ pub(crate) struct Storage {
     pub(crate) provider: u32,
     pub(crate) listen: SocketAddr,
     pub(crate) endpoint: String,
-    /// Dollars for a terabyte and 30 days.
+    /// The price for keeping a terabyte for 30 days, in dollars.
     price: f64,
-    /// Dollars for a terabyte.
+    /// The price for sending a terabyte, in dollars.
     traffic_price: f64,
     #[serde(default = "default_reserve")]
     pub(crate) reserve_mib: u64,

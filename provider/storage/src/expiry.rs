@@ -1,120 +1,208 @@
-//! Everything that deletes. Without the vault's word, a lasting piece stays for 30 days at least.
+//! Everything that deletes. [`UnusedPiece::has_expired`] is the rule for pieces: without the vault's own word, a lasting
+//! piece stays for 30 days at least.
 
 use alloy::primitives::B256;
 use iono_storage_api::{Code, Refusal, database};
 use iono_vault::{GRACE, RETENTION};
 use sqlx::SqliteConnection;
 
-use crate::node::Node;
+use crate::parts::Parts;
 
-/// Pieces that are removed in one transaction.
-const BATCH: i64 = 200;
+/// Pieces that are looked at in one transaction.
+const BATCH_PIECES: i64 = 200;
+/// Pieces that are removed at once to make room for an upload.
+const EVICTED_PIECES: i64 = 8;
 
-impl Node {
-    /// Removes pieces that have been freed, released, or in no commit for long enough; freed temporary ones at once.
-    pub(crate) async fn expire(&self, vault: B256, now: u64) -> Result<(), Refusal> {
-        let mark = sqlx::query(
-            "UPDATE pieces SET unused_since = ? WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
-        );
-        mark.bind(database::integer(now)).bind(&vault[..]).execute(&self.database).await?;
-        let mut after = Vec::new();
-        loop {
-            let mut writing = database::write(&self.database).await?;
-            let old = sqlx::query_scalar(
-                "SELECT root FROM pieces p WHERE vault = ? AND root > ? AND (unused_since <= IIF(is_released AND NOT is_freed, ?, ?)
-                 OR is_freed AND EXISTS (SELECT 1 FROM named_pieces WHERE vault = p.vault AND root = p.root AND is_temporary))
-                 ORDER BY root LIMIT ?",
-            );
-            let old = old
-                .bind(&vault[..])
-                .bind(after)
-                .bind(database::integer(now.saturating_sub(GRACE)))
-                .bind(database::integer(now.saturating_sub(RETENTION)))
-                .bind(BATCH);
-            let mut old: Vec<Vec<u8>> = old.fetch_all(&mut *writing).await?;
-            self.remove(&mut writing, vault, &old).await?;
-            writing.commit().await?;
-            let Some(last) = old.pop() else { return Ok(()) };
-            after = last;
+/// Why a piece is not in use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Disuse {
+    /// It was uploaded, and no commit has named it.
+    Uncommitted,
+    /// A commit of the vault has freed its slice.
+    Freed,
+    /// A commit has freed its slice, which was temporary.
+    FreedTemporary,
+    /// The indexer has said that enough other holders have it.
+    Released,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct UnusedPiece {
+    disuse: Disuse,
+    /// The chain's time of the first round that found it unused, or `None` if no round has yet.
+    since: Option<u64>,
+}
+
+impl Disuse {
+    fn of(is_freed: bool, is_released: bool, is_temporary: bool) -> Self {
+        if is_freed && is_temporary {
+            Self::FreedTemporary
+        } else if is_freed {
+            Self::Freed
+        } else if is_released {
+            Self::Released
+        } else {
+            Self::Uncommitted
         }
     }
+}
 
-    /// Makes room among the pieces that no commit names, with those that an earlier round has seen. A commit that comes
-    /// for one of them after all is not acknowledged for it.
-    pub(crate) async fn remove_oldest_uncommitted(&self, vault: B256) -> Result<(), Refusal> {
-        let mut writing = database::write(&self.database).await?;
-        let old = sqlx::query_scalar(
-            "SELECT root FROM pieces WHERE vault = ? AND NOT is_committed AND unused_since IS NOT NULL ORDER BY unused_since LIMIT 8",
-        );
-        let old: Vec<Vec<u8>> = old.bind(&vault[..]).fetch_all(&mut *writing).await?;
-        if old.is_empty() {
-            return Err(Code::Full.because("the vault has too many unfinished uploads; try again in an hour"));
-        }
-        self.remove(&mut writing, vault, &old).await?;
-        Ok(writing.commit().await?)
+impl UnusedPiece {
+    fn has_expired(self, now: u64) -> bool {
+        let kept_seconds = match self.disuse {
+            Disuse::FreedTemporary => return true,
+            Disuse::Freed | Disuse::Uncommitted => RETENTION,
+            // An indexer could lie about the other copies, and the owner needs time to notice.
+            Disuse::Released => GRACE,
+        };
+        self.since.is_some_and(|since| since <= now.saturating_sub(kept_seconds))
     }
+}
 
-    /// Deletes those of temporary slices at once. The others stay readable and billed until they expire, since an
-    /// indexer could lie about the other copies.
-    pub(crate) async fn release(&self, vault: B256, roots: Vec<B256>) -> Result<(), Refusal> {
-        let mut writing = database::write(&self.database).await?;
-        for root in roots {
-            let temporary =
-                sqlx::query("SELECT 1 FROM named_pieces WHERE vault = ? AND root = ? AND is_temporary");
-            if temporary.bind(&vault[..]).bind(&root[..]).fetch_optional(&mut *writing).await?.is_some() {
-                self.remove(&mut writing, vault, &[root.to_vec()]).await?;
-            } else {
-                let mark = sqlx::query(
-                    "UPDATE pieces SET is_released = 1 WHERE vault = ? AND root = ? AND is_committed",
-                );
-                mark.bind(&vault[..]).bind(&root[..]).execute(&mut *writing).await?;
+/// Starts the time of a vault's newly unused pieces, and removes those that have expired by the chain's time `now`.
+pub(crate) async fn remove_expired(parts: &Parts, vault: B256, now: u64) -> Result<(), Refusal> {
+    sqlx::query(
+        "UPDATE pieces SET unused_since = ?
+         WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
+    )
+    .bind(database::integer(now))
+    .bind(&vault[..])
+    .execute(&parts.database)
+    .await?;
+    let mut after = None;
+    loop {
+        let mut writing = database::write(&parts.database).await?;
+        let batch = read_unused(&mut writing, vault, after).await?;
+        for (root, piece) in &batch {
+            if piece.has_expired(now) {
+                remove_piece(parts, &mut writing, vault, *root).await?;
             }
         }
-        Ok(writing.commit().await?)
+        writing.commit().await?;
+        let Some((last_root, _)) = batch.last() else { return Ok(()) };
+        after = Some(*last_root);
     }
+}
 
-    pub(crate) async fn remove_vault(&self, vault: B256) -> Result<(), Refusal> {
-        let files = self.files.clone();
-        tokio::task::spawn_blocking(move || files.remove_vault(vault)).await??;
-        let all = sqlx::query(
-            "DELETE FROM pieces WHERE vault = ?1; DELETE FROM receipts WHERE vault = ?1; DELETE FROM named_pieces WHERE vault = ?1;
-             DELETE FROM commits WHERE vault = ?1; DELETE FROM vaults WHERE vault = ?1",
-        );
-        let mut writing = database::write(&self.database).await?;
-        all.bind(&vault[..]).execute(&mut *writing).await?;
-        Ok(writing.commit().await?)
+/// A batch of the unused pieces whose roots follow `after`.
+async fn read_unused(
+    writing: &mut SqliteConnection,
+    vault: B256,
+    after: Option<B256>,
+) -> Result<Vec<(B256, UnusedPiece)>, Refusal> {
+    type Row = (Vec<u8>, Option<u64>, bool, bool, bool);
+    let rows: Vec<Row> = sqlx::query_as(
+        "SELECT root, unused_since, is_freed, is_released,
+            EXISTS (SELECT 1 FROM named_pieces WHERE vault = p.vault AND root = p.root AND is_temporary)
+         FROM pieces p WHERE vault = ? AND root > ? AND (unused_since IS NOT NULL OR is_freed) ORDER BY root LIMIT ?",
+    )
+    .bind(&vault[..])
+    .bind(after.map(|root| root.to_vec()).unwrap_or_default())
+    .bind(BATCH_PIECES)
+    .fetch_all(writing)
+    .await?;
+    let mut pieces = Vec::new();
+    for (root, since, is_freed, is_released, is_temporary) in rows {
+        let disuse = Disuse::of(is_freed, is_released, is_temporary);
+        pieces.push((database::hash(&root)?, UnusedPiece { disuse, since }));
     }
+    Ok(pieces)
+}
 
-    /// At the start: removes what a crash has left of uploads.
-    pub(crate) async fn remove_interrupted(&self) -> Result<(), Refusal> {
-        for (path, vault, root) in self.files.interrupted()? {
-            let row = sqlx::query("SELECT 1 FROM pieces WHERE vault = ? AND root = ?")
+/// Makes room among the pieces that no commit names, by removing some that an earlier round has seen. A commit that
+/// comes for one of them after all is not acknowledged for it.
+pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Result<(), Refusal> {
+    let mut writing = database::write(&parts.database).await?;
+    let roots: Vec<Vec<u8>> = sqlx::query_scalar(
+        "SELECT root FROM pieces WHERE vault = ? AND NOT is_committed AND unused_since IS NOT NULL
+         ORDER BY unused_since LIMIT ?",
+    )
+    .bind(&vault[..])
+    .bind(EVICTED_PIECES)
+    .fetch_all(&mut *writing)
+    .await?;
+    if roots.is_empty() {
+        return Err(Code::Full.because("the vault has too many unfinished uploads; try again in an hour"));
+    }
+    for root in roots {
+        remove_piece(parts, &mut writing, vault, database::hash(&root)?).await?;
+    }
+    Ok(writing.commit().await?)
+}
+
+/// Takes the word that pieces are not needed here. Those of temporary slices are deleted at once. The others stay
+/// readable and billed until they expire.
+pub(crate) async fn release(parts: &Parts, vault: B256, roots: Vec<B256>) -> Result<(), Refusal> {
+    let mut writing = database::write(&parts.database).await?;
+    for root in roots {
+        let is_temporary =
+            sqlx::query("SELECT 1 FROM named_pieces WHERE vault = ? AND root = ? AND is_temporary")
                 .bind(&vault[..])
-                .bind(&root[..]);
-            if row.fetch_optional(&self.database).await?.is_none() {
-                self.files.remove(vault, root)?;
-            }
-            std::fs::remove_file(path)?;
-        }
-        Ok(())
-    }
-
-    /// Within a transaction, so that no commit names a piece meanwhile.
-    async fn remove(
-        &self,
-        writing: &mut SqliteConnection,
-        vault: B256,
-        roots: &[Vec<u8>],
-    ) -> Result<(), Refusal> {
-        for root in roots {
-            let hash = database::hash(root)?;
-            tokio::task::block_in_place(|| self.files.remove(vault, hash))?;
-            sqlx::query("DELETE FROM pieces WHERE vault = ? AND root = ?")
+                .bind(&root[..])
+                .fetch_optional(&mut *writing)
+                .await?
+                .is_some();
+        if is_temporary {
+            remove_piece(parts, &mut writing, vault, root).await?;
+        } else {
+            sqlx::query("UPDATE pieces SET is_released = 1 WHERE vault = ? AND root = ? AND is_committed")
                 .bind(&vault[..])
-                .bind(root)
+                .bind(&root[..])
                 .execute(&mut *writing)
                 .await?;
         }
-        Ok(())
     }
+    Ok(writing.commit().await?)
 }
+
+/// Removes all of a vault. The files go first, so that the next round finishes what a crash has interrupted.
+pub(crate) async fn remove_vault(parts: &Parts, vault: B256) -> Result<(), Refusal> {
+    let files = parts.files.clone();
+    tokio::task::spawn_blocking(move || files.remove_vault(vault)).await??;
+    let mut writing = database::write(&parts.database).await?;
+    for statement in [
+        "DELETE FROM pieces WHERE vault = ?",
+        "DELETE FROM receipts WHERE vault = ?",
+        "DELETE FROM named_pieces WHERE vault = ?",
+        "DELETE FROM commits WHERE vault = ?",
+        "DELETE FROM vaults WHERE vault = ?",
+    ] {
+        sqlx::query(statement).bind(&vault[..]).execute(&mut *writing).await?;
+    }
+    Ok(writing.commit().await?)
+}
+
+/// Removes what a crash has left of uploads. It runs before the holder serves requests.
+pub(crate) async fn remove_interrupted(parts: &Parts) -> Result<(), Refusal> {
+    for upload in parts.files.interrupted()? {
+        let row = sqlx::query("SELECT 1 FROM pieces WHERE vault = ? AND root = ?")
+            .bind(&upload.vault[..])
+            .bind(&upload.root[..])
+            .fetch_optional(&parts.database)
+            .await?;
+        if row.is_none() {
+            parts.files.remove(upload.vault, upload.root)?;
+        }
+        std::fs::remove_file(upload.incoming_path)?;
+    }
+    Ok(())
+}
+
+/// Removes a piece's file and row. That needs a transaction, so that no commit names the piece meanwhile.
+async fn remove_piece(
+    parts: &Parts,
+    writing: &mut SqliteConnection,
+    vault: B256,
+    root: B256,
+) -> Result<(), Refusal> {
+    tokio::task::block_in_place(|| parts.files.remove(vault, root))?;
+    sqlx::query("DELETE FROM pieces WHERE vault = ? AND root = ?")
+        .bind(&vault[..])
+        .bind(&root[..])
+        .execute(writing)
+        .await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -10,12 +10,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use alloy::primitives::B256;
+use iono_files::sync_folder;
 use iono_vault::Piece;
 use nix::errno::Errno;
 use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 
 const VERSION: u8 = 1;
+const WRITE_BUFFER_BYTES: usize = 256 << 10;
+/// The folders whose entries lead to a piece's file: `AB`, `VAULT` and `pieces`.
+const FOLDER_LEVELS: usize = 3;
 
 #[derive(Clone)]
 pub(crate) struct PieceFiles {
@@ -25,13 +29,23 @@ pub(crate) struct PieceFiles {
     synced: Arc<Mutex<HashSet<(B256, u8)>>>,
 }
 
+/// What an upload has left in `incoming` when the holder was killed.
+pub(crate) struct Interrupted {
+    pub(crate) incoming_path: PathBuf,
+    pub(crate) vault: B256,
+    pub(crate) root: B256,
+}
+
 /// Writes to a file what is read.
-struct Tee<'a, R>(R, &'a File);
+struct Tee<'a, R> {
+    source: R,
+    file: &'a File,
+}
 
 impl<R: Read> Read for Tee<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(buffer)?;
-        self.1.write_all(&buffer[..count])?;
+        let count = self.source.read(buffer)?;
+        self.file.write_all(&buffer[..count])?;
         Ok(count)
     }
 }
@@ -45,7 +59,7 @@ impl PieceFiles {
         };
         fs::create_dir_all(&files.pieces)?;
         fs::create_dir_all(&files.incoming)?;
-        File::open(data_dir)?.sync_all()?;
+        sync_folder(data_dir)?;
         Ok(files)
     }
 
@@ -64,8 +78,8 @@ impl PieceFiles {
         let mut file = tempfile::Builder::new()
             .prefix(&format!("{vault:x}-{:x}-", piece.root))
             .tempfile_in(&self.incoming)?;
-        let reader =
-            io::BufReader::with_capacity(256 << 10, Tee(data.take(piece.size.into()), file.as_file()));
+        let tee = Tee { source: data.take(piece.size.into()), file: file.as_file() };
+        let reader = io::BufReader::with_capacity(WRITE_BUFFER_BYTES, tee);
         let Some(mut hashes) = piece.outboard(reader)? else { return Ok(None) };
         hashes.push(VERSION);
         file.write_all(&hashes)?;
@@ -74,22 +88,25 @@ impl PieceFiles {
         let path = self.path(vault, piece.root);
         let folder = path.parent().expect("it is in a folder");
         fs::create_dir_all(folder)?;
-        // It replaces a file that is there, which may be damaged.
+        // A link cannot replace a file that is there, which may be damaged. A rename can.
         let link = file.path().with_extension("link");
         fs::hard_link(file.path(), &link)?;
         fs::rename(&link, &path)?;
         // Another upload may have created a folder, and not synced its name yet.
-        let levels = if self.synced.lock().contains(&(vault, piece.root[0])) { 1 } else { 3 };
-        folder.ancestors().take(levels).try_for_each(|folder| File::open(folder)?.sync_all())?;
-        self.synced.lock().insert((vault, piece.root[0]));
+        let folder_key = (vault, piece.root[0]);
+        let levels = if self.synced.lock().contains(&folder_key) { 1 } else { FOLDER_LEVELS };
+        for folder in folder.ancestors().take(levels) {
+            sync_folder(folder)?;
+        }
+        self.synced.lock().insert(folder_key);
         Ok(Some(file))
     }
 
     /// A range with its proof; `None` if the file is missing or damaged.
     pub(crate) fn prove(&self, vault: B256, piece: Piece, range: &Range<u32>) -> io::Result<Option<Vec<u8>>> {
         let read = || {
-            let (file, mut hashes) =
-                (File::open(self.path(vault, piece.root))?, vec![0; piece.outboard_bytes()]);
+            let file = File::open(self.path(vault, piece.root))?;
+            let mut hashes = vec![0; piece.outboard_bytes()];
             file.read_exact_at(&mut hashes, piece.size.into())?;
             piece.prove(&file, hashes, range)
         };
@@ -113,15 +130,12 @@ impl PieceFiles {
         unless_missing(fs::remove_dir_all(self.pieces.join(format!("{vault:x}"))))
     }
 
-    /// What interrupted uploads have left, with the vault and root of each.
-    pub(crate) fn interrupted(&self) -> io::Result<Vec<(PathBuf, B256, B256)>> {
-        let entries = fs::read_dir(&self.incoming)?.collect::<io::Result<Vec<_>>>()?;
-        let read = |entry: &fs::DirEntry| {
-            let name = entry.file_name().into_string().ok()?;
-            let mut parts = name.split('-').map(str::parse);
-            Some((entry.path(), parts.next()?.ok()?, parts.next()?.ok()?))
-        };
-        Ok(entries.iter().filter_map(read).collect())
+    pub(crate) fn interrupted(&self) -> io::Result<Vec<Interrupted>> {
+        let mut uploads = Vec::new();
+        for entry in fs::read_dir(&self.incoming)? {
+            uploads.extend(parse_incoming(&entry?));
+        }
+        Ok(uploads)
     }
 
     fn path(&self, vault: B256, root: B256) -> PathBuf {
@@ -129,8 +143,20 @@ impl PieceFiles {
     }
 }
 
+/// Reads the name of a file in `incoming`, which begins with `VAULT-ROOT-`.
+fn parse_incoming(entry: &fs::DirEntry) -> Option<Interrupted> {
+    let name = entry.file_name().into_string().ok()?;
+    let mut fields = name.split('-');
+    let vault = fields.next()?.parse().ok()?;
+    let root = fields.next()?.parse().ok()?;
+    Some(Interrupted { incoming_path: entry.path(), vault, root })
+}
+
 fn unless_missing(result: io::Result<()>) -> io::Result<()> {
-    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        other => other,
+    }
 }
 
 /// Whether an error of reading means that the piece is lost. Such a piece leaves the holder's list and is repaired. If the
@@ -143,16 +169,4 @@ fn is_loss(error: &io::Error) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_damaged_disk_loses_a_piece_and_a_busy_machine_does_not() {
-        for errno in [Errno::ENOENT, Errno::EIO, Errno::EUCLEAN] {
-            assert!(is_loss(&errno.into()), "{errno}");
-        }
-        for errno in [Errno::EMFILE, Errno::ENOMEM, Errno::EACCES] {
-            assert!(!is_loss(&errno.into()), "{errno}");
-        }
-    }
-}
+mod tests;

@@ -1,8 +1,25 @@
 //! `storage-node`: a holder. It keeps pieces and journals of vaults, which it cannot read, and redeems their rent for
-//! its provider. See docs/storage-nodes.md.
+//! its provider. docs/storage-nodes.md says how to run it.
+//!
+//! # Where to read what
+//! A holder answers the requests in [`api`], and does the rest in each [`round`].
+//!
+//! | question | module |
+//! |---|---|
+//! | What does a vault owe, when is it unpaid, and when is a voucher redeemed? | [`account`], applied by [`rent`] |
+//! | Which vaults, writes, reads and receipts are accepted? | [`admission`] and [`unreceipted`] |
+//! | When is a piece or a vault deleted? | [`expiry`] |
+//! | How do pieces come and go? | [`upload`] and [`download`], with [`files`] and [`receipts`] |
+//! | How do vaults and commits come? | [`attach`] and [`journal`] |
+//! | What is stored? | [`vault`] and `schema.sql` |
+//!
+//! How much a holder gets is decided by the vault's indexer, in its module `pay`. Rent and expiry go by the chain's time,
+//! called `now`. Grants and receipts go by this machine's clock, called `unix_now`.
 
 mod account;
+mod admission;
 mod api;
+mod attach;
 mod commands;
 mod config;
 mod download;
@@ -10,10 +27,14 @@ mod expiry;
 mod files;
 mod journal;
 mod node;
+mod parts;
 mod prizes;
+mod receipts;
 mod rent;
+mod round;
 mod unreceipted;
 mod upload;
+mod vault;
 
 use std::process::ExitCode;
 

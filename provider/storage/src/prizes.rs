@@ -1,39 +1,44 @@
 //! Wins the provider's share of the traffic pool back, when that is worth the gas.
 
-use alloy::primitives::U256;
-use alloy::sol_types::SolCall as _;
+use alloy::primitives::{Address, Bytes, U256};
+use anyhow::Result;
 use iono_bindings::ITrafficPool;
 use iono_storage_api::FundView;
 
-use crate::node::Node;
+use crate::parts::Parts;
 
-impl Node {
-    /// For the token of this fund. It takes one step in each round: enters the board, closes the cycle, or claims.
-    pub(crate) async fn collect_prizes(&self, view: &FundView) -> anyhow::Result<()> {
-        let chain = self.market.client().await?.chain();
-        let Some(address) = chain.book.traffic_pool else { return Ok(()) };
-        let pool = ITrafficPool::new(address, &chain.rpc);
-        let (token, provider) = (U256::from(view.token.id), U256::from(self.settings.provider));
-        let (standing, least) =
-            (pool.standingOf(token, provider).call().await?, view.cents(self.settings.min_redeem_cents));
-        let data = if standing.unclaimed >= least {
-            ITrafficPool::claimCall { token, provider }.abi_encode()
-        } else if standing.credit < least {
-            return Ok(());
-        } else if pool.boardOf(token).call().await?.iter().any(|entry| U256::from(entry.provider) == provider)
-        {
-            let call = pool.closeCycle(token);
-            // The cycle may not be over.
-            let Ok(_) = call.call().await else { return Ok(()) };
-            call.calldata().to_vec()
-        } else {
-            let call = pool.enter(token, provider);
-            // The board may be full.
-            let Ok(_) = call.call().await else { return Ok(()) };
-            call.calldata().to_vec()
-        };
-        let intent = format!("pool:{}", alloy::hex::encode(&data));
-        self.sender.submit_again(&intent, address, data.into()).await?;
-        Ok(())
+/// Takes one step towards a prize in the token of this fund.
+pub(crate) async fn collect(parts: &Parts, view: &FundView) -> Result<()> {
+    let Some(pool) = parts.market.client().await?.chain().book.traffic_pool else { return Ok(()) };
+    let Some(calldata) = next_call(parts, pool, view).await? else { return Ok(()) };
+    let intent = format!("pool:{}", alloy::hex::encode(&calldata));
+    parts.sender.submit_again(&intent, pool, calldata).await?;
+    Ok(())
+}
+
+/// A prize takes three calls: the provider enters the board, the cycle is closed, and the provider claims.
+async fn next_call(parts: &Parts, pool: Address, view: &FundView) -> Result<Option<Bytes>> {
+    let chain = parts.market.client().await?.chain();
+    let pool = ITrafficPool::new(pool, &chain.rpc);
+    let token = U256::from(view.token.id);
+    let provider = U256::from(parts.settings.provider);
+    let min_value = view.cents(parts.settings.min_redeem_cents);
+
+    let standing = pool.standingOf(token, provider).call().await?;
+    if standing.unclaimed >= min_value {
+        return Ok(Some(pool.claim(token, provider).calldata().clone()));
+    }
+    if standing.credit < min_value {
+        return Ok(None);
+    }
+    let board = pool.boardOf(token).call().await?;
+    if board.iter().any(|entry| U256::from(entry.provider) == provider) {
+        let close = pool.closeCycle(token);
+        let is_cycle_over = close.call().await.is_ok();
+        Ok(is_cycle_over.then(|| close.calldata().clone()))
+    } else {
+        let enter = pool.enter(token, provider);
+        let has_room_on_board = enter.call().await.is_ok();
+        Ok(has_room_on_board.then(|| enter.calldata().clone()))
     }
 }

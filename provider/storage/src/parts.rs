@@ -1,0 +1,47 @@
+//! What all jobs of the holder share.
+
+use std::time::Duration;
+
+use iono_chain::Sender;
+use iono_storage_api::{Dialer, Market, Offer, Refusal};
+use iono_vault::{Prices, SigningKey};
+use sqlx::SqlitePool;
+use tokio::sync::Mutex;
+
+use crate::config::Storage;
+use crate::files::PieceFiles;
+
+/// Least time between two requests that make the holder read the chain, since strangers can send them.
+const CHAIN_PAUSE: Duration = Duration::from_millis(100);
+const MIB: u64 = 1 << 20;
+
+pub(crate) struct Parts {
+    pub(crate) settings: Storage,
+    /// The prices for new vaults.
+    pub(crate) prices: Prices,
+    pub(crate) key: SigningKey,
+    pub(crate) dialer: Dialer,
+    pub(crate) market: Market,
+    pub(crate) sender: Sender,
+    pub(crate) database: SqlitePool,
+    pub(crate) files: PieceFiles,
+    pub(crate) chain_turn: Mutex<()>,
+}
+
+impl Parts {
+    /// The room on the disk beyond what the provider keeps for itself.
+    pub(crate) fn free_bytes(&self) -> Result<u64, Refusal> {
+        let reserved_bytes = self.settings.reserve_mib.saturating_mul(MIB);
+        Ok(self.files.available()?.saturating_sub(reserved_bytes))
+    }
+
+    pub(crate) fn offer(&self) -> Result<Offer, Refusal> {
+        Ok(Offer { provider: self.settings.provider, prices: self.prices, free: self.free_bytes()? })
+    }
+
+    /// Waits until a request may read the chain.
+    pub(crate) async fn wait_for_chain_turn(&self) {
+        let _turn = self.chain_turn.lock().await;
+        tokio::time::sleep(CHAIN_PAUSE).await;
+    }
+}

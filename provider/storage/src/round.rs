@@ -1,0 +1,69 @@
+//! The holder's periodic work: it counts rent, deletes what has expired, and redeems vouchers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::primitives::B256;
+use anyhow::{Context as _, Result};
+use iono_storage_api::FundView;
+use iono_telemetry::Check;
+use iono_time::Periodic;
+
+use crate::node::Node;
+use crate::vault::Vault;
+use crate::{expiry, prizes, receipts};
+
+/// Runs rounds until its future is dropped, and reports each one's outcome to the health check.
+pub(crate) async fn run(node: Arc<Node>, health: Check) {
+    let mut rounds = Periodic::starting_now(Duration::from_secs(node.parts.settings.round_seconds.get()));
+    while rounds.next().await {
+        match round(&node).await {
+            Ok(()) => health.ok(),
+            Err(error) => {
+                tracing::warn!("{error:#}");
+                health.fail(error.to_string());
+            }
+        }
+    }
+}
+
+/// A failure of one vault does not stop the others. The first is returned.
+async fn round(node: &Node) -> Result<()> {
+    let parts = &node.parts;
+    metrics::gauge!("iono_storage_free_bytes").set(parts.free_bytes()? as f64);
+    let vaults = Vault::all_ids(&parts.database).await?;
+    metrics::gauge!("iono_storage_vaults").set(vaults.len() as f64);
+    node.downloads.renew_allowances();
+    receipts::remove_old(&parts.database).await?;
+
+    let mut outcome = Ok(());
+    let mut funds_by_token = BTreeMap::new();
+    for vault in vaults {
+        match settle(node, vault).await {
+            Ok(view) => {
+                funds_by_token.insert(view.token.id, view);
+            }
+            Err(error) => outcome = outcome.and(Err(error.context(format!("cannot settle vault {vault}")))),
+        }
+    }
+    for view in funds_by_token.values() {
+        let collected = prizes::collect(parts, view).await;
+        outcome = outcome.and(collected.context("cannot collect prizes"));
+    }
+    outcome
+}
+
+/// Does a round's work for one vault, and returns its fund.
+async fn settle(node: &Node, id: B256) -> Result<FundView> {
+    let view = node.parts.market.fund(id).await?;
+    let account = node.ledger.count(id, &view, None).await?;
+    expiry::remove_expired(&node.parts, id, view.now).await?;
+    // The vouchers are deleted with their vault, so they are redeemed first.
+    node.ledger.redeem(id, &account, &view).await?;
+    if account.is_given_up() {
+        tracing::warn!(vault = %id, "deleting a vault that does not pay");
+        expiry::remove_vault(&node.parts, id).await?;
+    }
+    Ok(view)
+}

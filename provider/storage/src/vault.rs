@@ -1,0 +1,101 @@
+//! What the database has about one vault, and who may use that vault.
+
+use std::path::Path;
+
+use alloy::primitives::{Address, B256};
+use iono_storage_api::database::{self, Schema};
+use iono_storage_api::server::Caller;
+use iono_storage_api::{Code, Refusal};
+use iono_vault::{Descriptor, Piece, Prices, PublicKey, SignedDescriptor, decode};
+use sqlx::{SqliteExecutor, SqlitePool};
+
+use crate::account::Account;
+
+const SCHEMA: Schema = Schema { first_version: 1, create: &[include_str!("schema.sql")], migrations: &[] };
+
+pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, Refusal> {
+    database::open(&data_dir.join("vaults.db"), SCHEMA).await
+}
+
+/// A row of the table `vaults`.
+pub(crate) struct Vault {
+    pub(crate) id: B256,
+    pub(crate) signed: SignedDescriptor,
+    /// The holder's prices when it took the vault. They never change.
+    pub(crate) prices: Prices,
+    /// The fund's manager when it was last read.
+    manager: Address,
+    /// The journal and all undamaged pieces that a commit names, also unused ones that have not expired.
+    pub(crate) billed_bytes: u64,
+    /// The number of undamaged pieces that are in use.
+    pub(crate) live_pieces: u64,
+    /// The sum of all receipts.
+    pub(crate) sent_bytes: u64,
+    pub(crate) account: Account,
+}
+
+impl Vault {
+    pub(crate) async fn all_ids(database: &SqlitePool) -> Result<Vec<B256>, Refusal> {
+        let ids: Vec<Vec<u8>> = sqlx::query_scalar("SELECT vault FROM vaults").fetch_all(database).await?;
+        ids.iter().map(|id| database::hash(id)).collect()
+    }
+
+    pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, Refusal> {
+        let (vault, _no_piece) = Self::load_with_piece(database, id, B256::ZERO).await?;
+        Ok(vault)
+    }
+
+    /// Loads a vault for a caller, which has to be the vault itself or its indexer.
+    pub(crate) async fn load_for(database: &SqlitePool, caller: Caller, id: B256) -> Result<Self, Refusal> {
+        let vault = Self::load(database, id).await?;
+        vault.require_access(caller)?;
+        Ok(vault)
+    }
+
+    /// Also loads the piece with this root, if the holder has it. It takes one query, since a query is much of a small
+    /// read's work.
+    pub(crate) async fn load_with_piece(
+        database: impl SqliteExecutor<'_>,
+        id: B256,
+        root: B256,
+    ) -> Result<(Self, Option<Piece>), Refusal> {
+        type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<u32>);
+        let row: Option<Row> = sqlx::query_as(
+            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent,
+             (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2) FROM vaults WHERE vault = ?1",
+        )
+        .bind(&id[..])
+        .bind(&root[..])
+        .fetch_optional(database)
+        .await?;
+        let Some((signed, prices, manager, account, billed_bytes, live_pieces, sent_bytes, piece_size)) = row
+        else {
+            return Err(Code::UnknownVault.because("the holder has no such vault"));
+        };
+        let vault = Self {
+            id,
+            signed: decode(&signed)?,
+            prices: decode(&prices)?,
+            manager: decode(&manager)?,
+            billed_bytes,
+            live_pieces,
+            sent_bytes,
+            account: decode(&account)?,
+        };
+        Ok((vault, piece_size.map(|size| Piece { root, size })))
+    }
+
+    pub(crate) fn descriptor(&self) -> &Descriptor {
+        &self.signed.descriptor
+    }
+
+    /// The key of the descriptor's indexer, or of its standby once that manages the fund.
+    pub(crate) fn indexer_key(&self) -> PublicKey {
+        self.descriptor().active(self.manager).key
+    }
+
+    /// Refuses all but the vault itself and its indexer.
+    pub(crate) fn require_access(&self, caller: Caller) -> Result<(), Refusal> {
+        caller.require(&[self.descriptor().key, self.indexer_key()])
+    }
+}
