@@ -12,8 +12,8 @@ use ts_rs::TS;
 
 use crate::function::Function;
 
-/// A budget accepts this many times the highest price that its payer saw.
-const PRICE_ROOM: u64 = 2;
+/// A budget accepts this many times the highest price that its payer saw, so a new version cannot charge any price.
+const PRICE_LIMIT_MULTIPLE: u64 = 2;
 
 /// Who can spend a budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +44,19 @@ pub struct BudgetSummary {
     pub closes_at: Option<u64>,
 }
 
+/// A budget of the client's account.
+pub(crate) struct OwnBudget {
+    pub(crate) key: BudgetKey,
+    pub(crate) record: CallBudget,
+}
+
+impl OwnBudget {
+    /// All that it holds, whether that is reserved or not.
+    pub(crate) fn funds(&self) -> u128 {
+        self.record.balance + self.record.reserved
+    }
+}
+
 pub(crate) fn kind_name(kind: Kind) -> &'static str {
     match kind {
         Kind::Request => "chain",
@@ -56,7 +69,7 @@ impl Function {
     /// The account's budgets that hold money or have their notice.
     pub async fn budgets(&self) -> Result<Vec<BudgetSummary>> {
         let amount = |units: u128| self.token.amount(U256::from(units));
-        let summary = |(key, budget): (BudgetKey, CallBudget)| BudgetSummary {
+        let summary = |OwnBudget { key, record: budget }| BudgetSummary {
             kind: Kind::from_number(key.kind).map_or("", kind_name),
             caller: key.caller,
             balance: amount(budget.balance),
@@ -72,11 +85,13 @@ impl Function {
         if spender == Spender::Triggers {
             self.require_owner().await?;
         }
-        let key = self.key(self.client().address().await?, spender);
-        self.deposit(key, self.token.parse(amount)?, self.record(self.info.latest).await?.maxPrice).await
+        let key = self.budget_key(self.client().address().await?, spender);
+        let amount = self.token.parse(amount)?;
+        let latest = self.record(self.info.latest).await?;
+        self.deposit(key, amount, latest.maxPrice).await
     }
 
-    pub(crate) fn key(&self, payer: Address, spender: Spender) -> BudgetKey {
+    pub(crate) fn budget_key(&self, payer: Address, spender: Spender) -> BudgetKey {
         let (caller, kind) = match spender {
             Spender::Key(key) => (key, Kind::Signed),
             Spender::Chain(caller) => (caller, Kind::Request),
@@ -89,35 +104,41 @@ impl Function {
         self.functions.book.budgetOf(key.clone()).call().await.or_call("cannot read the budget")
     }
 
-    pub(crate) async fn own_budgets(&self) -> Result<Vec<(BudgetKey, CallBudget)>> {
-        let (payer, mut all) = (self.client().address().await?, Vec::<(BudgetKey, CallBudget)>::new());
-        let events =
-            self.events::<IFunctionBook::BudgetChanged>(Some(payer.into_word()), self.info.createdIn);
-        for (event, _) in events.await? {
-            let key = BudgetKey { id: self.id, payer, caller: event.caller, kind: event.kind };
-            if all.iter().all(|(known, _)| *known != key) {
-                all.push((key.clone(), self.budget(&key).await?));
+    /// The account's budgets that hold money or have their notice. The contract has no list, so its events name them.
+    pub(crate) async fn own_budgets(&self) -> Result<Vec<OwnBudget>> {
+        let payer = self.client().address().await?;
+        let changes =
+            self.events::<IFunctionBook::BudgetChanged>(Some(payer.into_word()), self.info.createdIn).await?;
+        let mut budgets: Vec<OwnBudget> = Vec::new();
+        for change in changes {
+            let key = BudgetKey { id: self.id, payer, caller: change.event.caller, kind: change.event.kind };
+            if budgets.iter().all(|known| known.key != key) {
+                let record = self.budget(&key).await?;
+                budgets.push(OwnBudget { key, record });
             }
         }
-        all.retain(|(_, budget)| budget.balance + budget.reserved != 0 || budget.closesAt != 0);
-        Ok(all)
+        budgets.retain(|budget| budget.funds() != 0 || budget.record.closesAt != 0);
+        Ok(budgets)
     }
 
+    /// Adds to a budget, and lets it accept calls that cost up to `max_price`, with room for a later version.
     pub(crate) async fn deposit(
         &self,
         key: BudgetKey,
         amount: U256,
-        price: u128,
+        max_price: u128,
     ) -> Result<Vec<StepReceipt>> {
         if self.budget(&key).await?.closesAt != 0 {
             return Err(Error::new(ErrorKind::Refused, "the budget has its notice, and takes no calls")
                 .hint("finish `iono fn close` first"));
         }
-        let (chain, sender, mut sent) = (self.client().chain(), self.client().sender().await?, Vec::new());
+        let chain = self.client().chain();
+        let sender = self.client().sender().await?;
+        let mut sent = Vec::new();
         self.token.require_balance(chain, sender.address(), amount).await?;
         allowance::approve(chain, &sender, &self.token, *self.functions.book.address(), amount, &mut sent)
             .await?;
-        let limit = U96::saturating_from(U256::from(price) * U256::from(PRICE_ROOM));
+        let limit = U96::saturating_from(U256::from(max_price) * U256::from(PRICE_LIMIT_MULTIPLE));
         let call =
             IFunctionBook::depositCall { key, amount: U96::saturating_from(amount), priceLimit: limit };
         let doing = format!("deposit {}", self.token.show(amount));

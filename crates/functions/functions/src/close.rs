@@ -6,6 +6,7 @@ use iono_client::tx::StepReceipt;
 use iono_client::{Amount, Result};
 use serde::Serialize;
 
+use crate::budget::OwnBudget;
 use crate::function::Function;
 
 /// What a close has done.
@@ -13,13 +14,13 @@ use crate::function::Function;
 pub struct Closed {
     /// What the budgets have paid out.
     pub withdrawn: Amount,
-    /// What they still hold.
+    /// What the budgets still hold.
     pub remaining: Amount,
     /// When to close again for the rest, in unix seconds.
     pub repeat_at: Option<u64>,
     /// Leases that open calls still need.
     pub leases: Vec<u64>,
-    /// Those of the function's contract.
+    /// The transactions that were sent for the function and its budgets, without those for leases.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -27,46 +28,43 @@ impl Function {
     /// Gives the account's budgets their notice, and withdraws those whose notice has ended. For the owner it also
     /// stops the function and its leases, and claims its fees.
     pub async fn close(&self, progress: &(dyn Fn(&str) + Sync)) -> Result<Closed> {
-        let (me, (_, now)) = (self.client().address().await?, self.client().chain().head().await?);
-        let (functions, is_owner, mut steps) = (&self.functions, me == self.info.owner, Vec::new());
-        if is_owner && !(self.info.current.is_zero() && self.info.next.is_zero()) {
-            steps.push(functions.step(
-                "close_function",
-                "close the function",
-                &IFunctionBook::closeCall { id: self.id },
-            ));
+        let account = self.client().address().await?;
+        let (_, now) = self.client().chain().head().await?;
+        let is_owner = account == self.info.owner;
+
+        let mut steps = Vec::new();
+        if is_owner && !self.is_closed() {
+            let call = IFunctionBook::closeCall { id: self.id };
+            steps.push(self.functions.step("close_function", "close the function", &call));
         }
         let mut withdrawn = 0;
-        for (key, budget) in self.own_budgets().await? {
-            if budget.closesAt == 0 {
-                steps.push(functions.step(
-                    "give_notice",
-                    "give notice",
-                    &IFunctionBook::giveNoticeCall { key },
-                ));
-            } else if budget.closesAt <= now {
-                withdrawn += budget.balance + budget.reserved;
-                steps.push(functions.step(
-                    "withdraw",
-                    "withdraw",
-                    &IFunctionBook::withdrawCall { key, to: me },
-                ));
+        for budget in self.own_budgets().await? {
+            let notice_ends_at = budget.record.closesAt;
+            if notice_ends_at == 0 {
+                let call = IFunctionBook::giveNoticeCall { key: budget.key };
+                steps.push(self.functions.step("give_notice", "give notice", &call));
+            } else if notice_ends_at <= now {
+                withdrawn += budget.funds();
+                let call = IFunctionBook::withdrawCall { key: budget.key, to: account };
+                steps.push(self.functions.step("withdraw", "withdraw", &call));
             }
         }
         let sender = self.client().sender().await?;
         let mut transactions = sender.send_each(steps).await?;
         sender.finish()?;
+
         let mut leases = Vec::new();
         if is_owner {
-            leases = self.again().await?.close_unused(progress).await?;
-            transactions.extend(self.again().await?.claim_fees().await?);
+            leases = self.reload().await?.node_leases().close_unused(progress).await?;
+            // Calls that have ended during the wait for the leases may have added fees.
+            transactions.extend(self.reload().await?.claim_fees().await?);
         }
-        let left = self.own_budgets().await?;
+        let remaining = self.own_budgets().await?;
         let amount = |units: u128| self.token.amount(U256::from(units));
         Ok(Closed {
             withdrawn: amount(withdrawn),
-            remaining: amount(left.iter().map(|(_, budget)| budget.balance + budget.reserved).sum()),
-            repeat_at: left.iter().map(|(_, budget)| budget.closesAt).max(),
+            remaining: amount(remaining.iter().map(OwnBudget::funds).sum()),
+            repeat_at: remaining.iter().map(|budget| budget.record.closesAt).max(),
             leases,
             transactions,
         })

@@ -1,24 +1,35 @@
-//! Between `FunctionBook` and the types of rounds.
+//! The arithmetic of `FunctionBook`, and conversions between its types and those of rounds.
 
 use alloy::primitives::{Address, B256, U256, keccak256};
 use alloy::rpc::types::Filter;
 use alloy::sol_types::SolEvent as _;
-use iono_bindings::{BudgetKey, CallReport, FunctionCall, FunctionVersion, IFunctionBook, NodeSignatures};
+use iono_bindings::{
+    BudgetKey, CallReport, FunctionCall, FunctionTerms, FunctionVersion, IFunctionBook, NodeSignatures,
+};
 use iono_chain::LogReader;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_rounds::{Account, Call, Kind, NodeSet, Outcome, Signatures};
 
+/// The basis points of a whole.
 const BP: u64 = 10_000;
-/// Gas to join and to claim.
+pub(crate) const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
+/// The most gas of a report's transaction besides its callback, its signatures and its output.
+const REPORT_BASE_GAS: u64 = 100_000;
+const REPORT_GAS_PER_NODE: u64 = 10_000;
+const REPORT_GAS_PER_OUTPUT_BYTE: u64 = 45;
+/// The gas that a node needs to join a version, and later to claim its earnings.
 pub const JOIN_GAS: u64 = 250_000;
 
 /// The most gas of a report's transaction.
 #[must_use]
 pub fn report_gas(callback_gas: u32, nodes: usize, output_bytes: usize) -> u64 {
-    u64::from(callback_gas) + 100_000 + 10_000 * nodes as u64 + 45 * output_bytes as u64
+    u64::from(callback_gas)
+        + REPORT_BASE_GAS
+        + REPORT_GAS_PER_NODE * nodes as u64
+        + REPORT_GAS_PER_OUTPUT_BYTE * output_bytes as u64
 }
 
-/// The bytes of a version's definition.
+/// Reads the bytes of a version's definition from the event that published it.
 pub async fn published(
     logs: &LogReader,
     book: Address,
@@ -44,16 +55,23 @@ pub fn is_current(version: &FunctionVersion, time: u64) -> bool {
     version.startsAt != 0 && version.startsAt <= time && (version.endsAt == 0 || time < version.endsAt)
 }
 
-/// What each node gets for a call. The twin of the contract's `_payNodes`.
+/// What each node gets for a call. It has to equal what the contract's `_payNodes` computes.
 #[must_use]
 pub fn shares(version: &FunctionVersion, call: B256, bill: u128, paid: NodeSet) -> Vec<U256> {
     let nodes = version.nodes.len();
-    let first: usize = (U256::from_be_bytes(call.0) % U256::from(nodes.max(1))).to();
+    // The call's id draws the first validator. The others are the nodes after it.
+    let first_validator: usize = (U256::from_be_bytes(call.0) % U256::from(nodes.max(1))).to();
     let share = |node: usize| {
-        let is_validator = (node + nodes - first) % nodes < usize::from(version.terms.validators);
-        U256::from(bill) + if is_validator { version.terms.validationShare.to() } else { U256::ZERO }
+        let is_validator = (node + nodes - first_validator) % nodes < usize::from(version.terms.validators);
+        if !paid.contains(node) {
+            U256::ZERO
+        } else if is_validator {
+            U256::from(bill) + U256::from(version.terms.validationShare)
+        } else {
+            U256::from(bill)
+        }
     };
-    (0..nodes).map(|node| if paid.contains(node) { share(node) } else { U256::ZERO }).collect()
+    (0..nodes).map(share).collect()
 }
 
 /// The most that one node gets for a call.
@@ -65,7 +83,12 @@ pub fn max_share(version: &FunctionVersion) -> U256 {
 /// What a budget pays for this payment to nodes.
 #[must_use]
 pub fn with_owner_fee(version: &FunctionVersion, for_nodes: U256) -> U256 {
-    for_nodes + for_nodes * U256::from(version.terms.ownerFee) / U256::from(BP)
+    add_owner_fee(&version.terms, for_nodes)
+}
+
+/// The same as [`with_owner_fee`], for terms that are not published yet.
+pub(crate) fn add_owner_fee(terms: &FunctionTerms, for_nodes: U256) -> U256 {
+    for_nodes + for_nodes * U256::from(terms.ownerFee) / U256::from(BP)
 }
 
 /// The most that nodes can get of a balance.
@@ -83,8 +106,8 @@ pub fn budget_key(function: B256, account: &Account) -> BudgetKey {
 /// A call as the contract takes it.
 #[must_use]
 pub fn to_call(call: &Call) -> FunctionCall {
-    let (Call { version, time, nonce, input, .. }, Account { payer, caller, kind, epoch }) =
-        (*call, call.account);
+    let Call { version, account, time, nonce, input } = *call;
+    let Account { payer, caller, kind, epoch } = account;
     FunctionCall { version, payer, caller, kind: kind as u8, time, epoch, nonce, input }
 }
 

@@ -7,24 +7,33 @@ use iono_client::{Amount, Result};
 use iono_rounds::Kind;
 use serde::Serialize;
 
+use crate::contract::{WEI_PER_NATIVE_TOKEN, add_owner_fee};
 use crate::function::Functions;
 use crate::manifest;
 use crate::project::Project;
 
 const HOURS_A_MONTH: f64 = 730.0;
-/// Gas of a report with an empty callback: a base, and a part for each node.
-const REPORT_GAS: (u64, u64) = (61_000, 9_000);
+/// The usual gas of a report with an empty callback, without what its nodes add.
+const USUAL_REPORT_GAS: u64 = 61_000;
+const USUAL_REPORT_GAS_PER_NODE: u64 = 9_000;
+/// The list prices of AWS in dollars, from which the paper starts.
+const AWS_STORAGE_PER_GB_MONTH: f64 = 0.023;
+const AWS_DATABASE_PER_GB_MONTH: f64 = 0.115;
+const AWS_CALL_PER_GB_SECOND: f64 = 0.000_016_67;
+/// The paper's call has this much memory, and takes this long.
+const PAPER_CALL_GB: f64 = 0.5;
+const PAPER_CALL_SECONDS: f64 = 0.2;
 
 /// The costs of a project on this market.
 #[derive(Debug, Clone, Serialize)]
 pub struct Cost {
-    /// Its number of nodes.
+    /// The number of nodes.
     pub nodes: usize,
     /// Dollars for all leases, by the median of providers' lists; `None` if none has one.
     pub rent_a_month: Option<f64>,
-    /// For all nodes, once for each version.
+    /// The fees for joining of all nodes, which each version pays once.
     pub joining: Amount,
-    /// A call over HTTP with the given usage.
+    /// The price of a call over HTTP with the given usage.
     pub call: Amount,
     /// What a call on the chain adds for its report at the present gas price, without its callback.
     pub gas: Amount,
@@ -33,7 +42,7 @@ pub struct Cost {
 }
 
 impl Functions {
-    /// For calls of so many milliseconds and outbound requests.
+    /// Estimates a project's costs, for calls of so many milliseconds and outbound requests.
     pub async fn cost(
         &self,
         project: &Project,
@@ -41,29 +50,41 @@ impl Functions {
         millis: u32,
         requests: u32,
     ) -> Result<Cost> {
-        let (tokens, gas_price) = (self.client.tokens().await?, self.gas_price().await?);
-        let token = token.map_or_else(|| tokens.default(), |token| tokens.find(token))?;
-        let plan = project.plan(token, gas_price, self.split(token.id, None).await?).await?;
-        let (terms, nodes) = (&plan.terms, plan.secrets.len());
-        let price =
-            Price { token: Some(token.id.to_string()), max_rate: Some(plan.rent.clone()), duration: None };
+        let tokens = self.client.tokens().await?;
+        let gas_price = self.gas_price().await?;
+        let token = match token {
+            Some(token) => tokens.find(token)?,
+            None => tokens.default()?,
+        };
+        let split = self.split_of_new_version(token.id).await?;
+        let plan = project.plan(token, gas_price, split).await?;
+        let terms = &plan.terms;
+        let nodes = plan.secrets.len();
+
+        let price = Price {
+            token: Some(token.id.to_string()),
+            max_rate: Some(plan.max_hourly_rent.clone()),
+            duration: None,
+        };
         let manifest = manifest::for_order(B256::ZERO, &plan.definition, &plan.secrets[0]);
         let quote = self.client.quote(&manifest, &QuoteOptions { price, ..QuoteOptions::default() }).await?;
-        let hourly = quote.price_lists.and_then(|lists| lists.dollars_per_hour);
-        let price_of = |bill: u128| {
-            let shares = U256::from(terms.validationShare) * U256::from(terms.validators);
-            let for_nodes = U256::from(bill) * U256::from(nodes) + shares;
-            for_nodes + for_nodes * U256::from(terms.ownerFee) / U256::from(10_000)
+        let hourly_rent = quote.price_lists.and_then(|lists| lists.dollars_per_hour);
+
+        let price_of_call = |bill: u128| {
+            let for_work = U256::from(bill) * U256::from(nodes);
+            let for_validation = U256::from(terms.validationShare) * U256::from(terms.validators);
+            add_owner_fee(terms, for_work + for_validation)
         };
-        let wei = U256::from(REPORT_GAS.0 + REPORT_GAS.1 * nodes as u64) * U256::from(gas_price);
+        let bill = plan.definition.rules(terms, Kind::Signed).prices.bill(millis, requests);
+        let report_gas = USUAL_REPORT_GAS + USUAL_REPORT_GAS_PER_NODE * nodes as u64;
+        let report_wei = U256::from(report_gas) * U256::from(gas_price);
         Ok(Cost {
             nodes,
-            rent_a_month: hourly.map(|range| range.median * HOURS_A_MONTH * nodes as f64),
+            rent_a_month: hourly_rent.map(|range| range.median * HOURS_A_MONTH * nodes as f64),
             joining: token.amount(U256::from(terms.joinFee) * U256::from(nodes)),
-            call: token
-                .amount(price_of(plan.definition.rules(terms, Kind::Signed).prices.bill(millis, requests))),
-            gas: token.amount(wei * U256::from(terms.gasRate) / U256::from(10_u64.pow(18))),
-            reserve: token.amount(price_of(terms.maxBill.to()) + U256::from(terms.gasCap)),
+            call: token.amount(price_of_call(bill)),
+            gas: token.amount(report_wei * U256::from(terms.gasRate) / U256::from(WEI_PER_NATIVE_TOKEN)),
+            reserve: token.amount(price_of_call(terms.maxBill.to()) + U256::from(terms.gasCap)),
         })
     }
 }
@@ -71,20 +92,24 @@ impl Functions {
 /// The paper's costs in dollars, which leave out rent and gas.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PaperCost {
-    /// A GB for a month.
+    /// The cost of storing a GB for a month.
     pub storage: f64,
-    /// A GB of a database for a month.
+    /// The cost of a GB in a database for a month.
     pub database: f64,
-    /// A call of 200 ms with 512 MB.
+    /// The cost of a call of 200 ms with 512 MB.
     pub call: f64,
 }
 
 impl PaperCost {
-    /// Each node costs twice the list price of AWS.
+    /// The costs with this many nodes, of which each costs twice the list price of AWS.
     #[must_use]
     pub fn of(nodes: usize) -> Self {
         let factor = 2.0 * nodes as f64;
-        Self { storage: 0.023 * factor, database: 0.115 * factor, call: 0.000_016_67 * 0.5 * 0.2 * factor }
+        Self {
+            storage: AWS_STORAGE_PER_GB_MONTH * factor,
+            database: AWS_DATABASE_PER_GB_MONTH * factor,
+            call: AWS_CALL_PER_GB_SECOND * PAPER_CALL_GB * PAPER_CALL_SECONDS * factor,
+        }
     }
 }
 

@@ -40,9 +40,9 @@ impl Query {
 /// An entry of a database's log.
 #[derive(Debug, Clone, Serialize)]
 pub struct Write {
-    /// Its place, from 1.
+    /// The write's place in the log, counted from 1.
     pub number: u64,
-    /// Unix seconds.
+    /// The time of its block, in unix seconds.
     pub time: u64,
     /// Who sent it.
     pub caller: Address,
@@ -64,13 +64,13 @@ impl Function {
     /// All writes, oldest first, also those that failed.
     pub async fn writes(&self) -> Result<Vec<Write>> {
         let events = self.events::<IFunctionBook::Requested>(None, self.info.createdIn).await?;
-        let write = |(event, _): (IFunctionBook::Requested, u64)| Write {
+        let write = |event: IFunctionBook::Requested| Write {
             number: Call::count_of(event.details.nonce),
             time: event.details.time,
             caller: event.details.caller,
             sql: String::from_utf8_lossy(&event.input).into_owned(),
         };
-        Ok(events.into_iter().map(write).collect())
+        Ok(events.into_iter().map(|logged| write(logged.event)).collect())
     }
 }
 
@@ -79,9 +79,9 @@ impl Caller {
     pub async fn query(&self, query: &Query) -> Result<CallResult> {
         let function = self.function();
         let confirmations = function.require_database().await?;
-        let block =
-            (function.client().chain().block_number().await? + 1).saturating_sub(confirmations.into());
-        let read = function.functions.book.functionOf(function.id).block(block.into());
+        let newest_block = function.client().chain().block_number().await?;
+        let confirmed_block = (newest_block + 1).saturating_sub(confirmations.into());
+        let read = function.functions.book.functionOf(function.id).block(confirmed_block.into());
         let log = read.call().await.or_call("cannot read the database's log")?.log;
         self.call(query.input(Call::count_of(log)).into()).await
     }

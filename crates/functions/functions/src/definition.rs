@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use iono_bindings::FunctionTerms;
 use iono_rounds::{Deviation, Kind, Prices, Rules};
+use iono_runner_api::wire::is_hash;
 use iono_runner_api::{Engine, File, MAX_BYTES, Setup};
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::trigger::{Schedule, Trigger};
 pub const FORMAT: u32 = 1;
 /// Most bytes of an input or an output on the chain.
 pub const MAX_CHAIN_BYTES: usize = 8_192;
-/// Longest run.
+/// The longest run of a call that a definition may ask for.
 pub const MAX_SECONDS: u32 = 900;
 /// Outbound requests that the bill of one call counts at most.
 pub const BILLED_REQUESTS: u32 = 10;
@@ -22,9 +23,9 @@ pub const CONTAINER_SERVICE: &str = "function";
 const MAX_DEFINITION_BYTES: usize = 16 << 10;
 const MAX_CODE_BYTES: u64 = 64 << 20;
 const MAX_STORED_BYTES: u64 = 64 << 30;
-/// A peer may be 250 ms away.
+/// How long nodes wait for each other at each step of a call over HTTP. A peer may be 250 ms away.
 const WAIT: Duration = Duration::from_secs(2);
-/// Nodes see a block at different times.
+/// The same for a call on the chain. It is longer, since nodes see a block at different times.
 const CHAIN_WAIT: Duration = Duration::from_secs(4);
 
 /// What answers calls (SS-4).
@@ -50,13 +51,13 @@ pub enum Code {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
-    /// [`FORMAT`].
+    /// The version of this format, which is [`FORMAT`].
     pub format: u32,
-    /// [`iono_runner_api::VERSION`].
+    /// The version of the runner that it needs, which is [`iono_runner_api::VERSION`].
     pub runner: u32,
     /// What answers calls.
     pub code: Code,
-    /// Longest run.
+    /// The longest run of a call.
     pub seconds: u32,
     /// Memory of a call, or the size of a database.
     pub memory_mib: u32,
@@ -73,10 +74,10 @@ pub struct Definition {
     /// What a node gets for a second.
     #[serde(with = "iono_rounds::amount")]
     pub second_price: u128,
-    /// What it gets for an outbound request.
+    /// What a node gets for an outbound request.
     #[serde(with = "iono_rounds::amount")]
     pub request_price: u128,
-    /// When it calls itself.
+    /// When the function calls itself.
     pub triggers: Vec<Trigger>,
 }
 
@@ -92,13 +93,14 @@ impl Definition {
         within("the definition's bytes", bytes.len() as u64, 0, MAX_DEFINITION_BYTES as u64)?;
         let malformed = |error: serde_json::Error| format!("the definition is malformed: {error}");
         let Versions { format, runner } = serde_json::from_slice(bytes).map_err(malformed)?;
-        if (format, runner) != (FORMAT, iono_runner_api::VERSION) {
+        if format != FORMAT || runner != iono_runner_api::VERSION {
             return Err(format!(
                 "the definition has format {format} and runner {runner}, which this release lacks"
             ));
         }
         let definition: Self = serde_json::from_slice(bytes).map_err(malformed)?;
-        definition.check().map(|()| definition)
+        definition.check()?;
+        Ok(definition)
     }
 
     /// The bytes to publish. `Complaints.sol` looks for `"code":{"wasm":` and `"hosts":[],"secrets":[]` in them.
@@ -115,12 +117,13 @@ impl Definition {
         within("the number of `hosts`", self.hosts.len() as u64, 0, 32)?;
         within("the number of `secrets`", self.secrets.len() as u64, 0, 32)?;
         within("the number of `triggers`", self.triggers.len() as u64, 0, 8)?;
-        let most = if matches!(self.code, Code::Wasm(_)) { MAX_CODE_BYTES } else { MAX_STORED_BYTES };
+        let allowed_bytes = match self.code {
+            Code::Wasm(_) => 1..=MAX_CODE_BYTES,
+            Code::Storage(_) => 1..=MAX_STORED_BYTES,
+            Code::Container { .. } | Code::Database => 0..=0,
+        };
         let bytes = self.files().iter().fold(0_u64, |sum, file| sum.saturating_add(file.bytes));
-        let least = matches!(self.code, Code::Wasm(_) | Code::Storage(_));
-        within("the bytes of `code` or `files`", bytes, least.into(), most)?;
-        let is_hash =
-            |hash: &str| hash.len() == 64 && hash.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
+        within("the bytes of `code` or `files`", bytes, *allowed_bytes.start(), *allowed_bytes.end())?;
         if !self.files().iter().all(|file| is_hash(&file.hash)) {
             return Err("a file's hash is malformed".to_owned());
         }
@@ -153,7 +156,7 @@ impl Definition {
         }
     }
 
-    /// The runner's argument.
+    /// The setup with which the runner is started.
     #[must_use]
     pub fn setup(&self) -> Setup {
         let engine = match &self.code {
@@ -176,18 +179,17 @@ impl Definition {
     /// The rules of its rounds.
     #[must_use]
     pub fn rules(&self, terms: &FunctionTerms, kind: Kind) -> Rules {
-        let (max_output, wait) =
-            if kind == Kind::Signed { (MAX_BYTES, WAIT) } else { (MAX_CHAIN_BYTES, CHAIN_WAIT) };
+        let is_over_http = kind == Kind::Signed;
         Rules {
             deviation: self.deviation,
-            max_output,
+            max_output: if is_over_http { MAX_BYTES } else { MAX_CHAIN_BYTES },
             prices: Prices {
                 second: self.second_price,
                 request: self.request_price,
                 max_bill: terms.maxBill.to(),
             },
             run_time: Duration::from_secs(self.seconds.into()),
-            wait,
+            wait: if is_over_http { WAIT } else { CHAIN_WAIT },
         }
     }
 
@@ -199,11 +201,13 @@ impl Definition {
 }
 
 fn within(what: &str, value: u64, least: u64, most: u64) -> Result<(), String> {
-    match value {
-        _ if value < least => Err(format!("{what}: at least {least} is needed, not {value}")),
-        _ if value > most => Err(format!("{what}: at most {most} is allowed, not {value}")),
-        _ => Ok(()),
+    if value < least {
+        return Err(format!("{what}: at least {least} is needed, not {value}"));
     }
+    if value > most {
+        return Err(format!("{what}: at most {most} is allowed, not {value}"));
+    }
+    Ok(())
 }
 
 fn is_host(text: &str) -> bool {

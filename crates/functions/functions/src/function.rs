@@ -1,18 +1,19 @@
 //! Finds functions and reads their versions.
 
 use alloy::primitives::{Address, B256, keccak256};
-use alloy::providers::DynProvider;
+use alloy::providers::{DynProvider, Provider as _};
 use alloy::sol_types::{SolCall, SolEvent, SolValue as _};
 use iono_bindings::{FunctionInfo, FunctionVersion, IFunctionBook};
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::Step;
-use iono_client::{Client, Error, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_rounds::Domain;
 
 use crate::contract;
 use crate::definition::Definition;
 use crate::project::check_name;
+use crate::split::Split;
 
 /// The functions of a market, for a client's account.
 #[derive(Clone)]
@@ -25,11 +26,11 @@ pub struct Functions {
 #[derive(Clone)]
 pub struct Function {
     pub(crate) functions: Functions,
-    /// Its id.
+    /// The id by which contracts call it.
     pub id: B256,
-    /// Its record.
+    /// What `FunctionBook` has about it.
     pub info: FunctionInfo,
-    /// What it is paid in.
+    /// The token in which it is paid.
     pub token: Token,
 }
 
@@ -41,8 +42,14 @@ pub(crate) struct Version {
     pub(crate) definition: Definition,
 }
 
+/// An event with the number of its block.
+pub(crate) struct Logged<E> {
+    pub(crate) event: E,
+    pub(crate) block: u64,
+}
+
 impl Functions {
-    /// Fails if the market has none.
+    /// The functions of the client's market. Fails if the market has no contract for them.
     pub fn of(client: &Client) -> Result<Self> {
         let at = client.chain().book.function_book.ok_or_else(|| {
             Error::new(ErrorKind::Setup, "functions are unavailable: the address book names no FunctionBook")
@@ -51,25 +58,30 @@ impl Functions {
         Ok(Self { client: client.clone(), book: IFunctionBook::new(at, client.chain().rpc.clone()) })
     }
 
-    /// By `NAME` for one of the account, by `OWNER/NAME`, or by its id.
+    /// Finds a function by its id, by `OWNER/NAME`, or by `NAME` if it is the account's own.
     pub async fn find(&self, text: &str) -> Result<Function> {
-        let id = match (text.trim().parse::<B256>(), text.trim().split_once('/')) {
-            (Ok(id), _) => id,
-            (_, Some((owner, name))) => {
-                let wrong = |_| Error::new(ErrorKind::Usage, format!("`{owner}` is no address"));
-                id_of(owner.parse().map_err(wrong)?, &check_name(name)?)
-            }
-            _ => id_of(self.client.address().await?, &check_name(text.trim())?),
-        };
+        let id = self.id_of_text(text.trim()).await?;
         self.read(id).await?.ok_or_else(|| {
             Error::new(ErrorKind::NotFound, format!("there is no function {text}"))
                 .hint("`iono fn show` lists yours; another account's is OWNER/NAME")
         })
     }
 
+    async fn id_of_text(&self, text: &str) -> Result<B256> {
+        if let Ok(id) = text.parse() {
+            return Ok(id);
+        }
+        let Some((owner, name)) = text.split_once('/') else {
+            return Ok(id_of(self.client.address().await?, &check_name(text)?));
+        };
+        let no_address = |_| Error::new(ErrorKind::Usage, format!("`{owner}` is no address"));
+        Ok(id_of(owner.parse().map_err(no_address)?, &check_name(name)?))
+    }
+
     /// The account's functions, oldest first.
     pub async fn own(&self) -> Result<Vec<Function>> {
-        let (owner, mut all) = (self.client.address().await?, Vec::new());
+        let owner = self.client.address().await?;
+        let mut all = Vec::new();
         for name in self.book.namesOf(owner).call().await.or_call("cannot list the functions")? {
             all.extend(self.read(keccak256((owner, name).abi_encode())).await?);
         }
@@ -85,17 +97,34 @@ impl Functions {
         Ok(Some(Function { functions: self.clone(), id, info, token }))
     }
 
+    /// The split of call fees for the versions that this block has published.
+    pub(crate) async fn split_at(&self, block: u64, token: u16) -> Result<Split> {
+        let chain = self.client.chain();
+        Split::read(&chain.rpc, &chain.book, block, token).await
+    }
+
+    pub(crate) async fn split_of_new_version(&self, token: u16) -> Result<Split> {
+        let next_block = self.client.chain().block_number().await? + 1;
+        self.split_at(next_block, token).await
+    }
+
+    /// The present gas price in wei.
+    pub(crate) async fn gas_price(&self) -> Result<u128> {
+        self.client.chain().rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, "cannot read the gas price")
+    }
+
     pub(crate) fn domain(&self) -> Domain {
         Domain::new(self.client.chain().book.chain_id, *self.book.address())
     }
 
+    /// A transaction to `FunctionBook`.
     pub(crate) fn step(&self, name: &'static str, doing: impl Into<String>, call: &impl SolCall) -> Step {
         Step::new(name, doing, *self.book.address(), call)
     }
 }
 
 impl Function {
-    /// Its name. Strangers choose theirs, so it is escaped.
+    /// The function's name. Strangers choose theirs, so it is escaped.
     #[must_use]
     pub fn name(&self) -> String {
         String::from_utf8_lossy(self.info.name.as_slice()).trim_end_matches('\0').escape_debug().to_string()
@@ -106,14 +135,20 @@ impl Function {
         Ok(self.record(self.info.latest).await?.nodes.iter().map(|node| node.lease).collect())
     }
 
-    /// Its current version, or else its latest, with the published definition and the providers of the nodes.
+    /// The id of its current version, or else of its latest, with the published definition and the nodes' providers.
     pub async fn published(&self) -> Result<(B256, Vec<u8>, Vec<u32>)> {
-        let (id, book) = (self.shown_version(), *self.functions.book.address());
+        let id = self.shown_version();
         let record = self.version(id).await?.record;
-        let definition = contract::published(&self.client().chain().logs, book, id, &record).await?;
+        let definition = self.definition_bytes(id, &record).await?;
         Ok((id, definition, record.nodes.iter().map(|node| node.provider).collect()))
     }
 
+    /// Whether it has neither a current version nor one that waits to start.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.info.current.is_zero() && self.info.next.is_zero()
+    }
+
+    /// The current version, or else the latest.
     pub(crate) fn shown_version(&self) -> B256 {
         if self.info.current.is_zero() { self.info.latest } else { self.info.current }
     }
@@ -122,14 +157,14 @@ impl Function {
         &self.functions.client
     }
 
-    /// As it is now.
-    pub(crate) async fn again(&self) -> Result<Self> {
+    /// Reads the function from the chain again.
+    pub(crate) async fn reload(&self) -> Result<Self> {
         let info =
             self.functions.book.functionOf(self.id).call().await.or_call("cannot read the function")?;
         Ok(Self { info, ..self.clone() })
     }
 
-    /// Without nodes for a version that does not exist.
+    /// A version's record. That of a version which does not exist is empty.
     pub(crate) async fn record(&self, version: B256) -> Result<FunctionVersion> {
         self.functions.book.versionOf(version).call().await.or_call("cannot read the function's version")
     }
@@ -142,17 +177,29 @@ impl Function {
             )
             .hint("its owner starts it with `iono fn deploy`"));
         }
-        let (record, book) = (self.record(id).await?, *self.functions.book.address());
-        let bytes = contract::published(&self.client().chain().logs, book, id, &record).await?;
+        let record = self.record(id).await?;
+        let bytes = self.definition_bytes(id, &record).await?;
         let definition = Definition::decode(&bytes).map_err(|why| Error::new(ErrorKind::Refused, why))?;
         Ok(Version { id, record, definition })
     }
 
-    /// Its events `E` with their blocks, from one on, and perhaps with a second indexed value.
-    pub(crate) async fn events<E: SolEvent>(&self, second: Option<B256>, from: u64) -> Result<Vec<(E, u64)>> {
-        let (chain, book) = (self.client().chain(), *self.functions.book.address());
-        let events = chain.events::<E>(book, [Some(self.id), second, None], from).await?;
-        Ok(events.into_iter().map(|(event, log)| (event, log.block_number.unwrap_or_default())).collect())
+    async fn definition_bytes(&self, id: B256, record: &FunctionVersion) -> Result<Vec<u8>> {
+        contract::published(&self.client().chain().logs, *self.functions.book.address(), id, record).await
+    }
+
+    /// The function's events of type `E` from a block on. `second_topic` selects by their second indexed field.
+    pub(crate) async fn events<E: SolEvent>(
+        &self,
+        second_topic: Option<B256>,
+        from_block: u64,
+    ) -> Result<Vec<Logged<E>>> {
+        let book = *self.functions.book.address();
+        let topics = [Some(self.id), second_topic, None];
+        let events = self.client().chain().events::<E>(book, topics, from_block).await?;
+        Ok(events
+            .into_iter()
+            .map(|(event, log)| Logged { event, block: log.block_number.unwrap_or_default() })
+            .collect())
     }
 
     pub(crate) async fn require_owner(&self) -> Result<()> {

@@ -1,5 +1,28 @@
-//! Trusted functions: what their nodes and their users share, and the client behind `iono fn` and `iono db`.
-//! docs/functions.md is the manual.
+//! Deploys and calls trusted functions on Ionosphere. `iono fn` and `iono db` are built on it, and
+//! `docs/functions.md` is the manual.
+//!
+//! Several providers, the *nodes*, run a function's code, and a result counts when more than two thirds of them
+//! agree. A *budget* in the contract `FunctionBook` pays for the calls.
+//!
+//! | to | use |
+//! |---|---|
+//! | read a function's folder, build it, and try it without a chain | [`Project`] |
+//! | deploy a project, or find a function | [`Functions`], made from an [`iono_client::Client`] |
+//! | call over HTTP, without a transaction | [`Caller`] |
+//! | call by a transaction | [`Function::request`] |
+//! | fill a budget | [`Function::fill`] |
+//! | see its nodes and calls | [`Function::summary`] |
+//! | replace lost nodes, or end the function | [`Function::repair`], [`Function::close`] |
+//!
+//! A call that the nodes have answered returns a [`CallResult`], also if the function's code has failed.
+//! [`CallResult::ok`] turns such a result into an error.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/call.rs")]
+//! ```
+//!
+//! The modules [`contract`], [`definition`], [`manifest`], [`split`], [`standing`], [`trigger`] and [`wire`] have what
+//! this client shares with the nodes. A program that only deploys and calls needs none of them.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -12,6 +35,7 @@ pub mod database;
 pub mod definition;
 mod deploy;
 mod function;
+mod leases;
 pub mod local;
 pub mod manifest;
 mod nodes;

@@ -14,29 +14,33 @@ use crate::definition::{Code, Definition};
 use crate::project::Project;
 pub use process::LocalRunner;
 
-/// One run.
+/// How many bytes before the first difference of two runs are shown, and how many from there on.
+const SHOWN_BYTES_BEFORE: usize = 16;
+const SHOWN_BYTES_AFTER: usize = 24;
+
+/// One run of the code on this machine.
 #[derive(Debug, Clone, Serialize)]
 pub struct Run {
     /// The output; `None` after an error.
     pub output: Option<Bytes>,
-    /// The error.
+    /// The error; `None` if there is an output.
     pub error: Option<String>,
-    /// About a millisecond each; the bill counts them.
+    /// The units of time that the bill counts, of about a millisecond each.
     pub units: u32,
-    /// Outbound requests.
+    /// The number of outbound requests.
     pub requests: u32,
-    /// What it took here.
+    /// How long the run took on this machine.
     pub milliseconds: f64,
 }
 
 /// What the nodes would do.
 #[derive(Debug, Clone, Serialize)]
 pub struct Trial {
-    /// One for each node.
+    /// One run for each node.
     pub runs: Vec<Run>,
     /// The most runs that agree.
     pub agreeing: usize,
-    /// How many have to.
+    /// How many runs have to agree for a result.
     pub quorum: usize,
     /// Where the first two runs that differ do so.
     pub difference: Option<String>,
@@ -45,16 +49,22 @@ pub struct Trial {
 impl Project {
     /// Runs a project that is built once for each node, with the same call. The function's log goes to stderr.
     pub async fn try_call(&self, input: &[u8]) -> Result<Trial> {
-        let (definition, secrets) = (self.definition()?, self.secrets()?);
-        let (id, time) = (keccak256(input).0, iono_identity::unix_now());
-        let write = (definition.code == Code::Database).then_some(Position { count: 1, hash: id, block: 0 });
-        let call = Call { id, time, input: input.to_vec(), max_output: MAX_BYTES, write };
-        let (mut runs, mut running) = (Vec::new(), None::<LocalRunner>);
-        for (node, own) in secrets.iter().enumerate() {
-            // Nodes with the same secrets share a runner, since compiling takes long.
-            let local = match running.take().filter(|_| write.is_none() && secrets[node - 1] == *own) {
+        let definition = self.definition()?;
+        let secrets = self.secrets()?;
+        let id = keccak256(input).0;
+        let is_database = definition.code == Code::Database;
+        let write = is_database.then_some(Position { count: 1, hash: id, block: 0 });
+        let call =
+            Call { id, time: iono_time::unix_now(), input: input.to_vec(), max_output: MAX_BYTES, write };
+        let mut runs = Vec::new();
+        let mut previous: Option<LocalRunner> = None;
+        for (node, own_secrets) in secrets.iter().enumerate() {
+            // Nodes with the same secrets share a runner, since compiling takes long. A database would only repeat
+            // its stored answer.
+            let can_share = !is_database && node > 0 && secrets[node - 1] == *own_secrets;
+            let local = match previous.take().filter(|_| can_share) {
                 Some(local) => local,
-                None => LocalRunner::start(self, &definition, own).await?,
+                None => LocalRunner::start(self, &definition, own_secrets).await?,
             };
             let started = Instant::now();
             let answer =
@@ -66,7 +76,7 @@ impl Project {
                 requests: answer.requests,
                 milliseconds: started.elapsed().as_secs_f64() * 1_000.0,
             });
-            running = Some(local);
+            previous = Some(local);
         }
         Ok(Trial {
             agreeing: agreeing(&definition, &runs),
@@ -76,37 +86,48 @@ impl Project {
         })
     }
 
-    /// Starts it as its first node would.
+    /// Starts the function's code on this machine, with the secrets of its first node.
     pub async fn start_locally(&self) -> Result<LocalRunner> {
         LocalRunner::start(self, &self.definition()?, &self.secrets()?[0]).await
     }
 }
 
+/// The largest number of runs that are equal, or that are within the deviation of their median.
 fn agreeing(definition: &Definition, runs: &[Run]) -> usize {
-    let equal =
-        |one: &Run| runs.iter().filter(|run| (&run.output, &run.error) == (&one.output, &one.error)).count();
+    let count_equal =
+        |one: &Run| runs.iter().filter(|run| run.output == one.output && run.error == one.error).count();
+    let most_equal = runs.iter().map(count_equal).max().unwrap_or(0);
+    let Some(deviation) = definition.deviation else { return most_equal };
+
     let outputs: Vec<&[u8]> =
-        runs.iter().filter_map(|run| run.output.as_ref().map(|output| &output[..])).collect();
-    let near = definition
-        .deviation
-        .zip(Deviation::median(&outputs))
-        .map(|(deviation, median)| outputs.iter().filter(|output| deviation.allows(&median, output)).count());
-    runs.iter().map(equal).chain(near).max().unwrap_or(0)
+        runs.iter().filter_map(|run| run.output.as_ref()).map(|output| &output[..]).collect();
+    let Some(median) = Deviation::median(&outputs) else { return most_equal };
+    let near_median = outputs.iter().filter(|output| deviation.allows(&median, output)).count();
+    most_equal.max(near_median)
 }
 
+/// Shows where the first run differs from the first one that is not equal to it.
 fn difference(runs: &[Run]) -> Option<String> {
-    let bytes = |run: &Run| {
-        run.error.clone().map(String::into_bytes).or(run.output.clone().map(Vec::from)).unwrap_or_default()
+    let first = error_or_output(&runs[0]);
+    let (index, other) = runs.iter().map(error_or_output).enumerate().find(|(_, other)| *other != first)?;
+    let at = first.iter().zip(other).take_while(|(a, b)| a == b).count();
+    let excerpt = |bytes: &[u8]| {
+        let start = at.saturating_sub(SHOWN_BYTES_BEFORE);
+        let end = bytes.len().min(at + SHOWN_BYTES_AFTER);
+        bytes[start..end].escape_ascii().to_string()
     };
-    let first = bytes(&runs[0]);
-    let (number, other) = runs.iter().map(bytes).enumerate().find(|(_, other)| *other != first)?;
-    let at = first.iter().zip(&other).take_while(|(a, b)| a == b).count();
-    let around =
-        |bytes: &[u8]| bytes[at.saturating_sub(16)..bytes.len().min(at + 24)].escape_ascii().to_string();
+    let number = index + 1;
     Some(format!(
-        "runs 1 and {} differ at byte {at}: \"{}\" and \"{}\"",
-        number + 1,
-        around(&first),
-        around(&other)
+        "runs 1 and {number} differ at byte {at}: \"{}\" and \"{}\"",
+        excerpt(first),
+        excerpt(other)
     ))
+}
+
+fn error_or_output(run: &Run) -> &[u8] {
+    match (&run.error, &run.output) {
+        (Some(error), _) => error.as_bytes(),
+        (None, Some(output)) => output,
+        (None, None) => &[],
+    }
 }

@@ -18,12 +18,12 @@ use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use crate::function::{Function, Version};
 use crate::wire::{self, NodeStatus, Private, Request};
 
-/// For a small answer.
+/// How long a node has for a small answer.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// For a part of a file.
+/// How long a node has to take one part of a file.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// One node.
+/// The connection to one node of a version.
 #[derive(Clone)]
 pub(crate) struct Node {
     pub(crate) provider: u32,
@@ -33,7 +33,7 @@ pub(crate) struct Node {
 }
 
 impl Function {
-    /// Also those that have not joined.
+    /// All nodes of a version, also those that have not joined.
     pub(crate) async fn nodes(&self, version: &Version) -> Result<Vec<Node>> {
         let chain = self.client().chain();
         let node = async |lease| {
@@ -60,7 +60,7 @@ impl Node {
         tokio::time::timeout(timeout, api.function(self.version, operation, body)).await.map_err(late)?
     }
 
-    /// An operation in JSON.
+    /// Sends an operation whose request and answer are JSON.
     pub(crate) async fn ask<T: DeserializeOwned>(
         &self,
         operation: &str,
@@ -81,18 +81,20 @@ impl Node {
         &self,
         function: &Function,
         owner: &PrivateKeySigner,
-        (file, path): (&File, &Path),
+        file: &File,
+        path: &Path,
     ) -> Result<()> {
-        let token = iono_rounds::sign(
-            owner,
-            wire::access_digest(&function.functions.domain(), self.version, self.provider),
-        );
+        let digest = wire::access_digest(&function.functions.domain(), self.version, self.provider);
+        let token = iono_rounds::sign(owner, digest);
         let unread = format!("cannot read {}", path.display());
         let failed = format!("provider {} does not take {}", self.provider, path.display());
         let mut source = tokio::fs::File::open(path).await.or_fail(ErrorKind::Manifest, &unread)?;
-        let (mut offset, mut chunk) = (0, Vec::new());
+        // The node answers each part with the number of bytes that it has. The first part is empty, so an interrupted
+        // upload goes on from there.
+        let mut offset = 0;
+        let mut chunk = Vec::new();
         loop {
-            let expected = offset + chunk.len() as u64;
+            let end_of_chunk = offset + chunk.len() as u64;
             let request = Private { token, request: Request::Upload(file.clone(), offset, chunk.into()) };
             let body = postcard::to_allocvec(&request).expect("all lists have a length");
             let answer = self.send(wire::PRIVATE, body.into(), CHUNK_TIMEOUT).await;
@@ -101,16 +103,19 @@ impl Node {
             if offset >= file.bytes {
                 return Ok(());
             }
-            chunk = Vec::new();
-            source.seek(std::io::SeekFrom::Start(offset)).await.or_fail(ErrorKind::Manifest, &unread)?;
-            let mut part = (&mut source).take(CHUNK_BYTES as u64);
-            part.read_to_end(&mut chunk).await.or_fail(ErrorKind::Manifest, &unread)?;
-            if chunk.is_empty() || offset < expected {
-                return Err(Error::new(
-                    ErrorKind::Provider,
-                    format!("{failed}: it lost a part, or the file has changed"),
-                ));
+            chunk = read_chunk(&mut source, offset).await.or_fail(ErrorKind::Manifest, &unread)?;
+            if chunk.is_empty() || offset < end_of_chunk {
+                let why = format!("{failed}: it lost a part, or the file has changed");
+                return Err(Error::new(ErrorKind::Provider, why));
             }
         }
     }
+}
+
+/// Reads the part of a file that begins at this offset.
+pub(crate) async fn read_chunk(source: &mut tokio::fs::File, offset: u64) -> std::io::Result<Vec<u8>> {
+    source.seek(std::io::SeekFrom::Start(offset)).await?;
+    let mut chunk = Vec::new();
+    source.take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await?;
+    Ok(chunk)
 }

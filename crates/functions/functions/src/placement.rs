@@ -1,4 +1,5 @@
-//! Chooses the providers of nodes: verified ones first, each with a chance by its stake and reputation, and one of each owner.
+//! Chooses the providers of nodes: verified ones first, each with a chance by its stake and reputation, and only one
+//! of each owner.
 
 use std::collections::BTreeSet;
 
@@ -14,74 +15,105 @@ use iono_primitives::attributes::VERIFIED_SHIFT;
 use crate::function::Function;
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
 
-/// Providers that may bid for one node.
-const BIDDERS: usize = 3;
-/// Providers that are asked at once, and at most.
-const ASKED: (usize, usize) = (32, 256);
+/// How many drawn providers may bid for one node.
+const BIDDERS_PER_NODE: usize = 3;
+/// How many providers are asked at once whether they offer functions.
+const ASKED_AT_ONCE: usize = 32;
+/// The most providers that are asked in one draw.
+const MAX_ASKED: usize = 256;
 
-impl Function {
-    /// An allow list for each of `count` orders. No owner is in two lists, or has one of the providers in `taken`.
-    /// `named` replaces the draw.
-    pub(crate) async fn draw_providers(
-        &self,
-        terms: &FunctionTerms,
-        count: usize,
-        taken: &[u32],
-        named: &[u32],
-    ) -> Result<Vec<Vec<u32>>> {
-        let mut all = Provider::all(self.client().chain()).await?;
-        all.retain(|Provider { profile, .. }| {
-            profile.stake >= terms.minStake.to::<u32>()
-                && profile.trust_tier <= terms.trustTier
-                && profile.tokens >> self.token.id & 1 == 1
-        });
-        all.retain(|provider| {
-            provider.state() == "open" && (named.is_empty() || named.contains(&provider.id))
-        });
-        let reputations =
-            self.functions.reputations(&Vec::from_iter(all.iter().map(|provider| provider.id))).await?;
-        all.sort_by_cached_key(|provider| {
-            // The first of exponential times with the chances as rates.
-            let chance = f64::from(provider.profile.stake.max(1)) * reputations[&provider.id].weight();
-            let time = -rand::random::<f64>().ln() / chance;
-            let is_unverified = provider.profile.attributes >> VERIFIED_SHIFT == 0;
-            (named.iter().position(|id| *id == provider.id), is_unverified, time.to_bits())
-        });
-        let mut owners = BTreeSet::new();
-        for provider in taken {
-            owners.insert(self.owner_of(*provider).await?);
-        }
-        let (wanted, mut chosen) = (if named.is_empty() { count * BIDDERS } else { count }, Vec::new());
-        for batch in all[..all.len().min(ASKED.1)].chunks(ASKED.0) {
-            for (provider, serves) in batch.iter().zip(join_all(batch.iter().map(serves_functions)).await) {
-                if serves && chosen.len() < wanted && owners.insert(self.owner_of(provider.id).await?) {
-                    chosen.push(provider.id);
-                }
-            }
-            if chosen.len() == wanted {
-                break;
-            }
-        }
-        if chosen.len() < count {
-            let why = format!(
-                "{count} more providers of different owners are needed, and {} offer functions",
-                chosen.len()
-            );
-            return Err(
-                Error::new(ErrorKind::NoMatch, why).hint("lower `nodes`, `min_stake` or `trust_tier`")
-            );
-        }
-        Ok((0..count).map(|order| chosen.iter().copied().skip(order).step_by(count).collect()).collect())
+/// For each of `orders`, the providers that may bid. No owner is in two lists, or has one of the providers in `taken`.
+/// If `named` has providers, they are used in their order and nothing is drawn.
+pub(crate) async fn draw_providers(
+    function: &Function,
+    terms: &FunctionTerms,
+    orders: usize,
+    taken: &[u32],
+    named: &[u32],
+) -> Result<Vec<Vec<u32>>> {
+    let mut candidates = candidates_in_order(function, terms, named).await?;
+    candidates.truncate(MAX_ASKED);
+    let mut owners = BTreeSet::new();
+    for provider in taken {
+        owners.insert(owner_of(function, *provider).await?);
     }
 
-    async fn owner_of(&self, provider: u32) -> Result<Address> {
-        let registry = self.client().chain().registry();
-        registry.ownerOf(U256::from(provider)).call().await.or_call("cannot read a provider's owner")
+    let wanted = if named.is_empty() { orders * BIDDERS_PER_NODE } else { orders };
+    let mut chosen = Vec::new();
+    for batch in candidates.chunks(ASKED_AT_ONCE) {
+        let answers = join_all(batch.iter().map(offers_functions)).await;
+        for (provider, offers_functions) in batch.iter().zip(answers) {
+            if !offers_functions || chosen.len() == wanted {
+                continue;
+            }
+            let is_new_owner = owners.insert(owner_of(function, provider.id).await?);
+            if is_new_owner {
+                chosen.push(provider.id);
+            }
+        }
+        if chosen.len() == wanted {
+            break;
+        }
     }
+    if chosen.len() < orders {
+        let found = chosen.len();
+        let why =
+            format!("{orders} more providers of different owners are needed, and {found} offer functions");
+        return Err(Error::new(ErrorKind::NoMatch, why).hint("lower `nodes`, `min_stake` or `trust_tier`"));
+    }
+
+    // The providers are dealt out in turn, so that each order gets one of the first.
+    let mut bidders = vec![Vec::new(); orders];
+    for (place, provider) in chosen.into_iter().enumerate() {
+        bidders[place % orders].push(provider);
+    }
+    Ok(bidders)
 }
 
-async fn serves_functions(provider: &Provider) -> bool {
+/// The providers that meet the terms, in the order in which they are asked.
+async fn candidates_in_order(
+    function: &Function,
+    terms: &FunctionTerms,
+    named: &[u32],
+) -> Result<Vec<Provider>> {
+    let mut candidates = Provider::all(function.client().chain()).await?;
+    candidates.retain(|provider| {
+        let profile = &provider.profile;
+        let accepts_token = profile.tokens >> function.token.id & 1 == 1;
+        profile.stake >= terms.minStake.to::<u32>()
+            && profile.trust_tier <= terms.trustTier
+            && accepts_token
+            && provider.state() == "open"
+            && (named.is_empty() || named.contains(&provider.id))
+    });
+    let ids: Vec<u32> = candidates.iter().map(|provider| provider.id).collect();
+    let reputations = function.functions.reputations(&ids).await?;
+    candidates.sort_by_cached_key(|provider| {
+        let place_if_named = named.iter().position(|id| *id == provider.id);
+        let is_unverified = provider.profile.attributes >> VERIFIED_SHIFT == 0;
+        let weight = f64::from(provider.profile.stake.max(1)) * reputations[&provider.id].weight();
+        (place_if_named, is_unverified, random_rank(weight))
+    });
+    Ok(candidates)
+}
+
+/// Among several ranks, each is the lowest with a chance in proportion to its weight.
+fn random_rank(weight: f64) -> u64 {
+    // That holds for exponentially distributed times with the weights as their rates.
+    let time = -rand::random::<f64>().ln() / weight;
+    // The bits of positive numbers have the same order as the numbers.
+    time.to_bits()
+}
+
+async fn owner_of(function: &Function, provider: u32) -> Result<Address> {
+    let registry = function.client().chain().registry();
+    registry.ownerOf(U256::from(provider)).call().await.or_call("cannot read a provider's owner")
+}
+
+async fn offers_functions(provider: &Provider) -> bool {
     let Some(api) = api_of(provider) else { return false };
-    let info = tokio::time::timeout(ANSWER_TIMEOUT, api.provider()).await;
-    info.is_ok_and(|info| info.is_ok_and(|info| info.hosting.has(Hosting::FUNCTIONS)))
+    match tokio::time::timeout(ANSWER_TIMEOUT, api.provider()).await {
+        Ok(Ok(info)) => info.hosting.has(Hosting::FUNCTIONS),
+        _ => false,
+    }
 }

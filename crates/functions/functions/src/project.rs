@@ -18,8 +18,14 @@ use crate::settings::{FILE, SecretFiles, Settings, Text, TriggerSettings};
 pub(crate) use plan::{Plan, join_fee};
 
 const DEFAULT_NODES: usize = 4;
+const DEFAULT_PORT: u16 = 8_080;
+const DEFAULT_SECONDS: u32 = 10;
+const DEFAULT_MEMORY_MIB: u32 = 128;
+const DEFAULT_CPU_MILLIS: u128 = 1_000;
+/// The contract stores a name in one word.
+const MAX_NAME_BYTES: usize = 32;
 
-/// What `iono fn deploy` and `iono fn try` read.
+/// A function's folder with its `function.yaml`, from which a version is made.
 #[derive(Debug, Clone)]
 pub struct Project {
     folder: PathBuf,
@@ -37,7 +43,9 @@ impl Project {
         }
         let settings = Settings::read(&file)?;
         let name = settings.name.as_ref().map_or("", |name| &name.0);
-        let (name, folder) = (check_name(name)?, file.parent().unwrap_or(Path::new("")).join("."));
+        let name = check_name(name)?;
+        // The dot makes it a valid working directory also if the path has no folder.
+        let folder = file.parent().unwrap_or(Path::new("")).join(".");
         Ok(Self { folder, settings, name })
     }
 
@@ -64,7 +72,7 @@ impl Project {
         self.settings.build.as_deref()
     }
 
-    /// Runs that command, with its output on stderr.
+    /// Runs the command of the key `build`, if there is one. Its output goes to stderr.
     pub async fn build(&self) -> Result<()> {
         let Some(command) = self.build_command() else { return Ok(()) };
         let mut shell = tokio::process::Command::new("sh");
@@ -90,60 +98,77 @@ impl Project {
         self.settings.code.iter().chain(&self.settings.files).map(|file| self.folder.join(file)).collect()
     }
 
-    /// With prices of zero, and an image as it is written.
+    /// The definition with prices of zero, and with an image as it is written.
     pub(crate) fn definition(&self) -> Result<Definition> {
-        let s = &self.settings;
-        let mut files = self.paths().into_iter().map(|path| hash_file(&path));
-        let code = match (&s.code, &s.image, s.database, s.files.is_empty()) {
-            (Some(_), None, false, true) => Code::Wasm(files.next().expect("`code` is the first path")?),
-            (None, Some(image), false, true) => {
-                Code::Container { image: image.clone(), port: s.port.unwrap_or(8_080) }
-            }
-            (None, None, true, true) => Code::Database,
-            (None, None, false, false) => Code::Storage(files.collect::<Result<_>>()?),
-            _ => return Err(invalid("it needs exactly one of `code`, `image`, `database` and `files`")),
+        let settings = &self.settings;
+        let code = self.code()?;
+        let cpu_millis = match &settings.cpu {
+            Some(cores) => cores.decimal("cpu", 3).map_err(invalid)?,
+            None => DEFAULT_CPU_MILLIS,
         };
-        let cpu = s.cpu.as_ref().map_or(Ok(1_000), |cpu| cpu.decimal("cpu", 3)).map_err(invalid)?;
+        let seconds = match &settings.time {
+            Some(time) => time.seconds("time").map_err(invalid)?,
+            None => DEFAULT_SECONDS,
+        };
+        let deviation = settings.deviation.as_ref().map(Text::deviation).transpose().map_err(invalid)?;
+        let triggers: Result<Vec<_>, String> =
+            settings.triggers.iter().map(TriggerSettings::trigger).collect();
         let definition = Definition {
             format: FORMAT,
             runner: iono_runner_api::VERSION,
             code,
-            seconds: s.time.as_ref().map_or(Ok(10), |time| time.seconds("time")).map_err(invalid)?,
-            memory_mib: s.memory.unwrap_or(128),
-            cpu_millis: cpu.try_into().unwrap_or(u32::MAX),
-            hosts: s.hosts.iter().map(|host| host.trim().to_ascii_lowercase()).collect(),
-            secrets: s.secrets.keys().cloned().collect(),
-            deviation: s.deviation.as_ref().map(Text::deviation).transpose().map_err(invalid)?,
-            confirmations: s.confirmations.unwrap_or(1),
+            seconds,
+            memory_mib: settings.memory.unwrap_or(DEFAULT_MEMORY_MIB),
+            cpu_millis: cpu_millis.try_into().unwrap_or(u32::MAX),
+            hosts: settings.hosts.iter().map(|host| host.trim().to_ascii_lowercase()).collect(),
+            secrets: settings.secrets.keys().cloned().collect(),
+            deviation,
+            confirmations: settings.confirmations.unwrap_or(1),
             second_price: 0,
             request_price: 0,
-            triggers: s
-                .triggers
-                .iter()
-                .map(TriggerSettings::trigger)
-                .collect::<Result<_, _>>()
-                .map_err(invalid)?,
+            triggers: triggers.map_err(invalid)?,
         };
+        // Decoding applies the limits that the nodes will apply.
         Definition::decode(&definition.encode()).map_err(invalid)
+    }
+
+    fn code(&self) -> Result<Code> {
+        let settings = &self.settings;
+        let has_files = !settings.files.is_empty();
+        let given = [settings.code.is_some(), settings.image.is_some(), settings.database, has_files];
+        if given.into_iter().filter(|is_given| *is_given).count() != 1 {
+            return Err(invalid("it needs exactly one of `code`, `image`, `database` and `files`"));
+        }
+        if let Some(file) = &settings.code {
+            Ok(Code::Wasm(hash_file(&self.folder.join(file))?))
+        } else if let Some(image) = &settings.image {
+            Ok(Code::Container { image: image.clone(), port: settings.port.unwrap_or(DEFAULT_PORT) })
+        } else if settings.database {
+            Ok(Code::Database)
+        } else {
+            Ok(Code::Storage(self.paths().iter().map(|path| hash_file(path)).collect::<Result<_>>()?))
+        }
     }
 
     /// The secrets of each node.
     pub(crate) fn secrets(&self) -> Result<Vec<Secrets>> {
         let nodes = self.nodes()?;
-        let of_node = |node: usize| {
-            let read = |(name, files): (&String, &SecretFiles)| {
-                let file = match files {
-                    SecretFiles::Shared(file) => file,
-                    SecretFiles::ByNode(files) if files.len() == nodes => &files[node],
-                    SecretFiles::ByNode(files) => {
-                        return Err(invalid(format!("`{name}` has {} files for {nodes} nodes", files.len())));
-                    }
-                };
-                Ok((name.clone(), read_secret(&self.folder.join(file))?))
+        (0..nodes).map(|node| self.secrets_of(node, nodes)).collect()
+    }
+
+    fn secrets_of(&self, node: usize, nodes: usize) -> Result<Secrets> {
+        let mut secrets = Secrets::new();
+        for (name, files) in &self.settings.secrets {
+            let file = match files {
+                SecretFiles::Shared(file) => file,
+                SecretFiles::ByNode(files) if files.len() == nodes => &files[node],
+                SecretFiles::ByNode(files) => {
+                    return Err(invalid(format!("`{name}` has {} files for {nodes} nodes", files.len())));
+                }
             };
-            self.settings.secrets.iter().map(read).collect()
-        };
-        (0..nodes).map(of_node).collect()
+            secrets.insert(name.clone(), read_secret(&self.folder.join(file))?);
+        }
+        Ok(secrets)
     }
 
     /// Adds the registry's digest to an image, so that its owner cannot change the code unseen.
@@ -151,8 +176,10 @@ impl Project {
         if image.contains('@') || self.settings.unpinned {
             return Ok(());
         }
-        let own = BTreeSet::from([image.split('/').next().unwrap_or_default().to_owned()]);
-        let why = match iono_image_registry::resolve_digest(image, None, &own).await {
+        // This runs on the owner's machine, so the image's registry may have a private address.
+        let registry = image.split('/').next().unwrap_or_default();
+        let allowed_registries = BTreeSet::from([registry.to_owned()]);
+        let why = match iono_image_registry::resolve_digest(image, None, &allowed_registries).await {
             Ok(DigestLookup::Digest(digest)) => {
                 *image = format!("{image}@{digest}");
                 return Ok(());
@@ -170,10 +197,11 @@ pub(crate) fn invalid(why: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::Manifest, format!("{FILE}: {why}"))
 }
 
-/// A name in small letters.
+/// Checks a function's name, and returns it in small letters.
 pub(crate) fn check_name(name: &str) -> Result<String> {
     let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-    if is_word && name.len() <= 32 && name.starts_with(|first: char| first.is_ascii_alphabetic()) {
+    if is_word && name.len() <= MAX_NAME_BYTES && name.starts_with(|first: char| first.is_ascii_alphabetic())
+    {
         return Ok(name.to_ascii_lowercase());
     }
     let why = format!("`{}` is no name for a function", name.escape_debug());
@@ -188,9 +216,10 @@ fn hash_file(path: &Path) -> Result<File> {
     Ok(File { hash: hasher.finalize().to_hex().to_string(), bytes: hasher.count() })
 }
 
-/// Text in UTF-8 or UTF-16, without its last line end.
+/// Reads a text in UTF-8 or UTF-16, without the line ends at its end.
 fn read_secret(path: &Path) -> Result<Secret> {
-    let (mut bytes, limit) = (Vec::new(), MAX_TEXT_BYTES as u64 + 1);
+    let limit = MAX_TEXT_BYTES as u64 + 1;
+    let mut bytes = Vec::new();
     let read = std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
     read.or_fail(ErrorKind::Manifest, format_args!("cannot read the secret {}", path.display()))?;
     let text = iono_manifest::decode_text(&bytes).ok().filter(|_| bytes.len() < MAX_TEXT_BYTES);

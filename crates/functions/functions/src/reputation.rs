@@ -14,8 +14,12 @@ use ts_rs::TS;
 
 use crate::function::Functions;
 
-/// Blocks that are read at once, and in all; fewer once there are so many reports.
-const READ: (u64, u64, usize) = (2_000, 20_000, 5_000);
+/// How many blocks are read at once, beginning with the newest.
+const BLOCKS_PER_READ: u64 = 2_000;
+/// The most blocks that are read in all.
+const MAX_BLOCKS: u64 = 20_000;
+/// No older blocks are read once there are this many reports.
+const ENOUGH_REPORTS: usize = 5_000;
 /// A provider's shares count as if it also had so many owners without a fault.
 const PRIOR_OWNERS: f64 = 2.0;
 
@@ -44,109 +48,132 @@ struct Entry {
 }
 
 impl NodeReputation {
-    /// By which its chance to become a node is multiplied. Owners can halve it at most.
+    /// The factor on the provider's chance to be drawn as a node. Owners can halve it at most.
     pub(crate) fn weight(&self) -> f64 {
         let faults = self.minority + 1.0 - self.uptime.unwrap_or(1.0);
         let owners = f64::from(self.owners);
-        (1.0 - faults * owners / (owners + PRIOR_OWNERS) / 2.0) / (1.0 + f64::from(self.marks))
+        let believed_faults = faults * owners / (owners + PRIOR_OWNERS);
+        (1.0 - believed_faults / 2.0) / (1.0 + f64::from(self.marks))
     }
 }
 
 impl Functions {
-    /// One for each of these providers.
+    /// The reputation of each of these providers.
     pub(crate) async fn reputations(&self, providers: &[u32]) -> Result<BTreeMap<u32, NodeReputation>> {
-        let (chain, mut known) = (self.client.chain(), tally(&self.entries().await?));
+        let chain = self.client.chain();
+        let mut known = tally(&self.entries().await?);
         let calls = providers.iter().map(|provider| marksOfCall { provider: U256::from(*provider) });
         let marks = match chain.book.complaints {
             Some(at) => chain.view_all(at, calls.collect()).await?,
             None => vec![U256::ZERO; providers.len()],
         };
-        let with_marks = |(provider, marks): (&u32, U256)| {
-            (
-                *provider,
-                NodeReputation { marks: marks.saturating_to(), ..known.remove(provider).unwrap_or_default() },
-            )
-        };
-        Ok(providers.iter().zip(marks).map(with_marks).collect())
+        let mut reputations = BTreeMap::new();
+        for (provider, marks) in providers.iter().zip(marks) {
+            let from_calls = known.remove(provider).unwrap_or_default();
+            reputations.insert(*provider, NodeReputation { marks: marks.saturating_to(), ..from_calls });
+        }
+        Ok(reputations)
     }
 
+    /// An entry for each node of each of the latest calls with a result.
     async fn entries(&self) -> Result<Vec<Entry>> {
-        let (chain, at, reports) = (self.client.chain(), *self.book.address(), self.latest_reports().await?);
-        let versions: BTreeSet<B256> = reports.iter().map(|ended| ended.version).collect();
-        let records =
-            chain.view_all(at, versions.iter().map(|id| versionOfCall { version: *id }).collect()).await?;
-        let functions = chain
-            .view_all(at, records.iter().map(|record| functionOfCall { id: record.id }).collect())
-            .await?;
-        let known: BTreeMap<_, _> = versions.into_iter().zip(records.into_iter().zip(functions)).collect();
-        let of_report = |ended: &CallEnded| {
-            let ((record, function), (id, revealed, paid)) =
-                (&known[&ended.version], (ended.id, ended.report.revealed, ended.report.paid));
-            record.nodes.iter().enumerate().map(move |(index, node)| Entry {
+        let chain = self.client.chain();
+        let book = *self.book.address();
+        let reports = self.latest_reports().await?;
+        let version_ids: BTreeSet<B256> = reports.iter().map(|ended| ended.version).collect();
+        let version_reads = version_ids.iter().map(|id| versionOfCall { version: *id }).collect();
+        let versions = chain.view_all(book, version_reads).await?;
+        let function_reads = versions.iter().map(|version| functionOfCall { id: version.id }).collect();
+        let functions = chain.view_all(book, function_reads).await?;
+        let by_id: BTreeMap<_, _> =
+            version_ids.into_iter().zip(versions.into_iter().zip(functions)).collect();
+
+        let mut entries = Vec::new();
+        for ended in &reports {
+            let (version, function) = &by_id[&ended.version];
+            entries.extend(version.nodes.iter().enumerate().map(|(place, node)| Entry {
                 provider: node.provider,
                 owner: function.owner,
-                function: id,
-                has_revealed: NodeSet(revealed).contains(index),
-                is_paid: NodeSet(paid).contains(index),
-            })
-        };
-        Ok(reports.iter().flat_map(of_report).collect())
+                function: ended.id,
+                has_revealed: NodeSet(ended.report.revealed).contains(place),
+                is_paid: NodeSet(ended.report.paid).contains(place),
+            }));
+        }
+        Ok(entries)
     }
 
     async fn latest_reports(&self) -> Result<Vec<CallEnded>> {
-        let (chain, mut reports) = (self.client.chain(), Vec::new());
+        let chain = self.client.chain();
         let filter = Filter::new().address(*self.book.address()).event_signature(CallEnded::SIGNATURE_HASH);
-        let mut end = chain.block_number().await? + 1;
-        let first = end.saturating_sub(READ.1).max(chain.book.start_block);
-        while end > first && reports.len() < READ.2 {
-            let start = end.saturating_sub(READ.0).max(first);
-            let logs = chain
-                .logs
-                .read(&filter, start, end - 1)
-                .await
-                .or_fail(ErrorKind::Rpc, "cannot read the latest calls")?;
-            let ended =
-                logs.iter().filter_map(|log| CallEnded::decode_log(&log.inner).ok()).map(|log| log.data);
-            reports.extend(ended.filter(|ended| {
-                matches!(Status::from_number(ended.report.status), Some(Status::Ok | Status::Failed))
-            }));
-            end = start;
+        let mut unread_before = chain.block_number().await? + 1;
+        let oldest = unread_before.saturating_sub(MAX_BLOCKS).max(chain.book.start_block);
+        let mut reports = Vec::new();
+        while unread_before > oldest && reports.len() < ENOUGH_REPORTS {
+            let from = unread_before.saturating_sub(BLOCKS_PER_READ).max(oldest);
+            let logs = chain.logs.read(&filter, from, unread_before - 1).await;
+            for log in logs.or_fail(ErrorKind::Rpc, "cannot read the latest calls")? {
+                if let Ok(ended) = CallEnded::decode_log(&log.inner)
+                    && Status::from_number(ended.data.report.status).is_some_and(has_result)
+                {
+                    reports.push(ended.data);
+                }
+            }
+            unread_before = from;
         }
         Ok(reports)
     }
 }
 
-fn tally(entries: &[Entry]) -> BTreeMap<u32, NodeReputation> {
-    // Calls, those in the minority, and those with an answer.
-    let mut counts = BTreeMap::<u32, (BTreeSet<B256>, BTreeMap<Address, [u32; 3]>)>::new();
-    for entry in entries {
-        let (functions, owners) = counts.entry(entry.provider).or_default();
-        functions.insert(entry.function);
-        let counts = owners.entry(entry.owner).or_default();
-        for (count, holds) in
-            counts.iter_mut().zip([true, entry.has_revealed && !entry.is_paid, entry.has_revealed])
-        {
-            *count += u32::from(holds);
+/// Whether a quorum agreed on an output or an error. Only then does a report say which nodes were right.
+pub(crate) fn has_result(status: Status) -> bool {
+    matches!(status, Status::Ok | Status::Failed)
+}
+
+/// What one provider has done in the latest calls.
+#[derive(Default)]
+struct Record {
+    functions: BTreeSet<B256>,
+    by_owner: BTreeMap<Address, Counts>,
+}
+
+/// The calls of one owner's functions at one provider.
+#[derive(Default)]
+struct Counts {
+    calls: u32,
+    answered: u32,
+    in_minority: u32,
+}
+
+impl Record {
+    fn reputation(&self) -> NodeReputation {
+        NodeReputation {
+            functions: self.functions.len() as u32,
+            owners: self.by_owner.len() as u32,
+            minority: self.mean_share(|counts| counts.in_minority),
+            uptime: Some(self.mean_share(|counts| counts.answered)),
+            marks: 0,
         }
     }
-    let reputations = counts.into_iter().map(|(provider, (functions, by_owner))| {
-        let owners = by_owner.len() as u32;
-        let mean = |index: usize| {
-            by_owner.values().map(|counts| f64::from(counts[index]) / f64::from(counts[0])).sum::<f64>()
-                / f64::from(owners)
-        };
-        (
-            provider,
-            NodeReputation {
-                functions: functions.len() as u32,
-                owners,
-                minority: mean(1),
-                uptime: Some(mean(2)),
-                marks: 0,
-            },
-        )
-    });
-    reputations.collect()
+
+    /// The share that `part` has of an owner's calls, as the mean over all owners.
+    fn mean_share(&self, part: fn(&Counts) -> u32) -> f64 {
+        let shares = self.by_owner.values().map(|counts| f64::from(part(counts)) / f64::from(counts.calls));
+        shares.sum::<f64>() / self.by_owner.len() as f64
+    }
+}
+
+/// The reputation of each provider that has an entry, without its marks.
+fn tally(entries: &[Entry]) -> BTreeMap<u32, NodeReputation> {
+    let mut records = BTreeMap::<u32, Record>::new();
+    for entry in entries {
+        let record = records.entry(entry.provider).or_default();
+        record.functions.insert(entry.function);
+        let counts = record.by_owner.entry(entry.owner).or_default();
+        counts.calls += 1;
+        counts.answered += u32::from(entry.has_revealed);
+        counts.in_minority += u32::from(entry.has_revealed && !entry.is_paid);
+    }
+    records.into_iter().map(|(provider, record)| (provider, record.reputation())).collect()
 }
 
 #[cfg(test)]

@@ -2,58 +2,69 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{Address, Bytes};
-use iono_bindings::IFunctionBook;
+use alloy::primitives::{Address, B256, Bytes};
+use iono_bindings::IFunctionBook::{self, CallEnded, Requested};
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
 
 use crate::function::Function;
 use crate::result::CallResult;
 
-const POLL: Duration = Duration::from_millis(300);
-/// Blocks that are read again, since an RPC may be late with their logs.
-const OVERLAP: u64 = 12;
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// How many blocks are read again, since an RPC may be late with their logs.
+const OVERLAP_BLOCKS: u64 = 12;
 
 impl Function {
-    /// Requests on the chain, and waits for the end. After the deadline it takes the reserve back.
+    /// Calls the function by a transaction, and waits for the call's end. The account's own budget pays, unless
+    /// another `payer` has one for it. If the call becomes overdue, this ends it, which frees its reserve.
     pub async fn request(&self, payer: Option<Address>, input: Bytes) -> Result<CallResult> {
-        let (version, client) = (self.version(self.info.current).await?, self.client());
+        let version = self.version(self.info.current).await?;
         let payer = match payer {
             Some(payer) => payer,
-            None => client.address().await?,
+            None => self.client().address().await?,
         };
         let call = IFunctionBook::requestCall { id: self.id, payer, version: version.id, input };
-        let receipt = client.send(self.functions.step("request", "request the call", &call)).await?;
-        let requested = receipt.event::<IFunctionBook::Requested>();
-        let requested =
-            requested.ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no request"))?;
-        let (deadline, mut from) =
-            (requested.details.time + u64::from(version.record.terms.timeout), receipt.block);
-        let ended = loop {
-            let (head, now) = client.chain().head().await?;
-            if let Some((ended, _)) =
-                self.events::<IFunctionBook::CallEnded>(Some(requested.call), from).await?.pop()
-            {
-                break ended;
-            }
-            if now > deadline {
-                let call = IFunctionBook::expireCall { call: requested.details.clone() };
-                let sent = client.send(self.functions.step("expire", "end the overdue call", &call)).await;
-                // A node may have been first.
-                match self
-                    .events::<IFunctionBook::CallEnded>(Some(requested.call), receipt.block)
-                    .await?
-                    .pop()
-                {
-                    Some((ended, _)) => break ended,
-                    None => drop(sent?),
-                }
-            }
-            from = from.max(head.saturating_sub(OVERLAP));
-            tokio::time::sleep(POLL).await;
-        };
+        let receipt = self.client().send(self.functions.step("request", "request the call", &call)).await?;
+        let request = receipt.event::<Requested>();
+        let request = request.ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no request"))?;
+
+        let deadline = request.details.time + u64::from(version.record.terms.timeout);
+        let ended = wait_for_end(self, &request, receipt.block, deadline).await?;
         let status = Status::from_number(ended.report.status).unwrap_or(Status::Expired);
-        let (paid, price) = (NodeSet(ended.report.paid), self.token.amount(ended.price));
-        Ok(CallResult::new(ended.call, &version, (status, paid), ended.report.output, price))
+        let paid = NodeSet(ended.report.paid);
+        let price = self.token.amount(ended.price);
+        Ok(CallResult::new(ended.call, &version, status, paid, ended.report.output, price))
     }
+}
+
+async fn wait_for_end(
+    function: &Function,
+    request: &Requested,
+    requested_in: u64,
+    deadline: u64,
+) -> Result<CallEnded> {
+    let client = function.client();
+    let mut from_block = requested_in;
+    loop {
+        let (head, now) = client.chain().head().await?;
+        if let Some(ended) = find_end(function, request.call, from_block).await? {
+            return Ok(ended);
+        }
+        if now > deadline {
+            let call = IFunctionBook::expireCall { call: request.details.clone() };
+            let expiry = client.send(function.functions.step("expire", "end the overdue call", &call)).await;
+            // The transaction fails if a node was first, so its error counts only if the call is still open.
+            if let Some(ended) = find_end(function, request.call, requested_in).await? {
+                return Ok(ended);
+            }
+            expiry?;
+        }
+        from_block = from_block.max(head.saturating_sub(OVERLAP_BLOCKS));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn find_end(function: &Function, call: B256, from_block: u64) -> Result<Option<CallEnded>> {
+    let mut ends = function.events::<CallEnded>(Some(call), from_block).await?;
+    Ok(ends.pop().map(|logged| logged.event))
 }

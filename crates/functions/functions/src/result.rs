@@ -10,9 +10,9 @@ use crate::function::Version;
 /// The end of a call.
 #[derive(Debug, Clone, Serialize)]
 pub struct CallResult {
-    /// Its id.
+    /// The call's id.
     pub call: B256,
-    /// How it ended.
+    /// How the call ended.
     pub status: Status,
     /// The output, or the text of the error.
     pub output: Bytes,
@@ -20,15 +20,15 @@ pub struct CallResult {
     pub text: Option<String>,
     /// What the budget pays.
     pub price: Amount,
-    /// Providers that agreed in time.
+    /// The providers whose nodes agreed in time, and so are paid.
     pub paid: Vec<u32>,
-    /// The others.
+    /// The providers of all other nodes.
     pub unpaid: Vec<u32>,
     /// For a call over HTTP: the arguments of the contract's `verify`.
     pub proof: Option<Proof>,
 }
 
-/// What a contract can verify.
+/// The proof of a result, which a contract can verify.
 #[derive(Debug, Clone, Serialize)]
 pub struct Proof {
     /// The call.
@@ -42,7 +42,8 @@ impl CallResult {
     pub(crate) fn new(
         call: B256,
         version: &Version,
-        (status, paid): (Status, NodeSet),
+        status: Status,
+        paid: NodeSet,
         output: Bytes,
         price: Amount,
     ) -> Self {
@@ -63,25 +64,22 @@ impl CallResult {
         }
     }
 
-    /// Fails unless it has an output.
+    /// Turns every status but [`Status::Ok`] into an error, which names the call and its price.
     pub fn ok(self) -> Result<Self> {
-        let (kind, why, hint) = match self.status {
-            Status::Ok => return Ok(self),
+        let failure = |kind: ErrorKind, why: &str| {
+            Error::new(kind, format!("{why} (call {}, {})", self.call, self.price))
+        };
+        match self.status {
+            Status::Ok => Ok(self),
             Status::Failed => {
                 let text = String::from_utf8_lossy(&self.output).trim().replace(char::is_control, " ");
-                (ErrorKind::Workload, format!("the function failed: {text}"), "`iono fn logs` has details")
+                Err(failure(ErrorKind::Workload, &format!("the function failed: {text}"))
+                    .hint("`iono fn logs` has details"))
             }
-            Status::Disagreed => (
-                ErrorKind::Workload,
-                "the nodes disagree on the output".to_owned(),
-                "`iono fn try` shows what differs; numbers may need a `deviation`",
-            ),
-            Status::Expired => (
-                ErrorKind::Timeout,
-                "the call expired without a report".to_owned(),
-                "`iono fn show` says which nodes are lost, and `iono fn repair` replaces them",
-            ),
-        };
-        Err(Error::new(kind, format!("{why} (call {}, {})", self.call, self.price)).hint(hint))
+            Status::Disagreed => Err(failure(ErrorKind::Workload, "the nodes disagree on the output")
+                .hint("`iono fn try` shows what differs; numbers may need a `deviation`")),
+            Status::Expired => Err(failure(ErrorKind::Timeout, "the call expired without a report")
+                .hint("`iono fn show` says which nodes are lost, and `iono fn repair` replaces them")),
+        }
     }
 }

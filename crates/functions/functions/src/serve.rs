@@ -16,25 +16,30 @@ use tokio::sync::Semaphore;
 
 use crate::caller::Caller;
 
-/// Calls that run at once; nodes take no more of one caller.
-const CONCURRENT: usize = 24;
+/// The most calls that run at once. It is below the number that nodes take from one caller.
+const MAX_OPEN_CALLS: usize = 24;
+
+struct Server {
+    caller: Caller,
+    open_calls: Semaphore,
+}
 
 /// Answers `POST /` with the output, until the listener fails.
 pub async fn run(caller: Caller, listener: TcpListener) -> std::io::Result<()> {
     let router =
         Router::new().route("/", post(call)).layer(DefaultBodyLimit::max(iono_runner_api::MAX_BYTES));
     let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
-    axum::serve(listener, router.with_state(Arc::new((caller, Semaphore::new(CONCURRENT))))).await
+    let server = Server { caller, open_calls: Semaphore::new(MAX_OPEN_CALLS) };
+    axum::serve(listener, router.with_state(Arc::new(server))).await
 }
 
-async fn call(State(state): State<Arc<(Caller, Semaphore)>>, headers: HeaderMap, input: Bytes) -> Response {
+async fn call(State(server): State<Arc<Server>>, headers: HeaderMap, input: Bytes) -> Response {
     // Browsers name the origin of every POST, so no web page spends the budget.
     if headers.contains_key(header::ORIGIN) {
         return (StatusCode::FORBIDDEN, "web pages may not call this server\n").into_response();
     }
-    let (caller, running) = &*state;
-    let _permit = running.acquire().await;
-    match caller.call(input.into()).await {
+    let _permit = server.open_calls.acquire().await;
+    match server.caller.call(input.into()).await {
         Ok(result) => {
             let (code, body) = match result.status {
                 Status::Ok => (StatusCode::OK, result.output.0),

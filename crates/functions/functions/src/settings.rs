@@ -56,7 +56,7 @@ pub(crate) struct TriggerSettings {
     random: Option<u64>,
 }
 
-/// In whole tokens.
+/// The keys under `prices`, in whole tokens.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct PriceSettings {
@@ -68,7 +68,7 @@ pub(crate) struct PriceSettings {
     pub(crate) native: Option<Text>,
 }
 
-/// docs/functions.md explains the keys.
+/// All keys of the file. `docs/functions.md` explains them.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Settings {
@@ -101,7 +101,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    /// Reads UTF-8 or UTF-16.
+    /// Reads a file in UTF-8 or UTF-16.
     pub(crate) fn read(path: &Path) -> Result<Self> {
         let wrong = |why: String| Error::new(ErrorKind::Manifest, format!("{}: {why}", path.display()));
         let text = iono_manifest::decode_text(&files::read_bytes(path, ErrorKind::Manifest)?);
@@ -117,7 +117,7 @@ impl Text {
         value.try_into().map_err(|_| format!("`{key}`: {} is too much", self.0))
     }
 
-    /// In basis points.
+    /// Reads a percentage, and returns it in basis points.
     pub(crate) fn percent(&self, key: &str) -> Result<u32, String> {
         let number =
             self.0.strip_suffix('%').ok_or_else(|| format!("`{key}`: write a percentage, such as 10%"))?;

@@ -6,19 +6,20 @@ use iono_bindings::{AddressBook, ICallFees};
 use iono_client::Result;
 use iono_client::chain::CallContext as _;
 
+/// The basis points of a whole.
 const BP: u16 = 10_000;
 
-/// Parts of a payment in bp; both are 0 without a split.
+/// How the market divides what a call pays. The default is a market without a split.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Split {
-    /// All but the node's cost.
+    /// The basis points of a price that are above the node's cost.
     margins: u16,
-    /// What the node does not get.
+    /// The basis points of a price that the node does not get.
     reserve: u16,
 }
 
 impl Split {
-    /// Of the versions in a token that this block has published.
+    /// Reads the split for the versions in this token that this block has published.
     pub async fn read(rpc: &DynProvider, book: &AddressBook, block: u64, token: u16) -> Result<Self> {
         let Some(at) = book.call_fees else { return Ok(Self::default()) };
         let terms = ICallFees::new(at, rpc)
@@ -26,7 +27,11 @@ impl Split {
             .call()
             .await
             .or_call("cannot read the split of call fees")?;
-        let split = if terms.tokens.bit(token.into()) { terms.split } else { return Ok(Self::default()) };
+        if !terms.tokens.bit(token.into()) {
+            return Ok(Self::default());
+        }
+        let split = terms.split;
+        // Each sum stays below the whole, since prices are divided by the rest.
         let sum = |parts: &[u16]| parts.iter().fold(0_u16, |sum, part| sum.saturating_add(*part)).min(BP - 1);
         Ok(Self {
             margins: sum(&[split.stableMargin, split.sponMargin]),

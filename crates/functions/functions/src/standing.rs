@@ -6,28 +6,33 @@ use iono_bindings::{AddressBook, FunctionStanding, FunctionVersion, IFunctionFla
 use iono_client::Result;
 use iono_client::chain::CallContext as _;
 use iono_client::governance::one_line;
+use iono_time::DAY;
 
 /// Outbound requests a minute of a function that is not trusted yet.
 pub const FIRST_RATE: u32 = 10;
-/// Seconds after which it is.
-const TRUSTED_AGE: u64 = 183 * 86_400;
-/// Or the bond above which it is, in 1e-8 dollars.
-const TRUSTED_BOND: u128 = 10_000 * 100_000_000;
+/// A function is trusted from this age on.
+const TRUSTED_AGE_SECS: u64 = 183 * DAY;
+/// A function is trusted with a bond above this value.
+const TRUSTED_BOND_DOLLARS: u128 = 10_000;
+/// The market states a token's price in units of 1e-8 dollars.
+const PRICE_UNITS_PER_DOLLAR: u128 = 10_u128.pow(8);
+const UNITS_PER_SPON: u128 = 10_u128.pow(18);
 
-/// Empty in a market without committees.
+/// What the flags committee has decided about a version. It is empty in a market without committees.
 #[derive(Debug, Clone, Default)]
 pub struct Standing {
-    /// The function's.
+    /// The function's flag, bond and ratings.
     pub record: FunctionStanding,
     /// Whether the version's source is attested.
     pub is_open_source: bool,
 }
 
 impl Standing {
-    /// Of a version.
+    /// Reads a version's standing from the chain.
     pub async fn read(rpc: &DynProvider, book: &AddressBook, version: &FunctionVersion) -> Result<Self> {
         let Some(at) = book.function_flags else { return Ok(Self::default()) };
-        let (flags, unread) = (IFunctionFlags::new(at, rpc), "cannot read the function's flags");
+        let flags = IFunctionFlags::new(at, rpc);
+        let unread = "cannot read the function's flags";
         Ok(Self {
             record: flags.standingOf(version.id).call().await.or_call(unread)?,
             is_open_source: flags.isOpenSource(version.definition).call().await.or_call(unread)?,
@@ -41,13 +46,14 @@ impl Standing {
         (!flag.is_zero()).then(|| one_line(String::from_utf8_lossy(flag.as_slice()).trim_end_matches('\0')))
     }
 
-    /// Whether only the providers' own rules limit its outbound requests. `age` is in seconds, and the price of a SPON in
-    /// 1e-8 dollars.
+    /// Whether only the providers' own rules limit its outbound requests. `age` is in seconds, and the price of a
+    /// SPON in 1e-8 dollars.
     #[must_use]
     pub fn is_trusted(&self, age: u64, spon_price: u128) -> bool {
         let worth = U256::from(self.record.bond) * U256::from(spon_price);
-        let is_bonded = self.record.unbondsAt.is_zero() && worth > U256::from(TRUSTED_BOND * 10_u128.pow(18));
-        self.is_open_source || is_bonded || age >= TRUSTED_AGE
+        let needed = U256::from(TRUSTED_BOND_DOLLARS * PRICE_UNITS_PER_DOLLAR * UNITS_PER_SPON);
+        let is_bonded = self.record.unbondsAt.is_zero() && worth > needed;
+        self.is_open_source || is_bonded || age >= TRUSTED_AGE_SECS
     }
 }
 
@@ -67,9 +73,10 @@ mod tests {
             (false, 20_001, 0, 0, true),
             (false, 20_001, 1, 0, false),
         ] {
-            let (bond, unbonds_at) = (U96::from(spon * 10_u128.pow(18)), U40::from(notice));
+            let bond = U96::from(spon * UNITS_PER_SPON);
+            let unbonds_at = U40::from(notice);
             let record = FunctionStanding { bond, unbondsAt: unbonds_at, ..FunctionStanding::default() };
-            assert_eq!(Standing { record, is_open_source }.is_trusted(days * 86_400, 50_000_000), expected);
+            assert_eq!(Standing { record, is_open_source }.is_trusted(days * DAY, 50_000_000), expected);
         }
     }
 }

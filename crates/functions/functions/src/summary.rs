@@ -4,7 +4,7 @@ mod function_reputation;
 
 use alloy::primitives::{Address, B256, U256};
 use futures::future::join_all;
-use iono_bindings::IFunctionBook;
+use iono_bindings::IFunctionBook::{CallEnded, CallsSettled};
 use iono_client::providers::Provider;
 use iono_client::{Amount, Result, leases};
 use iono_rounds::{NodeSet, Status};
@@ -13,14 +13,15 @@ use ts_rs::TS;
 
 pub use self::function_reputation::FunctionReputation;
 use crate::budget::{BudgetSummary, kind_name};
+use crate::contract::with_owner_fee;
 use crate::definition::Code;
-use crate::function::{Function, Version};
+use crate::function::{Function, Logged, Version};
 use crate::nodes::Node;
-use crate::reputation::NodeReputation;
-use crate::wire::NodeStatus;
+use crate::reputation::{NodeReputation, has_result};
+use crate::wire::{EndedCall, NodeStatus};
 
-/// Calls that are listed.
-const LISTED: usize = 50;
+/// The most calls that a summary lists.
+const MAX_LISTED_CALLS: usize = 50;
 
 /// A function in a list.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -120,88 +121,58 @@ pub struct CallSummary {
     pub callback_failed: bool,
 }
 
+/// How a call has ended, and what each node has done in it.
+struct Participation {
+    status: Status,
+    revealed: NodeSet,
+    paid: NodeSet,
+}
+
 impl Function {
-    /// Without a request.
+    /// The function as a row of a list. This needs no request.
     #[must_use]
     pub fn row(&self) -> FunctionRow {
-        let state = match (self.info.current.is_zero(), self.info.next.is_zero()) {
-            (false, _) => "running",
-            (true, false) => "starting",
-            (true, true) => "closed",
+        let state = if self.is_closed() {
+            "closed"
+        } else if self.info.current.is_zero() {
+            "starting"
+        } else {
+            "running"
         };
-        let (owner, requests) = (self.info.owner, iono_rounds::Call::count_of(self.info.log));
         FunctionRow {
             name: self.name(),
             id: self.id,
-            owner,
+            owner: self.info.owner,
             state,
             token: self.token.symbol.clone(),
-            requests,
+            requests: iono_rounds::Call::count_of(self.info.log),
         }
     }
 
-    /// Reads the chain and asks the nodes.
+    /// Describes the function with its nodes and its latest calls. It reads the chain and asks the nodes.
     pub async fn summary(&self) -> Result<FunctionSummary> {
         let version = self.version(self.shown_version()).await?;
-        let (nodes, from) = (self.nodes(&version).await?, version.record.publishedIn);
-        let statuses: Vec<_> =
-            join_all(nodes.iter().map(Node::status)).await.into_iter().map(Result::ok).collect();
-        let mut ended = self.events::<IFunctionBook::CallEnded>(None, from).await?;
-        ended.retain(|(event, _)| event.version == version.id);
-        let settled = self.events::<IFunctionBook::CallsSettled>(Some(version.id), from).await?;
-        let settled = crate::contract::with_owner_fee(
-            &version.record,
-            settled.iter().map(|(event, _)| event.amount).sum(),
-        );
-        // One node's word, which moves no money.
-        let recent =
-            statuses.iter().flatten().map(|status| &status.recent[..]).max_by_key(|recent| recent.len());
-        let recent = recent.map_or(&[][..], |recent| &recent[..recent.len().min(LISTED)]);
+        let nodes = self.nodes(&version).await?;
+        let answers = join_all(nodes.iter().map(Node::status)).await;
+        let statuses: Vec<Option<NodeStatus>> = answers.into_iter().map(Result::ok).collect();
+        let off_chain = calls_without_transaction(&statuses);
 
-        let status_of = |event: &IFunctionBook::CallEnded| {
-            Status::from_number(event.report.status).unwrap_or(Status::Expired)
-        };
-        let on_chain =
-            ended.iter().map(|(e, _)| (status_of(e), NodeSet(e.report.revealed), NodeSet(e.report.paid)));
-        let reports = on_chain.chain(recent.iter().map(|call| (call.status, call.revealed, call.paid)));
-        let reports: Vec<_> =
-            reports.filter(|(status, ..)| matches!(status, Status::Ok | Status::Failed)).collect();
-        let mut calls: Vec<CallSummary> = Vec::new();
-        for (event, block) in ended.iter().rev().take(LISTED) {
-            calls.push(CallSummary {
-                call: event.call,
-                kind: "chain",
-                time: self.client().chain().time_of(*block).await?,
-                status: status_of(event),
-                paid: NodeSet(event.report.paid).count(),
-                price: self.token.amount(event.price),
-                callback_failed: !event.delivered,
-            });
-        }
-        calls.extend(recent.iter().map(|ended| CallSummary {
-            call: ended.call.id(),
-            kind: kind_name(ended.call.account.kind),
-            time: ended.call.time,
-            status: ended.status,
-            paid: ended.paid.count(),
-            price: self.token.amount(ended.price),
-            callback_failed: false,
-        }));
-        calls.sort_by_key(|call| std::cmp::Reverse(call.time));
-        calls.truncate(LISTED);
-        let mut summaries = Vec::new();
-        for (node, status) in statuses.iter().enumerate() {
-            summaries.push(self.node_summary(&version, node, status.as_ref(), &reports).await?);
-        }
-        let mut reputations =
-            self.functions.reputations(&Vec::from_iter(summaries.iter().map(|node| node.provider))).await?;
-        for node in &mut summaries {
-            node.reputation = reputations.remove(&node.provider).unwrap_or_default();
-        }
-        let statuses =
-            ended.iter().map(|(event, _)| status_of(event)).chain(recent.iter().map(|call| call.status));
+        let published_in = version.record.publishedIn;
+        let mut on_chain = self.events::<CallEnded>(None, published_in).await?;
+        on_chain.retain(|ended| ended.event.version == version.id);
+        let settlements = self.events::<CallsSettled>(Some(version.id), published_in).await?;
+        let settled: U256 = settlements.iter().map(|settled| settled.event.amount).sum();
+        let paid_with_reports: U256 = on_chain.iter().map(|ended| ended.event.price).sum();
+        let spent = with_owner_fee(&version.record, settled) + paid_with_reports;
+
+        let participations = participations(&on_chain, off_chain);
+        let calls = latest_calls(self, &on_chain, off_chain).await?;
+        let nodes = node_summaries(self, &version, &statuses, &participations).await?;
+        let call_statuses: Vec<Status> = participations.iter().map(|call| call.status).collect();
+        let reputation = FunctionReputation::read(self, &version, &call_statuses).await?;
+        let has_account = self.client().address().await.is_ok();
+        let budgets = if has_account { self.budgets().await? } else { Vec::new() };
         Ok(FunctionSummary {
-            reputation: self.reputation(&version, statuses.collect()).await?,
             row: self.row(),
             version: version.id,
             number: version.record.number,
@@ -209,50 +180,121 @@ impl Function {
             hosts: version.definition.hosts.clone(),
             delay: self.info.delay,
             max_price: self.token.amount(U256::from(version.record.maxPrice)),
-            spent: self.token.amount(settled + ended.iter().map(|(event, _)| event.price).sum::<U256>()),
+            spent: self.token.amount(spent),
             fees: self.token.amount(U256::from(self.info.earned)),
-            nodes: summaries,
+            reputation,
+            nodes,
             calls,
-            budgets: if self.client().address().await.is_ok() { self.budgets().await? } else { Vec::new() },
+            budgets,
         })
     }
+}
 
-    async fn node_summary(
-        &self,
-        version: &Version,
-        node: usize,
-        status: Option<&NodeStatus>,
-        reports: &[(Status, NodeSet, NodeSet)],
-    ) -> Result<NodeSummary> {
-        let (chain, lease) = (self.client().chain(), version.record.nodes[node].lease);
+/// The longest list of recent calls that any node shows. One node's word is enough here, since it moves no money.
+fn calls_without_transaction(statuses: &[Option<NodeStatus>]) -> &[EndedCall] {
+    let lists = statuses.iter().flatten().map(|status| status.recent.as_slice());
+    let longest = lists.max_by_key(|list| list.len()).unwrap_or_default();
+    &longest[..longest.len().min(MAX_LISTED_CALLS)]
+}
+
+fn status_of(ended: &CallEnded) -> Status {
+    Status::from_number(ended.report.status).unwrap_or(Status::Expired)
+}
+
+fn participations(on_chain: &[Logged<CallEnded>], off_chain: &[EndedCall]) -> Vec<Participation> {
+    let on_chain = on_chain.iter().map(|Logged { event, .. }| Participation {
+        status: status_of(event),
+        revealed: NodeSet(event.report.revealed),
+        paid: NodeSet(event.report.paid),
+    });
+    let off_chain = off_chain.iter().map(|call| Participation {
+        status: call.status,
+        revealed: call.revealed,
+        paid: call.paid,
+    });
+    on_chain.chain(off_chain).collect()
+}
+
+/// The latest calls of both kinds, newest first.
+async fn latest_calls(
+    function: &Function,
+    on_chain: &[Logged<CallEnded>],
+    off_chain: &[EndedCall],
+) -> Result<Vec<CallSummary>> {
+    let mut calls = Vec::new();
+    for Logged { event, block } in on_chain.iter().rev().take(MAX_LISTED_CALLS) {
+        calls.push(CallSummary {
+            call: event.call,
+            kind: "chain",
+            time: function.client().chain().time_of(*block).await?,
+            status: status_of(event),
+            paid: NodeSet(event.report.paid).count(),
+            price: function.token.amount(event.price),
+            callback_failed: !event.delivered,
+        });
+    }
+    calls.extend(off_chain.iter().map(|ended| CallSummary {
+        call: ended.call.id(),
+        kind: kind_name(ended.call.account.kind),
+        time: ended.call.time,
+        status: ended.status,
+        paid: ended.paid.count(),
+        price: function.token.amount(ended.price),
+        callback_failed: false,
+    }));
+    calls.sort_by_key(|call| std::cmp::Reverse(call.time));
+    calls.truncate(MAX_LISTED_CALLS);
+    Ok(calls)
+}
+
+async fn node_summaries(
+    function: &Function,
+    version: &Version,
+    statuses: &[Option<NodeStatus>],
+    calls: &[Participation],
+) -> Result<Vec<NodeSummary>> {
+    let chain = function.client().chain();
+    let mut summaries = Vec::new();
+    for (node, status) in statuses.iter().enumerate() {
+        let lease = version.record.nodes[node].lease;
         let words = leases::existing_lease(chain, lease).await?;
         let profile = Provider::load(chain, words.provider).await?.profile;
-        let state = match (leases::state_name(&words), status) {
-            ("active", None) => "does not answer".to_owned(),
-            ("active", Some(status)) => {
-                status.refusal.clone().or(status.waiting.clone()).unwrap_or("ready".to_owned())
-            }
-            (other, _) => format!("its lease is {other}"),
+        let count_calls = |has_revealed: bool, is_paid: bool| {
+            let with_result = calls.iter().filter(|call| has_result(call.status));
+            let matching = with_result.filter(|call| {
+                call.revealed.contains(node) == has_revealed && call.paid.contains(node) == is_paid
+            });
+            matching.count() as u32
         };
-        let count = |revealed: bool, paid: bool| {
-            reports
-                .iter()
-                .filter(|(_, r, p)| (r.contains(node), p.contains(node)) == (revealed, paid))
-                .count() as u32
-        };
-        Ok(NodeSummary {
+        summaries.push(NodeSummary {
             provider: words.provider,
             lease,
             ends_at: words.end,
-            state: state.replace(char::is_control, " "),
+            state: node_state(leases::state_name(&words), status.as_ref()),
             stake: profile.stake,
             slashes: profile.slashes,
-            agreed: count(true, true),
-            minority: count(true, false),
-            absent: count(false, false),
+            agreed: count_calls(true, true),
+            minority: count_calls(true, false),
+            absent: count_calls(false, false),
             reputation: NodeReputation::default(),
-        })
+        });
     }
+    let providers: Vec<u32> = summaries.iter().map(|node| node.provider).collect();
+    let mut reputations = function.functions.reputations(&providers).await?;
+    for node in &mut summaries {
+        node.reputation = reputations.remove(&node.provider).unwrap_or_default();
+    }
+    Ok(summaries)
+}
+
+fn node_state(lease_state: &str, status: Option<&NodeStatus>) -> String {
+    if lease_state != "active" {
+        return format!("its lease is {lease_state}");
+    }
+    let Some(status) = status else { return "does not answer".to_owned() };
+    let state = status.refusal.as_deref().or(status.waiting.as_deref()).unwrap_or("ready");
+    // The text comes from a provider, and must not control the reader's terminal.
+    state.replace(char::is_control, " ")
 }
 
 fn describe(code: &Code) -> String {

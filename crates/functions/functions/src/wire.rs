@@ -30,7 +30,7 @@ pub struct NodeStatus {
     pub waiting: Option<String>,
     /// Files that it lacks.
     pub missing: Vec<File>,
-    /// Of a database.
+    /// A database's checkpoints, newest first.
     pub checkpoints: Vec<Checkpoint>,
     /// The latest calls that no transaction has ended, newest first.
     pub recent: Vec<EndedCall>,
@@ -70,7 +70,7 @@ pub struct SignedCall {
 pub struct StatementRequest {
     /// The account.
     pub account: Account,
-    /// A number of ten-minute periods since 1970.
+    /// The period for [`Statement::before`], as a number of ten-minute periods since 1970.
     #[serde(default)]
     pub before: u64,
     /// The caller's signature of [`access_digest`], to get its highest cap too.
@@ -83,9 +83,9 @@ pub struct StatementRequest {
 pub struct Statement {
     /// The node's clock, in unix seconds.
     pub time: u64,
-    /// In all.
+    /// What each node has earned in all.
     pub totals: Vec<U256>,
-    /// By calls before the period that was asked for.
+    /// What each node has earned by the calls before the period that was asked for.
     pub before: Vec<U256>,
     /// Only for the caller: its call with the highest cap, that cap, and its signature.
     #[serde(default)]
@@ -117,9 +117,9 @@ pub enum Request {
 /// What one node tells another.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Item {
-    /// A caller has sent this.
+    /// A signed call, which the node passes on.
     Call(SignedCall),
-    /// For the round of the call with this id.
+    /// A packet for the round of the call with this id.
     Packet(B256, Packet),
 }
 

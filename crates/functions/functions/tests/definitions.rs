@@ -48,7 +48,8 @@ async fn mistakes_are_named() {
 
 #[test]
 fn a_lease_serves_only_its_own_definition() {
-    let (function, definition) = (B256::repeat_byte(1), Definition::decode(PUBLISHED.as_bytes()).unwrap());
+    let function = B256::repeat_byte(1);
+    let definition = Definition::decode(PUBLISHED.as_bytes()).unwrap();
     let secrets = Secrets::from([("KEY".to_owned(), Secret::new("hunter2"))]);
     let deployment = for_order(function, &definition, &secrets).parse().unwrap();
     let manifest = iono_manifest::resolve(&deployment, |_| Ok(b"hunter2".to_vec())).unwrap();

@@ -6,83 +6,82 @@ use futures::future::join_all;
 use iono_bindings::FunctionVersion;
 use iono_client::{Error, ErrorKind, Result};
 
-use super::DeployOptions;
+use super::Rollout;
 use crate::function::{Function, Version};
 use crate::nodes::Node;
-use crate::project::Plan;
 
-const POLL: Duration = Duration::from_millis(500);
-/// Longest time in which nothing changes.
-const TIMEOUT: Duration = Duration::from_secs(600);
-/// Longest time for which an RPC is expected to answer from a block before one that it has shown.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The longest time in which no node makes progress.
+const MAX_STANDSTILL: Duration = Duration::from_secs(600);
+/// The longest time for which an RPC is expected to answer from a block before one that it has shown.
 const MAX_RPC_LAG: Duration = Duration::from_secs(30);
 
-impl Function {
-    pub(super) async fn start(
-        &self,
-        version: &Version,
-        plan: &Plan,
-        options: &DeployOptions<'_>,
-    ) -> Result<FunctionVersion> {
-        let nodes = self.nodes(version).await?;
-        let (mut shown, mut since) = (String::new(), Instant::now());
-        loop {
-            let record = self.record(version.id).await?;
-            if record.startsAt != 0 {
-                return Ok(record);
-            }
-            let missing = nodes.iter().zip(&record.nodes).filter(|(_, node)| node.provider == 0);
-            let states =
-                join_all(missing.map(|(node, _)| self.prepare(node, plan, options)).collect::<Vec<_>>())
-                    .await;
-            let text = states.into_iter().collect::<Result<Vec<_>>>()?.join("; ");
-            if text != shown {
-                (options.progress)(&text);
-                (shown, since) = (text, Instant::now());
-            } else if since.elapsed() > TIMEOUT {
-                return Err(unfinished(ErrorKind::Timeout, format!("not all nodes have joined: {shown}")));
-            }
-            tokio::time::sleep(POLL).await;
+/// Returns the version's record once it has a start.
+pub(super) async fn wait_for_nodes(rollout: &Rollout<'_>, version: &Version) -> Result<FunctionVersion> {
+    let nodes = rollout.function.nodes(version).await?;
+    let mut shown = String::new();
+    let mut changed_at = Instant::now();
+    loop {
+        let record = rollout.function.record(version.id).await?;
+        if record.startsAt != 0 {
+            return Ok(record);
         }
+        let not_joined = nodes.iter().zip(&record.nodes).filter(|(_, on_chain)| on_chain.provider == 0);
+        let helpers: Vec<_> = not_joined.map(|(node, _)| help_to_join(rollout, node)).collect();
+        let states: Vec<String> = join_all(helpers).await.into_iter().collect::<Result<_>>()?;
+        let text = states.join("; ");
+        if text != shown {
+            (rollout.options.progress)(&text);
+            shown = text;
+            changed_at = Instant::now();
+        } else if changed_at.elapsed() > MAX_STANDSTILL {
+            return Err(unfinished(ErrorKind::Timeout, format!("not all nodes have joined: {shown}")));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
 
-    /// Reads the function again after all nodes of a version have joined. Without a delay that version is then the
-    /// current one. An answer from an earlier block would make the leases of the version before look needed.
-    pub(super) async fn after_start_of(&self, version: &Version) -> Result<Self> {
-        let began = Instant::now();
-        loop {
-            let function = self.again().await?;
-            let is_behind = function.info.delay == 0 && function.info.next == version.id;
-            if !is_behind || began.elapsed() > MAX_RPC_LAG {
-                return Ok(function);
-            }
-            tokio::time::sleep(POLL).await;
+/// Reads the function again after all nodes of a version have joined. Without a delay that version is then the
+/// current one. An answer from an earlier block would make the leases of the version before look needed.
+pub(super) async fn function_after_start(function: &Function, version: &Version) -> Result<Function> {
+    let began = Instant::now();
+    loop {
+        let updated = function.reload().await?;
+        let is_behind = updated.info.delay == 0 && updated.info.next == version.id;
+        if !is_behind || began.elapsed() > MAX_RPC_LAG {
+            return Ok(updated);
         }
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
 
-    /// Says what the node waits for.
-    async fn prepare(&self, node: &Node, plan: &Plan, options: &DeployOptions<'_>) -> Result<String> {
-        let about =
-            |text: &str| format!("provider {} {}", node.provider, text.replace(char::is_control, " "));
-        let status = match node.status().await {
-            Ok(status) => status,
-            Err(error) if error.code() == Some("not_found") => return Ok(about("reads the version")),
-            Err(error) => return Ok(about(&format!("does not answer: {error}"))),
-        };
-        if let Some(refusal) = status.refusal {
-            return Err(unfinished(ErrorKind::Provider, about(&format!("does not join: {refusal}"))));
-        }
-        for (file, path) in plan.definition.files().iter().zip(&plan.paths) {
-            if status.missing.contains(file) {
-                (options.progress)(&about(&format!("gets {}", path.display())));
-                match node.upload(self, &options.key, (file, path)).await {
-                    Err(error) if error.kind == ErrorKind::Provider => return Ok(error.message),
-                    other => other?,
-                }
-            }
-        }
-        Ok(about(status.waiting.as_deref().unwrap_or("joins")))
+/// Uploads the files that a node lacks. Returns a line that says what the node is waiting for.
+async fn help_to_join(rollout: &Rollout<'_>, node: &Node) -> Result<String> {
+    let Rollout { function, plan, options } = rollout;
+    // The text comes from a provider, and must not control the owner's terminal.
+    let about_node =
+        |text: &str| format!("provider {} {}", node.provider, text.replace(char::is_control, " "));
+    let status = match node.status().await {
+        Ok(status) => status,
+        Err(error) if error.code() == Some("not_found") => return Ok(about_node("reads the version")),
+        Err(error) => return Ok(about_node(&format!("does not answer: {error}"))),
+    };
+    if let Some(refusal) = status.refusal {
+        return Err(unfinished(ErrorKind::Provider, about_node(&format!("does not join: {refusal}"))));
     }
+    for (file, path) in plan.definition.files().iter().zip(&plan.paths) {
+        if !status.missing.contains(file) {
+            continue;
+        }
+        (options.progress)(&about_node(&format!("gets {}", path.display())));
+        match node.upload(function, &options.key, file, path).await {
+            Ok(()) => {}
+            // The next attempt goes on where this one has stopped.
+            Err(error) if error.kind == ErrorKind::Provider => return Ok(error.message),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(about_node(status.waiting.as_deref().unwrap_or("joins")))
 }
 
 fn unfinished(kind: ErrorKind, why: String) -> Error {

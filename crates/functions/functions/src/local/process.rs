@@ -10,21 +10,22 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_runner_api::{CHUNK_BYTES, Engine, HostGate, Runner, SECRET_PREFIX, Setup};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
 use crate::definition::{Code, Definition};
 use crate::manifest::Secrets;
+use crate::nodes::read_chunk;
 use crate::project::Project;
 
 const PROGRAM: &str = "function-runner";
-const POLL: Duration = Duration::from_millis(50);
-/// For a container to answer.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a container has until it answers.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A runner that is ready. It ends when this is dropped.
 pub struct LocalRunner {
-    /// Takes calls.
+    /// The client that sends calls to the runner.
     pub runner: Runner,
     _tasks: JoinSet<()>,
     _process: Child,
@@ -34,23 +35,24 @@ pub struct LocalRunner {
 
 impl LocalRunner {
     pub(super) async fn start(project: &Project, definition: &Definition, secrets: &Secrets) -> Result<Self> {
-        let (mut setup, mut container) = (definition.setup(), None);
+        let mut setup = definition.setup();
+        let mut container = None;
         if let Code::Container { image, port } = &definition.code {
             let (started, address) = Container::start(image, *port, secrets).await?;
-            (setup.engine, container) = (Engine::Container(address), Some(started));
+            setup.engine = Engine::Container(address);
+            container = Some(started);
         }
         let data = tempfile::tempdir().or_fail(ErrorKind::Failed, "cannot make a temporary folder")?;
         let mut process = spawn(&setup, &data, secrets)?;
         let mut log = BufReader::new(process.stdout.take().expect("it is piped"));
-        let mut line = String::new();
-        let address = log.read_line(&mut line).await.ok().and(line.trim().strip_prefix("listening on "));
-        let address: SocketAddr = address.and_then(|address| address.parse().ok()).ok_or_else(|| {
+        let address = read_address(&mut log).await.ok_or_else(|| {
             Error::new(ErrorKind::Setup, format!("{PROGRAM} did not start")).hint("its output is above")
         })?;
-        let (runner, mut tasks) = (Runner::new(Arc::new(address)), JoinSet::new());
-        // The owner's own machine: every declared host is reached, also a private one.
-        let (relay, gate) =
-            (runner.clone(), HostGate::new(definition.hosts.clone(), None, definition.hosts.clone()));
+        let runner = Runner::new(Arc::new(address));
+        // This is the owner's own machine, so every declared host is reached, also a private one.
+        let gate = HostGate::new(definition.hosts.clone(), None, definition.hosts.clone());
+        let relay = runner.clone();
+        let mut tasks = JoinSet::new();
         tasks.spawn(async move { relay.relay(Arc::new(gate)).await });
         tasks.spawn(async move { drop(tokio::io::copy(&mut log, &mut tokio::io::stderr()).await) });
         load(&runner, definition, project.paths()).await?;
@@ -58,11 +60,24 @@ impl LocalRunner {
     }
 }
 
+/// The runner's first line says where it listens.
+async fn read_address(log: &mut BufReader<ChildStdout>) -> Option<SocketAddr> {
+    let mut line = String::new();
+    log.read_line(&mut line).await.ok()?;
+    line.trim().strip_prefix("listening on ")?.parse().ok()
+}
+
+/// The runner that the environment names, or else the one beside this program, or else the one in `PATH`.
+fn program() -> PathBuf {
+    if let Some(named) = std::env::var_os("IONO_FUNCTION_RUNNER") {
+        return named.into();
+    }
+    let beside = std::env::current_exe().ok().map(|own| own.with_file_name(PROGRAM));
+    beside.filter(|file| file.exists()).unwrap_or_else(|| PROGRAM.into())
+}
+
 fn spawn(setup: &Setup, data: &tempfile::TempDir, secrets: &Secrets) -> Result<Child> {
-    let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(PROGRAM)));
-    let named = std::env::var_os("IONO_FUNCTION_RUNNER").map(PathBuf::from);
-    let mut command =
-        Command::new(named.or(beside.filter(|file| file.exists())).unwrap_or_else(|| PROGRAM.into()));
+    let mut command = Command::new(program());
     command.arg("--setup").arg(serde_json::to_string(setup).expect("plain data always becomes JSON"));
     command.args(["--listen", "127.0.0.1:0", "--proxy", "127.0.0.1:0", "--data"]).arg(data.path());
     command.envs(secrets.iter().map(|(name, value)| (format!("{SECRET_PREFIX}{name}"), value.expose())));
@@ -79,8 +94,7 @@ async fn load(runner: &Runner, definition: &Definition, paths: Vec<PathBuf>) -> 
         let unread = format!("cannot read {}", path.display());
         let mut source = tokio::fs::File::open(&path).await.or_fail(ErrorKind::Manifest, &unread)?;
         for offset in (0..file.bytes).step_by(CHUNK_BYTES) {
-            let (mut chunk, mut part) = (Vec::new(), (&mut source).take(CHUNK_BYTES as u64));
-            part.read_to_end(&mut chunk).await.or_fail(ErrorKind::Manifest, &unread)?;
+            let chunk = read_chunk(&mut source, offset).await.or_fail(ErrorKind::Manifest, &unread)?;
             runner
                 .put_chunk(file, offset, chunk.into())
                 .await
@@ -94,16 +108,16 @@ async fn load(runner: &Runner, definition: &Definition, paths: Vec<PathBuf>) -> 
                 return Err(Error::new(ErrorKind::Workload, format!("the code cannot run: {problem}")));
             }
             None if status.is_ready => return Ok(()),
-            None => tokio::time::sleep(POLL).await,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }
 
-/// Removed when it is dropped.
+/// The id of a container in Docker, which is removed when this is dropped.
 struct Container(String);
 
 impl Container {
-    /// Returns its address when it answers.
+    /// Starts a container, and returns it with its address once it answers.
     async fn start(image: &str, port: u16, secrets: &Secrets) -> Result<(Self, String)> {
         let mut run = Command::new("docker");
         run.args(["run", "--detach", "--publish", &format!("127.0.0.1::{port}")]);
@@ -121,7 +135,7 @@ impl Container {
         };
         let wait = async {
             while answers().await.is_err() {
-                tokio::time::sleep(POLL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         let silent = format!("the container does not answer on port {port}");

@@ -9,131 +9,200 @@ use iono_client::Result;
 use iono_client::token::Token;
 
 use super::{Project, invalid};
-use crate::contract::{JOIN_GAS, report_gas};
+use crate::contract::{JOIN_GAS, WEI_PER_NATIVE_TOKEN, report_gas};
 use crate::definition::{Code, Definition};
 use crate::manifest::Secrets;
-use crate::settings::Text;
+use crate::settings::{PriceSettings, Settings, Text};
 use crate::split::Split;
 
+const DEFAULT_CALLBACK_GAS: u32 = 300_000;
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
-/// Seconds for the report's transaction, and for each confirmation.
-const DELIVERY_SECONDS: (u64, u64) = (210, 12);
-/// The contract's limit.
-const MAX_TIMEOUT: u64 = 3_599;
+/// The worst trust tier, which admits every provider.
+const DEFAULT_TRUST_TIER: u8 = 7;
+/// Without `max_gas_price`, nodes deliver reports up to this multiple of the present gas price.
+const DEFAULT_GAS_PRICE_MULTIPLE: u128 = 2;
+const GWEI_DECIMALS: u8 = 9;
+
+/// The time that a call's deadline allows for the report's transaction.
+const DELIVERY_SECS: u64 = 210;
+/// The time that it allows for each confirmation of a request.
+const SECS_PER_CONFIRMATION: u64 = 12;
+/// The longest timeout that the contract takes.
+const MAX_TIMEOUT_SECS: u64 = 3_599;
+
+// The defaults of the keys under `prices`, in millionths of a dollar.
+const DEFAULT_HOURLY_RENT: u128 = 50_000;
+const DEFAULT_SECOND: u128 = 20;
+const DEFAULT_REQUEST: u128 = 10;
+const DEFAULT_VALIDATION_PER_NODE: u128 = 2;
+const DEFAULT_VALIDATION_FLOOR: u128 = 1;
+const DEFAULT_NATIVE_TOKEN: u128 = 4_000_000_000;
+/// The market states a token's price in units of 1e-8 dollars.
+const PRICE_UNITS_PER_MICRODOLLAR: u128 = 100;
 
 /// All that a version is made of.
 #[derive(Debug, Clone)]
 pub(crate) struct Plan {
     pub(crate) definition: Definition,
     pub(crate) terms: FunctionTerms,
-    /// Of each node.
+    /// The secrets of each node. It has one entry for each node, also if there are no secrets.
     pub(crate) secrets: Vec<Secrets>,
-    /// Of the definition's files; none if the nodes have them from each other.
+    /// Where the definition's files are on this machine. It is empty if the nodes get them from each other.
     pub(crate) paths: Vec<PathBuf>,
-    /// Who may call besides the owner; `None` keeps the list.
+    /// Who may call besides the owner. `None` keeps the present list.
     pub(crate) callers: Option<Vec<Address>>,
-    /// The most for a node's lease, in whole tokens an hour.
-    pub(crate) rent: String,
+    /// The most that one node's lease may cost, in whole tokens.
+    pub(crate) max_hourly_rent: String,
+    /// The seconds from the publication of a later version to its start.
     pub(crate) delay: u32,
 }
 
-/// What gas costs at a price in wei, where 1e18 wei cost `native`.
-fn gas_cost(gas: u64, price: u128, native: U256) -> U256 {
-    (U256::from(gas) * U256::from(price)).saturating_mul(native).div_ceil(U256::from(10_u64.pow(18)))
-}
-
-/// What a node gets for joining.
-pub(crate) fn join_fee(native: U256, gas_price: u128) -> U96 {
-    U96::saturating_from(gas_cost(JOIN_GAS, gas_price, native))
+/// The keys under `prices` that go into a version, in the smallest unit of its token.
+struct Prices {
+    second: u128,
+    request: u128,
+    /// The fee for validation, which the validators of a call share.
+    validation: u128,
+    /// The smallest share of that fee.
+    validation_floor: u128,
+    /// What a node is repaid for one native token that it has spent on gas.
+    native_token: U256,
 }
 
 impl Project {
-    /// For a token, and the chain's present gas price in wei. The prices of work are costs, to which a split adds its margins.
+    /// The plan for this token, at the chain's present gas price in wei.
     pub(crate) async fn plan(&self, token: &Token, gas_price: u128, split: Split) -> Result<Plan> {
-        let (mut definition, secrets) = (self.definition()?, self.secrets()?);
+        let mut definition = self.definition()?;
+        let secrets = self.secrets()?;
         if let Code::Container { image, .. } = &mut definition.code {
             self.pin(image).await?;
         }
-        let s = &self.settings;
-        let amount = |value: &Option<Text>, key: &str, microdollars: u128| match value {
-            Some(text) => text.decimal(key, token.decimals),
-            None => Ok(in_units(token, microdollars)),
+        let settings = &self.settings;
+        let nodes = secrets.len();
+        let prices = Prices::of(&settings.prices, token, split, nodes).map_err(invalid)?;
+        definition.second_price = prices.second;
+        definition.request_price = prices.request;
+        let terms = terms(settings, &definition, nodes, &prices, gas_price).map_err(invalid)?;
+
+        let mut callers = Vec::new();
+        for caller in settings.callers.iter().flatten() {
+            callers.push(caller.address("callers").map_err(invalid)?);
+        }
+        let rent =
+            amount(settings.prices.rent.as_ref(), "rent", DEFAULT_HOURLY_RENT, token).map_err(invalid)?;
+        let delay = match &settings.delay {
+            Some(delay) => delay.seconds("delay").map_err(invalid)?,
+            None => 0,
         };
-        let price = |value: &Option<Text>, key: &str, microdollars| {
-            amount(value, key, microdollars).map(|cost| split.price(cost))
-        };
-        definition.second_price = price(&s.prices.second, "second", 20).map_err(invalid)?;
-        definition.request_price = price(&s.prices.request, "request", 10).map_err(invalid)?;
-        let prices = [
-            price(&s.prices.validation, "validation", 2 * secrets.len() as u128),
-            price(&s.prices.validation_floor, "validation_floor", 1),
-            amount(&s.prices.native, "native", 4_000_000_000)
-                .map(|native| split.gross(U256::from(native)).saturating_to()),
-        ];
-        let terms = self.terms(&definition, secrets.len(), prices, gas_price).map_err(invalid)?;
-        let callers = s.callers.iter().flatten().map(|caller| caller.address("callers"));
         Ok(Plan {
             definition,
             terms,
             secrets,
             paths: self.paths(),
-            callers: Some(callers.collect::<Result<_, _>>().map_err(invalid)?),
-            rent: token.plain(U256::from(amount(&s.prices.rent, "rent", 50_000).map_err(invalid)?)),
-            delay: s.delay.as_ref().map_or(Ok(0), |delay| delay.seconds("delay")).map_err(invalid)?,
-        })
-    }
-
-    fn terms(
-        &self,
-        definition: &Definition,
-        nodes: usize,
-        [validation, floor, native]: [Result<u128, String>; 3],
-        gas_price: u128,
-    ) -> Result<FunctionTerms, String> {
-        let (s, native) = (&self.settings, U256::from(native?));
-        let callback_gas = s.callback_gas.unwrap_or(300_000);
-        if callback_gas > MAX_CALLBACK_GAS {
-            return Err(format!("`callback_gas`: at most {MAX_CALLBACK_GAS} is allowed"));
-        }
-        let max_gas_price =
-            s.max_gas_price.as_ref().map_or(Ok(gas_price * 2), |gwei| gwei.decimal("max_gas_price", 9))?;
-        let narrow =
-            |amount: U256| U96::checked_from_limbs_slice(amount.as_limbs()).ok_or("a price is too high");
-        let (validators, share) = validation_shares(validation?, floor?, nodes);
-        let timeout = definition.round_time().as_secs()
-            + DELIVERY_SECONDS.0
-            + DELIVERY_SECONDS.1 * u64::from(definition.confirmations);
-        Ok(FunctionTerms {
-            maxBill: narrow(U256::from(definition.max_bill()))?,
-            validationShare: narrow(U256::from(share))?,
-            ownerFee: s.fee.as_ref().map_or(Ok(0), |fee| fee.percent("fee"))?,
-            timeout: timeout.min(MAX_TIMEOUT) as u16,
-            validators: validators as u8,
-            allowedOnly: s.callers.is_some() || s.database,
-            gasCap: narrow(gas_cost(report_gas(callback_gas, nodes, 0), max_gas_price, native))?,
-            gasRate: narrow(native)?,
-            callbackGas: callback_gas,
-            minStake: U24::saturating_from(s.min_stake),
-            trustTier: s.trust_tier.unwrap_or(7),
-            receiver: s
-                .receiver
-                .as_ref()
-                .map_or(Ok(Address::ZERO), |receiver| receiver.address("receiver"))?,
-            joinFee: join_fee(native, gas_price),
+            callers: Some(callers),
+            max_hourly_rent: token.plain(U256::from(rent)),
+            delay,
         })
     }
 }
 
-/// How many nodes share the validation fee, and what each gets: all, unless that is below the floor.
+impl Prices {
+    /// The settings state what nodes keep. If the market splits call fees, the prices are higher by what it takes.
+    fn of(settings: &PriceSettings, token: &Token, split: Split, nodes: usize) -> Result<Self, String> {
+        let price_of_work = |setting: &Option<Text>, key: &str, default: u128| {
+            amount(setting.as_ref(), key, default, token).map(|cost| split.price(cost))
+        };
+        let second = price_of_work(&settings.second, "second", DEFAULT_SECOND)?;
+        let request = price_of_work(&settings.request, "request", DEFAULT_REQUEST)?;
+        let native_token = amount(settings.native.as_ref(), "native", DEFAULT_NATIVE_TOKEN, token)?;
+        let default_validation = DEFAULT_VALIDATION_PER_NODE * nodes as u128;
+        Ok(Self {
+            second,
+            request,
+            validation: price_of_work(&settings.validation, "validation", default_validation)?,
+            validation_floor: price_of_work(
+                &settings.validation_floor,
+                "validation_floor",
+                DEFAULT_VALIDATION_FLOOR,
+            )?,
+            native_token: split.gross(U256::from(native_token)),
+        })
+    }
+}
+
+/// A price in the token's smallest unit. A default is converted at the market's price of the token, rounded up.
+fn amount(
+    setting: Option<&Text>,
+    key: &str,
+    default_microdollars: u128,
+    token: &Token,
+) -> Result<u128, String> {
+    if let Some(whole_tokens) = setting {
+        return whole_tokens.decimal(key, token.decimals);
+    }
+    let units_per_token = U256::from(10).pow(U256::from(token.decimals));
+    let value = U256::from(default_microdollars * PRICE_UNITS_PER_MICRODOLLAR);
+    Ok((value * units_per_token).div_ceil(U256::from(token.price.max(1))).saturating_to())
+}
+
+fn terms(
+    settings: &Settings,
+    definition: &Definition,
+    nodes: usize,
+    prices: &Prices,
+    gas_price: u128,
+) -> Result<FunctionTerms, String> {
+    let callback_gas = settings.callback_gas.unwrap_or(DEFAULT_CALLBACK_GAS);
+    if callback_gas > MAX_CALLBACK_GAS {
+        return Err(format!("`callback_gas`: at most {MAX_CALLBACK_GAS} is allowed"));
+    }
+    let max_gas_price = match &settings.max_gas_price {
+        Some(gwei) => gwei.decimal("max_gas_price", GWEI_DECIMALS)?,
+        None => gas_price * DEFAULT_GAS_PRICE_MULTIPLE,
+    };
+    let gas_cap = gas_cost(report_gas(callback_gas, nodes, 0), max_gas_price, prices.native_token);
+    let (validators, validation_share) = validation_shares(prices.validation, prices.validation_floor, nodes);
+    let confirming = SECS_PER_CONFIRMATION * u64::from(definition.confirmations);
+    let timeout = confirming + definition.round_time().as_secs() + DELIVERY_SECS;
+
+    let to_u96 = |amount: U256| U96::checked_from_limbs_slice(amount.as_limbs()).ok_or("a price is too high");
+    Ok(FunctionTerms {
+        maxBill: to_u96(U256::from(definition.max_bill()))?,
+        validationShare: to_u96(U256::from(validation_share))?,
+        ownerFee: settings.fee.as_ref().map_or(Ok(0), |fee| fee.percent("fee"))?,
+        timeout: timeout.min(MAX_TIMEOUT_SECS) as u16,
+        validators: validators as u8,
+        // Every request to a database is a write, so strangers may not send any.
+        allowedOnly: settings.callers.is_some() || settings.database,
+        gasCap: to_u96(gas_cap)?,
+        gasRate: to_u96(prices.native_token)?,
+        callbackGas: callback_gas,
+        minStake: U24::saturating_from(settings.min_stake),
+        trustTier: settings.trust_tier.unwrap_or(DEFAULT_TRUST_TIER),
+        receiver: settings
+            .receiver
+            .as_ref()
+            .map_or(Ok(Address::ZERO), |receiver| receiver.address("receiver"))?,
+        joinFee: join_fee(prices.native_token, gas_price),
+    })
+}
+
+/// What a node gets for joining, in the function's token.
+pub(crate) fn join_fee(native_token_price: U256, wei_per_gas: u128) -> U96 {
+    U96::saturating_from(gas_cost(JOIN_GAS, wei_per_gas, native_token_price))
+}
+
+/// What gas costs in the function's token, rounded up.
+fn gas_cost(gas: u64, wei_per_gas: u128, native_token_price: U256) -> U256 {
+    let wei = U256::from(gas) * U256::from(wei_per_gas);
+    wei.saturating_mul(native_token_price).div_ceil(U256::from(WEI_PER_NATIVE_TOKEN))
+}
+
+/// How many nodes share the validation fee, and what each gets. All do, unless a share would be below the floor.
 fn validation_shares(fee: u128, floor: u128, nodes: usize) -> (usize, u128) {
-    let validators = usize::try_from(fee / floor.max(1)).map_or(nodes, |most| most.min(nodes));
-    (validators, fee.checked_div(validators as u128).unwrap_or(0))
-}
-
-/// By the market's price of the token, rounded up.
-fn in_units(token: &Token, microdollars: u128) -> u128 {
-    let scaled = U256::from(microdollars * 100) * U256::from(10).pow(U256::from(token.decimals));
-    scaled.div_ceil(U256::from(token.price.max(1))).saturating_to()
+    let affordable = fee / floor.max(1);
+    let validators = affordable.min(nodes as u128);
+    (validators as usize, fee.checked_div(validators).unwrap_or(0))
 }
 
 #[cfg(test)]

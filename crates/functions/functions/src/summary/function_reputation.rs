@@ -7,6 +7,7 @@ use serde::Serialize;
 use ts_rs::TS;
 
 use crate::function::{Function, Version};
+use crate::reputation::has_result;
 use crate::standing::{FIRST_RATE, Standing};
 
 /// Without committees it has no source, bond, flag or ratings.
@@ -34,31 +35,33 @@ pub struct FunctionReputation {
     pub ratings: u32,
 }
 
-impl Function {
-    pub(super) async fn reputation(
-        &self,
-        version: &Version,
-        calls: Vec<Status>,
-    ) -> Result<FunctionReputation> {
-        let (chain, tokens) = (self.client().chain(), self.client().tokens().await?);
+impl FunctionReputation {
+    /// `calls` has the status of each known call of the version.
+    pub(super) async fn read(function: &Function, version: &Version, calls: &[Status]) -> Result<Self> {
+        let chain = function.client().chain();
+        let tokens = function.client().tokens().await?;
         let standing = Standing::read(&chain.rpc, &chain.book, &version.record).await?;
-        let (record, age) = (&standing.record, chain.head().await?.1.saturating_sub(self.info.createdAt));
-        let share = |part: u32, whole: u32| (whole != 0).then(|| f64::from(part) / f64::from(whole));
-        let results = calls.iter().filter(|status| matches!(status, Status::Ok | Status::Failed)).count();
-        Ok(FunctionReputation {
+        let (_, now) = chain.head().await?;
+        let age_secs = now.saturating_sub(function.info.createdAt);
+        let requests_a_minute = if version.definition.hosts.is_empty() {
+            Some(0)
+        } else {
+            let spon_price = tokens.by_id(0)?.price;
+            (!standing.is_trusted(age_secs, spon_price)).then_some(FIRST_RATE)
+        };
+        let record = &standing.record;
+        let ratio = |part: u32, whole: u32| (whole != 0).then(|| f64::from(part) / f64::from(whole));
+        let results = calls.iter().filter(|status| has_result(**status)).count();
+        Ok(Self {
             is_open_source: standing.is_open_source,
             bond: Spon(record.bond.to()),
             unbonds_at: Some(record.unbondsAt.to()).filter(|time| *time != 0),
             flag: standing.flag(),
-            created_at: self.info.createdAt,
+            created_at: function.info.createdAt,
             calls: calls.len() as u32,
-            uptime: share(results as u32, calls.len() as u32),
-            requests_a_minute: match () {
-                () if version.definition.hosts.is_empty() => Some(0),
-                () if standing.is_trusted(age, tokens.by_id(0)?.price) => None,
-                () => Some(FIRST_RATE),
-            },
-            rating: share(record.stars, record.ratings),
+            uptime: ratio(results as u32, calls.len() as u32),
+            requests_a_minute,
+            rating: ratio(record.stars, record.ratings),
             ratings: record.ratings,
         })
     }

@@ -1,0 +1,58 @@
+use iono_rounds::Call;
+
+use super::*;
+
+const VERSION: B256 = B256::ZERO;
+
+fn domain() -> Domain {
+    Domain::new(1, Address::ZERO)
+}
+
+fn account_of(key: &PrivateKeySigner) -> Account {
+    Account { payer: Address::ZERO, caller: key.address(), kind: Kind::Signed, epoch: 0 }
+}
+
+/// A statement that shows one cap, with `signer`'s signature of another.
+fn with_cap(
+    account: Account,
+    signer: &PrivateKeySigner,
+    version: B256,
+    signed: u128,
+    shown: u128,
+) -> Statement {
+    let call = Call { version, account, time: 0, nonce: B256::ZERO, input: B256::ZERO };
+    let signature = sign(signer, call.spend_digest(&domain(), signed));
+    Statement {
+        time: 0,
+        totals: Vec::new(),
+        before: Vec::new(),
+        cap: Some((call, U256::from(shown), signature)),
+    }
+}
+
+#[test]
+fn only_the_callers_own_signature_raises_its_cap() {
+    let key = PrivateKeySigner::random();
+    let account = account_of(&key);
+    let statements = [
+        with_cap(account, &key, VERSION, 5, 5),
+        with_cap(account, &key, VERSION, 5, 100),
+        with_cap(account, &key, B256::repeat_byte(1), 100, 100),
+        with_cap(account, &PrivateKeySigner::random(), VERSION, 100, 100),
+    ];
+    assert_eq!(highest_cap(&domain(), VERSION, account, &statements), U256::from(5));
+}
+
+#[test]
+fn a_total_needs_more_nodes_than_may_lie_and_stays_within_the_signed_cap() {
+    let key = PrivateKeySigner::random();
+    let account = account_of(&key);
+    let stating = |total: u64| Statement {
+        totals: vec![U256::from(total)],
+        ..with_cap(account, &key, VERSION, 50, 50)
+    };
+    for (totals, believed) in [([900, 20, 10], 20), ([900, 900, 900], 50)] {
+        let found = believed_total(4, &domain(), VERSION, account, &totals.map(stating));
+        assert_eq!(found, U256::from(believed), "{totals:?}");
+    }
+}

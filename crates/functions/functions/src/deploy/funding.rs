@@ -1,0 +1,92 @@
+//! Fills the owner's budgets for a new version.
+
+use alloy::primitives::U256;
+use iono_bindings::{BudgetKey, CallBudget};
+use iono_client::Result;
+use iono_client::tx::StepReceipt;
+use iono_rounds::Kind;
+
+use crate::budget::Spender;
+use crate::definition::Code;
+use crate::function::{Function, Version};
+
+/// What one of the owner's budgets should hold for calls.
+struct Target {
+    key: BudgetKey,
+    for_calls: U256,
+}
+
+/// What a version asks of all budgets.
+#[derive(Debug, Clone, Copy)]
+struct Demands {
+    /// The fees of all nodes that have not joined. The budget of triggers pays them.
+    join_fees: U256,
+    /// The highest price of a call.
+    max_price: u128,
+}
+
+/// Shares `total` among the budgets that the owner needs, adds the fees for joining, and accepts the new price.
+pub(super) async fn fill_owners_budgets(
+    function: &Function,
+    version: &Version,
+    total: U256,
+) -> Result<Vec<StepReceipt>> {
+    let record = &version.record;
+    let nodes_to_join = record.nodes.iter().filter(|node| node.provider == 0).count();
+    let demands = Demands {
+        join_fees: U256::from(record.terms.joinFee) * U256::from(nodes_to_join),
+        max_price: record.maxPrice,
+    };
+    let mut sent = Vec::new();
+    for target in targets(function, version, total).await? {
+        let budget = function.budget(&target.key).await?;
+        if let Some(amount) = deposit_for(&target, &budget, demands) {
+            sent.extend(function.deposit(target.key, amount, record.maxPrice).await?);
+        }
+    }
+    Ok(sent)
+}
+
+async fn targets(function: &Function, version: &Version, total: U256) -> Result<Vec<Target>> {
+    let owner = function.info.owner;
+    let mut spenders = vec![Spender::Key(owner)];
+    if !version.definition.triggers.is_empty() {
+        spenders.push(Spender::Triggers);
+    }
+    if version.definition.code == Code::Database {
+        spenders.push(Spender::Chain(owner));
+    }
+    let share = total / U256::from(spenders.len());
+    let target = |spender| Target { key: function.budget_key(owner, spender), for_calls: share };
+    let mut targets: Vec<Target> = spenders.into_iter().map(target).collect();
+
+    // The other budgets get no share. They may still have to accept the new price, or to pay for joining.
+    let open = function.own_budgets().await?.into_iter().filter(|own| own.record.closesAt == 0);
+    let mut other_keys: Vec<BudgetKey> = open.map(|own| own.key).collect();
+    other_keys.push(function.budget_key(owner, Spender::Triggers));
+    for key in other_keys {
+        if targets.iter().all(|target| target.key != key) {
+            targets.push(Target { key, for_calls: U256::ZERO });
+        }
+    }
+    Ok(targets)
+}
+
+/// What to deposit into a budget, if it needs a transaction. A deposit of zero only accepts the new price.
+fn deposit_for(target: &Target, budget: &CallBudget, demands: Demands) -> Option<U256> {
+    let kind = Kind::from_number(target.key.kind);
+    let is_of_triggers = kind == Some(Kind::Trigger);
+    // The reserve of requests belongs to calls that are open. Any other is for settlements, so it still pays for
+    // calls, but not for joining.
+    let usable_reserve = if kind == Some(Kind::Request) { 0 } else { budget.reserved };
+    let for_calls = target.for_calls.saturating_sub(U256::from(usable_reserve));
+    let for_joining = if is_of_triggers { demands.join_fees } else { U256::ZERO };
+    let missing = (for_calls + for_joining).saturating_sub(U256::from(budget.balance));
+
+    let has_money = budget.balance + usable_reserve != 0;
+    let refuses_price = !is_of_triggers && budget.priceLimit < demands.max_price;
+    (!missing.is_zero() || (has_money && refuses_price)).then_some(missing)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,157 @@
+//! Finds a running lease for each node of a plan. Leases that fit are kept, and the others are ordered.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use iono_bindings::LeaseWords;
+use iono_client::order::{Price, ProviderFilter};
+use iono_client::providers::Provider;
+use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
+use iono_primitives::LeaseState;
+
+use super::Rollout;
+use crate::leases::OpenLease;
+use crate::manifest;
+use crate::nodes::{ANSWER_TIMEOUT, api_of};
+use crate::placement::draw_providers;
+
+/// How often providers are drawn for the nodes that still lack a lease.
+const DRAWS: usize = 5;
+/// How often the provider of an existing lease is asked before its node is replaced.
+const PROBES: usize = 2;
+const PAUSE_AFTER_PROBE: Duration = Duration::from_secs(1);
+
+/// The lease that a node has got.
+#[derive(Clone, Copy)]
+struct Rented {
+    lease: u64,
+    provider: u32,
+}
+
+/// The leases of the plan's nodes, in their order. If a node gets none, the leases that no version needs are closed.
+pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
+    let mut nodes = keep_fitting_leases(rollout).await?;
+    let failure = order_missing_leases(rollout, &mut nodes).await;
+    if nodes.iter().all(Option::is_some) {
+        return Ok(nodes.iter().flatten().map(|rented| rented.lease).collect());
+    }
+    rollout.function.node_leases().close_unused(rollout.options.progress).await?;
+    Err(failure.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider takes a node")))
+}
+
+/// Gives each node an open lease with its code and its secrets, if there is one, and extends that.
+async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Vec<Option<Rented>>> {
+    let Rollout { function, plan, options } = rollout;
+    let mut nodes: Vec<Option<Rented>> = vec![None; plan.secrets.len()];
+    for lease in function.node_leases().open().await? {
+        let provider = lease.words.provider;
+        let has_node_there = nodes.iter().flatten().any(|rented| rented.provider == provider);
+        if has_node_there
+            || options.replace.contains(&provider)
+            || !is_serving(function.client(), &lease.words).await
+        {
+            continue;
+        }
+        let Some(secrets) = function.node_leases().secrets(lease.id, &plan.definition).await else {
+            continue;
+        };
+        let fits = |node: &usize| nodes[*node].is_none() && plan.secrets[*node] == secrets;
+        if let Some(node) = (0..nodes.len()).find(fits) {
+            nodes[node] = Some(Rented { lease: lease.id, provider });
+            extend(function.client(), &lease, options.duration).await?;
+        }
+    }
+    Ok(nodes)
+}
+
+/// Orders leases for the nodes without one. Returns the error that best explains why a node may still have none.
+async fn order_missing_leases(rollout: &Rollout<'_>, nodes: &mut [Option<Rented>]) -> Option<Error> {
+    let Rollout { function, plan, options } = rollout;
+    let mut excluded = options.replace.clone();
+    // Providers that have only missed an order are asked again when there are no others.
+    let mut without_bid: Vec<u32> = Vec::new();
+    let mut failure = None;
+    for _ in 0..DRAWS {
+        let missing: Vec<usize> = (0..nodes.len()).filter(|node| nodes[*node].is_none()).collect();
+        if missing.is_empty() {
+            break;
+        }
+        let mut taken: Vec<u32> = nodes.iter().flatten().map(|rented| rented.provider).collect();
+        taken.extend(&excluded);
+        taken.extend(&without_bid);
+        let bidders =
+            match draw_providers(function, &plan.terms, missing.len(), &taken, &options.providers).await {
+                Ok(bidders) => bidders,
+                Err(error) => {
+                    failure.get_or_insert(error);
+                    without_bid.clear();
+                    continue;
+                }
+            };
+
+        (options.progress)(&format!("renting {} of {} nodes", missing.len(), nodes.len()));
+        let orders: Vec<_> = missing
+            .iter()
+            .zip(&bidders)
+            .map(|(node, bidders)| order(rollout, *node, bidders.clone()))
+            .collect();
+        for (index, result) in join_all(orders).await.into_iter().enumerate() {
+            match result {
+                Ok(rented) => nodes[missing[index]] = Some(rented),
+                Err(error) => {
+                    if error.kind == ErrorKind::NoMatch {
+                        without_bid.extend(&bidders[index]);
+                    } else {
+                        excluded.extend(&bidders[index]);
+                    }
+                    failure = Some(error);
+                }
+            }
+        }
+    }
+    failure
+}
+
+/// Orders one node's lease from one of these providers, and waits until it runs.
+async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<Rented> {
+    let Rollout { function, plan, options } = rollout;
+    let price = Price {
+        token: Some(function.token.id.to_string()),
+        max_rate: Some(plan.max_hourly_rent.clone()),
+        duration: Some(options.duration),
+    };
+    let order_options =
+        OrderOptions { price, providers: ProviderFilter::Allowed(bidders), ..OrderOptions::default() };
+    let manifest = manifest::for_order(function.id, &plan.definition, &plan.secrets[node]);
+    let order = function.client().place_order(&manifest, &order_options).await?;
+    let deployed = order.wait().await?;
+    Ok(Rented { lease: deployed.lease, provider: deployed.provider })
+}
+
+/// Pays a lease for this many seconds from now. A hundredth of that is not worth a transaction.
+async fn extend(client: &Client, lease: &OpenLease, duration: u32) -> Result<()> {
+    let (_, now) = client.chain().head().await?;
+    let wanted_end = now + u64::from(duration);
+    if let Ok(missing_seconds) = u32::try_from(wanted_end.saturating_sub(lease.words.end))
+        && missing_seconds > duration / 100
+    {
+        client.lease(lease.id).extend(missing_seconds).await?;
+    }
+    Ok(())
+}
+
+/// Whether a lease is active and its provider answers.
+async fn is_serving(client: &Client, lease: &LeaseWords) -> bool {
+    if lease.lease_state() != Some(LeaseState::Active) {
+        return false;
+    }
+    let Ok(provider) = Provider::load(client.chain(), lease.provider).await else { return false };
+    let Some(api) = api_of(&provider) else { return false };
+    for _ in 0..PROBES {
+        if let Ok(Ok(_)) = tokio::time::timeout(ANSWER_TIMEOUT, api.provider()).await {
+            return true;
+        }
+        tokio::time::sleep(PAUSE_AFTER_PROBE).await;
+    }
+    false
+}

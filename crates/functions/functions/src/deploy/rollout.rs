@@ -1,0 +1,106 @@
+//! The steps of a deployment, in their order.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::{Address, B256, U256, keccak256};
+use iono_bindings::{FunctionTerms, IFunctionBook};
+use iono_client::tx::StepReceipt;
+use iono_client::{Error, ErrorKind, Result};
+
+use super::{Deployed, Rollout, funding, renting, start};
+
+impl Rollout<'_> {
+    /// `sent` has the transactions that were sent before.
+    pub(super) async fn run(&self, mut sent: Vec<StepReceipt>) -> Result<Deployed> {
+        let function = self.function;
+        let budget = match &self.options.budget {
+            Some(whole_tokens) => function.token.parse(whole_tokens)?,
+            None => U256::ZERO,
+        };
+        let leases = renting::rent_nodes(self).await?;
+        let version_id = self.publish_if_changed(&leases, &mut sent).await?;
+        let version = function.version(version_id).await?;
+        sent.extend(funding::fill_owners_budgets(function, &version, budget).await?);
+        if let Some(callers) = &self.plan.callers {
+            sent.extend(self.set_callers(callers).await?);
+        }
+        let started = start::wait_for_nodes(self, &version).await?;
+        let updated = start::function_after_start(function, &version).await?;
+        let old_leases = updated.node_leases().close_unused(self.options.progress).await?;
+        Ok(Deployed {
+            name: function.name(),
+            id: function.id,
+            version: version.id,
+            number: started.number,
+            starts_at: started.startsAt,
+            leases,
+            old_leases,
+            transactions: sent,
+        })
+    }
+
+    /// Returns the id of the version that has the plan and these leases.
+    async fn publish_if_changed(&self, leases: &[u64], sent: &mut Vec<StepReceipt>) -> Result<B256> {
+        let function = self.function;
+        let latest = function.record(function.info.latest).await?;
+        let definition = self.plan.definition.encode();
+        let is_unchanged = latest.endsAt == 0
+            && latest.definition == keccak256(&definition)
+            && latest.nodes.iter().map(|node| node.lease).eq(leases.iter().copied())
+            && are_terms_close_enough(&latest.terms, &self.plan.terms);
+        if is_unchanged {
+            return Ok(function.info.latest);
+        }
+
+        (self.options.progress)("publishing the version");
+        let call = IFunctionBook::publishCall {
+            id: function.id,
+            terms: self.plan.terms.clone(),
+            leases: leases.to_vec(),
+            definition: definition.into(),
+        };
+        let receipt =
+            function.client().send(function.functions.step("publish", "publish the version", &call)).await?;
+        let published = receipt.event::<IFunctionBook::Published>();
+        let published =
+            published.ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no version"))?;
+        sent.push(receipt);
+        Ok(published.version)
+    }
+
+    /// Allows these callers, and forbids all others that were allowed. The owner may always call.
+    async fn set_callers(&self, callers: &[Address]) -> Result<Vec<StepReceipt>> {
+        let function = self.function;
+        let mut allowed_now: BTreeMap<Address, bool> =
+            callers.iter().map(|caller| (*caller, false)).collect();
+        for logged in function.events::<IFunctionBook::CallerAllowed>(None, function.info.createdIn).await? {
+            allowed_now.insert(logged.event.caller, logged.event.allowed);
+        }
+        allowed_now.remove(&function.info.owner);
+
+        let mut steps = Vec::new();
+        for (caller, is_allowed) in allowed_now {
+            let should_be_allowed = callers.contains(&caller);
+            if is_allowed != should_be_allowed {
+                let call = IFunctionBook::allowCall { id: function.id, caller, allowed: should_be_allowed };
+                steps.push(function.functions.step(
+                    "allow",
+                    format!("change whether {caller} may call"),
+                    &call,
+                ));
+            }
+        }
+        function.client().sender().await?.send_each(steps).await
+    }
+}
+
+/// Whether published terms need no new version. Two of them follow the gas price, which changes all the time: the
+/// fee for joining does not count, and each cap on gas may be up to half above the other.
+fn are_terms_close_enough(published: &FunctionTerms, planned: &FunctionTerms) -> bool {
+    let higher_cap = U256::from(published.gasCap.max(planned.gasCap));
+    let lower_cap = U256::from(published.gasCap.min(planned.gasCap));
+    let are_caps_close = higher_cap * U256::from(2) <= lower_cap * U256::from(3);
+    let planned_at_old_gas_price =
+        FunctionTerms { gasCap: published.gasCap, joinFee: published.joinFee, ..planned.clone() };
+    are_caps_close && *published == planned_at_old_gas_price
+}

@@ -1,0 +1,134 @@
+//! The leases of a function's nodes: which are open, and which can be closed.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use iono_bindings::{FunctionVersion, LeaseWords};
+use iono_client::Result;
+use iono_client::leases::lease_words;
+use iono_primitives::LeaseState;
+
+use crate::definition::Definition;
+use crate::function::{Function, Version};
+use crate::manifest::{self, Secrets};
+
+/// How long an ended version keeps its leases beyond the longest run of a call.
+const DRAIN_MARGIN_SECS: u64 = 5;
+/// How long it keeps them for each further confirmation that a request needs.
+const SECS_PER_CONFIRMATION: u64 = 12;
+/// The longest wait for open calls. If they need longer, their leases stay open until the next repair.
+const MAX_DRAIN_WAIT_SECS: u64 = 60;
+
+/// The leases of one function.
+pub(crate) struct NodeLeases<'a> {
+    function: &'a Function,
+}
+
+/// A lease or an order that is not closed.
+pub(crate) struct OpenLease {
+    pub(crate) id: u64,
+    pub(crate) words: LeaseWords,
+}
+
+impl Function {
+    pub(crate) fn node_leases(&self) -> NodeLeases<'_> {
+        NodeLeases { function: self }
+    }
+}
+
+impl NodeLeases<'_> {
+    /// The secrets in a lease. `None` if its manifest is lost, or is not that of this definition.
+    pub(crate) async fn secrets(&self, lease: u64, definition: &Definition) -> Option<Secrets> {
+        let agreed = self.function.client().lease(lease).manifest().await.ok()?;
+        manifest::secrets_if_equal(self.function.id, definition, agreed.manifest.manifest())
+    }
+
+    /// The open leases: those of the latest versions first, then others that this machine has ordered.
+    pub(crate) async fn open(&self) -> Result<Vec<OpenLease>> {
+        let function = self.function;
+        let latest = function.record(function.info.latest).await?;
+        let mut ids: Vec<u64> = latest.nodes.iter().map(|node| node.lease).collect();
+        for version in [function.info.current, latest.previous] {
+            ids.extend(function.record(version).await?.nodes.iter().map(|node| node.lease));
+        }
+        ids.extend(self.ordered_here().await?);
+
+        let mut seen = BTreeSet::new();
+        let mut open = Vec::new();
+        for id in ids {
+            if !seen.insert(id) {
+                continue;
+            }
+            let words = lease_words(function.client().chain(), id).await?;
+            if !matches!(words.lease_state(), None | Some(LeaseState::None | LeaseState::Closed)) {
+                open.push(OpenLease { id, words });
+            }
+        }
+        Ok(open)
+    }
+
+    /// The orders of this machine for the function. After an interrupted deployment, no version names them.
+    async fn ordered_here(&self) -> Result<Vec<u64>> {
+        let client = self.function.client();
+        let book = &client.chain().book;
+        let runner_arguments = format!(r#""--function","{}""#, self.function.id);
+        let records = client.store().deployments().await?;
+        let of_function = records.iter().filter(|record| {
+            record.chain_id == book.chain_id
+                && record.order_book == book.order_book
+                && record.manifest.contains(&runner_arguments)
+        });
+        Ok(of_function.filter_map(|record| record.order).collect())
+    }
+
+    /// Closes the leases that no version needs. Returns those that only an earlier version still needs.
+    pub(crate) async fn close_unused(&self, progress: &(dyn Fn(&str) + Sync)) -> Result<Vec<u64>> {
+        let function = self.function;
+        let latest = function.record(function.info.latest).await?;
+        let current = function.record(function.info.current).await?;
+        let has_latest_ended = latest.endsAt != 0;
+        let mut unused = Vec::new();
+        let mut old = Vec::new();
+        for OpenLease { id, .. } in self.open().await? {
+            let is_needed = names(&current, id) || (!has_latest_ended && names(&latest, id));
+            if !is_needed {
+                unused.push(id);
+            } else if !names(&latest, id) {
+                old.push(id);
+            }
+        }
+
+        // Calls that began in the version that has ended last may still run.
+        let last_ended = if has_latest_ended { function.info.latest } else { latest.previous };
+        if !unused.is_empty() && !last_ended.is_zero() {
+            let last_ended = function.version(last_ended).await?;
+            let (_, now) = function.client().chain().head().await?;
+            let wait_secs = secs_until_drained(&last_ended, now);
+            if wait_secs > MAX_DRAIN_WAIT_SECS {
+                return Ok([old, unused].concat());
+            }
+            progress("waiting for open calls");
+            tokio::time::sleep(Duration::from_secs(wait_secs)).await;
+        }
+        for lease in unused {
+            progress(&format!("closing lease {lease}"));
+            function.client().lease(lease).close().await?;
+        }
+        Ok(old)
+    }
+}
+
+fn names(version: &FunctionVersion, lease: u64) -> bool {
+    version.nodes.iter().any(|node| node.lease == lease)
+}
+
+/// How long calls of a version that has ended may still run after this unix time.
+fn secs_until_drained(ended: &Version, now: u64) -> u64 {
+    let has_taken_calls = ended.record.startsAt != 0;
+    if !has_taken_calls {
+        return 0;
+    }
+    let confirming = SECS_PER_CONFIRMATION * u64::from(ended.definition.confirmations - 1);
+    let running = u64::from(ended.definition.seconds);
+    (ended.record.endsAt + confirming + running + DRAIN_MARGIN_SECS).saturating_sub(now)
+}
