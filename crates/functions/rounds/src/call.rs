@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::signing::{Domain, hash, word};
 
+/// A request's nonce has the number of requests in its last bytes, and a hash over them all before that.
+const COUNT_BYTES: usize = 6;
+
 /// Where a call comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -18,7 +21,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// From the contract's number.
+    /// The kind that has this number in the contract.
     #[must_use]
     pub fn from_number(number: u8) -> Option<Self> {
         [Self::Request, Self::Trigger, Self::Signed].get(usize::from(number)).copied()
@@ -32,9 +35,9 @@ pub struct Account {
     pub payer: Address,
     /// Who can spend; zero for triggers.
     pub caller: Address,
-    /// On which calls.
+    /// The kind of calls that it pays for.
     pub kind: Kind,
-    /// The number of withdrawals.
+    /// How often the budget was withdrawn before.
     pub epoch: u32,
 }
 
@@ -65,23 +68,31 @@ impl Account {
 pub struct Call {
     /// The function's version.
     pub version: B256,
-    /// What pays.
+    /// The account that pays.
     pub account: Account,
-    /// Unix seconds.
+    /// The call's time in unix seconds, from which its deadline is counted.
     pub time: u64,
-    /// Makes it unique.
+    /// Makes the call unique.
     pub nonce: B256,
     /// keccak256 of the input.
     pub input: B256,
 }
 
 impl Call {
-    /// Its id.
+    /// The call's id, which is the hash of all its fields.
     #[must_use]
     pub fn id(&self) -> B256 {
         let Account { payer, caller, kind, epoch } = self.account;
-        let (payer, caller, time) = (payer.into_word(), caller.into_word(), word(self.time));
-        hash(&[self.version, payer, caller, word(kind as u8), time, word(epoch), self.nonce, self.input])
+        hash(&[
+            self.version,
+            payer.into_word(),
+            caller.into_word(),
+            word(kind as u8),
+            word(self.time),
+            word(epoch),
+            self.nonce,
+            self.input,
+        ])
     }
 
     /// What the caller of a signed call signs. `cap` is the most that one node gets for all its calls so far.
@@ -93,13 +104,13 @@ impl Call {
     /// The number of requests that a request's nonce stands for.
     #[must_use]
     pub fn count_of(nonce: B256) -> u64 {
-        nonce[26..].iter().fold(0, |count, byte| count << 8 | u64::from(*byte))
+        nonce[nonce.len() - COUNT_BYTES..].iter().fold(0, |count, byte| count << 8 | u64::from(*byte))
     }
 
     /// Whether this request is the next after the one with this nonce.
     #[must_use]
     pub fn follows(&self, nonce: B256) -> bool {
-        let chained = U256::from_be_bytes(hash(&[nonce, self.input, word(self.time)]).0) << 48_usize;
+        let chained = U256::from_be_bytes(hash(&[nonce, self.input, word(self.time)]).0) << (8 * COUNT_BYTES);
         self.nonce == B256::from(chained | U256::from(Self::count_of(nonce) + 1))
     }
 }

@@ -3,6 +3,7 @@
 use alloy::primitives::{I256, U256};
 use serde::{Deserialize, Serialize};
 
+/// The basis points of a whole.
 const BP: u64 = 10_000;
 
 /// How far a field may be from the median.
@@ -35,6 +36,7 @@ impl Deviation {
             match self {
                 Self::Absolute(amount) => distance <= U256::from(amount),
                 Self::Relative(bp) => {
+                    // Dividing first keeps the product from overflowing.
                     let (whole, rest) = middle.unsigned_abs().div_rem(U256::from(BP));
                     let bp = U256::from(bp);
                     distance <= whole.saturating_mul(bp).saturating_add(rest * bp / U256::from(BP))
@@ -49,7 +51,7 @@ fn fields(output: &[u8]) -> impl Iterator<Item = I256> {
     output.as_chunks::<32>().0.iter().map(|field| I256::from_be_bytes(*field))
 }
 
-/// Of at least one value.
+/// The lower median. There has to be at least one value.
 pub(crate) fn lower_median<T: Ord + Copy>(mut values: Vec<T>) -> T {
     values.sort_unstable();
     values[(values.len() - 1) / 2]

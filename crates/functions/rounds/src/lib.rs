@@ -1,5 +1,16 @@
 //! The round in which the nodes of a function agree on a result (SS-1, SS-2, SS-5). It has no I/O and no clock.
-//! docs/rounds.md describes the protocol.
+//! `docs/rounds.md` describes the protocol.
+//!
+//! A node makes a [`Round`] from the [`Setup`] of a version. It gives the round its own [`Answer`] and every
+//! [`Packet`] that arrives, calls [`Round::advance`] with the time, and carries out the [`Action`]s that it gets,
+//! until the round has an [`Outcome`].
+//!
+//! | question | file |
+//! |---|---|
+//! | When does a node lead, commit, close, reveal and vote? | `round/steps.rs` |
+//! | Which messages does it take? | `round.rs`, `reveals.rs`, `votes.rs` |
+//! | What is the result, and who is paid? | `tally.rs` |
+//! | What is signed? | `message.rs`, `report.rs`, `call.rs` |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

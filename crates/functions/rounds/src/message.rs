@@ -27,7 +27,7 @@ impl Salt {
     }
 }
 
-/// Steps 3 and 4.
+/// Binds a node to its answer without showing it: steps 3 and 4.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commit {
     /// The hash of the leader's salt for this node.
@@ -53,7 +53,7 @@ impl Commit {
     }
 }
 
-/// Steps 6 to 8.
+/// Shows a node's answer, and opens its commit: steps 6 to 8.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reveal {
     /// The commitment that it opens.
@@ -85,7 +85,7 @@ impl Reveal {
 /// A step of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
-    /// As a leader.
+    /// The node leads, and hands out a salt.
     Salt(Salt),
     /// A leader has signed a false salt.
     Complaint {
@@ -96,11 +96,11 @@ pub enum Body {
         /// Its signature.
         signature: Signature,
     },
-    /// It has computed.
+    /// The node has computed its answer.
     Commit(Commit),
-    /// It lists no more commits: step 5.
+    /// The node lists no more commits: step 5.
     Close,
-    /// A quorum has closed.
+    /// The node shows its answer, since a quorum has closed.
     Reveal(Reveal),
     /// Steps 9 to 11. A node votes again when it learns of more reveals.
     Vote(Report),

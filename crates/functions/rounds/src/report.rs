@@ -4,7 +4,7 @@ use alloy::primitives::{Address, B256, Bytes, keccak256};
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::{NodeSet, quorum};
-use crate::signing::{Domain, Signature, word};
+use crate::signing::{Domain, SIGNATURE_BYTES, Signature, word};
 
 /// How a call ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,7 +21,7 @@ pub enum Status {
 }
 
 impl Status {
-    /// From the contract's number.
+    /// The status that has this number in the contract.
     #[must_use]
     pub fn from_number(number: u8) -> Option<Self> {
         [Self::Ok, Self::Failed, Self::Disagreed, Self::Expired].get(usize::from(number)).copied()
@@ -52,8 +52,16 @@ impl Report {
     pub fn digest(&self, domain: &Domain, call: B256) -> B256 {
         let kind = "Report(bytes32 call,uint8 status,bytes32 output,uint128 bill,uint16 revealed,uint16 paid,\
                     bytes32 transcript)";
-        let (status, revealed, paid) = (word(self.status as u8), word(self.revealed.0), word(self.paid.0));
-        domain.digest(kind, &[call, status, self.output, word(self.bill), revealed, paid, self.transcript])
+        let fields = [
+            call,
+            word(self.status as u8),
+            self.output,
+            word(self.bill),
+            word(self.revealed.0),
+            word(self.paid.0),
+            self.transcript,
+        ];
+        domain.digest(kind, &fields)
     }
 }
 
@@ -92,12 +100,12 @@ impl Outcome {
     /// Whether the contract would accept it for these keys. `verify` checks that a key has signed.
     pub fn is_signed(&self, keys: &[Address], verify: impl Fn(Address, &Signature) -> bool) -> bool {
         let Signatures { signers, signatures } = &self.quorum;
-        let is_valid = |(node, signature): (usize, &[u8; 65])| {
+        let is_valid = |(node, signature): (usize, &[u8; SIGNATURE_BYTES])| {
             keys.get(node).is_some_and(|key| verify(*key, &signature.into()))
         };
         signers.count() >= quorum(keys.len())
-            && signatures.len() == signers.count() * 65
+            && signatures.len() == signers.count() * SIGNATURE_BYTES
             && keccak256(&self.output) == self.report.output
-            && signers.iter().zip(signatures.as_chunks::<65>().0).all(is_valid)
+            && signers.iter().zip(signatures.as_chunks::<SIGNATURE_BYTES>().0).all(is_valid)
     }
 }

@@ -12,9 +12,17 @@ use crate::tally::Revealed;
 struct Known {
     /// Its reveal, or those that exclude it.
     messages: Vec<Signed>,
-    /// Of a valid reveal: its commit's entry, and what was signed.
-    hashes: Option<(B256, B256)>,
+    /// `None` unless the node has exactly one reveal, and that is valid.
+    hashes: Option<Hashes>,
     is_false: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Hashes {
+    /// How lists name the commit that the reveal opens.
+    entry: B256,
+    /// What the node has signed.
+    digest: B256,
 }
 
 /// What a reveal has turned out to be.
@@ -30,7 +38,7 @@ pub(crate) enum Checked {
 pub(crate) struct Reveals {
     nodes: Vec<Known>,
     heard: NodeSet,
-    /// Counts changes.
+    /// Counts the changes of the set, so that a round tallies only after one.
     pub(crate) version: u32,
 }
 
@@ -41,15 +49,16 @@ impl Reveals {
 
     /// Adds a reveal with a valid signature. A false one excludes its node, and so do two different ones.
     pub(crate) fn add(&mut self, setup: &Setup, call: B256, message: &Signed, reveal: &Reveal) -> Checked {
-        let (known, commit) = (&mut self.nodes[message.from], reveal.commit(setup.keys[message.from]));
-        let (answer, digest) = (&reveal.answer, message.body.digest(&setup.domain, call));
-        let limit = setup.rules.limit(answer);
-        let is_false = commit.commitment != reveal.commitment;
-        if known.is_false || answer.output.len() > limit || reveal.list.len() != setup.keys.len() {
+        let known = &mut self.nodes[message.from];
+        let is_too_long = reveal.answer.output.len() > setup.rules.limit(&reveal.answer);
+        if known.is_false || is_too_long || reveal.list.len() != setup.keys.len() {
             return Checked::Other;
         }
+        let commit = reveal.commit(setup.keys[message.from]);
+        let digest = message.body.digest(&setup.domain, call);
+        let is_false = commit.commitment != reveal.commitment;
         // ECDSA has many signatures for one digest.
-        let is_repeated = known.hashes.is_some_and(|(_, first)| first == digest);
+        let is_repeated = known.hashes.is_some_and(|first| first.digest == digest);
         if !is_false && (is_repeated || known.messages.len() == 2) {
             return Checked::Other;
         }
@@ -60,8 +69,13 @@ impl Reveals {
             return Checked::False;
         }
         known.messages.push(message.clone());
-        known.hashes = (known.messages.len() == 1).then(|| (commit.entry(), digest));
-        known.hashes.map_or(Checked::Other, |(entry, _)| Checked::Valid(entry))
+        if known.messages.len() > 1 {
+            known.hashes = None;
+            return Checked::Other;
+        }
+        let entry = commit.entry();
+        known.hashes = Some(Hashes { entry, digest });
+        Checked::Valid(entry)
     }
 
     /// Nodes that have revealed or are excluded.
@@ -77,12 +91,11 @@ impl Reveals {
         self.nodes.iter().flat_map(|known| &known.messages)
     }
 
-    /// Those that count, by node.
+    /// The reveals that count, in the order of their nodes.
     pub(crate) fn valid(&self) -> Vec<Revealed<'_>> {
         let valid = self.nodes.iter().enumerate().filter_map(|(node, known)| {
-            let ((entry, digest), Body::Reveal(reveal)) = (known.hashes?, &known.messages[0].body) else {
-                return None;
-            };
+            let Hashes { entry, digest } = known.hashes?;
+            let Body::Reveal(reveal) = &known.messages[0].body else { return None };
             Some(Revealed { node, reveal, entry, digest })
         });
         valid.collect()

@@ -33,7 +33,7 @@ pub struct Round {
     setup: Arc<Setup>,
     call: B256,
     actions: Vec<Action>,
-    /// Nobody waits for these.
+    /// The nodes to which connections fail. No step waits for them.
     unreachable: NodeSet,
     false_leaders: NodeSet,
     has_led: bool,
@@ -50,10 +50,11 @@ pub struct Round {
     closed_at: Option<Duration>,
     reveals: Reveals,
     /// What the last tally was made of.
-    tallied: Option<(u32, usize)>,
+    tallied: Option<TallyInput>,
     votes: Votes,
     /// Its messages, but for its reveal and earlier votes.
     own: Vec<Signed>,
+    /// How often it has repeated its messages since the start, or since its first tally.
     repeats: u32,
     repeated_at: Duration,
     outcome: Option<Outcome>,
@@ -61,6 +62,14 @@ pub struct Round {
     behind: NodeSet,
     /// When each node may be sent the outcome again.
     tell_at: Vec<Duration>,
+}
+
+/// All that a tally depends on. While it stays the same, so does the report.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct TallyInput {
+    reveals_version: u32,
+    /// The number of nodes that may still reveal.
+    expected: usize,
 }
 
 impl Round {

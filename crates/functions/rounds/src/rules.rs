@@ -15,11 +15,11 @@ pub const MAX_ERROR_BYTES: usize = 1_024;
 /// What one node gets for its work, in the token's smallest unit (SS-5, SS-6).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Prices {
-    /// For 1,000 units.
+    /// The price of 1,000 units of time, which are about a second.
     pub second: u128,
-    /// For an outbound request.
+    /// The price of an outbound request.
     pub request: u128,
-    /// The most for a call.
+    /// The highest bill of one call.
     pub max_bill: u128,
 }
 
@@ -57,7 +57,8 @@ impl Rules {
     pub(crate) fn fit(&self, mut answer: Answer) -> Answer {
         if !answer.is_error && answer.output.len() > self.max_output {
             let text = format!("the output is longer than the function's limit of {} bytes", self.max_output);
-            (answer.is_error, answer.output) = (true, text.into_bytes().into());
+            answer.is_error = true;
+            answer.output = text.into_bytes().into();
         }
         answer.output = answer.output.slice(..answer.output.len().min(self.limit(&answer)));
         answer
@@ -73,7 +74,7 @@ impl Rules {
 /// A node's part in the rounds of a version.
 #[derive(Clone)]
 pub struct Setup {
-    /// Of all signatures.
+    /// The chain and the contract that every signature names.
     pub domain: Domain,
     /// The nodes' keys, at most [`crate::MAX_NODES`].
     pub keys: Vec<Address>,

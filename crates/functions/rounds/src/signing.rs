@@ -4,7 +4,9 @@ use alloy::primitives::{Address, B256, FixedBytes, keccak256};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 
-/// r, s and v.
+pub(crate) const SIGNATURE_BYTES: usize = 65;
+
+/// An ECDSA signature as its parts r, s and v.
 pub type Signature = FixedBytes<65>;
 
 /// A chain and its `FunctionBook`.
@@ -12,7 +14,7 @@ pub type Signature = FixedBytes<65>;
 pub struct Domain(B256);
 
 impl Domain {
-    /// The twin of `FunctionSignatures.digest`.
+    /// The domain of this contract on this chain. It has to equal that of `FunctionSignatures.digest`.
     #[must_use]
     pub fn new(chain_id: u64, book: Address) -> Self {
         let kind = "EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)";
@@ -53,12 +55,15 @@ pub fn sign(key: &PrivateKeySigner, digest: B256) -> Signature {
 pub fn recover(digest: B256, signature: &Signature) -> Option<Address> {
     let parsed = alloy::primitives::Signature::from_raw_array(&signature.0).ok()?;
     let is_canonical = matches!(signature[64], 27 | 28) && parsed.normalize_s().is_none();
-    is_canonical.then(|| parsed.recover_address_from_prehash(&digest).ok())?
+    if !is_canonical {
+        return None;
+    }
+    parsed.recover_address_from_prehash(&digest).ok()
 }
 
 /// How a node signs and checks. Simulations of many rounds use a faster one than [`Ecdsa`].
 pub trait Scheme: Send + Sync {
-    /// With the node's own key.
+    /// Signs with the node's own key.
     fn sign(&self, digest: B256) -> Signature;
     /// Whether this key has signed.
     fn verify(&self, key: Address, digest: B256, signature: &Signature) -> bool;

@@ -20,6 +20,14 @@ pub(crate) struct Revealed<'a> {
     pub(crate) digest: B256,
 }
 
+/// The result of a call, before it is billed.
+struct Verdict<'a> {
+    status: Status,
+    output: Bytes,
+    /// The reveals that share the result. After a disagreement, all do.
+    agreeing: Vec<Revealed<'a>>,
+}
+
 /// The report with its output; `None` while that is open. `expected` nodes may still reveal.
 pub(crate) fn tally(
     rules: &Rules,
@@ -27,29 +35,12 @@ pub(crate) fn tally(
     reveals: &[Revealed<'_>],
     expected: usize,
 ) -> Option<(Report, Bytes)> {
-    if reveals.len() < quorum(nodes) {
-        return None;
-    }
-    let near = rules.deviation.and_then(|deviation| near_median(deviation, reveals));
-    let (status, output, agreeing) = match near.filter(|(_, agreeing)| agreeing.len() >= quorum(nodes)) {
-        Some((median, agreeing)) => (Status::Ok, median, agreeing),
-        None => {
-            let equal = largest_equal_group(reveals);
-            let Answer { is_error, output, .. } = &equal[0].reveal.answer;
-            if equal.len() >= quorum(nodes) {
-                (if *is_error { Status::Failed } else { Status::Ok }, output.clone(), equal)
-            } else if expected == 0 || (rules.deviation.is_none() && equal.len() + expected < quorum(nodes)) {
-                // Fewer than a third cannot cause this, so the function does, and its caller pays.
-                (Status::Disagreed, Bytes::new(), reveals.to_vec())
-            } else {
-                return None;
-            }
-        }
-    };
+    let Verdict { status, output, agreeing } = verdict(rules, nodes, reveals, expected)?;
     let median = |usage: fn(&Answer) -> u32| {
         lower_median(agreeing.iter().map(|one| usage(&one.reveal.answer)).collect())
     };
-    // Before the first honest reveal, more honest nodes than this have closed their lists. So a copy is missing in them.
+    // Before the first honest reveal, more honest nodes than this have closed their lists. So a copy is
+    // missing in them.
     let was_in_time = |one: &&Revealed<'_>| {
         reveals.iter().filter(|other| other.reveal.list[one.node] != one.entry).count() <= tolerated(nodes)
     };
@@ -64,13 +55,44 @@ pub(crate) fn tally(
     Some((report, output))
 }
 
-fn near_median<'a>(deviation: Deviation, reveals: &[Revealed<'a>]) -> Option<(Bytes, Vec<Revealed<'a>>)> {
+fn verdict<'a>(
+    rules: &Rules,
+    nodes: usize,
+    reveals: &[Revealed<'a>],
+    expected: usize,
+) -> Option<Verdict<'a>> {
+    if reveals.len() < quorum(nodes) {
+        return None;
+    }
+    if let Some(deviation) = rules.deviation
+        && let Some(near) = near_median(deviation, reveals)
+        && near.agreeing.len() >= quorum(nodes)
+    {
+        return Some(near);
+    }
+    let equal = largest_equal_group(reveals);
+    if equal.len() >= quorum(nodes) {
+        let answer = &equal[0].reveal.answer;
+        let status = if answer.is_error { Status::Failed } else { Status::Ok };
+        return Some(Verdict { status, output: answer.output.clone(), agreeing: equal });
+    }
+    // With a deviation, any further reveal can move the median to where a quorum is near it.
+    let could_reach_quorum = rules.deviation.is_some() || equal.len() + expected >= quorum(nodes);
+    if expected > 0 && could_reach_quorum {
+        return None;
+    }
+    // Fewer than a third cannot cause this, so the function does, and its caller pays.
+    Some(Verdict { status: Status::Disagreed, output: Bytes::new(), agreeing: reveals.to_vec() })
+}
+
+/// The median of the outputs, with the reveals that are near it, however few they are.
+fn near_median<'a>(deviation: Deviation, reveals: &[Revealed<'a>]) -> Option<Verdict<'a>> {
     let succeeded = reveals.iter().filter(|one| !one.reveal.answer.is_error);
     let outputs: Vec<&[u8]> = succeeded.clone().map(|one| &one.reveal.answer.output[..]).collect();
     let median = Deviation::median(&outputs)?;
     let near =
         succeeded.filter(|one| deviation.allows(&median, &one.reveal.answer.output)).copied().collect();
-    Some((median.into(), near))
+    Some(Verdict { status: Status::Ok, output: median.into(), agreeing: near })
 }
 
 fn largest_equal_group<'a>(reveals: &[Revealed<'a>]) -> Vec<Revealed<'a>> {

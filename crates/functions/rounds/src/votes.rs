@@ -11,19 +11,32 @@ use crate::signing::Signature;
 const KEPT_VOTES: usize = 8;
 
 pub(crate) struct Votes {
-    /// Of each node, the oldest first.
-    nodes: Vec<VecDeque<(Report, Signature)>>,
-    /// What this node has voted for, with the outputs. Each change of its reveals adds at most one.
-    own: Vec<(Report, Bytes)>,
+    /// The votes of each node, oldest first.
+    by_node: Vec<VecDeque<Vote>>,
+    /// What this node has voted for, oldest first. Each change of its reveals adds at most one.
+    own: Vec<Choice>,
+}
+
+#[derive(Clone)]
+struct Vote {
+    report: Report,
+    signature: Signature,
+}
+
+/// A report of this node, with the output whose hash it has.
+struct Choice {
+    report: Report,
+    output: Bytes,
 }
 
 impl Votes {
     pub(crate) fn new(nodes: usize) -> Self {
-        Self { nodes: vec![VecDeque::new(); nodes], own: Vec::new() }
+        Self { by_node: vec![VecDeque::new(); nodes], own: Vec::new() }
     }
 
+    /// A node's signature of this report, if it has voted for it.
     pub(crate) fn signature(&self, node: usize, report: &Report) -> Option<Signature> {
-        self.nodes[node].iter().find(|(voted, _)| voted == report).map(|(_, signature)| *signature)
+        self.by_node[node].iter().find(|vote| vote.report == *report).map(|vote| vote.signature)
     }
 
     /// Adds a valid vote. Those for own reports stay, so a liar cannot displace them by replaying older ones.
@@ -31,32 +44,32 @@ impl Votes {
         if self.signature(node, &report).is_some() {
             return;
         }
-        let votes = &mut self.nodes[node];
-        votes.push_back((report, signature));
-        let is_foreign = |(voted, _): &&(Report, Signature)| self.own.iter().all(|(own, _)| own != voted);
+        let votes = &mut self.by_node[node];
+        votes.push_back(Vote { report, signature });
+        let is_foreign = |vote: &Vote| self.own.iter().all(|own| own.report != vote.report);
         if votes.len() > KEPT_VOTES
-            && votes.iter().filter(is_foreign).count() > KEPT_VOTES
-            && let Some(oldest) = votes.iter().position(|vote| is_foreign(&vote))
+            && votes.iter().filter(|vote| is_foreign(vote)).count() > KEPT_VOTES
+            && let Some(oldest) = votes.iter().position(is_foreign)
         {
             votes.remove(oldest);
         }
     }
 
-    /// Makes this the node's latest report. False if it already is.
+    /// Makes this the node's latest report. Returns false if it already is.
     pub(crate) fn choose(&mut self, report: Report, output: Bytes) -> bool {
-        let is_new = self.own.last().is_none_or(|(last, _)| *last != report);
+        let is_new = self.own.last().is_none_or(|last| last.report != report);
         if is_new {
-            self.own.push((report, output));
+            self.own.push(Choice { report, output });
         }
         is_new
     }
 
     /// The latest own report that a quorum has voted for.
     pub(crate) fn outcome(&self) -> Option<Outcome> {
-        self.own.iter().rev().find_map(|(report, output)| {
-            let signatures =
-                (0..self.nodes.len()).filter_map(|node| Some((node, self.signature(node, report)?)));
-            let quorum = Signatures::of_quorum(self.nodes.len(), signatures)?;
+        let nodes = self.by_node.len();
+        self.own.iter().rev().find_map(|Choice { report, output }| {
+            let signatures = (0..nodes).filter_map(|node| Some((node, self.signature(node, report)?)));
+            let quorum = Signatures::of_quorum(nodes, signatures)?;
             Some(Outcome { report: *report, output: output.clone(), quorum })
         })
     }

@@ -18,10 +18,11 @@ use crate::{Answer, Call, Checkpoint, Connector, File, Gate, MAX_BYTES, Status, 
 /// Most bytes of a file in one request.
 pub const CHUNK_BYTES: usize = 1 << 20;
 
+/// How long the runner has to answer a request that only reads.
 const READ_TIME: Duration = Duration::from_secs(60);
-/// The runner may have to hash or copy a whole file.
+/// How long it has for a request for which it may hash or copy a whole file.
 const FILE_TIME: Duration = Duration::from_secs(10 * 60);
-/// Above the longest call and its wait in the queue.
+/// How long it has for a call. This is above the longest run and its wait in the queue.
 const CALL_TIME: Duration = Duration::from_secs(20 * 60);
 const MAX_REFUSAL_BYTES: usize = 1_024;
 
@@ -66,7 +67,8 @@ impl Runner {
             return Err(RunnerError::Refused(format!("the input is above {MAX_BYTES} bytes; send less")));
         }
         let exchange = self.exchange(Method::POST, "call", encode(call)?);
-        let answer: Answer = decode(&timeout(CALL_TIME, exchange).await.map_err(|_| silent(CALL_TIME))??)?;
+        let body = timeout(CALL_TIME, exchange).await.map_err(|_| silent(CALL_TIME))??;
+        let answer: Answer = decode(&body)?;
         // A repeated write gets its stored answer, whatever the limit is now.
         if call.write.is_none() && answer.output.as_ref().is_ok_and(|output| output.len() > call.max_output) {
             return Err(RunnerError::Unreachable("its output is above the call's limit".into()));

@@ -11,7 +11,7 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout};
 
 const MINUTE: Duration = Duration::from_secs(60);
-/// Time for each address of a host.
+/// How long each address of a host has to accept a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(4);
 
 /// Opens a function's outbound connections.
@@ -38,6 +38,7 @@ impl HostGate {
         Self { hosts, per_minute, private_hosts, recent: Mutex::default() }
     }
 
+    /// Counts a connection, unless the last minute has had too many.
     fn count(&self, now: Instant) -> Result<(), String> {
         let Some(limit) = self.per_minute else { return Ok(()) };
         let mut recent = self.recent.lock();
@@ -56,9 +57,10 @@ impl Gate for HostGate {
         let host = host.to_ascii_lowercase();
         let with_port = format!("{host}:{port}");
         let is_web = matches!(port, 80 | 443);
-        // With a colon, the name alone could match another entry's `name:port`.
-        let is_plain = !host.contains(':') || host.starts_with('[') && host.ends_with(']');
-        if !(is_plain && (self.hosts.contains(&with_port) || is_web && self.hosts.contains(&host))) {
+        // With a colon, the name alone could match another entry's `name:port`. Only an IPv6 address may have one.
+        let is_well_formed = !host.contains(':') || (host.starts_with('[') && host.ends_with(']'));
+        let is_declared = self.hosts.contains(&with_port) || (is_web && self.hosts.contains(&host));
+        if !is_well_formed || !is_declared {
             let entry = if is_web { &host } else { &with_port };
             return Err(format!("{entry} is not among the function's hosts; declare it there"));
         }

@@ -1,4 +1,7 @@
 //! The interface of `function-runner`, which runs a function's code inside its lease (SS-4).
+//!
+//! A node sends calls and files through a [`Runner`]. The lease has no network, so the node also
+//! [relays](Runner::relay) the function's outbound connections, as far as a [`Gate`] allows them.
 
 mod client;
 mod connection;

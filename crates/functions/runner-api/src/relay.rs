@@ -12,13 +12,13 @@ use crate::connection::Link;
 use crate::wire::{self, RELAY_GREETING, Target, Verdict};
 use crate::{Connection, Gate};
 
-/// Connections that wait at the runner.
+/// How many idle connections wait at the runner for a target.
 const WAITING: usize = 4;
 /// Most connections that are carried at once.
 const MAX_OPEN: usize = 32;
 /// Most bytes of a connection in each direction.
 const MAX_CARRIED_BYTES: u64 = 64 << 20;
-/// The longest call.
+/// How long a connection may stay open, which is as long as the longest call.
 const MAX_OPEN_TIME: Duration = Duration::from_secs(15 * 60);
 /// A waiting connection is replaced after this time, in case it has broken silently.
 const RENEW_TIME: Duration = Duration::from_secs(5 * 60);
@@ -28,7 +28,8 @@ const MAX_HOST_BYTES: usize = 255;
 
 /// Never returns. Dropping it closes all its connections.
 pub(crate) async fn run(link: &Arc<Link>, gate: Arc<dyn Gate>) {
-    let (mut waiting, mut open) = (JoinSet::new(), JoinSet::new());
+    let mut waiting = JoinSet::new();
+    let mut open = JoinSet::new();
     loop {
         while waiting.len() < WAITING && waiting.len() + open.len() < MAX_OPEN {
             waiting.spawn(next_target(link.clone()));
@@ -53,6 +54,7 @@ async fn next_target(link: Arc<Link>) -> (Connection, Target) {
                 tracing::debug!(%error, "the relay cannot wait at the runner");
                 sleep(RETRY_DELAY).await;
             }
+            // The connection has waited long enough, and is replaced.
             Err(_) => {}
         }
     }

@@ -60,7 +60,7 @@ pub struct Position {
     pub count: u64,
     /// The chain's hash over them.
     pub hash: [u8; 32],
-    /// The block of the last one.
+    /// The block of the last write.
     pub block: u64,
 }
 
@@ -82,9 +82,9 @@ pub struct Status {
     pub is_ready: bool,
     /// Why it never will, such as code that is no WebAssembly.
     pub problem: Option<String>,
-    /// Of a database.
+    /// How far a database has come in its writes.
     pub position: Position,
-    /// The latest two of a database, the newer one first.
+    /// A database's latest two checkpoints, the newer one first.
     pub checkpoints: Vec<Checkpoint>,
 }
 
@@ -135,8 +135,8 @@ impl fmt::Display for Failure {
 pub struct Answer {
     /// The output.
     pub output: Result<Vec<u8>, Failure>,
-    /// About a millisecond each: a million units of fuel, a container's millisecond, or 10,000 steps of SQLite. At
-    /// least 1.
+    /// The time that is billed, in units of about a millisecond: a million units of fuel, a container's millisecond, or
+    /// 10,000 steps of SQLite. It is at least 1.
     pub units: u32,
     /// Outbound requests; connections for a container.
     pub requests: u32,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Action, Round};
+use super::{Action, Round, TallyInput};
 use crate::message::{Body, Commit, Packet, Reveal, Signed};
 use crate::nodes::quorum;
 use crate::salts;
@@ -10,8 +10,8 @@ use crate::tally::tally;
 
 /// Waits, after the code's longest run, until missing reveals no longer prevent a report of disagreement.
 const WAITS_FOR_MISSING: u32 = 8;
-/// The time between repetitions grows up to this many waits.
-const MAX_REPEAT_WAITS: u32 = 4;
+/// The time between repetitions grows by half a wait with each, up to this many half waits.
+const MAX_REPEAT_HALF_WAITS: u32 = 4;
 
 impl Round {
     /// Takes every step that is due at this time since the round's start, and returns what to do.
@@ -57,16 +57,12 @@ impl Round {
     }
 
     fn commit(&mut self) {
-        if let (Some(app_salt), Some(answer)) = (self.app_salt, &self.answer)
-            && !self.committed.contains(self.setup.me)
-        {
+        let Some(app_salt) = self.app_salt else { return };
+        let Some(answer) = &self.answer else { return };
+        if !self.committed.contains(self.setup.me) {
             let key = self.setup.keys[self.setup.me];
-            self.broadcast(Body::Commit(Commit::new(
-                key,
-                app_salt,
-                salts::own(&self.setup, self.call),
-                answer,
-            )));
+            let commit = Commit::new(key, app_salt, salts::own(&self.setup, self.call), answer);
+            self.broadcast(Body::Commit(commit));
         }
     }
 
@@ -92,22 +88,23 @@ impl Round {
             return;
         }
         self.closed_at.get_or_insert(now);
-        let (Some(app_salt), Some(answer), Some(list)) = (self.app_salt, &self.answer, &self.list) else {
-            return;
-        };
+        let Some(app_salt) = self.app_salt else { return };
+        let Some(answer) = &self.answer else { return };
+        let Some(list) = &self.list else { return };
         if !self.reveals.heard().contains(self.setup.me) {
             let node_salt = salts::own(&self.setup, self.call);
             let Commit { commitment, .. } =
                 Commit::new(self.setup.keys[self.setup.me], app_salt, node_salt, answer);
-            let (answer, list) = (answer.clone(), list.clone());
-            self.broadcast(Body::Reveal(Reveal { commitment, app_salt, node_salt, answer, list }));
+            let reveal =
+                Reveal { commitment, app_salt, node_salt, answer: answer.clone(), list: list.clone() };
+            self.broadcast(Body::Reveal(reveal));
         }
     }
 
     fn vote(&mut self, now: Duration) {
-        let (Some(since), Some(list), rules) = (self.closed_at, &self.list, &self.setup.rules) else {
-            return;
-        };
+        let Some(since) = self.closed_at else { return };
+        let Some(list) = &self.list else { return };
+        let rules = &self.setup.rules;
         let heard = self.reveals.heard();
         let is_awaited = |node: usize| {
             !heard.contains(node)
@@ -119,13 +116,17 @@ impl Round {
             return;
         }
         if self.tallied.is_none() {
-            (self.repeats, self.repeated_at) = (0, now);
+            // From now on it also repeats the reveals of others, and begins with short pauses again.
+            self.repeats = 0;
+            self.repeated_at = now;
         }
         let is_late = now >= since + rules.run_time + rules.wait * WAITS_FOR_MISSING;
         let expected = if is_late { 0 } else { self.nodes() - heard.count() };
-        if self.tallied.replace((self.reveals.version, expected)) == Some((self.reveals.version, expected)) {
+        let input = TallyInput { reveals_version: self.reveals.version, expected };
+        if self.tallied == Some(input) {
             return;
         }
+        self.tallied = Some(input);
         if let Some((report, output)) = tally(rules, self.nodes(), &self.reveals.valid(), expected)
             && self.votes.choose(report, output)
         {
@@ -153,10 +154,12 @@ impl Round {
 
     /// Sends its messages again. If a tally has not ended the round, it also passes on the reveals of others.
     fn repeat(&mut self, now: Duration) {
-        if now < self.repeated_at + self.setup.rules.wait * (self.repeats + 1).min(MAX_REPEAT_WAITS) / 2 {
+        let half_waits = (self.repeats + 1).min(MAX_REPEAT_HALF_WAITS);
+        if now < self.repeated_at + self.setup.rules.wait * half_waits / 2 {
             return;
         }
-        (self.repeats, self.repeated_at) = (self.repeats + 1, now);
+        self.repeats += 1;
+        self.repeated_at = now;
         let is_due = |message: &&Signed| self.tallied.is_some() || message.from == self.setup.me;
         for message in self.own.iter().chain(self.reveals.messages().filter(is_due)) {
             let packet = Packet::Message(message.clone());

@@ -16,8 +16,10 @@ fn attack_1_commits_do_not_show_the_output() {
     group.settle();
     let sent: Vec<_> = (0..4).flat_map(|node| group.sent(node)).collect();
     let seen = postcard::to_allocvec(&sent).unwrap();
-    let (guess, commit) = (answer(0x1234_5678), group.commit(1).unwrap());
-    let (key, app_salt) = (group.setups[1].keys[1], group.salts(0)[0].salt);
+    let guess = answer(0x1234_5678);
+    let commit = group.commit(1).unwrap();
+    let key = group.setups[1].keys[1];
+    let app_salt = group.salts(0)[0].salt;
     for word in seen.windows(32) {
         assert!(word != &guess.output[..] && word != guess.hash().as_slice());
         assert_ne!(Commit::new(key, app_salt, B256::from_slice(word), &guess), commit);

@@ -30,15 +30,18 @@ pub(crate) fn feed(bytes: &[u8]) -> usize {
         let prices = Prices { second: u128::MAX, request: u128::MAX, max_bill: u128::MAX };
         let wait = Duration::from_secs(1);
         let rules = Rules { deviation: *deviation, max_output: 64, prices, run_time: wait, wait };
-        let (domain, keys) = (Domain::new(1, Address::ZERO), (1..=4).map(Address::repeat_byte).collect());
+        let domain = Domain::new(1, Address::ZERO);
+        let keys = (1..=4).map(Address::repeat_byte).collect();
         let setup = Setup { domain, keys, me: 0, scheme: Arc::new(Trusting), rules };
         let mut round = Round::new(Arc::new(setup), B256::ZERO);
         round.answer(Answer { is_error: false, output: vec![0; 32].into(), units: 1, requests: 1 });
-        let (mut rest, mut now) = (bytes, Duration::ZERO);
+        let mut rest = bytes;
+        let mut now = Duration::ZERO;
         while let Ok((packet, after)) = postcard::take_from_bytes::<Packet>(rest) {
             round.receive(packet);
             round.advance(now);
-            (rest, now) = (after, now + wait / 4);
+            rest = after;
+            now += wait / 4;
         }
         round.advance(now + wait * 100);
         round.outcome().is_some()

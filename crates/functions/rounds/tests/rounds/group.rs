@@ -34,7 +34,8 @@ impl Group {
 
     pub(crate) fn of(setups: Vec<Arc<Setup>>) -> Self {
         let rounds = setups.iter().map(|setup| Round::new(setup.clone(), CALL)).collect();
-        let (now, played) = (Duration::ZERO, NodeSet::default());
+        let now = Duration::ZERO;
+        let played = NodeSet::default();
         Self { setups, rounds, now, played, is_lost: |_, _| false, actions: Vec::new() }
     }
 
@@ -59,7 +60,8 @@ impl Group {
 
     /// Delivers messages until none is left. No time passes.
     pub(crate) fn settle(&mut self) {
-        let (nodes, played) = (self.rounds.len(), self.played);
+        let nodes = self.rounds.len();
+        let played = self.played;
         loop {
             let before = self.actions.len();
             for from in (0..nodes).filter(|node| !played.contains(*node)) {
@@ -110,7 +112,9 @@ impl Group {
     pub(crate) fn restart(&mut self, node: usize) {
         self.rounds[node] = Round::new(self.setups[node].clone(), CALL);
         for (from, action) in &self.actions {
-            if let (true, Action::Save(reveal)) = (*from == node, action) {
+            if *from == node
+                && let Action::Save(reveal) = action
+            {
                 self.rounds[node].receive(Packet::Message(reveal.clone()));
             }
         }

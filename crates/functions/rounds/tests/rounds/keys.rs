@@ -51,7 +51,8 @@ pub(crate) fn answer(value: i64) -> Answer {
 
 /// A commit of this node and the reveal that opens it. Its list has only itself.
 pub(crate) fn commit_and_reveal(setup: &Setup, answer: Answer) -> (Body, Reveal) {
-    let (app_salt, node_salt) = (B256::repeat_byte(0xa1), B256::repeat_byte(0xa2));
+    let app_salt = B256::repeat_byte(0xa1);
+    let node_salt = B256::repeat_byte(0xa2);
     let commit = Commit::new(setup.keys[setup.me], app_salt, node_salt, &answer);
     let mut list = vec![B256::ZERO; setup.keys.len()];
     list[setup.me] = commit.entry();

@@ -29,7 +29,8 @@ fn encode(fields: &[I256]) -> Vec<u8> {
 fn deviations_match_wider_arithmetic() {
     let random = &mut SmallRng::seed_from_u64(1);
     for _ in 0..5_000 {
-        let (median, value) = (extreme(random), extreme(random));
+        let median = extreme(random);
+        let value = extreme(random);
         let distance = shifted(median).abs_diff(shifted(value));
         let size = shifted(median).abs_diff(shifted(I256::ZERO));
         let allows =

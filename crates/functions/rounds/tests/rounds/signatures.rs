@@ -14,8 +14,8 @@ const CURVE_ORDER: U256 = uint!(0xfffffffffffffffffffffffffffffffebaaedce6af48a0
 fn setups(chain_id: u64, book: Address) -> Vec<Arc<Setup>> {
     let signer =
         |node: usize| PrivateKeySigner::from_bytes(&B256::repeat_byte(node as u8 + 1)).expect("a key");
-    let (domain, keys): (_, Vec<_>) =
-        (Domain::new(chain_id, book), (0..4).map(|n| signer(n).address()).collect());
+    let domain = Domain::new(chain_id, book);
+    let keys: Vec<_> = (0..4).map(|n| signer(n).address()).collect();
     let setup =
         |me| Setup { domain, keys: keys.clone(), me, scheme: Arc::new(Ecdsa(signer(me))), rules: RULES };
     (0..4).map(setup).map(Arc::new).collect()
@@ -30,7 +30,8 @@ fn accepts(setup: &Arc<Setup>, call: B256, packet: Packet) -> bool {
 #[test]
 fn signatures_count_only_for_their_chain_contract_call_and_node() {
     let mut group = Group::of(setups(1, Address::ZERO)).computed(&[7; 4]);
-    let (outcome, setup) = (group.end(), &group.setups[0]);
+    let outcome = group.end();
+    let setup = &group.setups[0];
     let commit = group.signed(1, Body::Commit(group.commit(1).unwrap()));
     let reveal = group.signed(1, Body::Reveal(group.reveal(1).unwrap()));
     for packet in [Packet::Outcome(outcome.clone()), Packet::Message(commit.clone()), Packet::Message(reveal)]
@@ -52,7 +53,8 @@ fn other_forms_of_a_signature_are_refused() {
     let digest = message.body.digest(&setups[1].domain, CALL);
     assert_eq!(recover(digest, &message.signature), Some(setups[1].keys[1]));
 
-    let (mut high_s, mut low_v) = (message.signature, message.signature);
+    let mut high_s = message.signature;
+    let mut low_v = message.signature;
     let s = CURVE_ORDER - U256::from_be_slice(&high_s.0[32..64]);
     high_s.0[32..64].copy_from_slice(&s.to_be_bytes::<32>());
     high_s.0[64] = 27 + 28 - high_s.0[64];

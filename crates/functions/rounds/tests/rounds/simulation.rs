@@ -14,7 +14,8 @@ fn variable(name: &str, default: u64) -> u64 {
 /// SS-1, SS-2
 #[test]
 fn no_wrong_result_counts_and_every_call_ends() {
-    let (first, rounds) = (variable("IONO_SEED", 1), variable("IONO_ROUNDS", 1_000));
+    let first = variable("IONO_SEED", 1);
+    let rounds = variable("IONO_ROUNDS", 1_000);
     for seed in (0..rounds).map(|round| first.wrapping_add(round)) {
         let passed = catch_unwind(|| checks::check(&world::World::run(seed))).is_ok();
         assert!(passed, "repeat it with IONO_SEED={seed} IONO_ROUNDS=1: {:?}", plan::Plan::draw(seed).0);

@@ -151,7 +151,8 @@ fn step_11_the_minority_is_unpaid_but_not_slashed() {
 #[test]
 fn step_12_only_a_report_that_a_quorum_has_signed_pays() {
     let mut group = Group::new(4).computed(&[7; 4]);
-    let (mut outcome, setup) = (group.end(), &group.setups[0]);
+    let mut outcome = group.end();
+    let setup = &group.setups[0];
     let digest = outcome.report.digest(&setup.domain, CALL);
     assert!(outcome.is_signed(&setup.keys, |key, signature| setup.scheme.verify(key, digest, signature)));
     outcome.quorum.signers = outcome.quorum.signers.iter().take(2).collect();

@@ -24,7 +24,9 @@ pub(super) fn check(world: &World) {
         check_pay(world, report);
     }
     let mut results = reports.iter().filter(|report| report.status != Status::Disagreed);
-    if let (None, Some(first)) = (plan.rules().deviation, results.next()) {
+    if plan.rules().deviation.is_none()
+        && let Some(first) = results.next()
+    {
         assert!(results.all(|report| report.output == first.output), "two results count");
     }
 }
@@ -57,7 +59,8 @@ fn check_bill(world: &World, report: &Report) {
 }
 
 fn check_pay(world: &World, report: &Report) {
-    let (is_timely, has_result) = (world.plan.network == Network::Timely, report.status != Status::Disagreed);
+    let is_timely = world.plan.network == Network::Timely;
+    let has_result = report.status != Status::Disagreed;
     for (index, node) in world.nodes.iter().enumerate() {
         let is_paid = report.paid.contains(index);
         assert!(!is_paid || report.revealed.contains(index));

@@ -94,10 +94,13 @@ impl Liar {
     /// What it makes of an answer that it has computed or copied.
     pub(super) fn answer(&self, mut answer: Answer, random: &mut SmallRng) -> Answer {
         if self.does(Lie::WrongAnswer) {
-            (answer.is_error, answer.output) = (random.random_bool(0.2), output(WRONG));
+            answer.is_error = random.random_bool(0.2);
+            answer.output = output(WRONG);
         }
         if self.does(Lie::FalseUsage) {
-            (answer.units, answer.requests) = if random.random() { (0, 0) } else { (u32::MAX, u32::MAX) };
+            let usage = if random.random() { 0 } else { u32::MAX };
+            answer.units = usage;
+            answer.requests = usage;
         }
         answer
     }
@@ -167,8 +170,8 @@ impl Liar {
         if random.random() {
             return self.sign(Body::Vote(report));
         }
-        let (nodes, signature) =
-            (self.setup.keys.len(), self.setup.scheme.sign(report.digest(&self.setup.domain, self.call)));
+        let nodes = self.setup.keys.len();
+        let signature = self.setup.scheme.sign(report.digest(&self.setup.domain, self.call));
         let quorum = if random.random() {
             Signatures {
                 signers: (0..quorum(nodes)).collect(),

@@ -90,8 +90,8 @@ impl Plan {
             .collect();
         let work =
             if random.random_bool(0.8) { random.random_range(0..8) } else { random.random_range(8..=60) };
-        let (loss, cut_off) =
-            (random.random_range(0.0..0.6), (network == Network::Broken).then_some(order[nodes - 1]));
+        let loss = random.random_range(0.0..0.6);
+        let cut_off = (network == Network::Broken).then_some(order[nodes - 1]);
         (Self { nodes, function, work, network, calm_at, loss, cut_off, liars }, random)
     }
 

@@ -95,8 +95,10 @@ impl World {
 
     /// Starts a node, which knows only its saved reveal and computes again.
     fn start(&mut self, index: usize, delay: usize) {
-        let (node, (time, answer)) = (&mut self.nodes[index], self.plan.compute(&mut self.random));
-        (node.round, node.started) = (Round::new(node.setup.clone(), self.call), self.tick + delay);
+        let node = &mut self.nodes[index];
+        let (time, answer) = self.plan.compute(&mut self.random);
+        node.round = Round::new(node.setup.clone(), self.call);
+        node.started = self.tick + delay;
         if let Some(reveal) = &node.saved {
             node.round.receive(Packet::Message(reveal.clone()));
         }
@@ -132,7 +134,8 @@ impl World {
         }
         node.has_input = true;
         node.round.receive((*packet).clone());
-        let (Some(liar), Packet::Message(message)) = (&node.liar, &*packet) else { return };
+        let Some(liar) = &node.liar else { return };
+        let Packet::Message(message) = &*packet else { return };
         if let Body::Reveal(reveal) = &message.body
             && liar.does(Lie::Copy)
             && self.plan.honest().contains(message.from)
@@ -140,14 +143,15 @@ impl World {
             node.round.answer(liar.answer(reveal.answer.clone(), &mut self.random));
         }
         if liar.does(Lie::Replay) && self.random.random() {
-            let (tick, to) =
-                (self.tick + self.random.random_range(1..32), self.random.random_range(0..self.plan.nodes));
+            let tick = self.tick + self.random.random_range(1..32);
+            let to = self.random.random_range(0..self.plan.nodes);
             self.travelling.entry(tick).or_default().push((to, packet));
         }
     }
 
     fn advance(&mut self, from: usize) {
-        let (node, tick) = (&mut self.nodes[from], self.tick);
+        let node = &mut self.nodes[from];
+        let tick = self.tick;
         if let Some((_, answer)) = node.running.take_if(|(done, _)| *done <= tick) {
             node.round.answer(answer);
             node.has_input = true;
@@ -204,7 +208,8 @@ impl World {
     }
 
     fn send(&mut self, from: usize, to: usize, mut packet: Rc<Packet>) {
-        let (random, mut tick) = (&mut self.random, self.tick);
+        let random = &mut self.random;
+        let mut tick = self.tick;
         if let Some(liar) = &self.nodes[from].liar {
             let Some(changed) = liar.change(&packet, to, tick, random) else { return };
             packet = Rc::new(changed);
