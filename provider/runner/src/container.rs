@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::log::log;
 use crate::outbound::send;
-use crate::outcome::{Limits, MAX_MESSAGE_BYTES, Output, error};
+use crate::outcome::{Limits, Output, READ_MESSAGE_BYTES, error};
 
 const CONNECT_TIME: Duration = Duration::from_secs(5);
 const PROBE_DELAY: Duration = Duration::from_millis(100);
@@ -109,17 +109,20 @@ async fn exchange(
 ) -> hyper::Result<Output> {
     let (mut response, _driver) = send(stream, request).await?;
     let status = response.status();
-    let limit = if status.is_success() { max_output } else { MAX_MESSAGE_BYTES + 4 };
+    let limit = if status.is_success() { max_output } else { READ_MESSAGE_BYTES };
     let mut body = Vec::new();
     while body.len() <= limit
         && let Some(frame) = response.frame().await
     {
         body.extend_from_slice(&frame?.into_data().unwrap_or_default());
     }
-    Ok(match status.is_success() {
-        true if body.len() > limit => Err(Failure::OutputTooLong),
-        true => Ok(body),
-        false if body.is_empty() => Err(error(format!("the container answered {status}"))),
-        false => Err(error(body)),
-    })
+    if !status.is_success() {
+        let failure =
+            if body.is_empty() { error(format!("the container answered {status}")) } else { error(body) };
+        return Ok(Err(failure));
+    }
+    if body.len() > max_output {
+        return Ok(Err(Failure::OutputTooLong));
+    }
+    Ok(Ok(body))
 }

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 /// Which uploads are taken.
 pub(crate) enum Wanted {
-    /// Those of the setup.
+    /// The files that the setup lists.
     Listed(Vec<File>),
     /// One checkpoint at a time, of up to so many bytes.
     Checkpoint(u64),
@@ -56,6 +56,7 @@ impl Files {
         }
         let part = self.path(&file.hash).with_extension("part");
         let mut length = fs::metadata(&part).map_or(0, |found| found.len());
+        // A runner that was killed after the last byte has a complete part, which only needs its check.
         let is_next = offset == length && !chunk.is_empty();
         if !is_next && length < file.bytes {
             return Ok(length);
@@ -110,27 +111,21 @@ pub(crate) fn remove_others(folder: &Path, keep: impl Fn(&str) -> bool) -> io::R
     Ok(())
 }
 
+/// Reads a file's hash and length.
 pub(crate) fn describe(path: &Path) -> io::Result<File> {
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(fs::File::open(path)?)?;
     Ok(File { hash: hasher.finalize().to_string(), bytes: hasher.count() })
 }
 
-/// Renames a file after its content is on the disk.
+/// Renames a file after its content is on the disk, and returns when the new name is too.
 pub(crate) fn publish(from: &Path, to: &Path) -> io::Result<()> {
     fs::File::open(from)?.sync_all()?;
-    fs::rename(from, to)
+    fs::rename(from, to)?;
+    iono_files::sync_folder(to.parent().ok_or(io::ErrorKind::InvalidInput)?)
 }
 
-/// Replaces a file whole or not at all.
-pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let part = path.with_extension("part");
-    fs::write(&part, content).and_then(|()| publish(&part, path)).inspect_err(|_| {
-        let _ = fs::remove_file(&part);
-    })
-}
-
-/// Up to `length` bytes at an offset.
+/// Reads up to `length` bytes at an offset.
 pub(crate) fn read_range(path: &Path, offset: u64, length: u64) -> io::Result<Vec<u8>> {
     let mut file = fs::File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;

@@ -23,10 +23,14 @@ use crate::outcome::{Limits, blocking};
 use crate::storage;
 use crate::wasm::{self, Program};
 
+/// Most calls that run at the same time.
 const MAX_RUNNING: usize = 8;
 /// Most calls that run or wait.
 const MAX_ADMITTED: usize = 128;
+/// How long a call waits for its turn before it is refused.
 const QUEUE_TIME: Duration = Duration::from_secs(10);
+/// Most characters of the reason why an engine cannot start. Parts of it come from the code.
+const MAX_PROBLEM_CHARS: usize = 1_000;
 
 /// An engine that takes calls.
 enum Ready {
@@ -53,11 +57,15 @@ pub(crate) struct Function {
 impl Function {
     pub(crate) fn new(setup: Setup, data: &Path, outbound: Arc<Outbound>) -> anyhow::Result<Self> {
         let limits = Limits::of(&setup);
-        let (wanted, slots) = match &setup.engine {
-            Engine::Wasm(file) => (Wanted::Listed(vec![file.clone()]), wasm::instances_in_memory(limits)),
-            Engine::Container(_) => (Wanted::Listed(Vec::new()), MAX_RUNNING),
-            Engine::Database => (Wanted::Checkpoint(database::max_file_bytes(limits)), MAX_RUNNING),
-            Engine::Storage(files) => (Wanted::Listed(files.clone()), MAX_RUNNING),
+        let wanted = match &setup.engine {
+            Engine::Wasm(file) => Wanted::Listed(vec![file.clone()]),
+            Engine::Container(_) => Wanted::Listed(Vec::new()),
+            Engine::Database => Wanted::Checkpoint(database::max_file_bytes(limits)),
+            Engine::Storage(files) => Wanted::Listed(files.clone()),
+        };
+        let max_running = match setup.engine {
+            Engine::Wasm(_) => wasm::instances_in_memory(limits).clamp(1, MAX_RUNNING),
+            _ => MAX_RUNNING,
         };
         Ok(Self {
             engine: setup.engine,
@@ -69,7 +77,7 @@ impl Function {
             uploaded: Notify::new(),
             ready: OnceLock::new(),
             admitted: Semaphore::new(MAX_ADMITTED),
-            running: Semaphore::new(slots.clamp(1, MAX_RUNNING)),
+            running: Semaphore::new(max_running),
         })
     }
 
@@ -96,7 +104,7 @@ impl Function {
             Err(error) => {
                 let problem = format!("{error:#}");
                 log!("cannot start: {problem}");
-                self.ready.get_or_init(|| Err(problem.chars().take(1_000).collect()));
+                self.ready.get_or_init(|| Err(problem.chars().take(MAX_PROBLEM_CHARS).collect()));
             }
         }
     }
@@ -105,16 +113,19 @@ impl Function {
         let limits = self.limits;
         Ok(match &self.engine {
             Engine::Wasm(file) => {
-                let (code, outbound) = (self.files.path(&file.hash), self.outbound.clone());
+                let code = self.files.path(&file.hash);
+                let outbound = self.outbound.clone();
                 let cache = self.data.join("compiled").join(&file.hash);
-                Ready::Wasm(Arc::new(blocking(move || Program::load(&code, &cache, limits, outbound)).await?))
+                let program = blocking(move || Program::load(&code, &cache, limits, outbound)).await?;
+                Ready::Wasm(Arc::new(program))
             }
             Engine::Container(address) => {
                 Ready::Container(Container::wait_for(address, limits, self.connections()).await?)
             }
             Engine::Database => {
                 let folder = self.data.join("database");
-                Ready::Database(Arc::new(blocking(move || Database::open(folder, limits)).await?))
+                let database = blocking(move || Database::open(folder, limits)).await?;
+                Ready::Database(Arc::new(database))
             }
             Engine::Storage(files) => Ready::Storage(files.as_slice().into()),
         })
@@ -146,9 +157,11 @@ impl Function {
         }
     }
 
+    /// Stores a chunk of an upload, and returns how many bytes of the file are there.
     pub(crate) async fn put(&self, file: File, offset: u64, chunk: Vec<u8>) -> anyhow::Result<u64> {
         check_hash(&file.hash)?;
-        let (files, bytes) = (self.files.clone(), file.bytes);
+        let files = self.files.clone();
+        let bytes = file.bytes;
         let length = blocking(move || files.put(&file, offset, &chunk)).await?;
         if length == bytes {
             self.uploaded.notify_one();
@@ -161,8 +174,10 @@ impl Function {
         blocking(move || Ok(read_range(&path, offset, CHUNK_BYTES as u64)?)).await
     }
 
+    /// Sets the database to a checkpoint, or empties it.
     pub(crate) async fn restore(&self, checkpoint: Option<Checkpoint>) -> anyhow::Result<()> {
-        let (database, files) = (self.database()?.clone(), self.files.clone());
+        let database = self.database()?.clone();
+        let files = self.files.clone();
         let Some(checkpoint) = checkpoint else { return blocking(move || database.restore(None)).await };
         let path = self.find(&checkpoint.file.hash)?;
         blocking(move || {
@@ -176,9 +191,15 @@ impl Function {
     /// The path of a complete upload or a checkpoint.
     fn find(&self, hash: &str) -> anyhow::Result<PathBuf> {
         check_hash(hash)?;
-        let own = self.database().ok().map(|database| database.checkpoint_path(hash));
-        let found = own.into_iter().chain([self.files.path(hash)]).find(|path| path.exists());
-        found.with_context(|| format!("the runner does not have the file {hash}; upload it"))
+        if let Ok(database) = self.database() {
+            let own_checkpoint = database.checkpoint_path(hash);
+            if own_checkpoint.exists() {
+                return Ok(own_checkpoint);
+            }
+        }
+        let upload = self.files.path(hash);
+        ensure!(upload.exists(), "the runner does not have the file {hash}; upload it");
+        Ok(upload)
     }
 
     pub(crate) async fn call(self: Arc<Self>, call: Call) -> anyhow::Result<Answer> {
@@ -205,14 +226,17 @@ impl Function {
         call.max_output = call.max_output.min(MAX_BYTES);
         let _admitted = self.admitted.try_acquire().ok().context(BUSY)?;
         if call.write.is_some() {
+            // Only a database takes writes.
             self.database()?;
         } else if let Ready::Database(database) = ready {
             // Without a slot, so that waiting reads leave room for the write that they wait for.
             database.wait_for_position(&call.input).await?;
         }
         let _running = timeout(QUEUE_TIME, self.running.acquire()).await.ok().context(BUSY)??;
-        let (max_output, is_write) = (call.max_output, call.write.is_some());
+        let max_output = call.max_output;
+        let is_write = call.write.is_some();
         let mut answer = self.run(ready, call).await?;
+        // A write has been applied by now, so its stored answer stands.
         if !is_write && answer.output.as_ref().is_ok_and(|output| output.len() > max_output) {
             answer.output = Err(Failure::OutputTooLong);
         }
@@ -231,7 +255,8 @@ impl Function {
                 blocking(move || database.call(&call)).await
             }
             Ready::Storage(listed) => {
-                let (files, listed) = (self.files.clone(), listed.clone());
+                let files = self.files.clone();
+                let listed = listed.clone();
                 let proof = blocking(move || storage::prove(&files, &listed, &call.input)).await?;
                 Ok(self.limits.answer(Ok(proof), 1, 0))
             }

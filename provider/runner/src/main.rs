@@ -1,4 +1,8 @@
 //! `function-runner`: answers the calls of one function inside its lease (SS-4).
+//!
+//! The provider's node reaches it through `server.rs`, with the client in `iono-runner-api`. `function.rs` waits for
+//! the files, starts the engine and queues the calls. There are four engines: `wasm`, `container`, `database` and
+//! `storage`. The lease has no network, so outbound requests go back through the node: see `outbound.rs`.
 
 mod container;
 mod database;
@@ -54,8 +58,12 @@ struct Arguments {
 
 fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
-    let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    runtime.worker_threads(2).thread_stack_size(STACK_BYTES).enable_all().build()?.block_on(run(arguments))
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .thread_stack_size(STACK_BYTES)
+        .enable_all()
+        .build()?;
+    runtime.block_on(run(arguments))
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {

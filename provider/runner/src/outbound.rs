@@ -18,9 +18,12 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::log::log;
 
+/// Most idle connections of the relay that are kept.
 const MAX_WAITING: usize = 16;
 /// Time for a relay to appear and to connect.
 const OPEN_TIME: Duration = Duration::from_secs(20);
+/// The longest name that DNS allows.
+const MAX_HOST_BYTES: usize = 255;
 
 /// The connections that the relay keeps waiting here.
 #[derive(Default)]
@@ -39,7 +42,8 @@ impl Outbound {
 
     /// Connects to the host of a URL. A refusal is logged, and has the kind `PermissionDenied`.
     pub(crate) async fn open(&self, url: &Uri, default_port: u16) -> io::Result<TcpStream> {
-        let host = url.host().filter(|host| host.len() <= 255).ok_or(io::ErrorKind::InvalidInput)?;
+        let host =
+            url.host().filter(|host| host.len() <= MAX_HOST_BYTES).ok_or(io::ErrorKind::InvalidInput)?;
         let target = Target { host: host.into(), port: url.port_u16().unwrap_or(default_port) };
         let opened = timeout(OPEN_TIME, self.ask(&target)).await;
         let opened = opened.unwrap_or_else(|_| Err(io::Error::other("the provider's relay does not answer")));

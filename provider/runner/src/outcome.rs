@@ -6,6 +6,10 @@ use iono_runner_api::{Answer, Failure, Setup};
 
 /// Most bytes of a function's own error message.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 1_024;
+/// So many bytes of a message are read, which leaves the character at the limit whole.
+pub(crate) const READ_MESSAGE_BYTES: usize = MAX_MESSAGE_BYTES + 4;
+/// A unit of time is about a millisecond.
+const UNITS_PER_SECOND: u32 = 1_000;
 
 /// The end of a call, without its usage.
 pub(crate) type Output = Result<Vec<u8>, Failure>;
@@ -22,7 +26,7 @@ impl Limits {
     pub(crate) fn of(setup: &Setup) -> Self {
         Self {
             time: Duration::from_secs(setup.seconds.into()),
-            units: setup.seconds * 1_000,
+            units: setup.seconds * UNITS_PER_SECOND,
             memory_bytes: u64::from(setup.memory_mib) << 20,
         }
     }
@@ -40,7 +44,7 @@ impl Limits {
 /// A function's own error, from the start of a text.
 pub(crate) fn error(text: impl AsRef<[u8]>) -> Failure {
     let text = text.as_ref();
-    let text = String::from_utf8_lossy(&text[..text.len().min(MAX_MESSAGE_BYTES + 4)]);
+    let text = String::from_utf8_lossy(&text[..text.len().min(READ_MESSAGE_BYTES)]);
     Failure::Error(text[..text.floor_char_boundary(MAX_MESSAGE_BYTES)].into())
 }
 

@@ -1,63 +1,59 @@
 //! The HTTP proxy through which a function's container reaches the relay (SS-11).
 
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
+use axum::Router;
 use axum::body::Body;
-use axum::response::{IntoResponse, Response};
+use axum::extract::{Request, State};
+use axum::response::Response;
 use http::uri::Scheme;
-use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
-use hyper::body::Incoming;
-use hyper::server::conn::http1::Builder;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use hyper_util::rt::TokioIo;
+use iono_http::{ConnectionLimits, ErrorResponse, Http1, Protocol, Server, WhenFull};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 
 use crate::container::Connections;
 use crate::outbound::{Outbound, send};
 
-/// Most connections of the container, not counting tunnels, which the relay limits.
-const MAX_CLIENTS: usize = 64;
-const HOP_HEADERS: [&str; 5] =
-    ["connection", "keep-alive", "proxy-authorization", "proxy-connection", "upgrade"];
+/// The most connections of the container. Tunnels do not count, since the relay limits them.
+const LIMITS: ConnectionLimits =
+    ConnectionLimits { total: 64, when_full: WhenFull::Wait, ..ConnectionLimits::NONE };
+const PROTOCOL: Protocol =
+    Protocol::Http1(Http1 { header_timeout: Duration::from_secs(30), max_buffer_bytes: None });
+/// These headers are about one connection, so a proxy does not pass them on.
+const HOP_HEADERS: &[&str] =
+    &["connection", "keep-alive", "proxy-authorization", "proxy-connection", "upgrade"];
 
-pub(crate) async fn serve(listener: TcpListener, outbound: Arc<Outbound>, connections: Arc<Connections>) {
-    let clients = Arc::new(Semaphore::new(MAX_CLIENTS));
-    while let Ok(permit) = clients.clone().acquire_owned().await {
-        let (stream, _) = iono_net::accept(&listener).await;
-        let (outbound, connections) = (outbound.clone(), connections.clone());
-        let service = service_fn(move |request| {
-            let (outbound, connections) = (outbound.clone(), connections.clone());
-            async move { Ok::<_, Infallible>(respond(request, &outbound, &connections).await) }
-        });
-        tokio::spawn(async move {
-            let _permit = permit;
-            stream.set_nodelay(true)?;
-            let served =
-                Builder::new().timer(TokioTimer::new()).serve_connection(TokioIo::new(stream), service);
-            served.with_upgrades().await.map_err(io::Error::other)
-        });
-    }
+#[derive(Clone)]
+struct Proxy {
+    outbound: Arc<Outbound>,
+    connections: Arc<Connections>,
 }
 
-async fn respond(request: Request<Incoming>, outbound: &Outbound, connections: &Connections) -> Response {
+pub(crate) async fn serve(listener: TcpListener, outbound: Arc<Outbound>, connections: Arc<Connections>) {
+    let router = Router::new().fallback(respond).with_state(Proxy { outbound, connections });
+    Server::new(listener, LIMITS).serve(router, PROTOCOL).await;
+}
+
+async fn respond(State(proxy): State<Proxy>, request: Request) -> Result<Response, ErrorResponse> {
     let is_tunnel = request.method() == Method::CONNECT;
     if !is_tunnel && request.uri().scheme() != Some(&Scheme::HTTP) {
-        return (StatusCode::BAD_REQUEST, "this is a proxy; send CONNECT or a whole http:// URL")
-            .into_response();
+        let why = "this is a proxy; send CONNECT or a whole http:// URL";
+        return Err(ErrorResponse::text(StatusCode::BAD_REQUEST, why));
     }
-    connections.count();
+    proxy.connections.count();
+    let outbound = &proxy.outbound;
     let response = if is_tunnel { tunnel(request, outbound).await } else { forward(request, outbound).await };
-    response.unwrap_or_else(|error| {
+    response.map_err(|error| {
         let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
-        (if is_denied { StatusCode::FORBIDDEN } else { StatusCode::BAD_GATEWAY }, error.to_string())
-            .into_response()
+        let status = if is_denied { StatusCode::FORBIDDEN } else { StatusCode::BAD_GATEWAY };
+        ErrorResponse::text(status, error.to_string())
     })
 }
 
-async fn tunnel(request: Request<Incoming>, outbound: &Outbound) -> io::Result<Response> {
+async fn tunnel(request: Request, outbound: &Outbound) -> io::Result<Response> {
     let mut remote = outbound.open(request.uri(), 443).await?;
     tokio::spawn(async move {
         let client = hyper::upgrade::on(request).await.map_err(io::Error::other)?;
@@ -66,8 +62,9 @@ async fn tunnel(request: Request<Incoming>, outbound: &Outbound) -> io::Result<R
     Ok(Response::default())
 }
 
-async fn forward(mut request: Request<Incoming>, outbound: &Outbound) -> io::Result<Response> {
+async fn forward(mut request: Request, outbound: &Outbound) -> io::Result<Response> {
     let remote = outbound.open(request.uri(), 80).await?;
+    // The header has host and port, without a user and a password.
     let host = request.uri().authority().and_then(|authority| authority.as_str().rsplit('@').next());
     let host = HeaderValue::from_str(host.unwrap_or_default()).map_err(io::Error::other)?;
     remove_hop_headers(request.headers_mut());
@@ -81,6 +78,6 @@ async fn forward(mut request: Request<Incoming>, outbound: &Outbound) -> io::Res
 
 fn remove_hop_headers(headers: &mut HeaderMap) {
     for name in HOP_HEADERS {
-        headers.remove(name);
+        headers.remove(*name);
     }
 }

@@ -1,28 +1,34 @@
 //! The runner's port: requests over HTTP/2, and the connections of the relay.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Path, State};
-use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use bytes::Bytes;
 use http::StatusCode;
-use hyper::server::conn::http2::Builder;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
+use iono_http::{Connection, ConnectionLimits, ErrorResponse, Http2, Protocol, Server};
 use iono_runner_api::File;
 use iono_runner_api::wire::{CONNECTION_WINDOW, MAX_BODY_BYTES, RELAY_GREETING, STREAM_WINDOW};
+use serde::Serialize;
 use tokio::io::AsyncReadExt;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::time::timeout;
 
 use crate::function::Function;
 use crate::outbound::Outbound;
 
+/// How long a new connection has to send its first byte.
 const GREETING_TIME: Duration = Duration::from_secs(30);
-const PING_TIME: Duration = Duration::from_secs(60);
+const PROTOCOL: Protocol = Protocol::Http2(Http2 {
+    stream_window_bytes: STREAM_WINDOW,
+    connection_window_bytes: CONNECTION_WINDOW,
+    ping_interval: Duration::from_secs(60),
+});
+
+type Reply = Result<Vec<u8>, ErrorResponse>;
 
 pub(crate) async fn serve(listener: TcpListener, function: Arc<Function>, outbound: Arc<Outbound>) {
     let router = Router::new()
@@ -33,66 +39,45 @@ pub(crate) async fn serve(listener: TcpListener, function: Arc<Function>, outbou
         .route("/files/{hash}/{offset}/{bytes}", put(put_chunk))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(function);
-    loop {
-        let (stream, _) = iono_net::accept(&listener).await;
-        tokio::spawn(serve_connection(stream, router.clone(), outbound.clone()));
-    }
+    // The lease is sealed, so no stranger reaches this port.
+    let mut server = Server::new(listener, ConnectionLimits::NONE);
+    server.serve_with(move |connection| serve_connection(connection, router.clone(), outbound.clone())).await;
 }
 
+/// The first byte tells a connection of the relay from one for requests.
 async fn serve_connection(
-    mut stream: TcpStream,
+    mut connection: Connection,
     router: Router,
     outbound: Arc<Outbound>,
-) -> anyhow::Result<()> {
-    stream.set_nodelay(true)?;
+) -> io::Result<()> {
     let mut first = [0];
-    timeout(GREETING_TIME, stream.peek(&mut first)).await??;
-    if first == [RELAY_GREETING] {
-        stream.read_u8().await?;
-        outbound.offer(stream);
-        return Ok(());
+    timeout(GREETING_TIME, connection.stream.peek(&mut first)).await??;
+    if first != [RELAY_GREETING] {
+        return connection.serve(router, PROTOCOL).await;
     }
-    let mut builder = Builder::new(TokioExecutor::new());
-    builder
-        .timer(TokioTimer::new())
-        .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(CONNECTION_WINDOW)
-        .keep_alive_interval(PING_TIME);
-    Ok(builder.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router)).await?)
+    connection.stream.read_u8().await?;
+    outbound.offer(connection.stream);
+    Ok(())
 }
-
-struct Refusal(anyhow::Error);
-
-impl<E: Into<anyhow::Error>> From<E> for Refusal {
-    fn from(error: E) -> Self {
-        Self(error.into())
-    }
-}
-
-impl IntoResponse for Refusal {
-    fn into_response(self) -> Response {
-        (StatusCode::CONFLICT, format!("{:#}", self.0)).into_response()
-    }
-}
-
-type Reply = Result<Vec<u8>, Refusal>;
 
 async fn status(State(function): State<Arc<Function>>) -> Reply {
-    Ok(postcard::to_allocvec(&function.status())?)
+    encode(&function.status())
 }
 
 async fn call(State(function): State<Arc<Function>>, body: Bytes) -> Reply {
-    let call = postcard::from_bytes(&body)?;
+    let call = postcard::from_bytes(&body).map_err(refusal)?;
+    // A call may wait and run for long, and has its own copy of the input.
     drop(body);
-    Ok(postcard::to_allocvec(&function.call(call).await?)?)
+    encode(&function.call(call).await.map_err(refusal)?)
 }
 
-async fn restore(State(function): State<Arc<Function>>, body: Bytes) -> Result<(), Refusal> {
-    Ok(function.restore(postcard::from_bytes(&body)?).await?)
+async fn restore(State(function): State<Arc<Function>>, body: Bytes) -> Result<(), ErrorResponse> {
+    let checkpoint = postcard::from_bytes(&body).map_err(refusal)?;
+    function.restore(checkpoint).await.map_err(refusal)
 }
 
 async fn chunk(State(function): State<Arc<Function>>, Path((hash, offset)): Path<(String, u64)>) -> Reply {
-    Ok(function.chunk(&hash, offset).await?)
+    function.chunk(&hash, offset).await.map_err(refusal)
 }
 
 async fn put_chunk(
@@ -101,6 +86,15 @@ async fn put_chunk(
     body: Bytes,
 ) -> Reply {
     // In its own task, so that the engine starts after the last chunk even if the sender has left.
-    let put = tokio::spawn(async move { function.put(File { hash, bytes }, offset, body.into()).await });
-    Ok(postcard::to_allocvec(&put.await??)?)
+    let task = tokio::spawn(async move { function.put(File { hash, bytes }, offset, body.into()).await });
+    let stored_bytes = task.await.map_err(refusal)?.map_err(refusal)?;
+    encode(&stored_bytes)
+}
+
+fn encode(value: &impl Serialize) -> Reply {
+    postcard::to_allocvec(value).map_err(refusal)
+}
+
+fn refusal(error: impl Into<anyhow::Error>) -> ErrorResponse {
+    ErrorResponse::text(StatusCode::CONFLICT, format!("{:#}", error.into()))
 }

@@ -12,13 +12,17 @@ use rusqlite::backup::{Backup, StepResult};
 use rusqlite::{Connection, OpenFlags};
 
 use super::journal;
-use crate::files::{describe, publish, remove_others, replace};
+use crate::files::{describe, publish, remove_others};
 
+/// The number of checkpoints that are kept.
 const KEPT: usize = 2;
+/// The name of the file that lists them.
 const LIST: &str = "list";
-/// Offsets of the header's fields that depend on a file's history: the change counter, the counter at which the
-/// version was written, and the version of SQLite.
-const VOLATILE_FIELDS: [u64; 3] = [24, 92, 96];
+
+// The fields in SQLite's header that depend on a file's history. Each has four bytes.
+const CHANGE_COUNTER_OFFSET: u64 = 24;
+const VERSION_VALID_FOR_OFFSET: u64 = 92;
+const SQLITE_VERSION_OFFSET: u64 = 96;
 
 pub(super) struct Checkpoints {
     folder: PathBuf,
@@ -74,7 +78,11 @@ impl Checkpoints {
 
     fn keep(&self, kept: Vec<Checkpoint>) -> anyhow::Result<()> {
         if kept != self.list() {
-            replace(&self.folder.join(LIST), &postcard::to_allocvec(&kept)?)?;
+            iono_files::replace(
+                &self.folder.join(LIST),
+                iono_files::OWNER_ONLY,
+                &postcard::to_allocvec(&kept)?,
+            )?;
             self.kept.lock().clone_from(&kept);
         }
         let is_kept = |name: &str| name == LIST || kept.iter().any(|checkpoint| checkpoint.file.hash == name);
@@ -89,7 +97,7 @@ fn copy(database: &Connection, path: &Path) -> anyhow::Result<()> {
     copy.execute_batch("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")?;
     ensure!(Backup::new(database, &mut copy)?.step(-1)? == StepResult::Done, "the database is locked");
     drop(copy);
-    for offset in VOLATILE_FIELDS {
+    for offset in [CHANGE_COUNTER_OFFSET, VERSION_VALID_FOR_OFFSET, SQLITE_VERSION_OFFSET] {
         file.write_all_at(&[0; 4], offset)?;
     }
     Ok(())

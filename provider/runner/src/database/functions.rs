@@ -12,34 +12,52 @@ use super::meter::Meter;
 use crate::random::Random;
 
 pub(super) const REFUSED_KIND: &str = "a function for extensions or for the build of SQLite";
-/// With their numbers of arguments.
-const REFUSED: [(&str, i32); 11] = [
-    ("load_extension", 1),
-    ("load_extension", 2),
-    ("sqlite_version", 0),
-    ("sqlite_source_id", 0),
-    ("sqlite_compileoption_get", 1),
-    ("sqlite_compileoption_used", 1),
-    ("fts3_tokenizer", 1),
-    ("fts3_tokenizer", 2),
-    ("fts5_locale", 2),
-    ("fts5_source_id", 0),
-    ("rtreecheck", -1),
+/// SQLite's number of arguments for a function that takes any number.
+const ANY_NUMBER: i32 = -1;
+
+/// A function that callers may not use.
+struct Refused {
+    name: &'static str,
+    arguments: i32,
+}
+
+const REFUSED: &[Refused] = &[
+    Refused { name: "load_extension", arguments: 1 },
+    Refused { name: "load_extension", arguments: 2 },
+    Refused { name: "sqlite_version", arguments: 0 },
+    Refused { name: "sqlite_source_id", arguments: 0 },
+    Refused { name: "sqlite_compileoption_get", arguments: 1 },
+    Refused { name: "sqlite_compileoption_used", arguments: 1 },
+    Refused { name: "fts3_tokenizer", arguments: 1 },
+    Refused { name: "fts3_tokenizer", arguments: 2 },
+    Refused { name: "fts5_locale", arguments: 2 },
+    Refused { name: "fts5_source_id", arguments: 0 },
+    Refused { name: "rtreecheck", arguments: ANY_NUMBER },
 ];
 
-/// Each function's name, the built-in one that computes it, its number of arguments, and where its first time is.
-const DATE_FUNCTIONS: [(&str, &str, i32, usize); 10] = [
-    ("date", "date", -1, 0),
-    ("time", "time", -1, 0),
-    ("datetime", "datetime", -1, 0),
-    ("julianday", "julianday", -1, 0),
-    ("unixepoch", "unixepoch", -1, 0),
-    ("strftime", "strftime", -1, 1),
-    ("timediff", "timediff", 2, 0),
-    ("current_date", "date", 0, 0),
-    ("current_time", "time", 0, 0),
-    ("current_timestamp", "datetime", 0, 0),
+/// A function that can read the clock.
+struct DateFunction {
+    name: &'static str,
+    /// The built-in function that computes it.
+    builtin: &'static str,
+    arguments: i32,
+    /// The place of its first argument that is a time.
+    time_index: usize,
+}
+
+const DATE_FUNCTIONS: &[DateFunction] = &[
+    DateFunction { name: "date", builtin: "date", arguments: ANY_NUMBER, time_index: 0 },
+    DateFunction { name: "time", builtin: "time", arguments: ANY_NUMBER, time_index: 0 },
+    DateFunction { name: "datetime", builtin: "datetime", arguments: ANY_NUMBER, time_index: 0 },
+    DateFunction { name: "julianday", builtin: "julianday", arguments: ANY_NUMBER, time_index: 0 },
+    DateFunction { name: "unixepoch", builtin: "unixepoch", arguments: ANY_NUMBER, time_index: 0 },
+    DateFunction { name: "strftime", builtin: "strftime", arguments: ANY_NUMBER, time_index: 1 },
+    DateFunction { name: "timediff", builtin: "timediff", arguments: 2, time_index: 0 },
+    DateFunction { name: "current_date", builtin: "date", arguments: 0, time_index: 0 },
+    DateFunction { name: "current_time", builtin: "time", arguments: 0, time_index: 0 },
+    DateFunction { name: "current_timestamp", builtin: "datetime", arguments: 0, time_index: 0 },
 ];
+
 const STEPS_PER_DATE: u64 = 100;
 const RANDOM_BYTES_PER_STEP: usize = 32;
 
@@ -47,7 +65,7 @@ const RANDOM_BYTES_PER_STEP: usize = 32;
 const FLAGS: FunctionFlags = FunctionFlags::SQLITE_UTF8;
 
 pub(super) fn is_refused(name: &str) -> bool {
-    REFUSED.iter().any(|(refused, _)| refused.eq_ignore_ascii_case(name))
+    REFUSED.iter().any(|refused| refused.name.eq_ignore_ascii_case(name))
 }
 
 pub(super) fn replace(
@@ -57,7 +75,7 @@ pub(super) fn replace(
     seed: &[u8; 32],
 ) -> Result<()> {
     // The authorizer does not see the functions in a column's default.
-    for (name, arguments) in REFUSED {
+    for &Refused { name, arguments } in REFUSED {
         connection.create_scalar_function(name, arguments, FLAGS, move |_| -> Result<Value> {
             Err(Error::UserFunctionError(
                 format!("{name}() is not allowed in this database; remove it").into(),
@@ -66,8 +84,9 @@ pub(super) fn replace(
     }
     replace_random(connection, meter.clone(), seed)?;
     let calendar = Arc::new(Mutex::new(Calendar { time, plain: None }));
-    for (name, builtin, arguments, time_index) in DATE_FUNCTIONS {
-        let (calendar, meter) = (calendar.clone(), meter.clone());
+    for &DateFunction { name, builtin, arguments, time_index } in DATE_FUNCTIONS {
+        let calendar = calendar.clone();
+        let meter = meter.clone();
         connection.create_scalar_function(name, arguments, FLAGS, move |context| {
             meter.lock().charge(STEPS_PER_DATE);
             calendar.lock().call(builtin, time_index, context).map_err(|error| match error {

@@ -17,7 +17,8 @@ pub(super) fn create(connection: &Connection) -> rusqlite::Result<()> {
 pub(super) fn position(connection: &Connection) -> rusqlite::Result<Position> {
     let sql = "SELECT count, hash, block FROM _iono_writes ORDER BY count DESC LIMIT 1";
     let last = connection.query_row(sql, [], |row| {
-        let (count, block): (i64, i64) = (row.get(0)?, row.get(2)?);
+        let count: i64 = row.get(0)?;
+        let block: i64 = row.get(2)?;
         Ok(Position { count: count.cast_unsigned(), hash: row.get(1)?, block: block.cast_unsigned() })
     });
     Ok(last.optional()?.unwrap_or_default())

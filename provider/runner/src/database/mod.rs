@@ -40,6 +40,7 @@ const JOURNAL_BYTES: u64 = 16 << 20;
 const WORKING_BYTES: u64 = 64 << 20;
 /// Above this size, the WAL is emptied, which ends all snapshots.
 const MAX_WAL_BYTES: u64 = 32 << 20;
+/// How long a read waits for the write that it names.
 const POSITION_TIME: Duration = Duration::from_secs(5);
 
 const FILE: &str = "main.db";
@@ -174,6 +175,7 @@ impl Database {
         if answer.output != Err(Failure::OutOfMemory) {
             return Ok(answer);
         }
+        // Other calls share the memory and differ between nodes. Only a try without them counts.
         let _alone = self.access.write();
         self.read(call, &query)
     }
@@ -194,6 +196,7 @@ impl Database {
         Ok((journal::position(&connection)?.count, connection))
     }
 
+    /// Applies the next write. An earlier one gets its stored answer again.
     fn write(&self, call: &Call, next: Position) -> anyhow::Result<Answer> {
         let mut keeper = self.keeper.lock();
         let keeper = match &mut *keeper {
@@ -234,6 +237,7 @@ impl Database {
             answer = write::run(&connect()?, call, &next, self.limits)?;
         }
         if answer.output.is_err() {
+            // The write was rolled back, but it keeps its place in the log.
             let connection = connect()?;
             connection.execute_batch("BEGIN IMMEDIATE")?;
             journal::commit(&connection, &next, &answer)?;
@@ -256,6 +260,7 @@ impl Database {
         let _alone = self.access.write();
         publish(&copy, &self.folder.join(RESTORED))?;
         self.snapshots.clear();
+        // The old connection has to be closed before the files are replaced.
         *keeper = None;
         *keeper = Some(self.recover()?);
         log!("restored to write {}", self.position.borrow().count);

@@ -77,12 +77,15 @@ fn hash_row(hasher: &mut Hasher, row: &Row<'_>) -> Result<()> {
 }
 
 fn hash_value(hasher: &mut Hasher, value: ValueRef<'_>) {
-    let (tag, number, bytes): (&[u8], u64, &[u8]) = match value {
-        ValueRef::Null => (b"n", 0, &[]),
-        ValueRef::Integer(number) => (b"i", number.cast_unsigned(), &[]),
-        ValueRef::Real(number) => (b"f", number.to_bits(), &[]),
-        ValueRef::Text(text) => (b"t", text.len() as u64, text),
-        ValueRef::Blob(bytes) => (b"b", bytes.len() as u64, bytes),
+    // Each value has a tag and a number: its own, or its length. So no two lists of values give the same bytes.
+    let mut add = |tag: &[u8], number: u64, bytes: &[u8]| {
+        hasher.update(tag).update(&number.to_le_bytes()).update(bytes);
     };
-    hasher.update(tag).update(&number.to_le_bytes()).update(bytes);
+    match value {
+        ValueRef::Null => add(b"n", 0, &[]),
+        ValueRef::Integer(number) => add(b"i", number.cast_unsigned(), &[]),
+        ValueRef::Real(number) => add(b"f", number.to_bits(), &[]),
+        ValueRef::Text(text) => add(b"t", text.len() as u64, text),
+        ValueRef::Blob(bytes) => add(b"b", bytes.len() as u64, bytes),
+    }
 }

@@ -17,21 +17,22 @@ pub(super) fn run(
     request: &Request,
     limits: Limits,
 ) -> anyhow::Result<Answer> {
-    let (sandbox, result) = match request {
+    match request {
         Request::Sql(sql, params) => {
             let deadline = Some(Instant::now() + limits.time);
             let sandbox = Sandbox::guarding(connection, limits, deadline, call.time, &call.id)?;
-            let result = select(&sandbox, sql, params, call.max_output);
-            (sandbox, result)
+            let rows = select(&sandbox, sql, params, call.max_output);
+            sandbox.finish(rows)
         }
         Request::Audit(seed) => {
-            (Sandbox::counting(connection, limits)?, proofs::audit(connection, seed).map_err(Stop::from))
+            let sandbox = Sandbox::counting(connection, limits)?;
+            sandbox.finish(proofs::audit(connection, seed).map_err(Stop::from))
         }
         Request::Digest => {
-            (Sandbox::counting(connection, limits)?, proofs::digest(connection).map_err(Stop::from))
+            let sandbox = Sandbox::counting(connection, limits)?;
+            sandbox.finish(proofs::digest(connection).map_err(Stop::from))
         }
-    };
-    sandbox.finish(result)
+    }
 }
 
 fn select(sandbox: &Sandbox<'_>, sql: &str, params: &[Value], max_output: usize) -> Result<Vec<u8>, Stop> {

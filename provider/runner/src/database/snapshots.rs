@@ -9,9 +9,9 @@ use parking_lot::Mutex;
 use rusqlite::Connection;
 
 const KEPT: usize = 64;
-/// From the write that follows a position.
+/// How long a snapshot is kept, counted from the write that follows its position.
 const KEPT_TIME: Duration = Duration::from_secs(60);
-/// A snapshot serves one read at a time.
+/// How long a read waits for a snapshot, which serves one read at a time.
 const TURN_TIME: Duration = Duration::from_secs(10);
 
 struct Snapshot {

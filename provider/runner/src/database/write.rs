@@ -22,7 +22,8 @@ pub(super) fn run(
     connection.execute_batch(&format!("PRAGMA max_page_count = {max_pages}; BEGIN IMMEDIATE"))?;
     // This loads the schema before steps are counted.
     journal::position(connection)?;
-    let before = (used_bytes(connection)?, pragma(connection, "schema_version")?);
+    let bytes_before = used_bytes(connection)?;
+    let schema_version_before = pragma(connection, "schema_version")?;
     let sandbox = Sandbox::guarding(connection, limits, None, call.time, &next.hash)?;
     let result = execute(connection, &sandbox, call);
     let mut answer = sandbox.finish(result)?;
@@ -30,9 +31,9 @@ pub(super) fn run(
 
     // Short answers have their own room. A write that frees space always passes.
     let stored = if output.len() > MAX_MESSAGE_BYTES { output.len() as u64 } else { 0 };
-    if used_bytes(connection)? + stored > limits.memory_bytes.max(before.0) {
+    if used_bytes(connection)? + stored > limits.memory_bytes.max(bytes_before) {
         answer.output = Err(error(FULL));
-    } else if pragma(connection, "schema_version")? != before.1
+    } else if pragma(connection, "schema_version")? != schema_version_before
         && let Some(problem) = schema_problem(connection)?
     {
         answer.output = Err(error(problem));
@@ -51,6 +52,7 @@ fn execute(connection: &Connection, sandbox: &Sandbox<'_>, call: &Call) -> Resul
     let sql =
         str::from_utf8(&call.input).map_err(|_| Stop::error("the SQL is not UTF-8; send it as text"))?;
     let mut batch = sandbox.batch(sql)?;
+    // The output has the rows of the last statement that returns any. This is `None` if those are too long.
     let mut last_rows = Some(String::new());
     while let Some(mut statement) = sandbox.next(&mut batch)? {
         let returns_rows = sandbox.returns_rows(&statement);

@@ -10,7 +10,7 @@ use wasmtime::{Config, Engine, ExternType, InstancePre, Module};
 
 use super::guest::Guest;
 use super::{preview1, preview2};
-use crate::files::{read_range, remove_others, replace};
+use crate::files::{read_range, remove_others};
 use crate::log::log;
 
 const MODULE_HEADER: &[u8] = b"\0asm\x01\0\0\0";
@@ -91,7 +91,7 @@ fn write_cache(cache: &Path, compiled: &Compiled) -> anyhow::Result<()> {
         Compiled::Module(module) => module.serialize()?,
         Compiled::Component(component) => component.serialize()?,
     };
-    Ok(replace(cache, &bytes)?)
+    Ok(iono_files::replace(cache, iono_files::OWNER_ONLY, &bytes)?)
 }
 
 fn link(engine: &Engine, compiled: &Compiled) -> anyhow::Result<Code> {
@@ -121,9 +121,9 @@ fn has_run(component: &Component) -> bool {
         return false;
     };
     let is_bytes = |found: &Type| matches!(found, Type::List(list) if list.ty() == Type::U8);
-    let (params, results): (Vec<_>, Vec<_>) = (run.params().collect(), run.results().collect());
-    let ([(_, input)], [Type::Result(result)]) = (params.as_slice(), results.as_slice()) else {
-        return false;
-    };
+    let params: Vec<_> = run.params().collect();
+    let results: Vec<_> = run.results().collect();
+    let [(_name, input)] = params.as_slice() else { return false };
+    let [Type::Result(result)] = results.as_slice() else { return false };
     is_bytes(input) && result.ok().as_ref().is_some_and(is_bytes) && result.err() == Some(Type::String)
 }

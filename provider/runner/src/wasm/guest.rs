@@ -22,6 +22,8 @@ const MAX_RESOURCES: usize = 1_024;
 const MAX_HEADER_BYTES: usize = 32 << 10;
 /// Most core instances, and as many memories and tables, in a component.
 const MAX_PARTS: usize = 256;
+/// What one element of a table counts against the memory limit.
+const TABLE_ELEMENT_BYTES: u64 = 8;
 
 pub(super) struct Guest {
     /// It holds the context of WASI 0.2 as well.
@@ -45,7 +47,8 @@ impl Guest {
         client: Arc<Client>,
     ) -> Self {
         let clock = Clock::new(call.time);
-        let (output, log) = (Capture::whole(call.max_output), Capture::end(LOG_BYTES));
+        let output = Capture::whole(call.max_output);
+        let log = Capture::end(LOG_BYTES);
         let mut builder = WasiCtx::builder();
         builder
             .arg("function")
@@ -91,11 +94,18 @@ pub(super) struct Memory {
 }
 
 impl Memory {
-    fn grow(&mut self, from: usize, to: usize, maximum: Option<usize>, size: u64) -> wasmtime::Result<bool> {
+    fn grow(
+        &mut self,
+        from: usize,
+        to: usize,
+        maximum: Option<usize>,
+        unit_bytes: u64,
+    ) -> wasmtime::Result<bool> {
         if maximum.is_some_and(|maximum| to > maximum) {
             return Ok(false);
         }
-        let Some(left) = self.left.checked_sub((to.saturating_sub(from) as u64).saturating_mul(size)) else {
+        let added_bytes = (to.saturating_sub(from) as u64).saturating_mul(unit_bytes);
+        let Some(left) = self.left.checked_sub(added_bytes) else {
             self.is_exceeded = true;
             wasmtime::bail!("the memory limit is reached");
         };
@@ -110,7 +120,7 @@ impl ResourceLimiter for Memory {
     }
 
     fn table_growing(&mut self, from: usize, to: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        self.grow(from, to, maximum, 8)
+        self.grow(from, to, maximum, TABLE_ELEMENT_BYTES)
     }
 
     fn instances(&self) -> usize {

@@ -136,25 +136,29 @@ fn explain(trap: &wasmtime::Error, guest: &Guest, is_command: bool, id: &str) ->
     if guest.output.has_overflowed() {
         return Err(Failure::OutputTooLong);
     }
-    match (trap.downcast_ref::<I32Exit>(), trap.downcast_ref::<Trap>()) {
-        (Some(I32Exit(0)), _) if is_command => Ok(guest.output.bytes()),
-        (Some(I32Exit(code)), _) if is_command => {
-            let log = guest.log.bytes();
-            let text = String::from_utf8_lossy(&log);
-            let text = text.trim();
-            let end = &text[text.ceil_char_boundary(text.len().saturating_sub(MAX_MESSAGE_BYTES))..];
-            Err(if end.is_empty() {
-                error(format!("the function exited with code {code}"))
-            } else {
-                error(end)
-            })
-        }
-        (_, Some(Trap::OutOfFuel | Trap::Interrupt)) => Err(Failure::Timeout),
-        _ => {
-            log!("call {id} crashed: {}", trap.root_cause());
-            Err(Failure::Crashed)
-        }
+    if is_command && let Some(I32Exit(code)) = trap.downcast_ref::<I32Exit>() {
+        return output_after_exit(guest, *code);
     }
+    if let Some(Trap::OutOfFuel | Trap::Interrupt) = trap.downcast_ref::<Trap>() {
+        return Err(Failure::Timeout);
+    }
+    log!("call {id} crashed: {}", trap.root_cause());
+    Err(Failure::Crashed)
+}
+
+/// A command that exits with another code than 0 has failed. Its message is the end of its standard error.
+fn output_after_exit(guest: &Guest, code: i32) -> Output {
+    if code == 0 {
+        return Ok(guest.output.bytes());
+    }
+    let log = guest.log.bytes();
+    let text = String::from_utf8_lossy(&log);
+    let text = text.trim();
+    if text.is_empty() {
+        return Err(error(format!("the function exited with code {code}")));
+    }
+    let start = text.ceil_char_boundary(text.len().saturating_sub(MAX_MESSAGE_BYTES));
+    Err(error(&text[start..]))
 }
 
 /// The runner's variables with the prefix of secrets, without it, sorted.

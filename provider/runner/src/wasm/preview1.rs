@@ -12,6 +12,19 @@ const SUBSCRIPTION_BYTES: usize = 48;
 const EVENT_BYTES: usize = 32;
 const MAX_SUBSCRIPTIONS: u32 = 1_024;
 
+// The layout of WASI's `subscription` and `event`. Both begin with the guest's own data.
+const USER_DATA_BYTES: usize = 8;
+const SUBSCRIPTION_TYPE_OFFSET: usize = 8;
+const SUBSCRIPTION_CLOCK_OFFSET: usize = 16;
+const SUBSCRIPTION_TIME_OFFSET: usize = 24;
+const SUBSCRIPTION_FLAGS_OFFSET: usize = 40;
+const EVENT_TYPE_OFFSET: usize = 10;
+const EVENT_READY_BYTES_OFFSET: usize = 16;
+
+const TYPE_CLOCK: u8 = 0;
+const CLOCK_WALL: u8 = 0;
+const FLAG_ABSOLUTE_TIME: u8 = 1;
+
 pub(super) fn linker(engine: &Engine) -> Result<Linker<Guest>> {
     let mut linker = Linker::new(engine);
     wasmtime_wasi::p1::add_to_linker_async(&mut linker, |guest: &mut Guest| &mut guest.wasi)?;
@@ -60,9 +73,9 @@ fn poll_oneoff(
     for subscription in subscriptions.iter().filter(|subscription| delay(subscription, guest) == shortest) {
         // The user's data, no error, the subscription's type, and one byte to read or write.
         let mut event = [0; EVENT_BYTES];
-        event[..8].copy_from_slice(&subscription[..8]);
-        event[10] = subscription[8];
-        event[16] = 1;
+        event[..USER_DATA_BYTES].copy_from_slice(&subscription[..USER_DATA_BYTES]);
+        event[EVENT_TYPE_OFFSET] = subscription[SUBSCRIPTION_TYPE_OFFSET];
+        event[EVENT_READY_BYTES_OFFSET] = 1;
         events.push(event);
     }
     guest.clock.advance_to(guest.clock.peek().saturating_add(shortest));
@@ -73,12 +86,16 @@ fn poll_oneoff(
 
 /// Nanoseconds until a subscription is ready.
 fn delay(subscription: &[u8; SUBSCRIPTION_BYTES], guest: &Guest) -> u64 {
-    let (is_clock, is_wall, is_absolute) =
-        (subscription[8] == 0, subscription[16] == 0, subscription[40] & 1 == 1);
-    let time = u64::from_le_bytes(subscription.as_chunks::<8>().0[3]);
-    match (is_clock, is_absolute) {
-        (false, _) => 0,
-        (true, false) => time,
-        (true, true) => time.saturating_sub(if is_wall { guest.clock.wall() } else { guest.clock.peek() }),
+    if subscription[SUBSCRIPTION_TYPE_OFFSET] != TYPE_CLOCK {
+        return 0;
     }
+    let time_bytes =
+        subscription[SUBSCRIPTION_TIME_OFFSET..].first_chunk().expect("a subscription has its time");
+    let time = u64::from_le_bytes(*time_bytes);
+    if subscription[SUBSCRIPTION_FLAGS_OFFSET] & FLAG_ABSOLUTE_TIME == 0 {
+        return time;
+    }
+    let is_wall = subscription[SUBSCRIPTION_CLOCK_OFFSET] == CLOCK_WALL;
+    let now = if is_wall { guest.clock.wall() } else { guest.clock.peek() };
+    time.saturating_sub(now)
 }

@@ -46,7 +46,8 @@ async fn checkpoints_are_equal_after_kills_and_restores() {
     let (steady, mut killed, joined) = tokio::join!(Node::database(), Node::database(), Node::database());
     let (answers, ()) = tokio::join!(apply(&steady.runner, 1..=512), async {
         for kill_at in [20, 100, 255, 256, 300, 511] {
-            let (runner, next) = (killed.runner.clone(), killed.count().await + 1);
+            let runner = killed.runner.clone();
+            let next = killed.count().await + 1;
             let writing = tokio::spawn(async move { apply(&runner, next..=512).await });
             while killed.count().await < kill_at {}
             writing.abort();

@@ -57,7 +57,8 @@ async fn a_container_is_ready_once_it_listens_and_crashes_by_closing() {
 /// Sends a request through the proxy, in a tunnel if the target has no scheme. Returns all that came back.
 async fn through(proxy: &str, target: &str) -> String {
     let mut stream = BufReader::new(TcpStream::connect(proxy).await.unwrap());
-    let (mut path, mut response) = (target, String::new());
+    let mut path = target;
+    let mut response = String::new();
     if !target.contains('/') {
         stream.write_all(format!("CONNECT {target} HTTP/1.1\r\n\r\n").as_bytes()).await.unwrap();
         while !response.ends_with("\r\n\r\n") {

@@ -8,8 +8,9 @@ use crate::harness::{Node, assert_refused, describe};
 #[tokio::test]
 async fn an_upload_is_checked_and_resumes_after_a_kill() {
     let content = Bytes::from_iter((0..CHUNK_BYTES + 10).map(|index| (index % 251) as u8));
-    let (file, first, rest) =
-        (describe(&content), content.slice(..CHUNK_BYTES), content.slice(CHUNK_BYTES..));
+    let file = describe(&content);
+    let first = content.slice(..CHUNK_BYTES);
+    let rest = content.slice(CHUNK_BYTES..);
     let half = CHUNK_BYTES as u64;
     let mut node = Node::start(Engine::Storage(vec![file.clone()])).await;
     let runner = node.runner.clone();
@@ -39,7 +40,8 @@ async fn an_upload_is_checked_and_resumes_after_a_kill() {
 
 #[tokio::test]
 async fn a_proof_depends_on_the_seed_and_on_the_stored_bytes() {
-    let (large, small) = (vec![1; 600_000], vec![2; 5]);
+    let large = vec![1; 600_000];
+    let small = vec![2; 5];
     let engine = Engine::Storage(vec![describe(&small), describe(&[]), describe(&large)]);
     let nodes = [Node::start(engine.clone()).await, Node::start(engine).await];
     for node in &nodes {

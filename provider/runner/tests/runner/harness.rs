@@ -61,7 +61,9 @@ impl Node {
     /// Kills it, and starts it on the same address and data. The client stays.
     pub(crate) async fn restart(&mut self) {
         self.process.kill().await.unwrap();
-        (self.process, _, self.log) = spawn(&self.setup, &self.data, &self.address.to_string()).await;
+        let (process, _, log) = spawn(&self.setup, &self.data, &self.address.to_string()).await;
+        self.process = process;
+        self.log = log;
     }
 
     /// The status once it is ready or has a problem.
@@ -97,7 +99,8 @@ impl Node {
     }
 
     pub(crate) async fn upload(&self, content: &[u8]) {
-        let (file, mut offset) = (describe(content), 0);
+        let file = describe(content);
+        let mut offset = 0;
         for chunk in content.chunks(CHUNK_BYTES) {
             offset = self.runner.put_chunk(&file, offset, Bytes::copy_from_slice(chunk)).await.unwrap();
         }
