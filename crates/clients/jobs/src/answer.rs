@@ -1,22 +1,24 @@
 //! The answers of `follower.sh`. They come from a stranger's machine.
 
-/// As in `follower.sh`.
+/// The most bytes of each log in one answer, as in `follower.sh`.
 const MAX_LOG_BYTES: usize = 262_144;
-pub(crate) const MAX_LINE_BYTES: usize = 100;
+/// The most bytes of an answer's first line, with its end.
+const MAX_LINE_BYTES: usize = 100;
 
+/// How far a run is on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RunState {
+    /// It has not started yet.
     Waiting,
     /// It cannot start.
     DiskFull,
+    /// It runs, or more of its logs is left than this answer has.
     Running,
-    /// All of its log has been sent.
-    Exited {
-        code: u8,
-        has_outputs: bool,
-    },
+    /// It has ended, and this answer completes its logs.
+    Exited { code: u8, has_outputs: bool },
 }
 
+/// The state of a run, and the bytes of its logs from the offsets in the request on.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) state: RunState,
@@ -32,31 +34,60 @@ pub(crate) enum Invalid {
     Lacks(String),
 }
 
-/// `None` while the answer is not complete.
+/// Reads the bytes that have come since a request. `None` while the answer is not complete.
 pub(crate) fn parse(bytes: &[u8]) -> Result<Option<Answer>, Invalid> {
-    let Some(end) = bytes.iter().take(MAX_LINE_BYTES).position(|byte| *byte == b'\n') else {
+    let Some(line_end) = bytes.iter().take(MAX_LINE_BYTES).position(|byte| *byte == b'\n') else {
         return if bytes.len() < MAX_LINE_BYTES { Ok(None) } else { Err(Invalid::Unreadable) };
     };
-    let (line, logs) = (String::from_utf8_lossy(&bytes[..end]), &bytes[end + 1..]);
-    let (state, stdout, stderr, has_outputs) = match line.split(' ').collect::<Vec<_>>()[..] {
-        ["lacks", program] => return Err(Invalid::Lacks(program.to_owned())),
-        [state, stdout, stderr, has_outputs] => (state, stdout, stderr, has_outputs == "1"),
-        _ => return Err(Invalid::Unreadable),
-    };
-    let state = match state {
+    let header = Header::parse(&String::from_utf8_lossy(&bytes[..line_end]))?;
+    let logs = &bytes[line_end + 1..];
+    let announced_bytes = header.stdout_bytes + header.stderr_bytes;
+    if logs.len() < announced_bytes {
+        return Ok(None);
+    }
+    if logs.len() > announced_bytes {
+        return Err(Invalid::Unreadable);
+    }
+    let (stdout, stderr) = logs.split_at(header.stdout_bytes);
+    Ok(Some(Answer { state: header.state, stdout: stdout.to_vec(), stderr: stderr.to_vec() }))
+}
+
+/// The first line of an answer.
+struct Header {
+    state: RunState,
+    stdout_bytes: usize,
+    stderr_bytes: usize,
+}
+
+impl Header {
+    fn parse(line: &str) -> Result<Self, Invalid> {
+        let words: Vec<&str> = line.split(' ').collect();
+        match words[..] {
+            ["lacks", program] => Err(Invalid::Lacks(program.to_owned())),
+            [state, stdout_bytes, stderr_bytes, has_outputs] => Ok(Self {
+                state: parse_state(state, has_outputs == "1")?,
+                stdout_bytes: parse_log_bytes(stdout_bytes)?,
+                stderr_bytes: parse_log_bytes(stderr_bytes)?,
+            }),
+            _ => Err(Invalid::Unreadable),
+        }
+    }
+}
+
+fn parse_state(word: &str, has_outputs: bool) -> Result<RunState, Invalid> {
+    Ok(match word {
         "waiting" => RunState::Waiting,
         "full" => RunState::DiskFull,
         "running" => RunState::Running,
-        code => RunState::Exited { code: code.parse().or(Err(Invalid::Unreadable))?, has_outputs },
-    };
-    let size =
-        |text: &str| text.parse().ok().filter(|size| *size <= MAX_LOG_BYTES).ok_or(Invalid::Unreadable);
-    let (stdout, stderr): (usize, usize) = (size(stdout)?, size(stderr)?);
-    if logs.len() > stdout + stderr {
-        return Err(Invalid::Unreadable);
+        code => RunState::Exited { code: code.parse().map_err(|_| Invalid::Unreadable)?, has_outputs },
+    })
+}
+
+fn parse_log_bytes(word: &str) -> Result<usize, Invalid> {
+    match word.parse() {
+        Ok(bytes) if bytes <= MAX_LOG_BYTES => Ok(bytes),
+        _ => Err(Invalid::Unreadable),
     }
-    let whole = (logs.len() == stdout + stderr).then(|| logs.split_at(stdout));
-    Ok(whole.map(|(stdout, stderr)| Answer { state, stdout: stdout.to_vec(), stderr: stderr.to_vec() }))
 }
 
 #[cfg(test)]

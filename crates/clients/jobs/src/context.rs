@@ -1,9 +1,10 @@
 //! What all steps of a run share.
 
 use iono_client::token::Token;
-use iono_client::{Client, Result, U256};
+use iono_client::{Client, Result};
 use tokio_util::sync::CancellationToken;
 
+use crate::budget::Budget;
 use crate::event::JobEvent;
 use crate::job::Job;
 use crate::manifest;
@@ -14,9 +15,11 @@ pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) job: Job,
     pub(crate) options: RunOptions,
+    /// The token in which the job pays.
     pub(crate) token: Token,
-    pub(crate) budget: Option<U256>,
-    pub(crate) max_output_bytes: u64,
+    pub(crate) budget: Budget,
+    /// The size of a lease's volumes, which limits inputs and outputs.
+    pub(crate) volume_bytes: u64,
     /// Tells workers to give up their tasks, and to fetch what is there.
     pub(crate) stop: CancellationToken,
     /// Held by a download into the output folder itself, which the leases of a spread job share.
@@ -26,16 +29,16 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) async fn new(client: &Client, job: &Job, options: RunOptions) -> Result<Self> {
         let token = client.tokens().await?.by_id(job.description().token)?.clone();
-        let budget = options.budget.as_ref().or(job.spec().terms.budget.as_ref());
-        let budget = budget.map(|text| token.parse(text)).transpose()?;
-        let max_output_bytes = manifest::max_output_bytes(job.spec())?;
+        let whole_tokens = options.budget.as_ref().or(job.spec().terms.budget.as_ref());
+        let budget = Budget { limit: whole_tokens.map(|text| token.parse(text)).transpose()? };
+        let volume_bytes = manifest::volume_bytes(job.spec())?;
         Ok(Self {
             client: client.clone(),
             job: job.clone(),
             options,
             token,
             budget,
-            max_output_bytes,
+            volume_bytes,
             stop: CancellationToken::new(),
             output_lock: tokio::sync::Mutex::default(),
         })

@@ -1,5 +1,6 @@
 //! Tasks whose lease has ended: their logs and exit codes are in the volumes that the provider keeps.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use iono_client::lease::Status;
@@ -9,16 +10,15 @@ use crate::context::Context;
 use crate::event::Stream;
 use crate::journal::Attempt;
 use crate::manifest::file_path;
+use crate::outcome::is_missing;
 use crate::payment;
 use crate::task_log::TaskLog;
 
-/// The end of a provider's refusal to give files of a lease whose volumes are deleted.
-const NOT_KEPT: &str = "[lease_closed]";
 /// How long a provider may take to close a lease whose workload has ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Until the provider has closed a lease that runs once, and has stopped it. Before that its ended containers give no
+/// Waits until the provider has closed and stopped a lease that runs once. Before that its ended containers give no
 /// files, which would look as if there were none.
 pub(crate) async fn wait_for_volumes(context: &Context, lease: &Lease) -> Result<()> {
     let start = Instant::now();
@@ -38,16 +38,12 @@ async fn is_stopped(lease: &Lease) -> bool {
         return true;
     }
     let Ok(copy) = tempfile::tempdir() else { return false };
+    // A provider that has deleted the volumes refuses any download because the lease is closed.
     let read = lease.download_within(&file_path(0, "/job/start"), copy.path(), 0).await;
-    read.is_err_and(|error| error.message.ends_with(NOT_KEPT))
+    read.is_err_and(|error| error.is_lease_closed())
 }
 
-/// Whether a download has failed because the provider has no such files.
-pub(crate) fn is_missing(error: &Error) -> bool {
-    error.kind == ErrorKind::NotFound || error.message.ends_with(NOT_KEPT)
-}
-
-/// Completes the log, and gives the task's exit code if it has one. The failure of one node has stopped the others.
+/// Completes the log from the volumes, and returns the task's exit code if it has one.
 pub(crate) async fn exit_code(
     context: &Context,
     lease: &Lease,
@@ -58,7 +54,7 @@ pub(crate) async fn exit_code(
     for rank in 0..context.spec().replicas() {
         let copy = tempfile::tempdir().or_fail(ErrorKind::Setup, "cannot make a temporary folder")?;
         let from = file_path(rank, format!("/job/run-{}/.", attempt.run));
-        if let Err(error) = lease.download_within(&from, copy.path(), context.max_output_bytes).await
+        if let Err(error) = lease.download_within(&from, copy.path(), context.volume_bytes).await
             && !is_missing(&error)
         {
             return Err(error);
@@ -66,13 +62,22 @@ pub(crate) async fn exit_code(
         for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
             drop(log.complete(rank, stream, &copy.path().join(name)));
         }
-        let mut names = copy.path().read_dir().into_iter().flatten().flatten().map(|entry| entry.file_name());
-        codes.push(names.find_map(|name| name.to_str()?.strip_prefix("exit-")?.parse::<u8>().ok()));
+        codes.push(exit_code_in(copy.path()));
     }
-    Ok(codes
-        .iter()
-        .flatten()
-        .copied()
-        .find(|code| *code != 0)
-        .or(codes.iter().all(Option::is_some).then_some(0)))
+    Ok(combined_exit_code(&codes))
+}
+
+/// Reads the code from the name of the file `exit-CODE` in the copy of a run's folder.
+fn exit_code_in(folder: &Path) -> Option<u8> {
+    let mut entries = folder.read_dir().ok()?.flatten();
+    entries.find_map(|entry| entry.file_name().to_str()?.strip_prefix("exit-")?.parse().ok())
+}
+
+/// A task has failed if one node has, since that stops the others. It has succeeded only if all nodes have.
+fn combined_exit_code(codes_by_rank: &[Option<u8>]) -> Option<u8> {
+    let first_failure = codes_by_rank.iter().flatten().find(|code| **code != 0);
+    match first_failure {
+        Some(code) => Some(*code),
+        None => codes_by_rank.iter().all(Option::is_some).then_some(0),
+    }
 }

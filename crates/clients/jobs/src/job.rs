@@ -12,8 +12,9 @@ use crate::journal::{Entry, Journal, Rental, State};
 use crate::spec::JobSpec;
 use crate::summary::Summary;
 
+/// The folder in a job's folder that has the logs of its tasks.
 pub(crate) const LOGS: &str = "logs";
-/// Asks the process that runs a job to stop.
+/// The file in a job's folder that asks the process that runs the job to stop.
 pub(crate) const CANCEL_REQUEST: &str = "cancel";
 
 /// A job, which no other process can open meanwhile. Dropping it closes no lease.
@@ -32,31 +33,29 @@ impl Job {
         Self(Arc::new(Shared { folder, description, journal: Mutex::new(journal), _lock: lock }))
     }
 
-    /// Its id.
+    /// The id by which [`JobStore::open`](crate::JobStore::open) finds the job.
     pub fn id(&self) -> &str {
         &self.0.description.id
     }
 
-    /// What it runs.
+    /// What the job runs.
     pub fn spec(&self) -> &JobSpec {
         &self.0.description.spec
     }
 
-    /// Its results and cost so far.
+    /// The job's results and cost so far.
     pub fn summary(&self) -> Summary {
         Summary::new(&self.0.description, &self.state(), false)
     }
 
-    /// Deletes its description, journal and logs, but not its outputs.
+    /// Deletes the job's description, journal and logs, but not its outputs.
     pub fn remove(&self) -> Result<()> {
-        if self.state().open_rentals().next().is_some() {
-            return Err(Error::new(
-                ErrorKind::Usage,
-                format!("job {} has leases that are not closed", self.id()),
-            )
-            .hint(format!("`iono jobs cancel {}` closes them", self.id())));
+        if self.state().has_open_rentals() {
+            let why = format!("job {} has leases that are not closed", self.id());
+            let hint = format!("`iono jobs cancel {}` closes them", self.id());
+            return Err(Error::new(ErrorKind::Usage, why).hint(hint));
         }
-        if let Some(folder) = self.unstored() {
+        if let Some(folder) = self.unstored_outputs() {
             let why =
                 format!("job {} has outputs in {} that are not in their bucket", self.id(), folder.display());
             let hint = format!("`iono jobs fetch {}` stores them; or move them away", self.id());
@@ -68,8 +67,8 @@ impl Job {
     }
 
     /// The folder with outputs for a bucket, unless they are stored.
-    pub(crate) fn unstored(&self) -> Option<&Path> {
-        let folder = &self.spec().output.as_ref().filter(|output| output.bucket.is_some())?.local;
+    pub(crate) fn unstored_outputs(&self) -> Option<&Path> {
+        let (folder, _) = self.spec().output.as_ref()?.in_bucket()?;
         let has_files = folder.read_dir().is_ok_and(|mut entries| entries.next().is_some());
         (has_files && !stored_mark(folder).exists()).then_some(folder)
     }
@@ -91,6 +90,7 @@ impl Job {
         format!("job-{}-{index}", self.id())
     }
 
+    /// What the journal says. The journal is locked until the result is dropped.
     pub(crate) fn state(&self) -> MappedMutexGuard<'_, State> {
         MutexGuard::map(self.0.journal.lock(), |journal| &mut journal.state)
     }
@@ -99,29 +99,39 @@ impl Job {
         self.state().rentals.get(&index).cloned().unwrap_or_default()
     }
 
-    /// Appends the entry that `decide` makes of the state, which nothing changes meanwhile.
-    pub(crate) fn record<T>(&self, decide: impl FnOnce(&State) -> (Option<Entry>, T)) -> Result<T> {
-        let mut journal = self.0.journal.lock();
-        let (entry, result) = decide(&journal.state);
-        let appended = entry.map_or(Ok(()), |entry| journal.append(entry));
-        appended.or_fail(
-            ErrorKind::Setup,
-            format_args!("cannot write the journal in {}", self.0.folder.display()),
-        )?;
-        Ok(result)
+    /// Locks the journal, so that its state stays the same between a decision and its entry.
+    pub(crate) fn lock_journal(&self) -> LockedJournal<'_> {
+        LockedJournal { journal: self.0.journal.lock(), folder: &self.0.folder }
     }
 
-    /// Changes a rental, unless it is closed.
+    /// Changes a rental in the journal, unless it is closed.
     pub(crate) fn update_rental(&self, index: usize, change: impl FnOnce(&mut Rental)) -> Result<()> {
-        self.record(|state| {
-            let mut rental = state.rentals.get(&index).filter(|rental| !rental.is_closed).cloned();
-            rental.as_mut().map(change);
-            (rental.map(Entry::Rental), ())
-        })
+        let mut journal = self.lock_journal();
+        let Some(mut rental) = journal.state().open_rental(index).cloned() else { return Ok(()) };
+        change(&mut rental);
+        journal.append(Entry::Rental(rental))
     }
 }
 
-/// Exists while all outputs in the folder are in their bucket too.
+/// A job's journal, which no other step reads or writes while this exists.
+pub(crate) struct LockedJournal<'a> {
+    journal: MutexGuard<'a, Journal>,
+    folder: &'a Path,
+}
+
+impl LockedJournal<'_> {
+    pub(crate) fn state(&self) -> &State {
+        &self.journal.state
+    }
+
+    pub(crate) fn append(&mut self, entry: Entry) -> Result<()> {
+        let appended = self.journal.append(entry);
+        appended
+            .or_fail(ErrorKind::Setup, format_args!("cannot write the journal in {}", self.folder.display()))
+    }
+}
+
+/// The file that exists while all outputs in the folder are in their bucket too.
 pub(crate) fn stored_mark(folder: &Path) -> PathBuf {
     folder.with_extension("stored")
 }

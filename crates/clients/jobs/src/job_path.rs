@@ -13,9 +13,9 @@ const BUCKET_SCHEME: &str = "iono://";
 /// A path on this machine, and its place in the job's working directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobPath {
-    /// Absolute.
+    /// The absolute path on this machine.
     pub local: PathBuf,
-    /// Absolute, in the container.
+    /// The absolute path in the container.
     pub remote: String,
     /// Where it comes from or goes to. `local` is then in the job's folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,13 +43,14 @@ impl JobPath {
         let Some(name) = text.to_str().and_then(|text| text.strip_prefix(BUCKET_SCHEME)) else {
             return Self::new(text);
         };
-        match name.strip_suffix('/').unwrap_or(name).rsplit('/').next().unwrap_or_default() {
-            "" | "." | ".." => Err(Error::new(ErrorKind::Usage, format!("{} has no name", text.display()))),
-            last => {
-                let bucket = Some(BucketPath { vault: vault.to_owned(), name: name.to_owned() });
-                Ok(Self { bucket, ..Self::at(PathBuf::new(), last) })
-            }
+        let without_end = name.strip_suffix('/').unwrap_or(name);
+        let last_part = without_end.rsplit('/').next().unwrap_or_default();
+        if matches!(last_part, "" | "." | "..") {
+            return Err(Error::new(ErrorKind::Usage, format!("{} has no name", text.display())));
         }
+        let bucket = Some(BucketPath { vault: vault.to_owned(), name: name.to_owned() });
+        // The local path is set when the job gets its folder.
+        Ok(Self { bucket, ..Self::at(PathBuf::new(), last_part) })
     }
 
     /// A path below the current folder keeps its place there; any other only its name.
@@ -58,14 +59,22 @@ impl JobPath {
         let local = path.canonicalize().or_else(|_| std::path::absolute(path));
         let local = local.or_fail(ErrorKind::Usage, format_args!("cannot find `{}`", path.display()))?;
         let parts = path.components().filter(|part| *part != Component::CurDir);
-        let relative: PathBuf = if parts.clone().all(|part| matches!(part, Component::Normal(_))) {
+        let is_below_current_folder = parts.clone().all(|part| matches!(part, Component::Normal(_)));
+        let relative: PathBuf = if is_below_current_folder {
             parts.collect()
         } else {
             path.file_name().or(local.file_name()).ok_or_else(|| refused("has no name"))?.into()
         };
-        let relative = relative.to_str().filter(|_| local.to_str().is_some());
-        let relative = relative.ok_or_else(|| refused("is not named in UTF-8"))?;
-        Ok(Self::at(local, relative))
+        match relative.to_str() {
+            Some(relative) if local.to_str().is_some() => Ok(Self::at(local, relative)),
+            _ => Err(refused("is not named in UTF-8")),
+        }
+    }
+
+    /// The copy in the job's folder and its place in a vault; `None` for a path of the tenant's own.
+    pub(crate) fn in_bucket(&self) -> Option<(&Path, &BucketPath)> {
+        let bucket = self.bucket.as_ref()?;
+        Some((&self.local, bucket))
     }
 
     /// An absolute path, at a place that is relative to the working directory.

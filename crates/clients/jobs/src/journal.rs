@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
@@ -13,6 +13,9 @@ use ts_rs::TS;
 
 use crate::task_range::JOIN_TASK;
 
+/// The provider of an order that has no match.
+pub(crate) const NO_PROVIDER: u32 = 0;
+
 /// One of a job's orders, and its lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rental {
@@ -20,13 +23,13 @@ pub(crate) struct Rental {
     pub(crate) index: usize,
     /// The number of order and lease, once it is known.
     pub(crate) order: Option<u64>,
-    /// 0 before the match.
+    /// [`NO_PROVIDER`] before the match.
     pub(crate) provider: u32,
     /// The time that was ordered.
     pub(crate) seconds: u32,
-    /// With fees: until it is closed the most that it can cost, then what it did.
+    /// While the rental is open, the most that it can cost with fees; afterwards, what it has cost.
     pub(crate) cost: U256,
-    /// Whether it has the inputs.
+    /// Whether the lease runs and has the inputs.
     pub(crate) is_ready: bool,
     pub(crate) is_closed: bool,
 }
@@ -34,7 +37,7 @@ pub(crate) struct Rental {
 /// A run of a task on a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attempt {
-    /// Unique within the job.
+    /// Counts the job's attempts from 0, and names the attempt's folder in the container.
     pub(crate) run: u64,
     pub(crate) task: u32,
     /// Whether it repeats a finished task for comparison.
@@ -64,8 +67,9 @@ impl TaskResult {
         self.exit_code == Some(0) && self.error.is_none()
     }
 
+    /// Whether two attempts of a task have the same exit code, outputs and standard output.
     pub(crate) fn agrees_with(&self, other: &Self) -> bool {
-        (self.exit_code, &self.digest) == (other.exit_code, &other.digest)
+        self.exit_code == other.exit_code && self.digest == other.digest
     }
 }
 
@@ -82,10 +86,11 @@ impl fmt::Display for TaskResult {
     }
 }
 
+/// A line of the journal.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Entry {
-    /// Replaces the one with its index.
+    /// A new rental, or the new state of the one with its index.
     Rental(Rental),
     Started {
         rental: usize,
@@ -98,15 +103,15 @@ pub(crate) enum Entry {
     },
 }
 
-/// The sum of the entries.
+/// What all entries say together.
 #[derive(Debug, Default)]
 pub(crate) struct State {
     pub(crate) rentals: BTreeMap<usize, Rental>,
-    /// By rental.
+    /// The attempts that have started and not finished, by the index of their rental.
     pub(crate) running: BTreeMap<usize, Attempt>,
-    /// The latest of each task.
+    /// The latest result of each task, without its checks.
     pub(crate) results: BTreeMap<u32, TaskResult>,
-    /// Those of the repetitions that came to an end.
+    /// The result of each check that has an exit code, by task.
     pub(crate) checks: BTreeMap<u32, TaskResult>,
     pub(crate) next_run: u64,
 }
@@ -114,7 +119,8 @@ pub(crate) struct State {
 impl State {
     /// The state of a journal, and the length of its whole lines. A kill may have cut the last one.
     pub(crate) fn read(path: &Path) -> io::Result<(Self, u64)> {
-        let (bytes, mut state) = (std::fs::read(path)?, Self::default());
+        let bytes = std::fs::read(path)?;
+        let mut state = Self::default();
         let length = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         for entry in serde_json::Deserializer::from_slice(&bytes[..length]).into_iter() {
             state.apply(entry?);
@@ -153,18 +159,40 @@ impl State {
     pub(crate) fn open_rentals(&self) -> impl Iterator<Item = &Rental> {
         self.rentals.values().filter(|rental| !rental.is_closed)
     }
+
+    pub(crate) fn has_open_rentals(&self) -> bool {
+        self.open_rentals().next().is_some()
+    }
+
+    /// The rental with this index, unless it is closed.
+    pub(crate) fn open_rental(&self, index: usize) -> Option<&Rental> {
+        self.rentals.get(&index).filter(|rental| !rental.is_closed)
+    }
+
+    /// Whether each check has the result that its task had.
+    pub(crate) fn all_checks_agree(&self) -> bool {
+        self.checks
+            .iter()
+            .all(|(task, check)| self.results.get(task).is_some_and(|first| first.agrees_with(check)))
+    }
 }
 
 /// The open journal of a job.
 pub(crate) struct Journal {
     file: File,
+    /// The bytes of the whole lines, after which the next entry is written.
     length: u64,
     pub(crate) state: State,
 }
 
 impl Journal {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        let file = File::options().write(true).create(true).truncate(false).mode(0o600).open(path)?;
+        let file = File::options()
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(iono_files::OWNER_ONLY)
+            .open(path)?;
         let (state, length) = State::read(path)?;
         file.set_len(length)?;
         Ok(Self { file, length, state })
@@ -173,7 +201,7 @@ impl Journal {
     /// Entries about money are on the disk when this returns. The loss of another one repeats a task.
     pub(crate) fn append(&mut self, entry: Entry) -> io::Result<()> {
         let mut line = serde_json::to_vec(&entry)?;
-        line.write_all(b"\n")?;
+        line.push(b'\n');
         // After a failure the next entry overwrites what was written.
         self.file.write_all_at(&line, self.length)?;
         self.length += line.len() as u64;
@@ -189,7 +217,8 @@ mod tests {
 
     #[test]
     fn a_journal_that_is_cut_at_any_byte_opens_and_goes_on() {
-        let (whole, dir) = (include_bytes!("../tests/job-1/journal.jsonl"), tempfile::tempdir().unwrap());
+        let whole = include_bytes!("../tests/job-1/journal.jsonl");
+        let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("journal");
         for cut in (0..whole.len()).step_by(7) {
             std::fs::write(&path, &whole[..cut]).unwrap();

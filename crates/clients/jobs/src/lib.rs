@@ -1,39 +1,63 @@
 //! Runs commands on rented machines: one, an array of tasks, or one on each node of a cluster. `docs/jobs.md` is the
 //! manual.
 //!
-//! A [`JobStore`] makes a [`Job`] of a [`JobSpec`], and [`Job::run`] rents, uploads, runs, downloads and closes. Each
-//! step is in a journal first, so another process can continue after a kill.
+//! A [`JobSpec`] says what to run, on what, and for how much. A [`JobStore`] saves it as a [`Job`], and [`Job::run`]
+//! rents, uploads, runs, downloads and closes. An [`Observer`] sees the progress, and the [`Summary`] has the results
+//! and the cost. Each step is in a journal first, so after a kill [`JobStore::open`] and another run continue the job.
+//! A [`Template`] makes the [`JobSpec`] of a common job, or a [`Service`], from a few parameters.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/run_job.rs")]
+//! ```
 
-mod answer;
-mod buckets;
-mod context;
+// What a job is, and its files.
 mod description;
-mod ended;
 mod event;
-mod inputs;
 mod job;
 mod job_path;
 mod journal;
-mod manifest;
-mod node;
 mod options;
-mod outputs;
-mod payment;
-mod placement;
-mod queue;
-mod rental;
-mod run;
-mod scheduler;
-mod service;
 mod spec;
 mod store;
 mod summary;
-mod supply;
-mod task_log;
 mod task_range;
+
+// The decisions of a run, without I/O. `supply` tells when a job orders again.
+mod budget;
+mod fleet;
+mod outcome;
+mod progress;
+mod provider_groups;
+mod queue;
+mod supply;
 mod tasks;
-mod template;
+
+// The run, which acts on those decisions.
+mod context;
+mod run;
+mod scheduler;
 mod worker;
+
+// Orders, leases and their money.
+mod manifest;
+mod manifest_builder;
+mod offer;
+mod payment;
+mod rental;
+
+// The containers, and the data that goes in and out.
+mod answer;
+mod buckets;
+mod ended;
+mod inputs;
+mod node;
+mod outputs;
+mod scripts;
+mod task_log;
+
+// Templates.
+mod service;
+mod template;
 
 pub use self::event::{JobEvent, Observer, Stream};
 pub use self::job::Job;

@@ -1,21 +1,23 @@
 //! The connection to one container of a lease: requests to `follower.sh`, and its answers.
 
+use std::fmt;
 use std::time::{Duration, Instant};
 
 use futures::TryStreamExt as _;
 use iono_client::lease::{ShellInput, ShellOutput, ShellSession};
 use iono_client::{Error, ErrorKind, Lease, Result};
 
-use crate::answer::{Answer, Invalid, MAX_LINE_BYTES, parse};
+use crate::answer::{Answer, Invalid, parse};
 use crate::context::Context;
 use crate::event::JobEvent;
 use crate::manifest::SERVICE;
-use crate::payment;
+use crate::task_range::JOIN_TASK;
+use crate::{payment, scripts};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(45);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
-/// Why a node gives no answer.
+/// Why a task cannot be followed to its end.
 #[derive(Debug)]
 pub(crate) enum Interruption {
     LeaseEnded,
@@ -23,7 +25,41 @@ pub(crate) enum Interruption {
     Failed(Error),
 }
 
+/// A request to `follower.sh`, which describes the protocol. `Display` gives its line.
+pub(crate) enum Request<'a> {
+    /// Asks for the container's IP addresses.
+    Address,
+    Run(RunRequest<'a>),
+}
+
+/// Starts a run unless it exists, and asks for its state and the new bytes of its logs.
+pub(crate) struct RunRequest<'a> {
+    pub(crate) run: u64,
+    pub(crate) task: u32,
+    /// The node's rank in the whole job.
+    pub(crate) rank: u32,
+    pub(crate) leader: &'a str,
+    pub(crate) stdout_offset: u64,
+    pub(crate) stderr_offset: u64,
+    /// The time between two looks for the run's end.
+    pub(crate) pause: Duration,
+}
+
+impl fmt::Display for Request<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Address => f.write_str("address"),
+            Self::Run(RunRequest { run, task, rank, leader, stdout_offset, stderr_offset, pause }) => {
+                let task = if *task == JOIN_TASK { "join".to_owned() } else { task.to_string() };
+                let pause = pause.as_secs_f64();
+                write!(f, "{run} {task} {rank} {leader} {stdout_offset} {stderr_offset} {pause:.3}")
+            }
+        }
+    }
+}
+
 pub(crate) struct Node {
+    /// Its number among the replicas of its lease.
     pub(crate) rank: u32,
     session: Option<ShellSession<Error>>,
 }
@@ -33,44 +69,48 @@ impl Node {
         Self { rank, session: None }
     }
 
-    /// Connects again until the provider's time is over. That does not count while the chain is unreachable too: then
-    /// this machine is offline.
+    /// Sends a request. After a failure it connects again, until the provider has been silent for the job's
+    /// `provider_timeout`.
     pub(crate) async fn ask(
         &mut self,
         context: &Context,
         lease: &Lease,
-        request: &str,
+        request: Request<'_>,
     ) -> Result<Answer, Interruption> {
-        let (limit, mut since) = (Duration::from_secs(context.spec().provider_timeout.into()), None);
+        let provider_timeout = Duration::from_secs(context.spec().provider_timeout.into());
+        let mut silent_since: Option<Instant> = None;
         loop {
-            let error = match in_time(self.ask_once(lease, request)).await {
+            let error = match in_time(self.ask_once(lease, &request)).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) if error.kind == ErrorKind::Workload => return Err(Interruption::Failed(error)),
                 Err(error) => error,
             };
             match payment::seconds_left(&context.client, lease.id()).await {
                 Ok(0) => return Err(Interruption::LeaseEnded),
-                Ok(_) if since.is_some_and(|since: Instant| since.elapsed() > limit) => {
-                    return Err(Interruption::Failed(error));
-                }
-                Ok(_) if since.is_none() => {
-                    since = Some(Instant::now());
-                    context.emit(JobEvent::Reconnecting { lease: lease.id() });
-                }
-                Ok(_) => {}
-                Err(_) => since = None,
+                Ok(_) => match silent_since {
+                    Some(since) if since.elapsed() > provider_timeout => {
+                        return Err(Interruption::Failed(error));
+                    }
+                    Some(_) => {}
+                    None => {
+                        silent_since = Some(Instant::now());
+                        context.emit(JobEvent::Reconnecting { lease: lease.id() });
+                    }
+                },
+                // If the chain is unreachable too, this machine is offline, and the provider is not to blame.
+                Err(_) => silent_since = None,
             }
             tokio::time::sleep(RECONNECT_DELAY).await;
         }
     }
 
     /// The session is kept only after a whole answer, so the call may be cancelled.
-    async fn ask_once(&mut self, lease: &Lease, request: &str) -> Result<Answer> {
+    async fn ask_once(&mut self, lease: &Lease, request: &Request<'_>) -> Result<Answer> {
         let mut session = match self.session.take() {
             Some(session) => session,
-            None => shell(lease, self.rank, ["/bin/sh", "-c", include_str!("follower.sh")]).await?,
+            None => shell(lease, self.rank, scripts::follower()).await?,
         };
-        // If it has ended, its output tells why.
+        // If the session has ended, its output tells why.
         drop(session.input.send(ShellInput::Stdin(format!("{request}\n").into())).await);
         let mut received = Vec::new();
         while let Some(output) = session.output.try_next().await? {
@@ -86,36 +126,26 @@ impl Node {
     }
 }
 
-/// The start of what a short command writes.
-pub(crate) async fn output_of<'a>(
-    lease: &Lease,
-    rank: u32,
-    command: impl IntoIterator<Item = &'a str>,
-) -> Result<String> {
-    let (mut session, mut text) = (shell(lease, rank, command).await?, Vec::new());
-    let read = async {
-        while let Some(output) = session.output.try_next().await? {
-            if let ShellOutput::Stdout(bytes) = output {
-                text.extend(bytes.iter().take(MAX_LINE_BYTES - text.len()));
-            }
-        }
-        Ok(String::from_utf8_lossy(&text).into_owned())
+/// Runs a short command in a node until it ends. Its output and exit code are ignored.
+pub(crate) async fn run_command(lease: &Lease, rank: u32, command: Vec<String>) -> Result<()> {
+    let mut session = shell(lease, rank, command).await?;
+    let until_end = async {
+        while session.output.try_next().await?.is_some() {}
+        Ok(())
     };
-    in_time(read).await
+    in_time(until_end).await
 }
 
-async fn shell<'a>(
-    lease: &Lease,
-    rank: u32,
-    command: impl IntoIterator<Item = &'a str>,
-) -> Result<ShellSession<Error>> {
-    let command = command.into_iter().map(str::to_owned).collect();
-    lease.replica(Some(SERVICE), Some(rank)).await?.shell(command, None, None).await
+async fn shell(lease: &Lease, rank: u32, command: Vec<String>) -> Result<ShellSession<Error>> {
+    let replica = lease.replica(Some(SERVICE), Some(rank)).await?;
+    replica.shell(command, None, None).await
 }
 
 async fn in_time<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
-    let late = |_| Err(Error::new(ErrorKind::Provider, "the container does not answer"));
-    tokio::time::timeout(ANSWER_TIMEOUT, request).await.unwrap_or_else(late)
+    match tokio::time::timeout(ANSWER_TIMEOUT, request).await {
+        Ok(result) => result,
+        Err(_) => Err(Error::new(ErrorKind::Provider, "the container does not answer")),
+    }
 }
 
 fn failure(invalid: Invalid) -> Error {

@@ -27,7 +27,7 @@ pub trait Buckets: Send + Sync {
     fn put<'a>(&'a self, from: &'a Path, to: &'a BucketPath) -> BoxFuture<'a, Result<Vec<String>>>;
 }
 
-/// How far [`Job::run`] goes.
+/// How far [`Job::run`](crate::Job::run) goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunMode {
     /// Until each task that has not succeeded has had its attempts.
@@ -40,14 +40,14 @@ pub enum RunMode {
 
 /// How a job is run this time.
 pub struct RunOptions {
-    /// How far.
+    /// How far the run goes.
     pub mode: RunMode,
     /// Gets progress and output.
     pub observer: Box<dyn Observer>,
-    /// For an interactive job.
+    /// The terminal, which an interactive job needs.
     pub terminal: Option<Terminal>,
     /// Replaces the job's budget. It includes what earlier runs have spent.
     pub budget: Option<String>,
-    /// For a job with inputs or outputs in a vault.
+    /// The tenant's vaults, which a job with inputs or outputs there needs.
     pub buckets: Option<Box<dyn Buckets>>,
 }

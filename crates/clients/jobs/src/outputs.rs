@@ -1,6 +1,6 @@
 //! Brings a task's outputs here. Those of an array's task get their name only when they are whole.
 
-use std::fs::File;
+use std::fs::{DirEntry, File};
 use std::io::{self, ErrorKind::NotFound};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::context::Context;
 use crate::event::JobEvent;
+use crate::job_path::JobPath;
 use crate::journal::{Attempt, TaskResult};
 use crate::manifest::file_path;
 use crate::spec::JobSpec;
@@ -19,7 +20,7 @@ use crate::task_range::JOIN_TASK;
 /// The folder with the outputs of an array's join.
 const JOINED: &str = "joined";
 
-/// Whether the outputs can be written, and no folder of an earlier array is in a task's place.
+/// Checks that the outputs can be written, and that no folder of an earlier array is in a task's place.
 pub(crate) fn check(spec: &JobSpec) -> Result<()> {
     let Some(output) = &spec.output else { return Ok(()) };
     let existing = output.local.ancestors().find(|path| path.exists()).unwrap_or(&output.local);
@@ -30,15 +31,19 @@ pub(crate) fn check(spec: &JobSpec) -> Result<()> {
         (array.has_join && name == JOINED)
             || name.parse().is_ok_and(|task| array.tasks.tasks().contains(&task))
     };
-    let mut entries = output.local.read_dir().into_iter().flatten().flatten();
-    match entries.find(|entry| entry.file_name().to_str().is_some_and(is_task)) {
-        Some(entry) => Err(Error::new(
-            ErrorKind::Usage,
-            format!("{} exists, and is the place of a task's outputs", entry.path().display()),
-        )
-        .hint("choose another --out; `iono jobs resume` continues an earlier job")),
-        None => Ok(()),
+    for entry in entries(&output.local) {
+        if entry.file_name().to_str().is_some_and(is_task) {
+            let why = format!("{} exists, and is the place of a task's outputs", entry.path().display());
+            return Err(Error::new(ErrorKind::Usage, why)
+                .hint("choose another --out; `iono jobs resume` continues an earlier job"));
+        }
     }
+    Ok(())
+}
+
+/// The entries of a folder that can be read.
+fn entries(folder: &Path) -> impl Iterator<Item = DirEntry> + use<> {
+    folder.read_dir().into_iter().flatten().flatten()
 }
 
 /// The paths of the regular files in an output folder, in order.
@@ -49,7 +54,7 @@ pub fn output_files(folder: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// The folders of an array's tasks whose download was interrupted.
 pub(crate) fn unfinished(folder: &Path) -> impl Iterator<Item = PathBuf> {
-    let paths = folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+    let paths = entries(folder).map(|entry| entry.path());
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "part"))
 }
 
@@ -57,66 +62,111 @@ fn walk(folder: &Path) -> ignore::Walk {
     WalkBuilder::new(folder).standard_filters(false).sort_by_file_name(Ord::cmp).build()
 }
 
-/// Downloads from these nodes, and completes the result. `stdout` has hashed the task's standard output.
+/// Downloads a task's outputs from the nodes with these ranks, and sets `digest` and `has_result` of its result.
+/// `stdout_hash` has hashed the task's standard output.
 pub(crate) async fn fetch(
     context: &Context,
     lease: &Lease,
     ranks: &[u32],
-    (attempt, stdout): (Attempt, Sha256),
+    attempt: Attempt,
+    stdout_hash: Sha256,
     result: &mut TaskResult,
 ) -> Result<()> {
-    let (spec, task) = (context.spec(), attempt.task);
-    let mut hash = context.job.description().verified_tasks.contains(&task).then_some(stdout);
-    if let Some(output) = spec.output.as_ref().filter(|_| !ranks.is_empty()) {
-        let unwritable = format!("cannot write into {}", output.local.display());
-        let (folder, _lock) = match spec.array {
-            Some(_) => (output.local.join(format!(".{task}.part")), None),
-            None => (output.local.clone(), Some(context.output_lock.lock().await)),
-        };
-        if spec.array.is_some() {
-            remove(&folder).or_fail(ErrorKind::Setup, &unwritable)?;
+    let is_verified = context.job.description().verified_tasks.contains(&attempt.task);
+    let hash = is_verified.then_some(stdout_hash);
+    let output = match &context.spec().output {
+        Some(output) if !ranks.is_empty() => output,
+        _ => {
+            result.digest = hash.map(digest);
+            return Ok(());
         }
-        std::fs::create_dir_all(&folder).or_fail(ErrorKind::Setup, &unwritable)?;
-        // The leader's files replace others of their name.
-        for rank in ranks.iter().rev() {
-            let from = file_path(*rank, format!("{}/.", output.remote));
-            let downloaded = lease.download_within(&from, &folder, context.max_output_bytes).await;
-            if ranks.len() > 1 && downloaded.as_ref().is_err_and(|error| error.kind == ErrorKind::NotFound) {
-                context.emit(JobEvent::NoOutputs { folder: format!("{} of node {rank}", output.remote) });
-                continue;
-            }
-            if downloaded.is_err() && spec.array.is_some() {
-                drop(remove(&folder));
-            }
-            for name in downloaded?.left_out {
-                context.emit(JobEvent::LeftOut { name });
-            }
-        }
-        let (saving, mut hashing) = (folder.clone(), hash);
-        let saved =
-            tokio::task::spawn_blocking(move || sync_and_hash(&saving, hashing.as_mut()).map(|()| hashing));
-        hash =
-            saved.await.or_fail(ErrorKind::Failed, "interrupted")?.or_fail(ErrorKind::Setup, &unwritable)?;
-        result.digest = hash.map(|hash| hex::encode(hash.finalize()));
-        if let Some(array) = &spec.array {
-            let wanted = array.until_output.as_ref().map(|name| folder.join(name));
-            result.has_result = wanted.is_some_and(|file| file.metadata().is_ok_and(|file| file.len() > 0));
-            let name = final_name(context, attempt, result).map(|name| output.local.join(name));
-            let moved = match name {
-                Some(name) => remove(&name).and_then(|()| std::fs::rename(&folder, name)),
-                None => remove(&folder),
-            };
-            moved
-                .and_then(|()| File::open(&output.local)?.sync_all())
-                .or_fail(ErrorKind::Setup, unwritable)?;
-        }
-    } else {
-        result.digest = hash.map(|hash| hex::encode(hash.finalize()));
+    };
+    let download = Download { context, lease, ranks, output };
+    let Some(array) = &context.spec().array else {
+        let _only_writer = context.output_lock.lock().await;
+        download.copy_into(&output.local).await?;
+        result.digest = download.sync(&output.local, hash).await?;
+        return Ok(());
+    };
+
+    let partial = output.local.join(format!(".{}.part", attempt.task));
+    remove(&partial).or_fail(ErrorKind::Setup, unwritable(output))?;
+    if let Err(error) = download.copy_into(&partial).await {
+        drop(remove(&partial));
+        return Err(error);
     }
-    Ok(())
+    result.digest = download.sync(&partial, hash).await?;
+    if let Some(name) = &array.until_output {
+        result.has_result = partial.join(name).metadata().is_ok_and(|file| file.len() > 0);
+    }
+    let name = final_name(context, attempt, result);
+    rename_or_discard(&partial, &output.local, name).or_fail(ErrorKind::Setup, unwritable(output))
 }
 
-/// `None` for a repetition with the same results.
+/// The download of one task's outputs.
+struct Download<'a> {
+    context: &'a Context,
+    lease: &'a Lease,
+    ranks: &'a [u32],
+    output: &'a JobPath,
+}
+
+impl Download<'_> {
+    /// Merges the outputs of the nodes in a folder. Lower ranks come later, so their files replace others of their name.
+    async fn copy_into(&self, folder: &Path) -> Result<()> {
+        let Self { context, lease, ranks, output } = self;
+        std::fs::create_dir_all(folder).or_fail(ErrorKind::Setup, unwritable(output))?;
+        for rank in ranks.iter().rev() {
+            let from = file_path(*rank, format!("{}/.", output.remote));
+            match lease.download_within(&from, folder, context.volume_bytes).await {
+                Ok(copied) => {
+                    for name in copied.left_out {
+                        context.emit(JobEvent::LeftOut { name });
+                    }
+                }
+                Err(error) if ranks.len() > 1 && error.kind == ErrorKind::NotFound => {
+                    context.emit(JobEvent::NoOutputs { folder: format!("{} of node {rank}", output.remote) });
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Brings the folder onto the disk. Returns the task's digest if it has a hash.
+    async fn sync(&self, folder: &Path, mut hash: Option<Sha256>) -> Result<Option<String>> {
+        let folder = folder.to_owned();
+        let syncing = tokio::task::spawn_blocking(move || -> io::Result<_> {
+            sync_and_hash(&folder, hash.as_mut())?;
+            Ok(hash.map(digest))
+        });
+        let synced = syncing.await.or_fail(ErrorKind::Failed, "interrupted")?;
+        synced.or_fail(ErrorKind::Setup, unwritable(self.output))
+    }
+}
+
+fn digest(hash: Sha256) -> String {
+    hex::encode(hash.finalize())
+}
+
+fn unwritable(output: &JobPath) -> String {
+    format!("cannot write into {}", output.local.display())
+}
+
+/// Gives a whole download its name in the output folder, or deletes it if it gets none.
+fn rename_or_discard(download: &Path, output_folder: &Path, name: Option<PathBuf>) -> io::Result<()> {
+    match name {
+        Some(name) => {
+            let target = output_folder.join(name);
+            remove(&target)?;
+            std::fs::rename(download, target)?;
+        }
+        None => remove(download)?,
+    }
+    iono_files::sync_folder(output_folder)
+}
+
+/// The name of the folder with an attempt's outputs; `None` for a check that agrees, whose outputs are here already.
 fn final_name(context: &Context, attempt: Attempt, result: &TaskResult) -> Option<PathBuf> {
     if attempt.task == JOIN_TASK {
         return Some(JOINED.into());
@@ -129,16 +179,20 @@ fn final_name(context: &Context, attempt: Attempt, result: &TaskResult) -> Optio
     (!agrees).then(|| format!("{}.differs", attempt.task).into())
 }
 
+/// Removes a folder if it exists.
 fn remove(folder: &Path) -> io::Result<()> {
-    std::fs::remove_dir_all(folder)
-        .or_else(|error| if error.kind() == NotFound { Ok(()) } else { Err(error) })
+    match std::fs::remove_dir_all(folder) {
+        Err(error) if error.kind() == NotFound => Ok(()),
+        result => result,
+    }
 }
 
 /// The lease is closed next, so the files have to be on the disk. The hash covers names, kinds and contents.
 fn sync_and_hash(folder: &Path, mut hash: Option<&mut Sha256>) -> io::Result<()> {
     for entry in walk(folder) {
         let path = entry.map_err(io::Error::other)?.into_path();
-        let (kind, mut content) = (path.symlink_metadata()?.file_type(), Sha256::new());
+        let kind = path.symlink_metadata()?.file_type();
+        let mut content = Sha256::new();
         if kind.is_symlink() {
             content.update(path.read_link()?.as_os_str().as_bytes());
         } else if kind.is_file() || kind.is_dir() {
@@ -148,7 +202,9 @@ fn sync_and_hash(folder: &Path, mut hash: Option<&mut Sha256>) -> io::Result<()>
                 io::copy(&mut file, &mut content)?;
             }
         }
-        if let Some(hash) = hash.as_mut().filter(|_| path != folder) {
+        if let Some(hash) = hash.as_mut()
+            && path != folder
+        {
             hash.update(path.strip_prefix(folder).unwrap_or(&path).as_os_str().as_bytes());
             hash.update([0, kind.is_file().into(), kind.is_symlink().into()]);
             hash.update(content.finalize());
@@ -160,12 +216,12 @@ fn sync_and_hash(folder: &Path, mut hash: Option<&mut Sha256>) -> io::Result<()>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::JobPath;
 
     #[test]
     fn the_hash_tells_names_and_contents_apart_but_not_places() {
         let digest = |files: &[(&str, &str)]| {
-            let (dir, mut hash) = (tempfile::tempdir().unwrap(), Sha256::new());
+            let dir = tempfile::tempdir().unwrap();
+            let mut hash = Sha256::new();
             for (name, content) in files {
                 std::fs::write(dir.path().join(name), content).unwrap();
             }

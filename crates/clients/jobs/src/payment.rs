@@ -1,180 +1,136 @@
-//! The budget, and the paid time of leases. A lease is paid only a while ahead, so it ends by itself when its job's
-//! process is gone. Each payment is in the journal before it is sent.
+//! Reads what leases cost, and keeps them paid. [`crate::budget`] decides when and how much.
+//!
+//! A lease is paid only a while ahead, so it ends by itself when its job's process is gone. Each payment is in the
+//! journal before it is sent.
 
 use std::time::Duration;
 
 use iono_client::chain::CallContext as _;
-use iono_client::{Client, ErrorKind, Result, U256, leases};
+use iono_client::{Client, Error, ErrorKind, Result, U256, leases};
 use iono_primitives::{LeaseState, OrderState};
 
+use crate::budget::{self, ExtensionDue, Prepayment};
 use crate::context::Context;
 use crate::event::JobEvent;
-use crate::journal::{Entry, Rental, State};
-use crate::spec::MIN_SECONDS;
+use crate::journal::{Entry, NO_PROVIDER, Rental};
 
-/// By rounding, an extension may cost this many of the token's smallest units more than its seconds.
-const ROUNDING: u64 = 3;
-/// A shorter extension is not worth its transaction.
-const MIN_EXTENSION: u64 = 10;
-const CHECK_SECONDS: (u64, u64) = (5, 60);
+/// The shortest pause between two looks at a lease's paid time.
+const MIN_PAUSE_SECONDS: u64 = 5;
+/// The longest pause between two looks at a lease's paid time.
+const MAX_PAUSE_SECONDS: u64 = 60;
+/// A failed extension is tried again after the ordered time divided by this.
+const RETRY_DIVISOR: u64 = 20;
 
-/// The most that an order can cost.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct OrderPrice {
-    pub(crate) match_fee: U256,
-    /// For the whole duration, with the payer's fee.
-    pub(crate) bill: U256,
-    pub(crate) seconds: u32,
+/// What an order costs its tenant.
+pub(crate) struct Bill {
+    /// [`NO_PROVIDER`] without a match.
+    pub(crate) provider: u32,
+    /// With all fees, if the lease runs to its end.
+    pub(crate) cost: U256,
+    /// Whether the order or its lease has ended, so that the cost cannot change.
+    pub(crate) is_final: bool,
 }
 
-impl OrderPrice {
-    pub(crate) fn of(&self, seconds: u32) -> U256 {
-        if seconds == self.seconds {
-            return self.match_fee + self.bill;
-        }
-        self.match_fee
-            + (self.bill + U256::from(ROUNDING)) * U256::from(seconds) / U256::from(self.seconds)
-            + U256::from(ROUNDING)
-    }
-
-    /// The seconds and the highest cost of the next order, if `wanted` of them share what is left. Fewer share it if
-    /// that would buy too little.
-    pub(crate) fn next(&self, left: U256, wanted: usize) -> Option<(u32, U256)> {
-        let orders = left.checked_div(self.of(MIN_SECONDS)).unwrap_or(U256::MAX).min(U256::from(wanted));
-        let share = left.checked_div(orders)?;
-        let seconds =
-            largest(MIN_SECONDS.into(), self.seconds.into(), |seconds| self.of(seconds as u32) <= share)?
-                as u32;
-        Some((seconds, self.of(seconds)))
-    }
+impl Bill {
+    /// The bill of an order that was never sent.
+    pub(crate) const NOTHING: Self = Self { provider: NO_PROVIDER, cost: U256::ZERO, is_final: true };
 }
 
-/// The largest number of a range that fits.
-fn largest(mut low: u64, mut high: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
-    while low < high {
-        let middle = (low + high).div_ceil(2);
-        if fits(middle) { low = middle } else { high = middle - 1 }
-    }
-    fits(low).then_some(low)
-}
-
-/// What is neither spent nor reserved.
-pub(crate) fn left(context: &Context, state: &State) -> U256 {
-    context.budget.map_or(U256::MAX, |budget| budget.saturating_sub(state.cost()))
-}
-
-/// 0 for a lease that has ended.
+/// The paid time that a lease has left; 0 if it has ended.
 pub(crate) async fn seconds_left(client: &Client, lease: u64) -> Result<u64> {
-    let (words, (_, now)) =
-        tokio::try_join!(leases::existing_lease(client.chain(), lease), client.chain().head())?;
+    let chain = client.chain();
+    let (words, (_, now)) = tokio::try_join!(leases::existing_lease(chain, lease), chain.head())?;
     Ok(leases::seconds_left(&words, now).unwrap_or(0))
 }
 
-/// The provider of an order, what it costs with all fees if it runs to its end, and whether that has come.
-pub(crate) async fn bill(client: &Client, lease: u64) -> Result<(u32, U256, bool)> {
+/// Reads the bill of an order, whose lease has the same number.
+pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
     let chain = client.chain();
     let (order, words, head) =
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
-    if words.provider == 0 {
-        return Ok((
-            0,
-            U256::ZERO,
-            matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled)),
-        ));
+    if words.provider == NO_PROVIDER {
+        let is_final = matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled));
+        return Ok(Bill { is_final, ..Bill::NOTHING });
     }
-    let locked = chain
-        .lease_book()
-        .lockedOf(U256::from(lease))
-        .call()
-        .await
-        .or_call("cannot read the lease's lock")?;
-    let cost = leases::cost(chain, lease, &order, &words, locked, head).await?;
-    let ordered = || words.rate().extension_cost(0, words.duration.into(), words.decimals, words.payer_fee);
-    let cost = cost.map_or_else(ordered, |cost| cost.whole) + U256::from(order.match_fee);
-    Ok((words.provider, cost, words.lease_state() == Some(LeaseState::Closed)))
+    let locked = chain.lease_book().lockedOf(U256::from(lease)).call().await;
+    let locked = locked.or_call("cannot read the lease's lock")?;
+    let rent = match leases::cost(chain, lease, &order, &words, locked, head).await? {
+        Some(cost) => cost.whole,
+        // Neither the logs nor the state tell, so the whole duration counts.
+        None => words.rate().extension_cost(0, words.duration.into(), words.decimals, words.payer_fee),
+    };
+    Ok(Bill {
+        provider: words.provider,
+        cost: rent + U256::from(order.match_fee),
+        is_final: words.lease_state() == Some(LeaseState::Closed),
+    })
 }
 
-/// Extends a lease whenever half of its ordered time is left, until it is closed.
+/// Extends the lease of a rental whenever that is due, until the job has closed it.
 pub(crate) async fn keep_paid(context: &Context, index: usize) {
-    let mut last_warning = None;
+    let mut last_failure = None;
     loop {
         let rental = context.job.rental(index);
-        let Some(lease) = rental.order.filter(|_| !rental.is_closed) else { return };
-        let seconds = match extend_if_due(context, &rental, lease).await {
+        if rental.is_closed {
+            return;
+        }
+        let Some(lease) = rental.order else { return };
+        let pause_seconds = match extend_if_due(context, &rental, lease).await {
             Ok(seconds) => seconds,
             Err(error) => {
-                if last_warning.replace(error.kind) != Some(error.kind)
-                    && !context.job.rental(index).is_closed
-                {
+                let is_repeated = last_failure == Some(error.kind);
+                last_failure = Some(error.kind);
+                if !is_repeated && !context.job.rental(index).is_closed {
                     context.emit(JobEvent::NotExtended { lease, why: error.message });
                 }
-                u64::from(rental.seconds) / 20
+                u64::from(rental.seconds) / RETRY_DIVISOR
             }
         };
-        tokio::time::sleep(Duration::from_secs(seconds.clamp(CHECK_SECONDS.0, CHECK_SECONDS.1))).await;
+        let pause = Duration::from_secs(pause_seconds.clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS));
+        tokio::time::sleep(pause).await;
     }
 }
 
-/// Gives the seconds until the next extension is due.
+/// Returns the seconds until the next extension is due.
 async fn extend_if_due(context: &Context, rental: &Rental, lease: u64) -> Result<u64> {
-    let (chain, half) = (context.client.chain(), u64::from(rental.seconds) / 2);
+    let chain = context.client.chain();
     let (words, (_, now)) = tokio::try_join!(leases::existing_lease(chain, lease), chain.head())?;
-    match leases::seconds_left(&words, now) {
-        None | Some(0) => return Ok(u64::MAX),
-        Some(left) if left > half => return Ok(left - half),
-        Some(_) => {}
+    match budget::extension_due(rental.seconds, leases::seconds_left(&words, now)) {
+        ExtensionDue::Never => return Ok(u64::MAX),
+        ExtensionDue::After { seconds } => return Ok(seconds),
+        ExtensionDue::Now => {}
     }
-    let price = |seconds| {
-        words.rate().extension_cost(0, seconds, words.decimals, words.payer_fee) + U256::from(ROUNDING)
+    let rent = |seconds: u32| words.rate().extension_cost(0, seconds.into(), words.decimals, words.payer_fee);
+    let Some(reserved) = reserve_extension(context, rental, rent)? else {
+        return Err(Error::new(ErrorKind::Usage, "the budget is used up"));
     };
-    let seconds = context.job.record(|state| {
-        let Some(now) = state.rentals.get(&rental.index).filter(|now| !now.is_closed) else {
-            return (None, None);
-        };
-        let share = left(context, state) / U256::from(state.open_rentals().count());
-        let seconds = largest(MIN_EXTENSION, half, |seconds| price(seconds) <= share);
-        (
-            seconds.map(|seconds| Entry::Rental(Rental { cost: now.cost + price(seconds), ..now.clone() })),
-            seconds,
-        )
-    })?;
-    let seconds =
-        seconds.ok_or_else(|| iono_client::Error::new(ErrorKind::Usage, "the budget is used up"))?;
-    let extended = context.client.lease(lease).extend(seconds as u32).await;
-    // After other failures it may still be mined.
-    if extended.as_ref().is_err_and(|error| matches!(error.kind, ErrorKind::Refused | ErrorKind::Funds)) {
-        context
-            .job
-            .update_rental(rental.index, |rental| rental.cost = rental.cost.saturating_sub(price(seconds)))?;
+    if let Err(error) = context.client.lease(lease).extend(reserved.seconds).await {
+        // After any other failure the transaction may still be mined, so its money stays reserved.
+        if matches!(error.kind, ErrorKind::Refused | ErrorKind::Funds) {
+            context.job.update_rental(rental.index, |rental| {
+                rental.cost = rental.cost.saturating_sub(reserved.max_cost);
+            })?;
+        }
+        return Err(error);
     }
-    extended.map(|_| seconds)
+    Ok(reserved.seconds.into())
 }
 
-#[cfg(test)]
-mod tests {
-    use iono_primitives::Rate;
-    use proptest::prelude::*;
-
-    use super::*;
-
-    proptest! {
-        #[test]
-        fn orders_stay_within_the_budget_and_can_pay_their_time(
-            rate in 1..1_u128 << 60, seconds in 60..100_000_u32, fee in 0..100_000_u64, budget: u32, wanted in 1..20_usize,
-        ) {
-            let bill = |seconds: u32| Rate(rate).extension_cost(0, seconds.into(), 6, 250);
-            let price = OrderPrice { match_fee: U256::from(fee), bill: bill(seconds), seconds };
-            let mut left = U256::from(budget);
-            for wanted in (1..=wanted).rev() {
-                let Some((ordered, cost)) = price.next(left, wanted) else {
-                    prop_assert!(left < price.of(MIN_SECONDS));
-                    break;
-                };
-                prop_assert!((MIN_SECONDS..=seconds).contains(&ordered) && cost <= left);
-                prop_assert!(bill(ordered) + price.match_fee <= cost);
-                left -= cost;
-            }
-            prop_assert_eq!(price.next(U256::MAX, wanted).map(|order| order.0), Some(seconds));
-        }
-    }
+/// Adds an extension to the rental's cost. The journal stays locked meanwhile, so no two leases reserve the same money.
+fn reserve_extension(
+    context: &Context,
+    rental: &Rental,
+    rent: impl Fn(u32) -> U256,
+) -> Result<Option<Prepayment>> {
+    let mut journal = context.job.lock_journal();
+    let state = journal.state();
+    let Some(mut extended) = state.open_rental(rental.index).cloned() else { return Ok(None) };
+    let budget_left = context.budget.left(state.cost());
+    let open_rentals = state.open_rentals().count();
+    let Some(prepayment) = budget::extension(rental.seconds, budget_left, open_rentals, rent) else {
+        return Ok(None);
+    };
+    extended.cost += prepayment.max_cost;
+    journal.append(Entry::Rental(extended))?;
+    Ok(Some(prepayment))
 }

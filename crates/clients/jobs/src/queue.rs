@@ -3,14 +3,39 @@
 use std::collections::{BTreeMap, VecDeque};
 
 /// A task that waits.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Item {
     pub(crate) task: u32,
     /// Whether it repeats a finished task for comparison.
     pub(crate) is_check: bool,
 }
 
-/// No group is empty.
+impl Item {
+    pub(crate) fn task(task: u32) -> Self {
+        Self { task, is_check: false }
+    }
+
+    pub(crate) fn check(task: u32) -> Self {
+        Self { task, is_check: true }
+    }
+}
+
+/// The waiting tasks that avoid the same providers. A first attempt avoids none, a retry those where the task has
+/// failed, and a check the one whose result it repeats.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct WaitingTasks {
+    /// In ascending order.
+    pub(crate) avoided: Vec<u32>,
+    pub(crate) count: usize,
+}
+
+impl WaitingTasks {
+    pub(crate) fn avoids_providers(&self) -> bool {
+        !self.avoided.is_empty()
+    }
+}
+
+/// The waiting tasks by the providers that they avoid. No group is empty.
 #[derive(Debug, Default)]
 pub(crate) struct Queue(BTreeMap<Vec<u32>, VecDeque<Item>>);
 
@@ -21,7 +46,7 @@ impl Queue {
         self.0.entry(avoided).or_default().push_back(item);
     }
 
-    /// A task for this provider. Those that avoid others come first, since fewer leases can take them.
+    /// Takes a task for this provider. Those that avoid others come first, since fewer leases can take them.
     pub(crate) fn take(&mut self, provider: u32) -> Option<Item> {
         let avoided = self.0.keys().rfind(|avoided| !avoided.contains(&provider))?.clone();
         let items = self.0.get_mut(&avoided)?;
@@ -32,15 +57,20 @@ impl Queue {
         item
     }
 
-    /// The avoided providers of each group, with the number of its tasks.
-    pub(crate) fn groups(&self) -> Vec<(Vec<u32>, usize)> {
-        self.0.iter().map(|(avoided, items)| (avoided.clone(), items.len())).collect()
+    /// All groups, starting with the tasks that avoid nobody.
+    pub(crate) fn waiting(&self) -> Vec<WaitingTasks> {
+        self.0
+            .iter()
+            .map(|(avoided, items)| WaitingTasks { avoided: avoided.clone(), count: items.len() })
+            .collect()
     }
 
     /// Lets any provider have the tasks of a group, but drops its checks: they would prove nothing.
-    pub(crate) fn allow_any(&mut self, avoided: &[u32]) {
-        for item in self.0.remove(avoided).into_iter().flatten().filter(|item| !item.is_check) {
-            self.push(item, Vec::new());
+    pub(crate) fn stop_avoiding(&mut self, avoided: &[u32]) {
+        for item in self.0.remove(avoided).unwrap_or_default() {
+            if !item.is_check {
+                self.push(item, Vec::new());
+            }
         }
     }
 
@@ -55,15 +85,15 @@ mod tests {
 
     #[test]
     fn tasks_go_elsewhere_and_checks_nowhere_else() {
-        let (mut queue, item) = (Queue::default(), |task, is_check| Item { task, is_check });
-        queue.push(item(0, false), vec![]);
-        queue.push(item(1, false), vec![2, 1, 2]);
-        queue.push(item(2, false), vec![1, 2]);
-        queue.push(item(3, true), vec![1, 2]);
-        assert_eq!(queue.take(3), Some(item(1, false)));
-        assert_eq!([queue.take(1), queue.take(1)], [Some(item(0, false)), None]);
-        queue.allow_any(&[1, 2]);
-        assert_eq!([queue.take(1), queue.take(3)], [Some(item(2, false)), None]);
+        let mut queue = Queue::default();
+        queue.push(Item::task(0), vec![]);
+        queue.push(Item::task(1), vec![2, 1, 2]);
+        queue.push(Item::task(2), vec![1, 2]);
+        queue.push(Item::check(3), vec![1, 2]);
+        assert_eq!(queue.take(3), Some(Item::task(1)));
+        assert_eq!([queue.take(1), queue.take(1)], [Some(Item::task(0)), None]);
+        queue.stop_avoiding(&[1, 2]);
+        assert_eq!([queue.take(1), queue.take(3)], [Some(Item::task(2)), None]);
         assert!(queue.is_empty());
     }
 }

@@ -5,13 +5,15 @@ use std::time::{Duration, Instant};
 use futures::future::try_join_all;
 use iono_client::order::Unfinished;
 use iono_client::store::DeploymentRecord;
-use iono_client::{Client, Error, ErrorKind, OrderOptions, Result, U256};
+use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
 
 use crate::context::Context;
 use crate::event::JobEvent;
+use crate::inputs;
 use crate::job::Job;
+use crate::journal::NO_PROVIDER;
 use crate::manifest::manifest;
-use crate::{inputs, payment};
+use crate::payment::{self, Bill};
 
 /// How long an order may take to be mined and decided, so that it can be ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);
@@ -19,18 +21,28 @@ const CLOSE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Orders a rental that is in the journal, for no more than its cost there, and uploads the inputs.
 pub(crate) async fn start(context: &Context, index: usize, options: OrderOptions) -> Result<()> {
-    let (Context { client, job, .. }, spec) = (context, context.spec());
-    let manifest = manifest(spec, &job.rental_name(index));
+    let Context { client, job, .. } = context;
+    let spec = context.spec();
+    let manifest = manifest(spec, &job.rental_name(index))?;
     let order = client.place_order_within(&manifest, &options, job.rental(index).cost).await?;
     job.update_rental(index, |rental| rental.order = Some(order.id()))?;
+
     let deployed = order.wait().await?;
-    let (lease, provider) = (client.lease(deployed.lease), deployed.provider);
-    job.update_rental(index, |rental| (rental.order, rental.provider) = (Some(lease.id()), provider))?;
-    // The bid may be far below the highest price. An RPC that is behind shows no lease, or no lock.
-    if let Ok((1.., cost, false)) = payment::bill(client, lease.id()).await {
-        job.update_rental(index, |rental| rental.cost = cost)?;
+    let lease = client.lease(deployed.lease);
+    let provider = deployed.provider;
+    job.update_rental(index, |rental| {
+        rental.order = Some(lease.id());
+        rental.provider = provider;
+    })?;
+    // The bid may be far below the highest price, which frees a part of the budget. An RPC that is behind shows no
+    // lease or no lock, and then the reservation stays.
+    if let Ok(bill) = payment::bill(client, lease.id()).await
+        && bill.provider != NO_PROVIDER
+        && !bill.is_final
+    {
+        job.update_rental(index, |rental| rental.cost = bill.cost)?;
     }
-    // A light node could not be asked before.
+    // A light node cannot be asked before the match how long it keeps volumes.
     if spec.runs_once && !spec.needs().are_met_by(&lease.hosting().await?) {
         return Err(Error::new(
             ErrorKind::Provider,
@@ -38,6 +50,8 @@ pub(crate) async fn start(context: &Context, index: usize, options: OrderOptions
         ));
     }
     context.emit(JobEvent::LeaseReady { lease: lease.id(), provider, rate: deployed.rate_per_hour });
+
+    // The upload may take longer than the time that is paid.
     let uploads = try_join_all((0..spec.replicas()).map(|rank| inputs::upload(&lease, spec, rank)));
     tokio::select! {
         uploaded = uploads => drop(uploaded?),
@@ -48,14 +62,15 @@ pub(crate) async fn start(context: &Context, index: usize, options: OrderOptions
 
 /// Ends a rental in any state, and notes what it has cost.
 pub(crate) async fn close(client: &Client, job: &Job, index: usize) -> Result<()> {
-    let (name, start) = (job.rental_name(index), Instant::now());
-    let is_own = |record: &DeploymentRecord| record.name.as_ref() == Some(&name);
-    // The client saves a record before it sends an order, and removes it only when nothing is left of that.
-    let record = client.store().deployments().await?.into_iter().find(is_own);
+    let name = job.rental_name(index);
+    let start = Instant::now();
+    // The client saves a record before it sends an order, and removes it only when nothing is left of that order.
+    let records = client.store().deployments().await?;
+    let record = records.into_iter().find(|record| record.name.as_ref() == Some(&name));
     let mut order = record.as_ref().and_then(|record| record.order).or(job.rental(index).order);
-    let (provider, cost) = loop {
-        let failure = match end(client, record.as_ref(), &mut order).await {
-            Ok(Some(ended)) => break ended,
+    let bill = loop {
+        let failure = match step_towards_end(client, record.as_ref(), &mut order).await {
+            Ok(Some(bill)) => break bill,
             Ok(None) => Error::new(ErrorKind::Timeout, "its order is not decided, or in no block yet"),
             // Another party was faster, or the RPC is behind.
             Err(error) if error.kind == ErrorKind::Refused => error,
@@ -66,29 +81,40 @@ pub(crate) async fn close(client: &Client, job: &Job, index: usize) -> Result<()
         }
         tokio::time::sleep(CLOSE_INTERVAL).await;
     };
-    // After an error they may have what was not fetched.
-    let has_error = job.state().results.values().any(|result| result.error.is_some());
-    if let Some(lease) = order.filter(|_| job.spec().runs_once && job.rental(index).is_ready && !has_error) {
+    if let Some(lease) = order
+        && has_needless_volumes(job, index)
+    {
         client.lease(lease).delete_volumes().await;
     }
     job.update_rental(index, |rental| {
-        (rental.order, rental.provider, rental.cost, rental.is_closed) = (order, provider, cost, true)
+        rental.order = order;
+        rental.provider = bill.provider;
+        rental.cost = bill.cost;
+        rental.is_closed = true;
     })?;
-    // It has the variables, which may be secrets.
-    match record {
-        Some(record) => client.store().remove_deployment(record.hash).await,
-        None => Ok(()),
+    // The record has the job's variables, which may be secrets.
+    if let Some(record) = record {
+        client.store().remove_deployment(record.hash).await?;
     }
+    Ok(())
 }
 
-/// Takes the next step towards the end; gives provider and cost once it is there.
-async fn end(
+/// A provider keeps the volumes of a lease that runs once. They are needed only after a task's error, since they may
+/// then have outputs that were not fetched.
+fn has_needless_volumes(job: &Job, index: usize) -> bool {
+    let has_error = job.state().results.values().any(|result| result.error.is_some());
+    job.spec().runs_once && job.rental(index).is_ready && !has_error
+}
+
+/// Cancels or resolves an open order, or closes its lease. Returns the final bill once nothing is left to do. `order` is
+/// corrected to the number that the chain has for the record.
+async fn step_towards_end(
     client: &Client,
     record: Option<&DeploymentRecord>,
     order: &mut Option<u64>,
-) -> Result<Option<(u32, U256)>> {
-    // Before its workload has run, a re-org may have given the number to another order.
-    let mut is_own = true;
+) -> Result<Option<Bill>> {
+    // Before the workload has run, a re-org may have given the number to another order, which must not be closed.
+    let mut is_own_order = true;
     if let Some(record) = record.filter(|record| !record.done) {
         match client.state_of(record).await? {
             Some(Unfinished::Unmined) => return Ok(None),
@@ -102,16 +128,17 @@ async fn end(
                 return Ok(None);
             }
             Some(Unfinished::Leased { lease, .. }) => *order = Some(lease),
-            None => is_own = false,
+            None => is_own_order = false,
         }
     }
-    let Some(lease) = *order else { return Ok(Some((0, U256::ZERO))) };
-    if let (provider, cost, true) = payment::bill(client, lease).await? {
-        return Ok(Some((provider, cost)));
+    let Some(lease) = *order else { return Ok(Some(Bill::NOTHING)) };
+    let bill = payment::bill(client, lease).await?;
+    if bill.is_final {
+        return Ok(Some(bill));
     }
-    if is_own {
+    if is_own_order {
         client.lease(lease).close().await?;
     }
-    let (provider, cost, is_closed) = payment::bill(client, lease).await?;
-    Ok(is_closed.then_some((provider, cost)))
+    let bill = payment::bill(client, lease).await?;
+    Ok(bill.is_final.then_some(bill))
 }

@@ -16,7 +16,7 @@ use crate::{buckets, rental};
 const CANCEL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Job {
-    /// Runs it until it ends or `stop` does, and closes its leases. Failed tasks are no error: they are in the
+    /// Runs the job until it ends or `stop` does, and closes its leases. Failed tasks are no error: they are in the
     /// [summary](Self::summary). A lease stays open only if it is detached, or has outputs that could not be fetched.
     pub async fn run(
         &self,
@@ -41,32 +41,42 @@ impl Job {
         let mut scheduler = Scheduler::new(Arc::clone(&context));
         let ran = tokio::select! {
             ran = scheduler.run() => ran,
-            () = stop => if is_fetch { return Ok(()) } else { Ok(()) },
-            () = self.cancel_request() => Ok(()),
+            () = stop => {
+                if is_fetch {
+                    // The tasks go on, and their leases stay open.
+                    return Ok(());
+                }
+                Ok(())
+            }
+            () = self.cancel_requested() => Ok(()),
         };
-        // After a failure here, such as a full disk, tasks go on: their outputs can be fetched later.
         let ran = match ran {
             Ok(()) => scheduler.stop_tasks().await,
             Err(error) if error.kind == ErrorKind::Workload => scheduler.stop_tasks().await.and(Err(error)),
-            failed => failed,
+            // After a failure on this machine, such as a full disk, tasks go on. Their outputs can be fetched later.
+            Err(error) => Err(error),
         };
         let kept = scheduler.end().await;
         let closed = self.close_leases(client, &kept).await;
-        buckets::finish(&context).await.and(closed).and(ran)
+        let stored = buckets::finish(&context).await;
+        // All steps are taken whatever fails. The error of the latest one is returned.
+        stored.and(closed).and(ran)
     }
 
-    /// Closes its leases, which deletes what has not been fetched.
+    /// Closes the job's leases, which deletes what has not been fetched.
     pub async fn cancel(&self, client: &Client) -> Result<()> {
         self.check_client(client).await?;
         self.close_leases(client, &[]).await
     }
 
-    async fn cancel_request(&self) {
+    /// Waits until another process asks this one to stop.
+    async fn cancel_requested(&self) {
         while !self.is_cancel_requested() {
             tokio::time::sleep(CANCEL_INTERVAL).await;
         }
     }
 
+    /// Closes all open rentals but those whose indexes are in `kept`.
     async fn close_leases(&self, client: &Client, kept: &[usize]) -> Result<()> {
         let open: Vec<_> = self.state().open_rentals().map(|rental| rental.index).collect();
         let closing = open.into_iter().filter(|index| !kept.contains(index));
@@ -80,10 +90,13 @@ impl Job {
         })
     }
 
+    /// Fails unless the client has the market and the account for which the job was created.
     async fn check_client(&self, client: &Client) -> Result<()> {
-        let (Description { id, chain_id, order_book, account, .. }, book) =
-            (self.description(), &client.chain().book);
-        if (book.chain_id, book.order_book, client.address().await?) == (*chain_id, *order_book, *account) {
+        let Description { id, chain_id, order_book, account, .. } = self.description();
+        let book = &client.chain().book;
+        let is_same_market = book.chain_id == *chain_id && book.order_book == *order_book;
+        let is_same_account = client.address().await? == *account;
+        if is_same_market && is_same_account {
             return Ok(());
         }
         let why =

@@ -1,41 +1,162 @@
-# The main process of a job's container; its arguments are the command. Each line of /job/start runs it once, so that a
-# task outlives the connection that started it. The exit code is in a file's name, which needs no room on a full disk.
-has_ended() { set -- "$1"/exit-*; [ -e "$1" ]; }
+#!/bin/sh
+# The main process of a job's container. Its arguments are the job's command, which it runs once for each request.
+# A task is a child of this process and not of the client's shell session, so it outlives a broken connection.
+#
+# Protocol
+#   follower.sh asks for a run by writing the line `RUN TASK RANK LEADER` into the pipe /job/start. RUN is a number
+#   that is unique within the job. The command gets the other three as IONO_TASK, IONO_RANK and IONO_LEADER.
+#   A request for the run that exists is ignored, so a client may repeat it. This script answers with files:
+#
+#     /job/run-RUN/           exists once the run has started; the start of the next run deletes it
+#     /job/run-RUN/stdout     the command's standard output so far
+#     /job/run-RUN/stderr     its standard error so far
+#     /job/run-RUN/exit-CODE  exists once the command has ended and both logs are complete. The code is in the
+#                             name, since an empty file needs no room on a full disk
+#     /job/full               exists if a run could not start for lack of room; no run starts after that
+#
+#   A client follows jobs that other releases have started, so the line and the files must stay as they are.
+#
+# Environment
+#   IONO_OUT       the folder for outputs, if the job has one; each run gets it empty
+#   IONO_DETACHED  if set, the command's output also goes to the container's log
+#   IONO_ONCE      if set, the container ends after the first run, with the command's exit code
+#
+# Rules for this file
+#   It runs in the tenant's image, so it is POSIX sh and uses only what both coreutils and BusyBox have.
+#   Its variables start with `iono_`, since an assignment to a variable of the tenant would reach the command.
+#   Files are made with `true >FILE`, since a failing `: >FILE` would end the shell.
+#   scripts.rs removes comment lines and indentation, so no quoted text may span lines.
 
-mkdir -p /job/work && { [ -p /job/start ] || mkfifo /job/start; } || { [ -z "$IONO_ONCE" ] || exit 1; exec sleep 86400; }
-for iono_run in /job/run-*; do
-  [ ! -d "$iono_run" ] || has_ended "$iono_run" || true >"$iono_run/exit-137"
-done
-# In a process group of its own, a command's `kill 0` does not end this script.
+# The exit code of a process that SIGKILL has ended.
+iono_killed_code=137
+iono_idle_check_seconds=900
+iono_log_grace_seconds=2
+iono_exit_delay_seconds=2
+iono_day_seconds=86400
+
+make_start_pipe() {
+  mkdir -p /job/work || return
+  [ -p /job/start ] || mkfifo /job/start
+}
+
+# Without the pipe nothing can run. The container stays, so that follower.sh can tell the client what the image lacks.
+# One that runs once ends instead, and its lease with it.
+give_up() {
+  if [ -n "$IONO_ONCE" ]; then
+    exit 1
+  fi
+  exec sleep "$iono_day_seconds"
+}
+
+# has_ended RUN_FOLDER
+has_ended() {
+  set -- "$1"/exit-*
+  [ -e "$1" ]
+}
+
+has_any_run() {
+  set -- /job/run-*
+  [ -d "$1" ]
+}
+
+# /job is a volume. A run in it that has no exit code was killed by a restart of the container.
+mark_killed_runs() {
+  for iono_folder in /job/run-*; do
+    if [ -d "$iono_folder" ] && ! has_ended "$iono_folder"; then
+      true >"$iono_folder/exit-$iono_killed_code"
+    fi
+  done
+}
+
+# A client may be lost before it asks for the run. This ends the container, and so the bill, once no more inputs arrive.
+end_if_abandoned() {
+  iono_previous_size=
+  while sleep "$iono_idle_check_seconds"; do
+    if has_any_run; then
+      return
+    fi
+    iono_size=$(du -s /job) || return
+    if [ "$iono_size" = "$iono_previous_size" ]; then
+      kill "$$"
+    fi
+    iono_previous_size=$iono_size
+  done
+}
+
+# Deletes what the previous run has left, and fails if the disk is full. The run's folder is made last, since it tells
+# the client that the run has started.
+prepare_run() {
+  rm -rf /job/run-* /job/stdout /job/stderr ${IONO_OUT:+"$IONO_OUT"}
+  # The command writes into pipes, since its `>/dev/stderr` would truncate a file.
+  mkfifo /job/stdout /job/stderr || return
+  mkdir -p /job/work ${IONO_OUT:+"$IONO_OUT"} || return
+  mkdir "$iono_folder"
+}
+
+# Starts the two processes that copy the pipes into the run's logs.
+start_log_copiers() {
+  if [ -n "$IONO_DETACHED" ]; then
+    tee "$iono_folder/stdout" </job/stdout &
+    iono_stdout_copier=$!
+    tee "$iono_folder/stderr" </job/stderr >&2 &
+    iono_stderr_copier=$!
+  else
+    cat </job/stdout >"$iono_folder/stdout" &
+    iono_stdout_copier=$!
+    cat </job/stderr >"$iono_folder/stderr" &
+    iono_stderr_copier=$!
+  fi
+}
+
+# run_command PROGRAM [ARGUMENT...]
+run_command() {
+  (
+    cd /job/work || exit
+    export IONO_TASK IONO_RANK IONO_LEADER
+    # In a process group of its own, the command's `kill 0` does not end this script. Not every image has setsid.
+    exec ${iono_setsid:+"$iono_setsid"} "$@"
+  ) </dev/null >/job/stdout 2>/job/stderr 3<&-
+}
+
+# A process that the command has left behind may hold the pipes open, so the copiers get only a short time.
+wait_for_log_copiers() {
+  (
+    sleep "$iono_log_grace_seconds" || exit
+    kill "$iono_stdout_copier" "$iono_stderr_copier"
+  ) >/dev/null 2>&1 &
+  iono_timer=$!
+  wait "$iono_stdout_copier" "$iono_stderr_copier"
+  kill "$iono_timer" 2>/dev/null
+}
+
+make_start_pipe || give_up
+mark_killed_runs
 iono_setsid=$(command -v setsid)
-# If the client has gone before the start, the lease ends once no more inputs come.
-[ -z "$IONO_ONCE" ] || while sleep 900 && set -- /job/run-* && [ ! -d "$1" ] && iono_size=$(du -s /job); do
-  [ "$iono_size" != "$iono_last" ] || kill $$
-  iono_last=$iono_size
-done >/dev/null 2>&1 &
+if [ -n "$IONO_ONCE" ]; then
+  end_if_abandoned >/dev/null 2>&1 &
+fi
+
+# The pipe is opened for writing too, so that it has no end when a client's session closes it.
 exec 3<>/job/start
 while read -r iono_run IONO_TASK IONO_RANK IONO_LEADER <&3; do
-  iono_run=/job/run-$iono_run
-  [ ! -d "$iono_run" ] && [ ! -e /job/full ] || continue
-  rm -rf /job/run-* /job/stdout /job/stderr ${IONO_OUT:+"$IONO_OUT"}
-  # Pipes, since `>/dev/stderr` would truncate a file.
-  mkfifo /job/stdout /job/stderr && mkdir -p /job/work ${IONO_OUT:+"$IONO_OUT"} && mkdir "$iono_run" ||
-    { true >/job/full; continue; }
-  if [ -n "$IONO_DETACHED" ]; then
-    tee "$iono_run/stdout" </job/stdout & iono_copies=$!
-    tee "$iono_run/stderr" </job/stderr >&2 &
-  else
-    cat </job/stdout >"$iono_run/stdout" & iono_copies=$!
-    cat </job/stderr >"$iono_run/stderr" &
+  iono_folder=/job/run-$iono_run
+  if [ -d "$iono_folder" ] || [ -e /job/full ]; then
+    continue
   fi
-  iono_copies="$iono_copies $!"
-  (cd /job/work && export IONO_TASK IONO_RANK IONO_LEADER && exec $iono_setsid "$@") </dev/null >/job/stdout 2>/job/stderr 3<&-
+  if ! prepare_run; then
+    true >/job/full
+    continue
+  fi
+
+  start_log_copiers
+  run_command "$@"
   iono_code=$?
-  # A process that the command has left may hold the pipes.
-  (sleep 2 && kill $iono_copies) >/dev/null 2>&1 & iono_timer=$!
-  wait $iono_copies
-  kill $iono_timer 2>/dev/null
-  true >"$iono_run/exit-$iono_code"
-  # A client that follows gets the time to see the end.
-  [ -z "$IONO_ONCE" ] || { sleep 2; exit $iono_code; }
+  wait_for_log_copiers
+  true >"$iono_folder/exit-$iono_code"
+
+  if [ -n "$IONO_ONCE" ]; then
+    # A client that follows the run gets the time to see its end.
+    sleep "$iono_exit_delay_seconds"
+    exit "$iono_code"
+  fi
 done

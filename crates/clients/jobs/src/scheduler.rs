@@ -1,101 +1,121 @@
-//! Gives tasks to leases, orders leases while tasks wait, and closes each as soon as it has nothing to do.
+//! The loop of a run: it gives tasks to leases, orders leases for the tasks that still wait, closes leases that have
+//! nothing to do, and then waits until one of these steps has ended.
+//!
+//! It acts on the decisions of others. [`Tasks`] knows what has to run, [`Fleet`] how many leases that needs, [`Supply`]
+//! whether and from whom they are ordered, and [`Outcome`] what becomes of a lease after a task.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use tokio::task::JoinSet;
+use iono_client::{Error, ErrorContext as _, ErrorKind, OrderOptions, Result};
+use tokio::task::{JoinError, JoinSet};
 
 use crate::context::Context;
-use crate::journal::{Attempt, Rental};
-use crate::placement::Placement;
-use crate::supply::{Request, Supply};
-use crate::tasks::Tasks;
-use crate::worker::{Outcome, Worker};
-use crate::{payment, rental};
+use crate::event::JobEvent;
+use crate::fleet::{Demand, Fleet};
+use crate::journal::{Attempt, Entry, NO_PROVIDER, Rental, TaskResult};
+use crate::offer::Offer;
+use crate::outcome::Outcome;
+use crate::provider_groups::ProviderGroups;
+use crate::queue::WaitingTasks;
+use crate::supply::{Consequence, Obstacle, OrderPlan, Stage, Supply};
+use crate::tasks::{Tasks, Verdict};
+use crate::worker::Worker;
+use crate::{payment, rental, task_log};
 
-/// A step may be blocked by a reader of the output.
+/// How long aborted steps may take to end. One may be blocked by a reader of the command's output.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A step that has ended.
 enum Step {
-    Rented(Request, Result<()>),
-    Ran(Worker, Attempt, Result<Outcome>),
-    /// A lease that could not be closed is tried again at the job's end.
-    Released,
+    /// An order has led to a lease with the job's inputs, or has failed.
+    Ordered {
+        index: usize,
+        plan: OrderPlan,
+        result: Result<()>,
+    },
+    Ran {
+        worker: Worker,
+        attempt: Attempt,
+        outcome: Result<Outcome>,
+    },
+    /// A lease was closed. If that has failed, it is tried again at the job's end.
+    Closed,
 }
 
 pub(crate) struct Scheduler {
     context: Arc<Context>,
     tasks: Tasks,
+    fleet: Fleet,
     supply: Supply,
+    /// `None` until the first order is needed.
+    offer: Option<Offer>,
+    /// The orders, tasks and closes that are under way.
     steps: JoinSet<Step>,
+    /// For each lease, the loop that extends it.
     payments: JoinSet<()>,
+    /// The leases that are ready and have no task.
     idle: Vec<Worker>,
-    /// The providers of the rentals that run a task.
-    busy: BTreeMap<usize, u32>,
-    /// The providers that each open order's tasks avoid.
-    renting: BTreeMap<usize, Vec<u32>>,
-    /// Rentals that must not be closed.
+    /// The rentals that have to stay open after this run, which ends with the first of them.
     kept: Vec<usize>,
 }
 
 impl Scheduler {
     pub(crate) fn new(context: Arc<Context>) -> Self {
+        let tasks = Tasks::remaining(context.job.description(), &context.job.state(), context.options.mode);
         Self {
-            tasks: Tasks::remaining(&context),
+            tasks,
+            fleet: Fleet::new(context.spec()),
+            supply: Supply::new(context.spec()),
             context,
-            supply: Supply::default(),
+            offer: None,
             steps: JoinSet::new(),
             payments: JoinSet::new(),
             idle: Vec::new(),
-            busy: BTreeMap::new(),
-            renting: BTreeMap::new(),
             kept: Vec::new(),
         }
     }
 
-    /// Until no task is left, or none can get a lease. Leases may be open afterwards.
+    /// Runs until no task is left, or none can get a lease. Leases may be open afterwards.
     pub(crate) async fn run(&mut self) -> Result<()> {
         self.take_over_rentals();
-        while self.kept.is_empty() && !self.tasks.is_over {
-            self.queue_join();
+        while self.kept.is_empty() && !self.tasks.has_ended_early() {
+            self.queue_join_if_due();
             self.dispatch().await?;
-            // Checks that no other provider can make were dropped.
-            if self.queue_join() {
+            // The dispatch may have dropped the last checks, for lack of a second provider.
+            if self.queue_join_if_due() {
                 continue;
             }
-            self.context.emit(self.tasks.progress(self.busy.len()));
-            if self.tasks.queue.is_empty() && self.busy.is_empty() {
+            self.context.emit(self.tasks.progress(self.fleet.busy_count()));
+            if self.tasks.queue.is_empty() && self.fleet.busy_count() == 0 {
                 break;
             }
-            let step = self.steps.join_next().await.ok_or_else(|| self.supply.failure(&self.context))?;
-            self.handle(step.or_fail(ErrorKind::Failed, "a step of the job has failed")?)?;
+            match self.steps.join_next().await {
+                Some(step) => self.handle(step)?,
+                // Tasks wait, and nothing is under way that could bring them a lease.
+                None => return Err(self.no_lease_error()),
+            }
         }
         Ok(())
-    }
-
-    fn queue_join(&mut self) -> bool {
-        self.busy.is_empty() && self.tasks.queue_join(&self.context)
     }
 
     /// Ends the tasks that run; outputs that are on their way arrive.
     pub(crate) async fn stop_tasks(&mut self) -> Result<()> {
         self.context.stop.cancel();
-        while !self.busy.is_empty()
+        while self.fleet.busy_count() > 0
             && let Some(step) = self.steps.join_next().await
         {
-            self.handle(step.or_fail(ErrorKind::Failed, "a step of the job has failed")?)?;
+            self.handle(step)?;
         }
         Ok(())
     }
 
-    /// Ends all steps. Gives the rentals that have to stay, also those whose tasks go on.
+    /// Aborts all steps. Returns the rentals that have to stay open, among them those whose tasks go on.
     pub(crate) async fn end(mut self) -> Vec<usize> {
         self.payments.shutdown().await;
         drop(tokio::time::timeout(STOP_TIMEOUT, self.steps.shutdown()).await);
-        self.kept.into_iter().chain(self.busy.into_keys()).collect()
+        self.kept.extend(self.fleet.busy_rentals());
+        self.kept
     }
 
     /// Continues with the leases of an earlier process. Those without a task are closed.
@@ -106,171 +126,281 @@ impl Scheduler {
             match attempt {
                 Some(attempt) => {
                     let worker = self.add_worker(&rental);
-                    self.start(worker, attempt);
+                    self.spawn_attempt(worker, attempt);
                 }
-                None => self.release(rental.index),
+                None => self.spawn_close(rental.index),
             }
         }
     }
 
+    /// Returns whether the join of an array was queued.
+    fn queue_join_if_due(&mut self) -> bool {
+        self.fleet.busy_count() == 0 && self.tasks.queue_join_if_due(&self.context.job.state())
+    }
+
+    /// Starts all steps that can start now.
+    async fn dispatch(&mut self) -> Result<()> {
+        if self.context.spec().is_spread && !self.tasks.queue.is_empty() {
+            // The tasks of a spread job are its nodes, and none starts until each has a lease.
+            if self.idle.len() != self.context.spec().max_leases() {
+                return self.order_missing_nodes().await;
+            }
+            let leases_by_rank: Vec<u64> = self.idle.iter().map(Worker::lease_id).collect();
+            self.context.client.join_network(&leases_by_rank).await?;
+        }
+        loop {
+            self.give_tasks_to_idle_leases()?;
+            let stranded = self.order_leases().await?;
+            if stranded.is_empty() {
+                break;
+            }
+            for waiting in stranded {
+                self.tasks.queue.stop_avoiding(&waiting.avoided);
+            }
+        }
+        if !self.fleet.keeps_idle_leases(!self.tasks.queue.is_empty()) {
+            for worker in std::mem::take(&mut self.idle) {
+                self.spawn_close(worker.index);
+            }
+        }
+        Ok(())
+    }
+
+    async fn order_missing_nodes(&mut self) -> Result<()> {
+        self.order_leases().await?;
+        if self.fleet.has_open_orders() { Ok(()) } else { Err(self.no_lease_error()) }
+    }
+
+    fn give_tasks_to_idle_leases(&mut self) -> Result<()> {
+        for worker in std::mem::take(&mut self.idle) {
+            let Some(item) = self.tasks.queue.take(worker.provider) else {
+                self.idle.push(worker);
+                continue;
+            };
+            let mut journal = self.context.job.lock_journal();
+            let attempt = Attempt { run: journal.state().next_run, task: item.task, is_check: item.is_check };
+            journal.append(Entry::Started { rental: worker.index, attempt })?;
+            drop(journal);
+            self.spawn_attempt(worker, attempt);
+        }
+        Ok(())
+    }
+
+    /// Orders what the waiting tasks need. Returns the retries and checks for which no other provider can be had.
+    async fn order_leases(&mut self) -> Result<Vec<WaitingTasks>> {
+        let mut stranded = Vec::new();
+        for waiting in self.tasks.queue.waiting() {
+            let Demand::Leases(count) = self.fleet.demand(&waiting, self.idle.len()) else { continue };
+            if let Err(error) = self.quote_once().await {
+                if self.steps.is_empty() {
+                    return Err(error);
+                }
+                // The tasks of an earlier process go on, and the market is asked again after the next step.
+                continue;
+            }
+            for orders_left in (1..=count).rev() {
+                let Some(order) = self.reserve_order(&waiting.avoided, orders_left)? else { break };
+                self.spawn_order(order);
+            }
+            if waiting.avoids_providers() && !self.fleet.has_open_orders() {
+                stranded.push(waiting);
+            }
+        }
+        Ok(stranded)
+    }
+
+    async fn quote_once(&mut self) -> Result<()> {
+        if self.offer.is_none() {
+            let offer = Offer::quote(&self.context).await?;
+            self.supply.set_groups(ProviderGroups::new(&offer.providers, self.context.spec().max_leases()));
+            self.offer = Some(offer);
+        }
+        Ok(())
+    }
+
+    /// Writes the next order into the journal, which reserves its money. `None` if the supply plans none. The journal
+    /// stays locked meanwhile, so no extension reserves the same money.
+    fn reserve_order(&mut self, avoided: &[u32], orders_left: usize) -> Result<Option<ReservedOrder>> {
+        let Some(offer) = &self.offer else { return Ok(None) };
+        let mut journal = self.context.job.lock_journal();
+        let budget_left = self.context.budget.left(journal.state().cost());
+        let Ok(plan) = self.supply.plan_order(avoided, orders_left, &offer.price, budget_left) else {
+            return Ok(None);
+        };
+        let index = journal.state().rentals.len();
+        journal.append(Entry::Rental(Rental {
+            index,
+            seconds: plan.prepayment.seconds,
+            cost: plan.prepayment.max_cost,
+            ..Rental::default()
+        }))?;
+        Ok(Some(ReservedOrder { index, options: offer.options_for(&plan), plan }))
+    }
+
+    fn spawn_order(&mut self, order: ReservedOrder) {
+        let ReservedOrder { index, plan, options } = order;
+        let context = Arc::clone(&self.context);
+        self.fleet.order_opened(index, plan.avoided.clone());
+        self.steps.spawn(async move {
+            let result = rental::start(&context, index, options).await;
+            if result.is_err() {
+                drop(rental::close(&context.client, &context.job, index).await);
+            }
+            Step::Ordered { index, plan, result }
+        });
+    }
+
+    fn spawn_attempt(&mut self, mut worker: Worker, attempt: Attempt) {
+        let context = Arc::clone(&self.context);
+        self.fleet.task_started(worker.index, worker.provider);
+        self.steps.spawn(async move {
+            let outcome = worker.run(&context, attempt).await;
+            Step::Ran { worker, attempt, outcome }
+        });
+    }
+
+    fn spawn_close(&mut self, index: usize) {
+        let context = Arc::clone(&self.context);
+        self.steps.spawn(async move {
+            drop(rental::close(&context.client, &context.job, index).await);
+            Step::Closed
+        });
+    }
+
+    /// Makes the worker of a lease, and keeps the lease paid from now on.
     fn add_worker(&mut self, rental: &Rental) -> Worker {
-        let (context, index) = (Arc::clone(&self.context), rental.index);
+        let context = Arc::clone(&self.context);
+        let index = rental.index;
         self.payments.spawn(async move { payment::keep_paid(&context, index).await });
         Worker::new(&self.context, rental)
     }
 
-    async fn dispatch(&mut self) -> Result<()> {
-        if self.context.spec().is_spread && !self.tasks.queue.is_empty() && !self.gather_nodes().await? {
-            return Ok(());
-        }
-        loop {
-            for worker in std::mem::take(&mut self.idle) {
-                match self.tasks.start(&self.context, worker.index, worker.provider)? {
-                    Some(attempt) => self.start(worker, attempt),
-                    None => self.idle.push(worker),
-                }
-            }
-            let unserved = self.order_leases().await?;
-            if unserved.is_empty() {
-                break;
-            }
-            unserved.iter().for_each(|avoided| self.tasks.queue.allow_any(avoided));
-        }
-        // While an order is open, an idle lease may still be the only one for a task.
-        if self.renting.is_empty() || self.tasks.queue.is_empty() {
-            for worker in std::mem::take(&mut self.idle) {
-                self.release(worker.index);
-            }
-        }
-        Ok(())
-    }
-
-    /// Orders a lease for each node of a spread job. Once all are ready, joins them in the order of their ranks.
-    async fn gather_nodes(&mut self) -> Result<bool> {
-        if self.idle.len() == self.context.spec().parallel() {
-            let leases: Vec<u64> = self.idle.iter().map(Worker::lease_id).collect();
-            return self.context.client.join_network(&leases).await.map(|_| true);
-        }
-        self.order_leases().await?;
-        if self.renting.is_empty() { Err(self.supply.failure(&self.context)) } else { Ok(false) }
-    }
-
-    /// Gives the groups of tasks for which no other provider can be had.
-    async fn order_leases(&mut self) -> Result<Vec<Vec<u32>>> {
-        let mut unserved = Vec::new();
-        for (avoided, count) in self.tasks.queue.groups() {
-            let gathered = if self.context.spec().is_spread { self.idle.len() } else { 0 };
-            let room = self
-                .context
-                .spec()
-                .parallel()
-                .saturating_sub(self.busy.len() + self.renting.len() + gathered);
-            let ordered = self.renting.values().filter(|open| **open == avoided).count();
-            let is_served = self.busy.values().any(|provider| !avoided.contains(provider));
-            if room == 0 || (!avoided.is_empty() && is_served) {
-                continue;
-            }
-            if self.supply.placement.is_none() {
-                match Placement::quote(&self.context).await {
-                    Ok(placement) => self.supply.placement = Some(placement),
-                    // Tasks of an earlier process go on.
-                    Err(_) if !self.steps.is_empty() => continue,
-                    Err(error) => return Err(error),
-                }
-            }
-            for wanted in (1..=room.min(count.saturating_sub(ordered))).rev() {
-                let Some(request) = self.supply.request(&self.context, &avoided, wanted)? else { break };
-                self.rent(request);
-            }
-            if !avoided.is_empty() && self.renting.is_empty() {
-                unserved.push(avoided);
-            }
-        }
-        Ok(unserved)
-    }
-
-    fn rent(&mut self, request: Request) {
-        let context = Arc::clone(&self.context);
-        self.renting.insert(request.index, request.avoided.clone());
-        self.steps.spawn(async move {
-            let started = rental::start(&context, request.index, request.options.clone()).await;
-            if started.is_err() {
-                drop(rental::close(&context.client, &context.job, request.index).await);
-            }
-            Step::Rented(request, started)
-        });
-    }
-
-    fn start(&mut self, mut worker: Worker, attempt: Attempt) {
-        let context = Arc::clone(&self.context);
-        self.busy.insert(worker.index, worker.provider);
-        self.steps.spawn(async move {
-            let outcome = worker.run(&context, attempt).await;
-            Step::Ran(worker, attempt, outcome)
-        });
-    }
-
-    fn release(&mut self, index: usize) {
-        let context = Arc::clone(&self.context);
-        self.steps.spawn(async move {
-            drop(rental::close(&context.client, &context.job, index).await);
-            Step::Released
-        });
-    }
-
-    fn handle(&mut self, step: Step) -> Result<()> {
-        match step {
-            Step::Rented(request, started) => {
-                let rental = self.context.job.rental(request.index);
-                self.renting.remove(&request.index);
-                match started {
+    fn handle(&mut self, step: Result<Step, JoinError>) -> Result<()> {
+        match step.or_fail(ErrorKind::Failed, "a step of the job has failed")? {
+            Step::Ordered { index, plan, result } => {
+                let rental = self.context.job.rental(index);
+                self.fleet.order_ended(index);
+                match result {
                     Ok(()) => {
                         let worker = self.add_worker(&rental);
                         self.idle.push(worker);
                     }
-                    Err(error) => self.supply.not_rented(&self.context, request, rental.provider, error),
+                    Err(error) => self.handle_failed_order(&rental, plan, error),
                 }
             }
-            Step::Ran(worker, attempt, outcome) => {
-                self.busy.remove(&worker.index);
-                return self.handle_outcome(worker, attempt, outcome?);
+            Step::Ran { worker, attempt, outcome } => {
+                self.fleet.task_ended(worker.index);
+                self.handle_outcome(worker, attempt, outcome?)?;
             }
-            Step::Released => self.supply.released(),
+            Step::Closed => self.supply.lease_closed(),
         }
         Ok(())
+    }
+
+    fn handle_failed_order(&mut self, rental: &Rental, plan: OrderPlan, error: Error) {
+        let stage = if rental.provider != NO_PROVIDER {
+            Stage::Leased { provider: rental.provider }
+        } else if rental.order.is_some() {
+            Stage::Unmatched
+        } else {
+            Stage::NotPlaced
+        };
+        let is_dry_run = error.plan.is_some();
+        let is_reported = match self.supply.order_failed(plan, stage, error.clone()) {
+            Consequence::AvoidProvider(_) => true,
+            Consequence::DissolveGroup(_) => false,
+            // An array may go on with its other leases. Any other job ends, and shows this error then.
+            Consequence::GiveUp | Consequence::StopAsking => {
+                self.context.spec().array.is_some() && !is_dry_run
+            }
+        };
+        if is_reported {
+            self.context.emit(JobEvent::NotRented { error });
+        }
     }
 
     fn handle_outcome(&mut self, worker: Worker, attempt: Attempt, outcome: Outcome) -> Result<()> {
         let index = worker.index;
         match outcome {
-            Outcome::Usable(result) => {
-                self.supply.worked();
+            Outcome::LeaseUsable(result) => {
+                self.supply.task_ran();
                 self.idle.push(worker);
-                self.tasks.finish(&self.context, index, attempt, result)?;
+                self.finish_attempt(index, attempt, result)?;
             }
-            Outcome::Ended(result) => {
-                self.tasks.finish(&self.context, index, attempt, result)?;
-                self.release(index);
+            Outcome::LeaseEnded(result) => {
+                self.finish_attempt(index, attempt, result)?;
+                self.spawn_close(index);
             }
-            Outcome::Lost(result) => {
-                self.supply.lost(worker.provider, Error::new(ErrorKind::Provider, &result));
-                self.tasks.finish(&self.context, index, attempt, result)?;
-                self.release(index);
+            Outcome::ProviderFailed(result) => {
+                self.supply.provider_failed(worker.provider, Error::new(ErrorKind::Provider, &result));
+                self.finish_attempt(index, attempt, result)?;
+                self.spawn_close(index);
             }
             Outcome::Stopped => {}
             Outcome::Detached => self.kept.push(index),
             Outcome::Unfetched(error) => {
                 self.kept.push(index);
-                let id = self.context.job.id();
-                let hint = format!(
-                    "leases with tasks stay until their paid time ends: `iono jobs fetch {id}` tries again, \
-                     `iono cp` takes single files from /job/work, `iono jobs cancel {id}` gives them up"
-                );
-                return Err(
-                    Error { message: format!("the outputs are not fetched: {error}"), ..error }.hint(hint)
-                );
+                return Err(unfetched_error(self.context.job.id(), error));
             }
         }
         Ok(())
     }
+
+    /// Writes the result of an attempt into the journal, and tells the tenant if it is bad.
+    fn finish_attempt(&mut self, rental: usize, attempt: Attempt, result: TaskResult) -> Result<()> {
+        let job = &self.context.job;
+        let entry = Entry::Finished { rental, is_check: attempt.is_check, result: result.clone() };
+        job.lock_journal().append(entry)?;
+        let verdict = self.tasks.finish(job.description(), &job.state(), attempt, &result);
+        match verdict {
+            Verdict::Good => {}
+            Verdict::Differs { first_provider } => {
+                let providers = [first_provider, result.provider];
+                self.context.emit(JobEvent::Differs { task: attempt.task, providers });
+            }
+            Verdict::Failed { is_retried } => {
+                let log = Some(task_log::path(&self.context, attempt)).filter(|log| log.exists());
+                self.context.emit(JobEvent::TaskFailed { result, is_retried, log });
+            }
+        }
+        Ok(())
+    }
+
+    /// The error of a job whose tasks are left without a lease.
+    fn no_lease_error(&self) -> Error {
+        let context = &self.context;
+        match self.supply.last_obstacle() {
+            Obstacle::Failure { error, was_free } => {
+                let has_paid = !context.job.state().cost().is_zero();
+                // The hint says that nothing is paid. That holds for the one order, but not for the job.
+                if *was_free && has_paid { Error { hint: None, ..error.clone() } } else { error.clone() }
+            }
+            Obstacle::BudgetTooSmall { needed, left } => {
+                let who = if context.spec().is_spread { "the nodes need" } else { "a lease needs" };
+                let needed = context.token.show(*needed);
+                let left = context.token.show(*left);
+                Error::new(ErrorKind::Funds, format!("{who} {needed} of the budget, and {left} are left"))
+                    .hint("raise --budget, which `iono jobs resume` takes too")
+            }
+            Obstacle::NoProviderLeft => {
+                Error::new(ErrorKind::NoMatch, "no provider is left that may run the job")
+            }
+        }
+    }
+}
+
+/// An order that is in the journal, and is not sent yet.
+struct ReservedOrder {
+    /// The index of its rental.
+    index: usize,
+    plan: OrderPlan,
+    options: OrderOptions,
+}
+
+fn unfetched_error(job: &str, cause: Error) -> Error {
+    let hint = format!(
+        "leases with tasks stay until their paid time ends: `iono jobs fetch {job}` tries again, \
+         `iono cp` takes single files from /job/work, `iono jobs cancel {job}` gives them up"
+    );
+    Error { message: format!("the outputs are not fetched: {cause}"), ..cause }.hint(hint)
 }

@@ -3,31 +3,31 @@
 use std::collections::BTreeMap;
 
 use iono_client::order::Deployed;
-use iono_client::{Client, ErrorContext as _, ErrorKind, Manifest, Result, U256};
+use iono_client::{Client, Manifest, Result, U256};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use ts_rs::TS;
 
-use crate::manifest;
-use crate::placement::{listed_prices, no_price, order_options, usual_max_rate};
-use crate::spec::{Size, Terms};
+use crate::manifest_builder::{ManifestBuilder, validate};
+use crate::offer::{listed_prices, no_price, order_options, usual_max_rate, wait_for_listed_prices};
+use crate::scripts;
+use crate::spec::{DEFAULT_PAID_SECONDS, Size, Terms};
 
-/// Notebooks save large files, and models answer slowly: bytes, and milliseconds.
-const HTTP_LIMITS: (u32, u32) = (100 << 20, 600_000);
+const SECRET_BYTES: usize = 16;
 
 /// What a template says of its service.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct ServiceSection {
-    /// For `/bin/sh`, in place of the image's entry point.
+    /// A script for `/bin/sh` that runs in place of the image's entry point.
     pub(crate) script: Option<String>,
     pub(crate) env: BTreeMap<String, String>,
     /// The variable that gets the secret.
     pub(crate) secret: Option<String>,
-    /// Gets a public URL.
+    /// The port that gets a public URL.
     pub(crate) http_port: Option<u16>,
     /// What follows the URL; `SECRET` stands for the secret.
     pub(crate) url_path: Option<String>,
+    /// The path that answers once the service is ready.
     pub(crate) ready_path: Option<String>,
     /// Where its persistent volume is.
     pub(crate) volume: Option<String>,
@@ -87,8 +87,10 @@ impl Service {
         section: ServiceSection,
     ) -> Self {
         env.extend(section.env.clone());
-        env.extend(section.secret.clone().map(|name| (name, hex::encode(rand::random::<[u8; 16]>()))));
-        let terms = Terms { duration: 3_600, ..Terms::default() };
+        if let Some(variable) = &section.secret {
+            env.insert(variable.clone(), hex::encode(rand::random::<[u8; SECRET_BYTES]>()));
+        }
+        let terms = Terms { duration: DEFAULT_PAID_SECONDS, ..Terms::default() };
         Self { image: image.to_owned(), env, size, terms, name: name.to_owned(), section }
     }
 
@@ -100,65 +102,78 @@ impl Service {
         Some(self.section.url_path.as_ref()?.replace("SECRET", self.secret().unwrap_or_default()))
     }
 
-    /// Its manifest in YAML.
+    /// Its manifest in YAML. Fails if that is not valid.
     pub(crate) fn text(&self) -> Result<String> {
         let section = &self.section;
-        let env: Vec<String> = self.env.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let mut service = json!({"image": self.image, "env": env});
+        let mut builder = ManifestBuilder::new(&self.name, &self.name, &self.image, &self.size);
+        builder.on_light_nodes(self.terms.light_nodes);
+        builder.variables(&self.env);
         if let Some(script) = &section.script {
-            (service["init"], service["command"]) = (true.into(), json!(["/bin/sh", "-c", script]));
+            builder.command(scripts::shell_command(script));
         }
         if let Some(port) = section.http_port {
-            let options = json!({"max_body_size": HTTP_LIMITS.0, "read_timeout": HTTP_LIMITS.1});
-            service["expose"] =
-                json!([{"port": port, "as": 80, "http_options": options, "to": [{"global": true}]}]);
+            builder.http_port(port);
         }
         if let Some(path) = &section.ready_path {
-            service["ready"] = json!({"path": path, "within": "30m"});
+            builder.ready_path(path);
         }
         if let Some(mount) = &section.volume {
-            service["params"] = json!({"storage": {"work": {"mount": mount}}});
+            builder.volume(mount);
         }
-        let document = manifest::document(&self.name, (&self.name, service), 1, &self.size, &self.terms);
-        let text =
-            serde_saphyr::to_string(&document).or_fail(ErrorKind::Failed, "cannot write the manifest")?;
-        manifest::parse(&Manifest::from_text(&text)).map(|_| text)
+        let text = builder.readable_text()?;
+        validate(&Manifest::from_text(&text))?;
+        Ok(text)
     }
 
-    /// Its manifest and its usual price. Nothing is ordered.
+    /// Makes the service's manifest, and asks for its usual price. Nothing is ordered.
     pub async fn prepare(&self, client: &Client) -> Result<ServiceManifest> {
-        let (text, tokens) = (self.text()?, client.tokens().await?);
+        let text = self.text()?;
+        let tokens = client.tokens().await?;
         let token = client.pick_token(&tokens, self.terms.token.as_deref())?;
-        let listed =
-            client.listed_prices(&Manifest::from_text(&text), &order_options(&self.terms, token)).await?;
-        let (secret, connect) = (self.secret().map(str::to_owned), self.section.connect.clone());
+        let options = order_options(&self.terms, token);
+        let listed = listed_prices(client, &Manifest::from_text(&text), &options).await?;
         Ok(ServiceManifest {
             text,
-            secret,
+            secret: self.secret().map(str::to_owned),
             url_path: self.url_path(),
-            connect,
+            connect: self.section.connect.clone(),
             max_rate: usual_max_rate(&listed, token),
         })
     }
 
-    /// Orders it, and waits until it answers.
+    /// Orders the service, and waits until it answers.
     pub async fn start(&self, client: &Client) -> Result<StartedService> {
-        let (manifest, tokens) = (Manifest::from_text(self.text()?), client.tokens().await?);
+        let manifest = Manifest::from_text(self.text()?);
+        let tokens = client.tokens().await?;
         let token = client.pick_token(&tokens, self.terms.token.as_deref())?;
-        let limit = self.terms.budget.as_ref().map_or(Ok(U256::MAX), |budget| token.parse(budget))?;
+        let max_cost = match &self.terms.budget {
+            Some(budget) => token.parse(budget)?,
+            None => U256::MAX,
+        };
         let mut options = order_options(&self.terms, token);
         if options.price.max_rate.is_none() {
-            let usual = usual_max_rate(&listed_prices(client, &manifest, &options).await?, token);
-            options.price.max_rate = Some(usual.ok_or_else(|| no_price(options.needs))?);
+            let listed = wait_for_listed_prices(client, &manifest, &options).await?;
+            let usual = usual_max_rate(&listed, token).ok_or_else(|| no_price(options.needs))?;
+            options.price.max_rate = Some(usual);
         }
         options.timeout += manifest.ready_within();
-        let deployed = client.place_order_within(&manifest, &options, limit).await?.wait().await?;
-        let path = self.url_path();
-        let url = deployed.urls.first().map(|url| {
-            path.map_or_else(|| url.clone(), |path| format!("{}{path}", url.trim_end_matches('/')))
-        });
-        let connect =
-            self.section.connect.as_ref().map(|line| line.replace("LEASE", &deployed.lease.to_string()));
-        Ok(StartedService { deployed, url, secret: self.secret().map(str::to_owned), connect })
+
+        let order = client.place_order_within(&manifest, &options, max_cost).await?;
+        let deployed = order.wait().await?;
+        let lease = deployed.lease.to_string();
+        Ok(StartedService {
+            url: deployed.urls.first().map(|lease_url| self.page_url(lease_url)),
+            secret: self.secret().map(str::to_owned),
+            connect: self.section.connect.as_ref().map(|line| line.replace("LEASE", &lease)),
+            deployed,
+        })
+    }
+
+    /// The page that the tenant opens.
+    fn page_url(&self, lease_url: &str) -> String {
+        match self.url_path() {
+            Some(path) => format!("{}{path}", lease_url.trim_end_matches('/')),
+            None => lease_url.to_owned(),
+        }
     }
 }

@@ -7,20 +7,29 @@ use std::path::{Path, PathBuf};
 use iono_client::order::{Needs, ProviderFilter};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::Region;
+use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
 use crate::job_path::{JobPath, WORK_FOLDER};
 use crate::task_range::{JOIN_TASK, TaskRange};
 
 /// Shortest time that a lease is paid for.
-pub(crate) const MIN_SECONDS: u32 = 60;
+pub(crate) const MIN_PAID_SECONDS: u32 = 60;
 /// Most providers that an order can allow or deny.
-pub(crate) const MAX_LISTED: usize = 8;
+pub(crate) const MAX_LISTED_PROVIDERS: usize = 8;
 /// Each node takes one of the 32 streams that a provider allows a wallet, and a copy another.
 const MAX_NODES: u32 = 24;
 const MAX_PARALLEL: u32 = 256;
-/// How long a detached job is paid ahead unless the tenant says, and how long its outputs have to stay.
-const DAY: u32 = 86_400;
+/// How long a lease is paid ahead unless the tenant says.
+pub(crate) const DEFAULT_PAID_SECONDS: u32 = HOUR as u32;
+/// How long a detached job is paid ahead unless the tenant says.
+const DETACHED_PAID_SECONDS: u32 = DAY as u32;
+/// How long a provider has to keep the outputs of a detached job.
+const KEPT_OUTPUT_SECONDS: u64 = DAY;
+const ARRAY_RETRIES: u32 = 2;
+/// An array soon gives up a silent provider, since its tasks can run elsewhere.
+const ARRAY_PROVIDER_TIMEOUT_SECONDS: u32 = 60;
+const SINGLE_TASK_PROVIDER_TIMEOUT_SECONDS: u32 = 600;
 
 /// A job. It has no `Debug`, since variables may be secrets.
 #[derive(Clone, Serialize, Deserialize)]
@@ -72,7 +81,7 @@ pub struct Size {
     pub cpus: String,
     /// Memory.
     pub memory: String,
-    /// Of the working directory. The rest of the container may take as much again.
+    /// The size of the working directory. The rest of the container may take as much again.
     pub disk: String,
     /// Number of GPUs.
     pub gpus: u32,
@@ -90,11 +99,22 @@ impl Size {
         gpu_model: Option<String>,
         gpus: Option<u32>,
     ) {
-        for (field, given) in [(&mut self.cpus, cpus), (&mut self.memory, memory), (&mut self.disk, disk)] {
-            *field = given.unwrap_or(std::mem::take(field));
+        if let Some(cpus) = cpus {
+            self.cpus = cpus;
         }
-        self.gpus = gpus.unwrap_or(self.gpus.max(gpu_model.is_some().into()));
-        self.gpu_model = gpu_model.or(self.gpu_model.take());
+        if let Some(memory) = memory {
+            self.memory = memory;
+        }
+        if let Some(disk) = disk {
+            self.disk = disk;
+        }
+        if gpu_model.is_some() {
+            self.gpu_model = gpu_model;
+            self.gpus = self.gpus.max(1);
+        }
+        if let Some(gpus) = gpus {
+            self.gpus = gpus;
+        }
     }
 }
 
@@ -145,16 +165,17 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// The tenant's choice without some more providers; `None` if none is left.
+    /// Who may bid by the tenant's choice, without the avoided providers; `None` if nobody is left. An order can deny
+    /// only a few providers, so the last of many avoided ones may still bid.
     pub(crate) fn filter(&self, avoided: &[u32]) -> Option<ProviderFilter> {
         if self.allow.is_empty() {
             let mut denied = self.deny.clone();
-            denied.extend(avoided.iter().take(MAX_LISTED.saturating_sub(denied.len())));
-            return Some(if denied.is_empty() {
-                ProviderFilter::Anyone
-            } else {
-                ProviderFilter::Denied(denied)
-            });
+            let room = MAX_LISTED_PROVIDERS.saturating_sub(denied.len());
+            denied.extend(avoided.iter().take(room));
+            if denied.is_empty() {
+                return Some(ProviderFilter::Anyone);
+            }
+            return Some(ProviderFilter::Denied(denied));
         }
         let allowed: Vec<u32> = self.allow.iter().copied().filter(|id| !avoided.contains(id)).collect();
         (!allowed.is_empty()).then_some(ProviderFilter::Allowed(allowed))
@@ -164,7 +185,12 @@ impl Terms {
 impl JobSpec {
     /// A job with the defaults of `iono run`. One long task is worth waiting for, and may not be safe to repeat.
     pub fn new(image: String, command: Vec<String>, array: Option<Array>) -> Self {
-        let (retries, provider_timeout) = if array.is_some() { (2, 60) } else { (0, 600) };
+        let retries = if array.is_some() { ARRAY_RETRIES } else { 0 };
+        let provider_timeout = if array.is_some() {
+            ARRAY_PROVIDER_TIMEOUT_SECONDS
+        } else {
+            SINGLE_TASK_PROVIDER_TIMEOUT_SECONDS
+        };
         Self {
             image,
             command,
@@ -183,39 +209,47 @@ impl JobSpec {
             is_detached: false,
             runs_once: false,
             is_interactive: false,
-            terms: Terms { duration: 3_600, ..Terms::default() },
+            terms: Terms { duration: DEFAULT_PAID_SECONDS, ..Terms::default() },
         }
     }
 
     /// Makes it a job that goes on without this process, for at most `limit` seconds. Billing ends with its command; on
     /// an older market only with the limit, so one is needed there.
     pub async fn detach(&mut self, client: &Client, limit: Option<u32>) -> Result<()> {
-        (self.is_detached, self.runs_once) = (true, client.has_completion().await?);
-        self.terms.duration = limit.or(self.runs_once.then_some(DAY)).ok_or_else(|| {
-            Error::new(ErrorKind::Usage, "this market bills a detached job also after its command has ended")
-                .hint("name a time limit with --duration")
-        })?;
+        self.runs_once = client.has_completion().await?;
+        self.is_detached = true;
+        self.terms.duration = match limit {
+            Some(seconds) => seconds,
+            None if self.runs_once => DETACHED_PAID_SECONDS,
+            None => {
+                let why = "this market bills a detached job also after its command has ended";
+                return Err(Error::new(ErrorKind::Usage, why).hint("name a time limit with --duration"));
+            }
+        };
         Ok(())
     }
 
-    /// The numbers of its tasks. Each node of a spread job is a task.
+    /// The numbers of its tasks, with the join last. Each node of a spread job is a task.
     pub(crate) fn tasks(&self) -> Vec<u32> {
-        match &self.array {
-            Some(array) => {
-                array.tasks.tasks().iter().copied().chain(array.has_join.then_some(JOIN_TASK)).collect()
-            }
-            None => (0..self.nodes / self.replicas()).collect(),
+        let Some(array) = &self.array else { return (0..self.leases_of_cluster()).collect() };
+        let mut tasks: Vec<u32> = array.tasks.tasks().iter().copied().collect();
+        if array.has_join {
+            tasks.push(JOIN_TASK);
         }
+        tasks
     }
 
     /// Gives inputs and outputs in buckets their places in the job's folder.
     pub(crate) fn place_buckets(&mut self, folder: &Path) {
-        let inputs =
-            self.inputs.iter_mut().enumerate().map(|(number, input)| (format!("in-{number}"), input));
-        for (name, path) in inputs.chain(self.output.iter_mut().map(|output| ("out".to_owned(), output))) {
-            if path.bucket.is_some() {
-                path.local = folder.join(name);
+        for (number, input) in self.inputs.iter_mut().enumerate() {
+            if input.bucket.is_some() {
+                input.local = folder.join(format!("in-{number}"));
             }
+        }
+        if let Some(output) = &mut self.output
+            && output.bucket.is_some()
+        {
+            output.local = folder.join("out");
         }
     }
 
@@ -223,7 +257,7 @@ impl JobSpec {
         self.array.as_ref().is_some_and(|array| array.has_join)
     }
 
-    /// The nodes of one lease.
+    /// The number of nodes in one lease.
     pub(crate) fn replicas(&self) -> u32 {
         if self.is_spread { 1 } else { self.nodes.max(1) }
     }
@@ -233,73 +267,98 @@ impl JobSpec {
         if self.is_spread { task } else { 0 }
     }
 
+    /// What a provider has to offer beside the resources.
     pub(crate) fn needs(&self) -> Needs {
         Needs {
             private_network: self.is_spread,
-            kept_volumes_seconds: if self.runs_once { DAY.into() } else { 0 },
+            kept_volumes_seconds: if self.runs_once { KEPT_OUTPUT_SECONDS } else { 0 },
         }
     }
 
-    pub(crate) fn parallel(&self) -> usize {
-        self.array.as_ref().map_or(self.nodes / self.replicas(), |array| array.parallel) as usize
+    /// The number of leases that hold all nodes: one, unless the job is spread.
+    fn leases_of_cluster(&self) -> u32 {
+        self.nodes / self.replicas()
+    }
+
+    /// The most leases that run tasks at a time.
+    pub(crate) fn max_leases(&self) -> usize {
+        match &self.array {
+            Some(array) => array.parallel as usize,
+            None => self.leases_of_cluster() as usize,
+        }
     }
 
     /// Finds what would fail only after a lease is paid.
     pub(crate) fn check(&self) -> Result<()> {
-        let refuse = |why: String| Err(Error::new(ErrorKind::Usage, why));
-        if self.command.is_empty() {
-            return refuse("the job has no command; write it after `--`".to_owned());
-        }
-        if !(1..=MAX_NODES).contains(&self.nodes) {
-            return refuse(format!("a job has 1 to {MAX_NODES} nodes"));
-        }
-        if !(1..=MAX_PARALLEL as usize).contains(&self.parallel()) {
-            return refuse(format!("an array has 1 to {MAX_PARALLEL} leases at a time"));
-        }
-        let is_plain =
-            self.array.is_none() && self.retries == 0 && !self.is_detached && !self.terms.light_nodes;
-        if self.is_spread && (self.nodes < 2 || !is_plain) {
-            return refuse(
-                "--spread needs several --nodes, and excludes --array, --retries, --detach and --light-nodes"
-                    .to_owned(),
-            );
-        }
-        if self.array.is_some() && (self.is_detached || self.is_interactive || !self.ports.is_empty()) {
-            return refuse("an array excludes --detach, --interactive and --publish".to_owned());
-        }
-        if self.has_join() && self.output.is_none() {
-            return refuse("the join needs the outputs of the other tasks: name --out".to_owned());
-        }
-        if self.terms.duration < MIN_SECONDS {
-            return refuse(format!("a lease is paid for at least {MIN_SECONDS} seconds"));
-        }
-        if let Some(name) = self.env.keys().find(|name| name.starts_with("IONO_")) {
-            return refuse(format!("{name}: variables that start with IONO_ are set by the job"));
-        }
-        for input in &self.inputs {
-            let shown = input.bucket.as_ref().map_or(input.local.display().to_string(), ToString::to_string);
-            if input.bucket.is_none() {
-                input
-                    .local
-                    .metadata()
-                    .or_fail(ErrorKind::Usage, format_args!("cannot read the input {shown}"))?;
-            }
-            if self.output.as_ref().is_some_and(|output| Path::new(&input.remote).starts_with(&output.remote))
-            {
-                return refuse(format!(
-                    "the input {shown} is in the output folder, which each task gets empty"
-                ));
-            }
-        }
-        if self.output.as_ref().is_some_and(|output| output.remote == WORK_FOLDER) {
-            return refuse("the outputs need a folder of their own, such as `results`".to_owned());
-        }
+        self.check_options()?;
+        self.check_paths()?;
         for (port, _) in &self.ports {
             TcpListener::bind((Ipv4Addr::LOCALHOST, *port))
                 .or_fail(ErrorKind::Usage, format_args!("cannot listen on port {port}"))?;
         }
         Ok(())
     }
+
+    fn check_options(&self) -> Result<()> {
+        if self.command.is_empty() {
+            return refuse("the job has no command; write it after `--`");
+        }
+        if !(1..=MAX_NODES).contains(&self.nodes) {
+            return refuse(format!("a job has 1 to {MAX_NODES} nodes"));
+        }
+        if !(1..=MAX_PARALLEL as usize).contains(&self.max_leases()) {
+            return refuse(format!("an array has 1 to {MAX_PARALLEL} leases at a time"));
+        }
+        let can_be_spread =
+            self.array.is_none() && self.retries == 0 && !self.is_detached && !self.terms.light_nodes;
+        if self.is_spread && (self.nodes < 2 || !can_be_spread) {
+            return refuse(
+                "--spread needs several --nodes, and excludes --array, --retries, --detach and --light-nodes",
+            );
+        }
+        if self.array.is_some() && (self.is_detached || self.is_interactive || !self.ports.is_empty()) {
+            return refuse("an array excludes --detach, --interactive and --publish");
+        }
+        if self.has_join() && self.output.is_none() {
+            return refuse("the join needs the outputs of the other tasks: name --out");
+        }
+        if self.terms.duration < MIN_PAID_SECONDS {
+            return refuse(format!("a lease is paid for at least {MIN_PAID_SECONDS} seconds"));
+        }
+        if let Some(name) = self.env.keys().find(|name| name.starts_with("IONO_")) {
+            return refuse(format!("{name}: variables that start with IONO_ are set by the job"));
+        }
+        Ok(())
+    }
+
+    fn check_paths(&self) -> Result<()> {
+        let output_folder = self.output.as_ref().map(|output| output.remote.as_str());
+        for input in &self.inputs {
+            let shown = match &input.bucket {
+                Some(bucket) => bucket.to_string(),
+                None => input.local.display().to_string(),
+            };
+            if input.bucket.is_none() {
+                input
+                    .local
+                    .metadata()
+                    .or_fail(ErrorKind::Usage, format_args!("cannot read the input {shown}"))?;
+            }
+            if output_folder.is_some_and(|folder| Path::new(&input.remote).starts_with(folder)) {
+                return refuse(format!(
+                    "the input {shown} is in the output folder, which each task gets empty"
+                ));
+            }
+        }
+        if output_folder == Some(WORK_FOLDER) {
+            return refuse("the outputs need a folder of their own, such as `results`");
+        }
+        Ok(())
+    }
+}
+
+fn refuse(why: impl std::fmt::Display) -> Result<()> {
+    Err(Error::new(ErrorKind::Usage, why))
 }
 
 #[cfg(test)]

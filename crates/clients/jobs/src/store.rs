@@ -1,9 +1,10 @@
 //! The jobs of a tenant: a folder for each, with its description and its journal.
 
+use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use rand::seq::IndexedRandom as _;
@@ -13,7 +14,6 @@ use crate::job::{CANCEL_REQUEST, Job, LOGS};
 use crate::journal::{Journal, State, TaskResult};
 use crate::spec::JobSpec;
 use crate::summary::Summary;
-use crate::task_range::JOIN_TASK;
 use crate::{inputs, manifest, outputs};
 
 const VERSION: u32 = 1;
@@ -23,6 +23,9 @@ const JOURNAL: &str = "journal.jsonl";
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(300);
 /// A listing holds a job's lock for a moment.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+const LOCK_INTERVAL: Duration = Duration::from_millis(100);
+/// Only the owner may enter a job's folder, since its variables may be secrets.
+const FOLDER_MODE: u32 = 0o700;
 
 /// A folder of jobs. Several processes may share it.
 #[derive(Debug, Clone)]
@@ -43,38 +46,42 @@ impl JobStore {
             std::path::absolute(self.root.join(&id)).or_fail(ErrorKind::Setup, "cannot find the jobs")?;
         spec.place_buckets(&folder);
         spec.check()?;
-        inputs::check(&spec, manifest::max_output_bytes(&spec)?)?;
+        inputs::check(&spec, manifest::volume_bytes(&spec)?)?;
         outputs::check(&spec)?;
-        let (tokens, book) = (client.tokens().await?, &client.chain().book);
+        let tokens = client.tokens().await?;
         let token = client.pick_token(&tokens, spec.terms.token.as_deref())?;
-        let (tasks, percent) = (spec.tasks(), spec.array.as_ref().map_or(0, |array| array.verify_percent));
-        let tasks: Vec<u32> = tasks.into_iter().filter(|task| *task != JOIN_TASK).collect();
-        let count = (tasks.len() * usize::from(percent)).div_ceil(100);
-        let verified_tasks = tasks.choose_multiple(&mut rand::rng(), count).copied().collect();
+        let book = &client.chain().book;
         let description = Description {
             version: VERSION,
             id,
-            created: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs(),
+            created: iono_time::unix_now(),
             chain_id: book.chain_id,
             order_book: book.order_book,
             account: client.address().await?,
             token: token.id,
             symbol: token.symbol.clone(),
             decimals: token.decimals,
-            verified_tasks,
+            verified_tasks: choose_verified_tasks(&spec),
             spec,
         };
-        let save = || {
-            DirBuilder::new().recursive(true).mode(0o700).create(&self.root)?;
-            DirBuilder::new().mode(0o700).create(&folder)?;
-            Journal::open(&folder.join(JOURNAL))?;
-            iono_files::replace(&folder.join(DESCRIPTION), 0o600, &serde_json::to_vec(&description)?)
-        };
-        save().or_fail(ErrorKind::Setup, format_args!("cannot write {}", folder.display()))?;
+        self.save(&folder, &description)
+            .or_fail(ErrorKind::Setup, format_args!("cannot write {}", folder.display()))?;
         self.open(&description.id).await
     }
 
-    /// A job that no other process runs.
+    /// The description is written last, since a folder counts as a job once it has one.
+    fn save(&self, folder: &Path, description: &Description) -> std::io::Result<()> {
+        DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(&self.root)?;
+        DirBuilder::new().mode(FOLDER_MODE).create(folder)?;
+        Journal::open(&folder.join(JOURNAL))?;
+        iono_files::replace(
+            &folder.join(DESCRIPTION),
+            iono_files::OWNER_ONLY,
+            &serde_json::to_vec(description)?,
+        )
+    }
+
+    /// Opens a job. Fails if another process runs it.
     pub async fn open(&self, id: &str) -> Result<Job> {
         self.open_within(id, LOCK_TIMEOUT).await
     }
@@ -88,11 +95,12 @@ impl JobStore {
     }
 
     async fn open_within(&self, id: &str, timeout: Duration) -> Result<Job> {
-        let (folder, start) = (self.folder(id)?, Instant::now());
+        let folder = self.folder(id)?;
+        let start = Instant::now();
         let lock = loop {
             match try_lock(&folder, File::try_lock)? {
                 Some(lock) => break lock,
-                None if start.elapsed() < timeout => tokio::time::sleep(LOCK_TIMEOUT / 5).await,
+                None if start.elapsed() < timeout => tokio::time::sleep(LOCK_INTERVAL).await,
                 None => {
                     return Err(Error::new(ErrorKind::Usage, format!("another process runs job {id}"))
                         .hint(format!("`iono jobs cancel {id}` stops it")));
@@ -100,7 +108,8 @@ impl JobStore {
             }
         };
         drop(std::fs::remove_file(folder.join(CANCEL_REQUEST)));
-        let (description, path) = (read_description(&folder)?, folder.join(JOURNAL));
+        let description = read_description(&folder)?;
+        let path = folder.join(JOURNAL);
         let journal =
             Journal::open(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
         Ok(Job::new(folder, description, journal, lock))
@@ -109,18 +118,15 @@ impl JobStore {
     /// A job as its files tell; no chain is asked.
     pub fn summary(&self, id: &str) -> Result<Summary> {
         let folder = self.folder(id)?;
-        let (is_running, path) = (try_lock(&folder, File::try_lock_shared)?.is_none(), folder.join(JOURNAL));
+        let is_running = try_lock(&folder, File::try_lock_shared)?.is_none();
         let description = read_description(&folder)?;
-        let (state, _) =
-            State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        let state = read_state(&folder)?;
         Ok(Summary::new(&description, &state, is_running))
     }
 
     /// The latest result of each task that has run, in their order.
     pub fn results(&self, id: &str) -> Result<Vec<TaskResult>> {
-        let path = self.folder(id)?.join(JOURNAL);
-        let (state, _) =
-            State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        let state = read_state(&self.folder(id)?)?;
         Ok(state.results.into_values().collect())
     }
 
@@ -131,13 +137,20 @@ impl JobStore {
 
     /// All jobs, oldest first, after the errors of those that cannot be read.
     pub fn list(&self) -> Vec<Result<Summary>> {
-        let ids = self.root.read_dir().into_iter().flatten().flatten().map(|entry| entry.file_name());
-        let ids = ids.filter_map(|id| id.into_string().ok()).filter(|id| self.folder(id).is_ok());
-        let mut jobs: Vec<_> = ids.map(|id| self.summary(&id)).collect();
+        let Ok(entries) = self.root.read_dir() else { return Vec::new() };
+        let mut jobs = Vec::new();
+        for entry in entries.flatten() {
+            if let Some(id) = entry.file_name().to_str()
+                && self.folder(id).is_ok()
+            {
+                jobs.push(self.summary(id));
+            }
+        }
         jobs.sort_by_key(|job| job.as_ref().ok().map(|job| job.created));
         jobs
     }
 
+    /// The folder of a job that exists. An id has only hex digits, so it cannot lead out of the store.
     fn folder(&self, id: &str) -> Result<PathBuf> {
         let folder = self.root.join(id.to_ascii_lowercase());
         if id.bytes().all(|byte| byte.is_ascii_hexdigit()) && folder.join(DESCRIPTION).is_file() {
@@ -147,7 +160,22 @@ impl JobStore {
     }
 }
 
-/// `None` while another process has it.
+/// Draws the tasks that another provider repeats. Their number is rounded up.
+fn choose_verified_tasks(spec: &JobSpec) -> BTreeSet<u32> {
+    let Some(array) = &spec.array else { return BTreeSet::new() };
+    let tasks: Vec<u32> = array.tasks.tasks().iter().copied().collect();
+    let count = (tasks.len() * usize::from(array.verify_percent)).div_ceil(100);
+    tasks.choose_multiple(&mut rand::rng(), count).copied().collect()
+}
+
+fn read_state(folder: &Path) -> Result<State> {
+    let path = folder.join(JOURNAL);
+    let (state, _) =
+        State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+    Ok(state)
+}
+
+/// Locks a job's folder until the returned file is dropped. `None` while another process has the lock.
 fn try_lock(folder: &Path, lock: fn(&File) -> Result<(), TryLockError>) -> Result<Option<File>> {
     let locked = File::open(folder).and_then(|file| match lock(&file) {
         Ok(()) => Ok(Some(file)),

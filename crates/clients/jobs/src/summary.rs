@@ -8,7 +8,8 @@ use serde::Serialize;
 use ts_rs::TS;
 
 use crate::description::Description;
-use crate::journal::{State, TaskResult};
+use crate::journal::{NO_PROVIDER, State, TaskResult};
+use crate::spec::JobSpec;
 
 /// How far a job is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
@@ -88,35 +89,78 @@ pub struct Summary {
     pub token: String,
 }
 
-impl Summary {
-    pub(crate) fn new(job: &Description, state: &State, is_running: bool) -> Self {
-        let amount = |units: U256| Amount { units, decimals: job.decimals, symbol: job.symbol.clone() };
-        let (done, failed): (Vec<_>, Vec<_>) = state.results.values().partition(|result| result.is_success());
-        let (mut verified, mut differing, mut unverified) = (0, Vec::new(), Vec::new());
-        for result in done.iter().filter(|result| job.verified_tasks.contains(&result.task)) {
+/// What the checks of the tasks that have succeeded show.
+#[derive(Default)]
+struct Verification {
+    agreeing: usize,
+    differing: Vec<u32>,
+    /// The tasks whose check has not ended.
+    missing: Vec<u32>,
+}
+
+/// A job's results, sorted by what they mean.
+struct Results<'a> {
+    /// The number of the job's tasks, with or without a result.
+    tasks: usize,
+    succeeded: Vec<&'a TaskResult>,
+    failed: Vec<&'a TaskResult>,
+    verification: Verification,
+}
+
+impl<'a> Results<'a> {
+    fn new(job: &Description, state: &'a State) -> Self {
+        let (succeeded, failed): (Vec<_>, Vec<_>) =
+            state.results.values().partition(|result| result.is_success());
+        let mut verification = Verification::default();
+        for result in succeeded.iter().filter(|result| job.verified_tasks.contains(&result.task)) {
             match state.checks.get(&result.task) {
-                Some(check) if check.agrees_with(result) => verified += 1,
-                Some(_) => differing.push(result.task),
-                None => unverified.push(result.task),
+                Some(check) if check.agrees_with(result) => verification.agreeing += 1,
+                Some(_) => verification.differing.push(result.task),
+                None => verification.missing.push(result.task),
             }
         }
-        let (tasks, result_task) =
-            (job.spec.tasks().len(), done.iter().find(|done| done.has_result).map(|done| done.task));
-        let is_join_left = job.spec.has_join() && state.results.len() + 1 == tasks;
-        let job_state = match () {
-            () if is_running => JobState::Running,
-            () if state.open_rentals().next().is_some() => JobState::Detached,
-            () if result_task.is_some() || (done.len() == tasks && differing.is_empty()) => JobState::Done,
-            () if state.results.len() == tasks => JobState::Failed,
-            () if !(failed.is_empty() && differing.is_empty()) && (job.spec.is_spread || is_join_left) => {
-                JobState::Failed
-            }
-            () => JobState::Stopped,
+        Self { tasks: job.spec.tasks().len(), succeeded, failed, verification }
+    }
+
+    /// The task that has the output which ends the job.
+    fn result_task(&self) -> Option<u32> {
+        self.succeeded.iter().find(|result| result.has_result).map(|result| result.task)
+    }
+
+    /// The state of a job that has neither a process nor open leases.
+    fn state_at_rest(&self, spec: &JobSpec) -> JobState {
+        let has_differences = !self.verification.differing.is_empty();
+        let have_all_succeeded = self.succeeded.len() == self.tasks && !has_differences;
+        if have_all_succeeded || self.result_task().is_some() {
+            return JobState::Done;
+        }
+        let have_run = self.succeeded.len() + self.failed.len();
+        // After a failure neither the join nor the other nodes of a spread job can run.
+        let is_only_join_left = spec.has_join() && have_run + 1 == self.tasks;
+        let has_failures = has_differences || !self.failed.is_empty();
+        let is_rest_blocked = has_failures && (spec.is_spread || is_only_join_left);
+        if have_run == self.tasks || is_rest_blocked { JobState::Failed } else { JobState::Stopped }
+    }
+}
+
+impl Summary {
+    /// `is_running` tells whether a process runs the job.
+    pub(crate) fn new(job: &Description, state: &State, is_running: bool) -> Self {
+        let amount = |units: U256| Amount { units, decimals: job.decimals, symbol: job.symbol.clone() };
+        let results = Results::new(job, state);
+        let job_state = if is_running {
+            JobState::Running
+        } else if state.has_open_rentals() {
+            JobState::Detached
+        } else {
+            results.state_at_rest(&job.spec)
         };
+        let output = job.spec.output.as_ref();
+        // A rental that was closed before its order was sent is not shown.
         let leases = state.rentals.values().filter(|rental| rental.order.is_some() || !rental.is_closed);
         let leases = leases.map(|rental| LeaseCost {
             lease: rental.order,
-            provider: (rental.provider != 0).then_some(rental.provider),
+            provider: (rental.provider != NO_PROVIDER).then_some(rental.provider),
             cost: amount(rental.cost),
             is_open: !rental.is_closed,
         });
@@ -127,15 +171,15 @@ impl Summary {
             image: job.spec.image.clone(),
             command: job.spec.command.clone(),
             is_array: job.spec.array.is_some(),
-            tasks,
-            done: done.len(),
-            failed: failed.into_iter().cloned().collect(),
-            result_task,
-            verified,
-            differing,
-            unverified,
-            output: job.spec.output.as_ref().map(|output| output.local.clone()),
-            bucket: job.spec.output.as_ref().and_then(|output| Some(output.bucket.as_ref()?.to_string())),
+            tasks: results.tasks,
+            done: results.succeeded.len(),
+            result_task: results.result_task(),
+            failed: results.failed.into_iter().cloned().collect(),
+            verified: results.verification.agreeing,
+            differing: results.verification.differing,
+            unverified: results.verification.missing,
+            output: output.map(|output| output.local.clone()),
+            bucket: output.and_then(|output| output.bucket.as_ref()).map(ToString::to_string),
             leases: leases.collect(),
             cost: amount(state.cost()),
             token: job.symbol.clone(),

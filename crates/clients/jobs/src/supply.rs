@@ -1,141 +1,227 @@
-//! Decides whether a job orders another lease, and from whom.
+//! Decides whether a job sends an order for a lease that it needs, to whom, and what follows if the order fails.
+//!
+//! The scheduler asks after every step: when an order has ended, a task has ended, or a lease is closed. There is no
+//! timer. So a job orders again at once whenever [`Fleet::demand`](crate::fleet::Fleet::demand) wants a lease for
+//! waiting tasks, unless one of the reasons in [`NoOrder`] holds. [`Consequence`] says how failures lead to those.
+//!
+//! A job that cannot order goes on with the leases that it has. It fails, with [`Supply::last_obstacle`], only when
+//! tasks wait and no order, task or close is under way. A spread job fails as soon as it lacks a node and cannot order.
 
 use std::collections::BTreeSet;
 
-use iono_client::{Error, ErrorKind, OrderOptions, Result, U256};
+use iono_client::{Error, ErrorKind, U256};
 
-use crate::context::Context;
-use crate::event::JobEvent;
-use crate::journal::{Entry, Rental};
-use crate::payment;
-use crate::placement::Placement;
-use crate::spec::MIN_SECONDS;
+use crate::budget::{OrderPrice, Prepayment};
+use crate::provider_groups::{Bidders, ProviderGroups};
+use crate::spec::{JobSpec, Terms};
 
-/// Leases in a row that may fail before they finish a task. Each costs a fee.
-const MAX_FAILED_LEASES: u32 = 3;
+/// A job gives up when this many different providers have failed it, and no task has run to its end in between. Each
+/// of their leases has cost a fee.
+const MAX_FAILED_PROVIDERS_IN_A_ROW: u32 = 3;
 
-/// An order that is in the journal, and not yet sent.
-pub(crate) struct Request {
-    pub(crate) index: usize,
-    pub(crate) options: OrderOptions,
-    /// The providers that its tasks avoid.
+/// An order that the job has decided to send.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OrderPlan {
+    pub(crate) bidders: Bidders,
+    pub(crate) prepayment: Prepayment,
+    /// The providers that the tasks avoid for which it is sent.
     pub(crate) avoided: Vec<u32>,
-    group: Option<usize>,
 }
 
-#[derive(Default)]
+/// Why a job does not order a lease that it needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NoOrder {
+    /// The job orders nothing more in this run.
+    GaveUp,
+    /// An order for tasks that avoid the same providers was open to all others, and nobody took it. The job asks
+    /// again after [`Supply::provider_failed`] or [`Supply::lease_closed`].
+    NobodyBids,
+    /// What is left of the budget does not pay for the shortest order. A lease that is closed early, or that is cheaper
+    /// than reserved, gives money back.
+    BudgetTooSmall,
+    /// Each provider that the tenant allows has failed the job, or is avoided by the tasks.
+    NoProviderLeft,
+}
+
+/// How far an order came that gave no lease for tasks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// It is not on the chain.
+    NotPlaced,
+    /// It got no match.
+    Unmatched,
+    /// It got a lease, which did not become ready.
+    Leased { provider: u32 },
+}
+
+/// What follows from an order that gave no lease for tasks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consequence {
+    /// Another order would fail in the same way, such as for lack of funds: [`NoOrder::GaveUp`] from now on.
+    GiveUp,
+    /// The job orders again without this provider, unless it is the third in a row: [`Supply::provider_failed`].
+    AvoidProvider(u32),
+    /// Nobody in this group took the order. The job orders again from another group, and at last from everybody.
+    DissolveGroup(usize),
+    /// Nobody at all took the order: [`NoOrder::NobodyBids`] for these tasks.
+    StopAsking,
+}
+
+/// Why tasks got no lease, as the tenant is told.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    /// An order or a lease has failed.
+    Failure {
+        error: Error,
+        /// Whether the client stopped before it sent anything, which its hint then says.
+        was_free: bool,
+    },
+    BudgetTooSmall {
+        needed: U256,
+        left: U256,
+    },
+    NoProviderLeft,
+}
+
+/// What a job has learnt about the market in this run. A resumed job starts anew.
 pub(crate) struct Supply {
-    pub(crate) placement: Option<Placement>,
-    /// Providers that have failed the job, the latest first.
+    terms: Terms,
+    is_spread: bool,
+    groups: ProviderGroups,
+    /// No order goes to these again. The latest is first, since an order can deny only a few.
     failed_providers: Vec<u32>,
-    /// Nobody else has taken an order that avoided these providers.
-    exhausted: BTreeSet<Vec<u32>>,
-    failed_leases: u32,
-    has_worked: bool,
-    /// Why nothing more is ordered.
-    fatal: Option<Error>,
-    /// Why the last order gave no lease, or was not sent.
-    refusal: Option<Error>,
+    failed_providers_in_a_row: u32,
+    /// The lists of avoided providers for which [`NoOrder::NobodyBids`] holds.
+    without_bids: BTreeSet<Vec<u32>>,
+    /// Whether a task has run to its end, which shows that the image works.
+    has_run_a_task: bool,
+    gave_up_for: Option<Obstacle>,
+    latest_obstacle: Obstacle,
 }
 
 impl Supply {
-    /// Reserves money for one of `wanted` orders.
-    pub(crate) fn request(
-        &mut self,
-        context: &Context,
-        avoided: &[u32],
-        wanted: usize,
-    ) -> Result<Option<Request>> {
-        let may_order = self.fatal.is_none() && !self.exhausted.contains(avoided);
-        let Some(placement) = self.placement.as_mut().filter(|_| may_order) else { return Ok(None) };
-        // Some nodes of a spread job are of no use without the others.
-        let (count, what) =
-            if context.spec().is_spread { (wanted, "the nodes need") } else { (1, "a lease needs") };
-        let (least, left) = (
-            placement.price.of(MIN_SECONDS) * U256::from(count),
-            payment::left(context, &context.job.state()),
-        );
-        if left < least {
-            let why = format!(
-                "{what} {} of the budget, and {} are left",
-                context.token.show(least),
-                context.token.show(left)
-            );
-            self.refusal = Some(
-                Error::new(ErrorKind::Funds, why).hint("raise --budget, which `iono jobs resume` takes too"),
-            );
-            return Ok(None);
+    pub(crate) fn new(spec: &JobSpec) -> Self {
+        Self {
+            terms: spec.terms.clone(),
+            is_spread: spec.is_spread,
+            groups: ProviderGroups::default(),
+            failed_providers: Vec::new(),
+            failed_providers_in_a_row: 0,
+            without_bids: BTreeSet::new(),
+            has_run_a_task: false,
+            gave_up_for: None,
+            latest_obstacle: Obstacle::NoProviderLeft,
         }
-        let all_avoided = [avoided, &self.failed_providers].concat();
-        let Some((providers, group)) = placement.groups.next(&context.spec().terms, &all_avoided) else {
-            return Ok(None);
-        };
-        context.job.record(|state| {
-            let Some((seconds, cost)) = placement.price.next(payment::left(context, state), wanted) else {
-                return (None, None);
-            };
-            let (index, mut options) =
-                (state.rentals.len(), OrderOptions { providers, ..placement.options.clone() });
-            options.price.duration = Some(seconds);
-            let rental = Rental { index, seconds, cost, ..Rental::default() };
-            (Some(Entry::Rental(rental)), Some(Request { index, options, avoided: avoided.to_vec(), group }))
-        })
     }
 
-    /// An order gave no lease that is ready. `provider` is 0 if it had no match.
-    pub(crate) fn not_rented(&mut self, context: &Context, request: Request, provider: u32, error: Error) {
-        let is_providers_fault = match error.kind {
-            ErrorKind::NoMatch | ErrorKind::Provider | ErrorKind::Timeout => true,
-            // An image that has run elsewhere.
-            ErrorKind::Workload => self.has_worked,
+    /// Spreads the following orders over these groups.
+    pub(crate) fn set_groups(&mut self, groups: ProviderGroups) {
+        self.groups = groups;
+    }
+
+    /// Plans the first of `orders` orders for tasks that avoid some providers.
+    pub(crate) fn plan_order(
+        &mut self,
+        avoided: &[u32],
+        orders: usize,
+        price: &OrderPrice,
+        budget_left: U256,
+    ) -> Result<OrderPlan, NoOrder> {
+        if self.gave_up_for.is_some() {
+            return Err(NoOrder::GaveUp);
+        }
+        if self.without_bids.contains(avoided) {
+            return Err(NoOrder::NobodyBids);
+        }
+        // Some nodes of a spread job are of no use without the others.
+        let fewest_orders = if self.is_spread { orders } else { 1 };
+        let needed = price.shortest_order_cost() * U256::from(fewest_orders);
+        if budget_left < needed {
+            self.latest_obstacle = Obstacle::BudgetTooSmall { needed, left: budget_left };
+            return Err(NoOrder::BudgetTooSmall);
+        }
+        let excluded = [avoided, &self.failed_providers].concat();
+        let bidders = self.groups.next_bidders(&self.terms, &excluded).ok_or(NoOrder::NoProviderLeft)?;
+        let prepayment = price.prepayment(budget_left, orders).ok_or(NoOrder::BudgetTooSmall)?;
+        Ok(OrderPlan { bidders, prepayment, avoided: avoided.to_vec() })
+    }
+
+    /// Notes that an order gave no lease for tasks.
+    pub(crate) fn order_failed(&mut self, plan: OrderPlan, stage: Stage, error: Error) -> Consequence {
+        let consequence = self.consequence(&plan, stage, error.kind);
+        let was_free = match error.kind {
+            ErrorKind::NoMatch => stage == Stage::NotPlaced,
+            ErrorKind::Declined => true,
             _ => false,
         };
-        if !is_providers_fault {
-            self.fatal.get_or_insert(error.clone());
-        } else if provider != 0 {
-            self.lost(provider, error.clone());
-        } else if let (Some(group), Some(placement)) = (request.group, &mut self.placement) {
-            return placement.groups.remove(group);
-        } else {
-            self.exhausted.insert(request.avoided);
-            self.refusal = Some(error.clone());
+        match consequence {
+            Consequence::GiveUp => self.give_up(Obstacle::Failure { error, was_free }),
+            Consequence::AvoidProvider(provider) => self.provider_failed(provider, error),
+            Consequence::DissolveGroup(group) => self.groups.dissolve(group),
+            Consequence::StopAsking => {
+                self.without_bids.insert(plan.avoided);
+                self.latest_obstacle = Obstacle::Failure { error, was_free };
+            }
         }
-        if (context.spec().array.is_some() && error.plan.is_none()) || (is_providers_fault && provider != 0) {
-            context.emit(JobEvent::NotRented { error });
+        consequence
+    }
+
+    fn consequence(&self, plan: &OrderPlan, stage: Stage, failure: ErrorKind) -> Consequence {
+        let may_work_elsewhere = match failure {
+            ErrorKind::NoMatch | ErrorKind::Provider | ErrorKind::Timeout => true,
+            // A container that does not start is the fault of its image, unless that has run before.
+            ErrorKind::Workload => self.has_run_a_task,
+            _ => false,
+        };
+        if !may_work_elsewhere {
+            return Consequence::GiveUp;
+        }
+        if let Stage::Leased { provider } = stage {
+            return Consequence::AvoidProvider(provider);
+        }
+        match plan.bidders.group {
+            Some(group) => Consequence::DissolveGroup(group),
+            None => Consequence::StopAsking,
         }
     }
 
-    /// A provider has failed a lease.
-    pub(crate) fn lost(&mut self, provider: u32, error: Error) {
-        self.exhausted.clear();
+    /// Notes that a provider has not started a lease, or has stopped serving it. A task that fails by its own exit code
+    /// is no failure of its provider.
+    pub(crate) fn provider_failed(&mut self, provider: u32, error: Error) {
+        // The lease has to be replaced, so it is worth asking again for all tasks.
+        self.without_bids.clear();
         if !self.failed_providers.contains(&provider) {
             self.failed_providers.insert(0, provider);
-            self.failed_leases += 1;
+            self.failed_providers_in_a_row += 1;
         }
-        if self.failed_leases >= MAX_FAILED_LEASES {
-            self.fatal.get_or_insert(error.clone());
+        self.latest_obstacle = Obstacle::Failure { error, was_free: false };
+        if self.failed_providers_in_a_row >= MAX_FAILED_PROVIDERS_IN_A_ROW {
+            self.give_up(self.latest_obstacle.clone());
         }
-        self.refusal = Some(error);
     }
 
-    /// A lease has finished a task.
-    pub(crate) fn worked(&mut self) {
-        (self.has_worked, self.failed_leases) = (true, 0);
+    /// Notes that a task has run to its end, with any exit code, on a lease that goes on. This does not undo giving up.
+    pub(crate) fn task_ran(&mut self) {
+        self.has_run_a_task = true;
+        self.failed_providers_in_a_row = 0;
     }
 
-    /// A lease was closed, so its provider has room again.
-    pub(crate) fn released(&mut self) {
-        self.exhausted.remove(&Vec::new());
+    /// Notes that the job has closed a lease. Its provider has room again, so the job asks again for the tasks that
+    /// avoid nobody.
+    pub(crate) fn lease_closed(&mut self) {
+        self.without_bids.remove(&Vec::new());
     }
 
-    /// Why tasks are left without a lease.
-    pub(crate) fn failure(&mut self, context: &Context) -> Error {
-        let (mut error, has_paid) =
-            (self.fatal.take().or(self.refusal.take()), !context.job.state().cost().is_zero());
-        // That holds for one order, not for the job.
-        error
-            .iter_mut()
-            .for_each(|error| _ = error.hint.take_if(|hint| has_paid && hint.contains("nothing is paid")));
-        error.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider is left that may run the job"))
+    /// Why tasks are left without a lease: the reason for giving up, or else the latest one.
+    pub(crate) fn last_obstacle(&self) -> &Obstacle {
+        self.gave_up_for.as_ref().unwrap_or(&self.latest_obstacle)
+    }
+
+    /// The first reason stays.
+    fn give_up(&mut self, obstacle: Obstacle) {
+        self.gave_up_for.get_or_insert(obstacle);
     }
 }
+
+#[cfg(test)]
+mod tests;

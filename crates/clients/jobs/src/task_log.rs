@@ -11,27 +11,31 @@ use crate::context::Context;
 use crate::event::Stream;
 use crate::journal::Attempt;
 
-/// Most bytes of a task's file.
+/// The most bytes of a task's output that are kept in its file.
 const MAX_FILE_BYTES: usize = 16 << 20;
+const READ_BUFFER_BYTES: usize = 64 << 10;
 
 pub(crate) struct TaskLog<'a> {
     context: &'a Context,
     path: PathBuf,
+    /// The rank in the whole job of the first node of the lease.
     first_rank: u32,
     file: Option<File>,
-    written: usize,
+    file_bytes: usize,
     /// The bytes that have come, by rank and stream.
     offsets: BTreeMap<(u32, Stream), u64>,
-    /// Of the leader's standard output.
-    pub(crate) hash: Sha256,
+    /// The hash of the first node's standard output so far.
+    pub(crate) stdout_hash: Sha256,
 }
 
 /// The file of an attempt. It exists only if the task wrote something.
 pub(crate) fn path(context: &Context, attempt: Attempt) -> PathBuf {
-    context.job.logs().join(format!("{}{}.log", attempt.task, if attempt.is_check { ".check" } else { "" }))
+    let extension = if attempt.is_check { "check.log" } else { "log" };
+    context.job.logs().join(format!("{}.{extension}", attempt.task))
 }
 
 impl<'a> TaskLog<'a> {
+    /// Starts an empty log in place of that of an earlier attempt.
     pub(crate) fn new(context: &'a Context, attempt: Attempt) -> Self {
         let path = path(context, attempt);
         drop(std::fs::remove_file(&path));
@@ -40,19 +44,21 @@ impl<'a> TaskLog<'a> {
             path,
             first_rank: context.spec().first_rank(attempt.task),
             file: None,
-            written: 0,
+            file_bytes: 0,
             offsets: BTreeMap::new(),
-            hash: Sha256::new(),
+            stdout_hash: Sha256::new(),
         }
     }
 
+    /// The number of bytes that have come of a node's log.
     pub(crate) fn offset(&self, rank: u32, stream: Stream) -> u64 {
         self.offsets.get(&(rank, stream)).copied().unwrap_or(0)
     }
 
     /// Adds what has not come yet from a copy of a node's log.
     pub(crate) fn complete(&mut self, rank: u32, stream: Stream, path: &Path) -> io::Result<()> {
-        let (mut file, mut piece) = (File::open(path)?, vec![0; 64 << 10]);
+        let mut file = File::open(path)?;
+        let mut piece = vec![0; READ_BUFFER_BYTES];
         file.seek(SeekFrom::Start(self.offset(rank, stream)))?;
         loop {
             match file.read(&mut piece)? {
@@ -62,24 +68,31 @@ impl<'a> TaskLog<'a> {
         }
     }
 
-    /// A log that cannot be written does not fail its task.
+    /// Adds the next bytes of a node's log.
     pub(crate) fn write(&mut self, rank: u32, stream: Stream, bytes: &[u8]) {
         if bytes.is_empty() {
             return;
         }
         *self.offsets.entry((rank, stream)).or_default() += bytes.len() as u64;
-        if (rank, stream) == (0, Stream::Stdout) {
-            self.hash.update(bytes);
+        if rank == 0 && stream == Stream::Stdout {
+            self.stdout_hash.update(bytes);
         }
         if self.context.spec().array.is_none() {
             self.context.options.observer.output(self.first_rank + rank, stream, bytes);
         }
-        if self.written == 0 {
+        self.append_to_file(bytes);
+    }
+
+    /// Errors are ignored, since a log that cannot be written does not fail its task.
+    fn append_to_file(&mut self, bytes: &[u8]) {
+        if self.file_bytes == 0 {
             self.file =
                 std::fs::create_dir_all(self.context.job.logs()).and_then(|()| File::create(&self.path)).ok();
         }
-        let kept = &bytes[..bytes.len().min(MAX_FILE_BYTES - self.written)];
-        self.written += kept.len();
-        drop(self.file.as_mut().map(|file| file.write_all(kept)));
+        let kept = &bytes[..bytes.len().min(MAX_FILE_BYTES - self.file_bytes)];
+        self.file_bytes += kept.len();
+        if let Some(file) = &mut self.file {
+            drop(file.write_all(kept));
+        }
     }
 }

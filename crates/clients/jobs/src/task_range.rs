@@ -30,14 +30,18 @@ impl FromStr for TaskRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (mut tasks, mut count) = (BTreeSet::new(), 0_usize);
+        let mut tasks = BTreeSet::new();
+        // Numbers that several parts name count each time, which limits the work too.
+        let mut count = 0_usize;
         for part in text.split(',') {
             let number = |text: &str| {
                 text.trim().parse::<u32>().map_err(|_| format!("`{part}` is not like 7, 0-99 or 0-99:10"))
             };
             let (range, step) = part.split_once(':').unwrap_or((part, "1"));
             let (first, last) = range.split_once('-').unwrap_or((range, range));
-            let (first, last, step) = (number(first)?, number(last)?, number(step)?);
+            let first = number(first)?;
+            let last = number(last)?;
+            let step = number(step)?;
             if first > last || step == 0 {
                 return Err(format!("`{part}` has no tasks"));
             }

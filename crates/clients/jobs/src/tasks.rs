@@ -1,132 +1,152 @@
-//! Which tasks still have to run, and what follows from each result.
+//! Decides which tasks still have to run, and what follows from each result: a retry, a check, or the join.
 
 use std::collections::HashMap;
 
-use iono_client::Result;
-
-use crate::context::Context;
+use crate::description::Description;
 use crate::event::JobEvent;
-use crate::journal::{Attempt, Entry, TaskResult};
+use crate::journal::{Attempt, State, TaskResult};
 use crate::options::RunMode;
 use crate::queue::{Item, Queue};
-use crate::task_log;
 use crate::task_range::JOIN_TASK;
+
+/// What the result of an attempt means to the tenant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The task has succeeded, or its check agrees.
+    Good,
+    /// A check has another result than the task had.
+    Differs {
+        first_provider: u32,
+    },
+    Failed {
+        is_retried: bool,
+    },
+}
 
 #[derive(Default)]
 pub(crate) struct Tasks {
     pub(crate) queue: Queue,
-    /// The providers of the failed attempts in this run, by task and whether it is a check.
-    failures: HashMap<(u32, bool), Vec<u32>>,
-    /// Whether a task has the output that ends the job, or a node of a spread job has failed.
-    pub(crate) is_over: bool,
-    /// Whether the job has a join that is not done, and has not been queued.
-    is_join_due: bool,
-    done: usize,
+    /// False in a run that only fetches what runs already.
+    may_start: bool,
+    /// The provider of each attempt that has failed in this run.
+    failed_attempts: HashMap<Item, Vec<u32>>,
+    has_ended_early: bool,
+    /// Whether the job has a join that is neither done, nor running, nor queued.
+    is_join_pending: bool,
+    succeeded: usize,
+    /// The number of tasks that get no more attempts in this run.
     failed: usize,
     total: usize,
 }
 
 impl Tasks {
-    /// All that has not succeeded, and does not run.
-    pub(crate) fn remaining(context: &Context) -> Self {
-        let (state, all) = (context.job.state(), context.spec().tasks());
-        let mut tasks = Self { total: all.len(), ..Self::default() };
-        let running: Vec<_> = state.running.values().map(|attempt| attempt.task).collect();
+    /// Queues the tasks that have not succeeded and the checks that are missing, unless they run.
+    pub(crate) fn remaining(job: &Description, state: &State, mode: RunMode) -> Self {
+        let all = job.spec.tasks();
+        let running: Vec<u32> = state.running.values().map(|attempt| attempt.task).collect();
+        let mut tasks = Self { total: all.len(), may_start: mode != RunMode::Fetch, ..Self::default() };
         for task in all {
             let success = state.results.get(&task).filter(|result| result.is_success());
-            tasks.done += usize::from(success.is_some());
-            tasks.is_over |= success.is_some_and(|result| result.has_result);
-            let needs_check =
-                context.job.description().verified_tasks.contains(&task) && !state.checks.contains_key(&task);
-            tasks.is_join_due = task == JOIN_TASK && success.is_none() && !running.contains(&task);
-            if context.options.mode != RunMode::Fetch
-                && (success.is_none() || needs_check)
-                && !running.contains(&task)
-                && task != JOIN_TASK
-            {
-                let first = success.map(|result| result.provider);
-                tasks.queue.push(Item { task, is_check: success.is_some() }, Vec::from_iter(first));
+            if let Some(result) = success {
+                tasks.count_success(result);
+            }
+            if !tasks.may_start || running.contains(&task) {
+                continue;
+            }
+            if task == JOIN_TASK {
+                tasks.is_join_pending = success.is_none();
+                continue;
+            }
+            let lacks_check = job.verified_tasks.contains(&task) && !state.checks.contains_key(&task);
+            match success {
+                None => tasks.queue.push(Item::task(task), Vec::new()),
+                Some(result) if lacks_check => tasks.queue.push(Item::check(task), vec![result.provider]),
+                Some(_) => {}
             }
         }
         // The nodes of a spread job start together or not at all.
-        if context.spec().is_spread && !tasks.queue.is_empty() {
-            (tasks.queue, tasks.is_over) = (Queue::default(), !running.is_empty());
-            let ranks = (0..context.spec().nodes).filter(|_| running.is_empty());
-            ranks.for_each(|task| tasks.queue.push(Item { task, is_check: false }, Vec::new()));
+        if job.spec.is_spread && !tasks.queue.is_empty() {
+            tasks.queue = Queue::default();
+            tasks.has_ended_early = !running.is_empty();
+            if running.is_empty() {
+                for rank in 0..job.spec.nodes {
+                    tasks.queue.push(Item::task(rank), Vec::new());
+                }
+            }
         }
         tasks
     }
 
-    /// Queues the join if all other tasks have succeeded, and no check waits or differs. Call it while none runs.
-    pub(crate) fn queue_join(&mut self, context: &Context) -> bool {
-        let agrees = || {
-            let state = context.job.state();
-            state
-                .checks
-                .iter()
-                .all(|(task, check)| state.results.get(task).is_some_and(|first| first.agrees_with(check)))
-        };
-        let is_next = self.is_join_due && self.queue.is_empty() && self.done + 1 == self.total;
-        if !is_next || context.options.mode == RunMode::Fetch || !agrees() {
-            return false;
+    /// Whether the other tasks are of no use: one has the output that ends the job, or a spread job has lost a node.
+    pub(crate) fn has_ended_early(&self) -> bool {
+        self.has_ended_early
+    }
+
+    /// Queues the join if all other tasks have succeeded, and no check waits or differs. Returns whether it did. Call
+    /// it only while no task runs.
+    pub(crate) fn queue_join_if_due(&mut self, state: &State) -> bool {
+        let is_last = self.queue.is_empty() && self.succeeded + 1 == self.total;
+        let is_due = self.is_join_pending && is_last && state.all_checks_agree();
+        if is_due {
+            self.queue.push(Item::task(JOIN_TASK), Vec::new());
+            self.is_join_pending = false;
         }
-        self.queue.push(Item { task: JOIN_TASK, is_check: false }, Vec::new());
-        std::mem::take(&mut self.is_join_due)
+        is_due
     }
 
-    /// The next attempt of a lease, which is in the journal then.
-    pub(crate) fn start(
-        &mut self,
-        context: &Context,
-        rental: usize,
-        provider: u32,
-    ) -> Result<Option<Attempt>> {
-        let Some(Item { task, is_check }) = self.queue.take(provider) else { return Ok(None) };
-        context.job.record(|state| {
-            let attempt = Attempt { run: state.next_run, task, is_check };
-            (Some(Entry::Started { rental, attempt }), Some(attempt))
-        })
-    }
-
+    /// Queues what follows from an attempt, whose result is in `state` already.
     pub(crate) fn finish(
         &mut self,
-        context: &Context,
-        rental: usize,
+        job: &Description,
+        state: &State,
         attempt: Attempt,
-        result: TaskResult,
-    ) -> Result<()> {
+        result: &TaskResult,
+    ) -> Verdict {
         let Attempt { task, is_check, .. } = attempt;
-        context.job.record(|_| (Some(Entry::Finished { rental, is_check, result: result.clone() }), ()))?;
-        let first = context.job.state().results.get(&task).cloned().unwrap_or_default();
-        let may_start = context.options.mode != RunMode::Fetch;
+        // For a check this is the result that it repeats, and otherwise `result` itself.
+        let first = state.results.get(&task).cloned().unwrap_or_default();
         if is_check && result.exit_code.is_some() {
-            if !result.agrees_with(&first) {
-                context.emit(JobEvent::Differs { task, providers: [first.provider, result.provider] });
+            if result.agrees_with(&first) {
+                return Verdict::Good;
             }
-        } else if result.is_success() {
-            (self.done, self.is_over) = (self.done + 1, self.is_over || result.has_result);
-            if may_start && context.job.description().verified_tasks.contains(&task) {
-                self.queue.push(Item { task, is_check: true }, vec![result.provider]);
-            }
-        } else {
-            let providers = self.failures.entry((task, is_check)).or_default();
-            providers.push(result.provider);
-            let is_retried = may_start && providers.len() <= context.spec().retries as usize;
-            if is_retried {
-                self.queue.push(
-                    Item { task, is_check },
-                    providers.iter().copied().chain([first.provider]).collect(),
-                );
-            }
-            self.is_over |= context.spec().is_spread;
-            self.failed += usize::from(!is_retried && !is_check);
-            let log = Some(task_log::path(context, attempt)).filter(|log| log.exists());
-            context.emit(JobEvent::TaskFailed { result, is_retried, log });
+            return Verdict::Differs { first_provider: first.provider };
         }
-        Ok(())
+        if result.is_success() {
+            self.count_success(result);
+            if self.may_start && job.verified_tasks.contains(&task) {
+                self.queue.push(Item::check(task), vec![result.provider]);
+            }
+            return Verdict::Good;
+        }
+
+        let item = Item { task, is_check };
+        let failed_at = self.failed_attempts.entry(item).or_default();
+        failed_at.push(result.provider);
+        let is_retried = self.may_start && failed_at.len() <= job.spec.retries as usize;
+        if is_retried {
+            let mut avoided = failed_at.clone();
+            avoided.push(first.provider);
+            self.queue.push(item, avoided);
+        } else if !is_check {
+            self.failed += 1;
+        }
+        if job.spec.is_spread {
+            self.has_ended_early = true;
+        }
+        Verdict::Failed { is_retried }
     }
 
     pub(crate) fn progress(&self, leases: usize) -> JobEvent {
-        JobEvent::Progress { done: self.done, failed: self.failed, total: self.total, leases }
+        JobEvent::Progress { done: self.succeeded, failed: self.failed, total: self.total, leases }
+    }
+
+    fn count_success(&mut self, result: &TaskResult) {
+        self.succeeded += 1;
+        if result.has_result {
+            self.has_ended_early = true;
+        }
     }
 }
+
+#[cfg(test)]
+mod tests;

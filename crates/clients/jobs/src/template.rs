@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::job_path::JobPath;
+use crate::scripts;
 use crate::service::{Service, ServiceSection};
 use crate::spec::{Array, JobSpec, Size};
+use crate::task_range::TaskRange;
 
-const FILES: [&str; 11] = [
+const FILES: &[&str] = &[
     include_str!("../templates/web.toml"),
     include_str!("../templates/ssh.toml"),
     include_str!("../templates/jupyter.toml"),
@@ -111,7 +113,7 @@ pub enum ParameterKind {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct JobSection {
-    /// For `/bin/sh`; its arguments are the tenant's command.
+    /// A script for `/bin/sh`; its arguments are the tenant's command.
     script: String,
     #[serde(default)]
     takes_command: bool,
@@ -133,20 +135,28 @@ pub enum Workload {
     Job(Box<JobSpec>),
 }
 
+/// What the values of a template's parameters set.
+#[derive(Default)]
+struct Settings {
+    env: BTreeMap<String, String>,
+    inputs: Vec<JobPath>,
+    tasks: Option<TaskRange>,
+    http_port: Option<u16>,
+}
+
 impl Template {
-    /// All, the services first.
+    /// All templates, the services first.
     pub fn all() -> Vec<Self> {
-        let read = |text| {
-            let template: Self = toml::from_str(text).expect("a test reads each template");
-            Self {
-                kind: if template.job.is_some() { TemplateKind::Job } else { TemplateKind::Service },
-                ..template
-            }
-        };
-        FILES.into_iter().map(read).collect()
+        FILES.iter().copied().map(Self::parse).collect()
     }
 
-    /// By its name, in any letter case.
+    fn parse(text: &str) -> Self {
+        let mut template: Self = toml::from_str(text).expect("a test reads each template");
+        template.kind = if template.job.is_some() { TemplateKind::Job } else { TemplateKind::Service };
+        template
+    }
+
+    /// Finds a template by its name, in any letter case.
     pub fn find(name: &str) -> Result<Self> {
         Self::all().into_iter().find(|template| template.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
             Error::new(ErrorKind::NotFound, format!("there is no template `{name}`"))
@@ -154,102 +164,114 @@ impl Template {
         })
     }
 
-    /// With values by the names of their parameters, and the tenant's command if it takes one.
+    /// Makes the workload from values by the names of their parameters, and the tenant's command if it takes one.
     pub fn fill(&self, values: &BTreeMap<String, String>, command: Vec<String>) -> Result<Workload> {
-        let values = self.complete(values)?;
-        if self.job.as_ref().is_some_and(|job| job.takes_command) == command.is_empty() {
-            return Err(self.refusal(if command.is_empty() {
-                "it needs a command after `--`"
-            } else {
-                "it takes no command"
-            }));
+        let values = self.with_defaults(values)?;
+        let takes_command = self.job.as_ref().is_some_and(|job| job.takes_command);
+        if takes_command && command.is_empty() {
+            return Err(self.refusal("it needs a command after `--`"));
         }
-        let size = Size {
+        if !takes_command && !command.is_empty() {
+            return Err(self.refusal("it takes no command"));
+        }
+        let mut settings = Settings::default();
+        for (parameter, value) in values {
+            self.apply(parameter, value, &mut settings)?;
+        }
+        Ok(match &self.job {
+            Some(job) => Workload::Job(Box::new(self.job_spec(job, settings, command)?)),
+            None => Workload::Service(Box::new(self.service(settings))),
+        })
+    }
+
+    /// Sets the parameter's variable, and what else its kind stands for.
+    fn apply(&self, parameter: &Parameter, mut value: String, settings: &mut Settings) -> Result<()> {
+        let wrong = |why: &str| self.refusal(&format!("{}: {why}", parameter.name));
+        let parse_tasks = |text: &str| text.parse::<TaskRange>().map_err(|why| wrong(&why));
+        match parameter.kind {
+            ParameterKind::Text => {}
+            ParameterKind::File if value.is_empty() => {}
+            ParameterKind::File => {
+                let input = JobPath::new(Path::new(&value))?;
+                value.clone_from(&input.remote);
+                settings.inputs.push(input);
+            }
+            ParameterKind::Tasks => settings.tasks = Some(parse_tasks(&value)?),
+            ParameterKind::Count => {
+                let count = value.trim().parse::<u32>().ok().filter(|count| *count > 0);
+                let count = count.ok_or_else(|| wrong("write a number from 1 on"))?;
+                settings.tasks = Some(parse_tasks(&format!("0-{}", count - 1))?);
+                value = count.to_string();
+            }
+            ParameterKind::Port => {
+                let port = value.trim().parse().map_err(|_| wrong("write a port up to 65535"))?;
+                settings.http_port = Some(port);
+            }
+        }
+        let variable = parameter.variable.clone().unwrap_or_else(|| parameter.name.to_uppercase());
+        settings.env.insert(variable, value);
+        Ok(())
+    }
+
+    fn service(&self, settings: Settings) -> Service {
+        let mut section = self.service.clone().unwrap_or_default();
+        section.http_port = settings.http_port.or(section.http_port);
+        Service::new(&self.name, &self.image, self.size(), settings.env, section)
+    }
+
+    fn job_spec(&self, job: &JobSection, settings: Settings, arguments: Vec<String>) -> Result<JobSpec> {
+        let array = settings.tasks.map(|tasks| Array {
+            until_output: job.until_output.clone(),
+            has_join: job.join,
+            ..Array::new(tasks)
+        });
+        let mut command = scripts::shell_command(&job.script);
+        command.push(self.name.clone());
+        command.extend(arguments);
+        Ok(JobSpec {
+            env: settings.env,
+            size: self.size(),
+            inputs: settings.inputs,
+            output: job.output.as_deref().map(JobPath::new).transpose()?,
+            nodes: job.nodes.unwrap_or(1),
+            ..JobSpec::new(self.image.clone(), command, array)
+        })
+    }
+
+    fn size(&self) -> Size {
+        Size {
             cpus: self.cpus.clone(),
             memory: self.memory.clone(),
             disk: self.disk.clone(),
             gpus: 0,
             gpu_model: None,
-        };
-        let (mut env, mut inputs, mut tasks, mut port) = (BTreeMap::new(), Vec::new(), None, None);
-        for (parameter, mut value) in values {
-            let wrong = |why: &str| self.refusal(&format!("{}: {why}", parameter.name));
-            match parameter.kind {
-                ParameterKind::Text => {}
-                ParameterKind::File if value.is_empty() => {}
-                ParameterKind::File => {
-                    let input = JobPath::new(Path::new(&value))?;
-                    value.clone_from(&input.remote);
-                    inputs.push(input);
-                }
-                ParameterKind::Tasks => tasks = Some(value.parse().map_err(|why: String| wrong(&why))?),
-                ParameterKind::Count => {
-                    let count = value.trim().parse::<u32>().ok().filter(|count| *count > 0);
-                    let count = count.ok_or_else(|| wrong("write a number from 1 on"))?;
-                    tasks = Some(format!("0-{}", count - 1).parse().map_err(|why: String| wrong(&why))?);
-                    value = count.to_string();
-                }
-                ParameterKind::Port => {
-                    port = Some(value.trim().parse().map_err(|_| wrong("write a port up to 65535"))?)
-                }
-            }
-            env.insert(parameter.variable.clone().unwrap_or_else(|| parameter.name.to_uppercase()), value);
         }
-        let Some(job) = &self.job else {
-            let section = self.service.clone().unwrap_or_default();
-            let section = ServiceSection { http_port: port.or(section.http_port), ..section };
-            return Ok(Workload::Service(Box::new(Service::new(
-                &self.name,
-                &self.image,
-                size,
-                env,
-                section,
-            ))));
-        };
-        let array = tasks.map(Array::new).map(|array| Array {
-            until_output: job.until_output.clone(),
-            has_join: job.join,
-            ..array
-        });
-        let command = ["/bin/sh", "-c", &job.script, &self.name]
-            .map(str::to_owned)
-            .into_iter()
-            .chain(command)
-            .collect();
-        let (output, spec) = (
-            job.output.as_deref().map(JobPath::new).transpose()?,
-            JobSpec::new(self.image.clone(), command, array),
-        );
-        Ok(Workload::Job(Box::new(JobSpec {
-            env,
-            size,
-            inputs,
-            output,
-            nodes: job.nodes.unwrap_or(1),
-            ..spec
-        })))
     }
 
-    /// Each parameter with its value.
-    fn complete(&self, values: &BTreeMap<String, String>) -> Result<Vec<(&Parameter, String)>> {
-        if let Some(name) = values
-            .keys()
-            .find(|name| self.parameters.iter().all(|known| !known.name.eq_ignore_ascii_case(name)))
-        {
-            return Err(self.refusal(&format!("it has no parameter `{name}`")));
+    /// Each parameter with the tenant's value, or else its default. An empty value counts as none.
+    fn with_defaults(&self, values: &BTreeMap<String, String>) -> Result<Vec<(&Parameter, String)>> {
+        for name in values.keys() {
+            if !self.parameters.iter().any(|parameter| parameter.name.eq_ignore_ascii_case(name)) {
+                return Err(self.refusal(&format!("it has no parameter `{name}`")));
+            }
         }
         let given = |wanted: &str| {
-            values.iter().find(|(name, value)| name.eq_ignore_ascii_case(wanted) && !value.is_empty())
+            let found =
+                values.iter().find(|(name, value)| name.eq_ignore_ascii_case(wanted) && !value.is_empty());
+            found.map(|(_, value)| value)
         };
-        let one_of = self.job.as_ref().map_or(&[][..], |job| &job.one_of);
-        if !one_of.is_empty() && one_of.iter().filter(|name| given(name).is_some()).count() != 1 {
-            return Err(self.refusal(&format!("it needs either {}", one_of.join(" or "))));
+        if let Some(job) = &self.job
+            && !job.one_of.is_empty()
+            && job.one_of.iter().filter_map(|name| given(name)).count() != 1
+        {
+            return Err(self.refusal(&format!("it needs either {}", job.one_of.join(" or "))));
         }
         let mut all = Vec::new();
         for parameter in &self.parameters {
-            let value = given(&parameter.name).map(|(_, value)| value).or(parameter.default.as_ref());
-            let missing = || self.refusal(&format!("it needs `{}`: {}", parameter.name, parameter.help));
-            all.push((parameter, value.ok_or_else(missing)?.clone()));
+            let Some(value) = given(&parameter.name).or(parameter.default.as_ref()) else {
+                return Err(self.refusal(&format!("it needs `{}`: {}", parameter.name, parameter.help)));
+            };
+            all.push((parameter, value.clone()));
         }
         Ok(all)
     }
