@@ -17,7 +17,7 @@ pub enum BondChange<'a> {
     Notice,
     /// Its owner takes it back after the notice.
     Withdraw,
-    /// Anybody gives that of a flagged function to insurance.
+    /// Anybody gives the bond of a flagged function to insurance.
     Forfeit,
 }
 
@@ -46,8 +46,8 @@ impl Economy {
 
     /// Rates a function as the provider of one of a version's nodes.
     pub async fn rate(&self, version: B256, node: usize, stars: u8) -> Result<Vec<StepReceipt>> {
-        let (at, node) = (Power::Flags.contract(&self.chain().book)?, U256::from(node));
-        let call = IFunctionFlags::rateCall { version, node, stars };
+        let at = Power::Flags.contract(&self.chain().book)?;
+        let call = IFunctionFlags::rateCall { version, node: U256::from(node), stars };
         Ok(vec![self.client.send(Step::new("rate_function", "rate the function", at, &call)).await?])
     }
 }

@@ -1,5 +1,7 @@
 //! Committees, and the SPON that is delegated to them (SS-13).
 
+use std::collections::BTreeSet;
+
 use alloy::primitives::{Address, U256};
 use iono_bindings::{AddressBook, ICases, ICommittees, IFunctionFlags, IPool};
 use iono_client::chain::CallContext as _;
@@ -12,8 +14,8 @@ use ts_rs::TS;
 use crate::{Economy, Sent, part, word};
 
 const UNREAD: &str = "cannot read the committees";
-/// Anybody can found one, so only so many are listed besides those with a power.
-const LISTED: u64 = 200;
+/// Anybody can found a committee, so only so many are listed besides those with a power.
+const MAX_LISTED: u64 = 200;
 
 /// What a committee can decide.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
@@ -32,7 +34,7 @@ pub enum Power {
 }
 
 impl Power {
-    /// Each with its name.
+    /// Each power with its name, in the order of the variants.
     pub const ALL: [(&str, Self); 5] = [
         ("support", Self::Support),
         ("flags", Self::Flags),
@@ -41,17 +43,23 @@ impl Power {
         ("app-mining", Self::AppMining),
     ];
 
-    /// As in commands.
+    /// The power's name in commands.
     #[must_use]
     pub fn name(self) -> &'static str {
-        Self::ALL[self as usize].0
+        let (name, _) = Self::ALL[self as usize];
+        name
     }
 
-    /// Its contract.
+    /// The address of the power's contract.
     pub fn contract(self, book: &AddressBook) -> Result<Address> {
-        let all =
-            [book.support_fund, book.function_flags, book.insurance_fund, book.complaints, book.app_mining];
-        part(all[self as usize], "committees")
+        let address = match self {
+            Self::Support => book.support_fund,
+            Self::Flags => book.function_flags,
+            Self::Insurance => book.insurance_fund,
+            Self::Complaints => book.complaints,
+            Self::AppMining => book.app_mining,
+        };
+        part(address, "committees")
     }
 
     /// Whether it has SPON to pay out.
@@ -92,7 +100,7 @@ pub struct Committee {
 /// One power.
 #[derive(Debug, Clone, Serialize, TS)]
 pub struct PowerSummary {
-    /// Which.
+    /// The power that is described.
     pub power: Power,
     /// The committee that has it.
     pub committee: Option<u64>,
@@ -107,78 +115,61 @@ pub struct PowerSummary {
 }
 
 impl Economy {
-    /// All committees, with their powers.
+    /// Reads all committees, with their powers.
     pub async fn committees(&self) -> Result<Committees> {
-        let (chain, mut powers) = (self.chain(), Vec::new());
+        let chain = self.chain();
         let contract = ICommittees::new(self.committees_at()?, &chain.rpc);
+        let mut powers = Vec::new();
         for (_, power) in Power::ALL {
-            let at = power.contract(&chain.book)?;
-            let granted = contract.powerOf(at).call().await.or_call(UNREAD)?;
-            let committee = Some(granted.committee.into()).filter(|number| *number != 0);
-            let mut summary = PowerSummary {
-                power,
-                committee,
-                delay: granted.delay,
-                deposit: None,
-                pool: None,
-                available: None,
-            };
-            if power != Power::AppMining {
-                summary.deposit =
-                    Some(Spon(ICases::new(at, &chain.rpc).deposit().call().await.or_call(UNREAD)?.to()));
-            }
-            if power.has_pool() {
-                let pool = IPool::new(at, &chain.rpc);
-                summary.pool = Some(pool.free().call().await.or_call(UNREAD)?.into());
-                summary.available = Some(pool.available().call().await.or_call(UNREAD)?.into());
-            }
-            powers.push(summary);
+            powers.push(self.read_power(power).await?);
         }
-        let count = contract.committeeCount().call().await.or_call(UNREAD)?.saturating_to::<u64>();
-        let later = powers.iter().filter_map(|power| power.committee);
-        let numbers: std::collections::BTreeSet<u64> = (1..=count.min(LISTED)).chain(later).collect();
+
+        let count: u64 = contract.committeeCount().call().await.or_call(UNREAD)?.saturating_to();
+        let mut numbers: BTreeSet<u64> = (1..=count.min(MAX_LISTED)).collect();
+        numbers.extend(powers.iter().filter_map(|power| power.committee));
+
         let flags = IFunctionFlags::new(Power::Flags.contract(&chain.book)?, &chain.rpc);
-        let banned =
-            flags.bannedActivities().call().await.or_call(UNREAD)?.into_iter().map(word::to_name).collect();
-        Ok(Committees { committees: self.read_committees(Vec::from_iter(numbers)).await?, powers, banned })
+        let banned = flags.bannedActivities().call().await.or_call(UNREAD)?;
+        Ok(Committees {
+            committees: self.read_committees(Vec::from_iter(numbers)).await?,
+            powers,
+            banned: banned.into_iter().map(word::to_name).collect(),
+        })
     }
 
-    /// Founds one, without powers.
+    /// Founds a committee, which has no powers yet.
     pub async fn found(&self, name: &str) -> Result<Sent<Committee>> {
         let call = ICommittees::foundCall { name: word::from_name(name)? };
-        let sent = self
-            .client
-            .send(Step::new("found_committee", "found the committee", self.committees_at()?, &call))
-            .await?;
-        let number =
-            sent.event::<ICommittees::CommitteeFounded>().unwrap_or_default().committee.saturating_to();
-        Ok(Sent { result: self.read_committees(vec![number]).await?.remove(0), transactions: vec![sent] })
+        let step = Step::new("found_committee", "found the committee", self.committees_at()?, &call);
+        let sent = self.client.send(step).await?;
+        let founded: ICommittees::CommitteeFounded = sent.event().unwrap_or_default();
+        let result = self.read_committee(founded.committee.saturating_to()).await?;
+        Ok(Sent { result, transactions: vec![sent] })
     }
 
-    /// `committee` is a number, or the name of a power for the committee that has it.
+    /// Delegates SPON to a committee. `committee` is a number, or the name of a power for the committee that has it.
     pub async fn delegate(&self, committee: &str, amount: &str) -> Result<Sent<Committee>> {
-        let (number, tokens) = (self.find_committee(committee).await?, U256::from(Self::spon(amount)?));
+        let number = self.find_committee(committee).await?;
+        let tokens = U256::from(Self::spon(amount)?);
         let call = ICommittees::delegateCall { committee: U256::from(number), tokens };
         let doing = format!("delegate {} SPON to committee {number}", Spon::from(tokens));
         let step = Step::new("delegate_to_committee", doing, self.committees_at()?, &call);
         let transactions = self.pay(self.chain().book.spon, tokens, step).await?;
-        Ok(Sent { result: self.read_committees(vec![number]).await?.remove(0), transactions })
+        Ok(Sent { result: self.read_committee(number).await?, transactions })
     }
 
-    /// `amount` may be `all`.
+    /// Takes delegated SPON back from a committee. `amount` may be `all`.
     pub async fn withdraw(&self, committee: &str, amount: &str) -> Result<Sent<Committee>> {
         let number = self.find_committee(committee).await?;
         let tokens = match amount {
-            "all" => U256::from(self.read_committees(vec![number]).await?[0].own.0),
+            "all" => U256::from(self.read_committee(number).await?.own.0),
             amount => U256::from(Self::spon(amount)?),
         };
         let call = ICommittees::withdrawCall { committee: U256::from(number), tokens };
         let doing = format!("withdraw {} SPON from committee {number}", Spon::from(tokens));
-        let sent = self
-            .client
-            .send(Step::new("withdraw_from_committee", doing, self.committees_at()?, &call))
-            .await?;
-        Ok(Sent { result: self.read_committees(vec![number]).await?.remove(0), transactions: vec![sent] })
+        let step = Step::new("withdraw_from_committee", doing, self.committees_at()?, &call);
+        let sent = self.client.send(step).await?;
+        Ok(Sent { result: self.read_committee(number).await?, transactions: vec![sent] })
     }
 
     pub(crate) fn committees_at(&self) -> Result<Address> {
@@ -197,22 +188,59 @@ impl Economy {
         })
     }
 
+    async fn read_power(&self, power: Power) -> Result<PowerSummary> {
+        let chain = self.chain();
+        let at = power.contract(&chain.book)?;
+        let committees = ICommittees::new(self.committees_at()?, &chain.rpc);
+        let granted = committees.powerOf(at).call().await.or_call(UNREAD)?;
+        let mut summary = PowerSummary {
+            power,
+            committee: (granted.committee != 0).then_some(granted.committee.into()),
+            delay: granted.delay,
+            deposit: None,
+            pool: None,
+            available: None,
+        };
+        // App mining has rounds in place of cases, and so no deposit.
+        if power != Power::AppMining {
+            let deposit = ICases::new(at, &chain.rpc).deposit().call().await.or_call(UNREAD)?;
+            summary.deposit = Some(Spon(deposit.to()));
+        }
+        if power.has_pool() {
+            let pool = IPool::new(at, &chain.rpc);
+            summary.pool = Some(pool.free().call().await.or_call(UNREAD)?.into());
+            summary.available = Some(pool.available().call().await.or_call(UNREAD)?.into());
+        }
+        Ok(summary)
+    }
+
+    async fn read_committee(&self, number: u64) -> Result<Committee> {
+        Ok(self.read_committees(vec![number]).await?.remove(0))
+    }
+
     async fn read_committees(&self, numbers: Vec<u64>) -> Result<Vec<Committee>> {
-        let (chain, at, account) = (self.chain(), self.committees_at()?, self.reader().await);
+        let chain = self.chain();
+        let at = self.committees_at()?;
+        let account = self.reader().await;
         let ids = || numbers.iter().map(|number| U256::from(*number));
-        let all = chain
-            .view_all(at, ids().map(|committee| ICommittees::committeeOfCall { committee }).collect())
-            .await?;
-        let own = ids().map(|committee| ICommittees::delegationOfCall { committee, account });
-        let (own, (_, now)) = (chain.view_all(at, own.collect()).await?, chain.head().await?);
-        let committees = numbers.iter().zip(all).zip(own).map(|((number, one), own)| Committee {
-            committee: *number,
-            name: word::to_name(one.name),
-            tokens: one.tokens.into(),
-            is_active: one.isActive,
-            own: own.tokens.into(),
-            locked_until: Some(own.lockedUntil.saturating_to()).filter(|time| *time > now),
-        });
-        Ok(committees.collect())
+        let calls = ids().map(|committee| ICommittees::committeeOfCall { committee }).collect();
+        let states = chain.view_all(at, calls).await?;
+        let calls = ids().map(|committee| ICommittees::delegationOfCall { committee, account }).collect();
+        let delegations = chain.view_all(at, calls).await?;
+        let now = self.block_time().await?;
+
+        let mut committees = Vec::new();
+        for ((number, state), delegation) in numbers.iter().zip(states).zip(delegations) {
+            let locked_until: u64 = delegation.lockedUntil.saturating_to();
+            committees.push(Committee {
+                committee: *number,
+                name: word::to_name(state.name),
+                tokens: state.tokens.into(),
+                is_active: state.isActive,
+                own: delegation.tokens.into(),
+                locked_until: (locked_until > now).then_some(locked_until),
+            });
+        }
+        Ok(committees)
     }
 }

@@ -1,6 +1,7 @@
 //! The council and its elections (SB-10).
 
 mod motions;
+mod phase;
 
 use alloy::primitives::{Address, U256, keccak256};
 use alloy::sol_types::SolCall;
@@ -9,22 +10,22 @@ use iono_client::Result;
 use iono_client::chain::CallContext as _;
 use iono_client::governance::COUNCIL_ROLES;
 use iono_client::spon::Spon;
-use iono_client::time::{format_span, format_timestamp};
 use iono_client::tx::{Step, StepReceipt};
 use serde::Serialize;
 use ts_rs::TS;
 
 pub use self::motions::CouncilMotion;
+use self::phase::{Phase, Schedule};
 use crate::{Economy, Sent, part};
 
 const UNREAD: &str = "cannot read the council";
-/// Elections in which the account's locked SPON are looked for.
-const SEARCHED: u64 = 200;
+/// The account's locked SPON are looked for in so many of the latest elections.
+const SEARCHED_ELECTIONS: u64 = 200;
 
 /// The council with its latest election.
 #[derive(Debug, Clone, Serialize, TS)]
 pub struct Council {
-    /// Up to nine.
+    /// Its members, of whom there are up to nine.
     #[ts(type = "string[]")]
     pub members: Vec<Address>,
     /// Whether a vote has let it use the timelock.
@@ -60,51 +61,31 @@ pub struct Candidate {
     pub votes: Spon,
 }
 
+impl Council {
+    fn is_in(&self, phase: Phase) -> bool {
+        self.phase == phase.name()
+    }
+}
+
 impl Economy {
-    /// The council with its latest election.
+    /// Reads the council with its latest election.
     pub async fn council(&self) -> Result<Council> {
-        let (chain, at) = (self.chain(), self.council_at()?);
-        let contract = ICouncil::new(at, &chain.rpc);
-        let (election, (_, now)) =
-            (contract.electionCount().call().await.or_call(UNREAD)?, chain.head().await?);
+        let contract = ICouncil::new(self.council_at()?, &self.chain().rpc);
+        let election = contract.electionCount().call().await.or_call(UNREAD)?;
+        let now = self.block_time().await?;
         let latest = contract.electionOf(election).call().await.or_call(UNREAD)?;
-        let next: u64 = contract.nextElectionAt().call().await.or_call(UNREAD)?.saturating_to();
-        let (voting_from, ends_at) = (latest.votingFrom.to::<u64>(), latest.endsAt.to::<u64>());
-        let (phase, status) = match () {
-            () if now < voting_from => (
-                "nomination",
-                format!("nominations and the pre-election end in {}", format_span(voting_from - now)),
-            ),
-            () if now < ends_at => ("vote", format!("the vote ends in {}", format_span(ends_at - now))),
-            () if ends_at != 0 && !latest.isFinished => {
-                ("counting", "the vote has ended; anyone can have it counted".to_owned())
-            }
-            () if now < next => {
-                ("none", format!("the next election can begin at {}", format_timestamp(next * 1_000)))
-            }
-            () => ("due", "anyone can open an election".to_owned()),
+        let schedule = Schedule {
+            voting_from: latest.votingFrom.to(),
+            ends_at: latest.endsAt.to(),
+            is_counted: latest.isFinished,
+            next_election_at: contract.nextElectionAt().call().await.or_call(UNREAD)?.saturating_to(),
         };
-        let others = latest.preElected.iter().filter(|one| !latest.nominees.contains(one));
-        let names: Vec<Address> = latest.nominees.iter().chain(others).copied().collect();
-        let tallies = names.iter().map(|candidate| ICouncil::tallyOfCall { election, candidate: *candidate });
-        let tallies = chain.view_all(at, tallies.collect()).await?;
-        let candidates = names.into_iter().zip(tallies).map(|(candidate, tally)| Candidate {
-            candidate,
-            is_nominee: latest.nominees.contains(&candidate),
-            support: Spon(tally.support.to()),
-            votes: Spon(tally.votes.to()),
-        });
-        let (timelock, mut has_power) =
-            (ITimelock::new(part(chain.book.timelock, "council")?, &chain.rpc), true);
-        for (role, _) in COUNCIL_ROLES {
-            has_power &= timelock.hasRole(keccak256(role), at).call().await.or_call(UNREAD)?;
-        }
         Ok(Council {
+            candidates: self.candidates(election, &latest.nominees, &latest.preElected).await?,
+            has_power: self.has_council_power().await?,
             members: contract.members().call().await.or_call(UNREAD)?,
-            has_power,
-            phase,
-            status,
-            candidates: candidates.collect(),
+            phase: schedule.phase(now).name(),
+            status: schedule.describe(now),
             turnout: Spon(latest.turnout.to()),
             quorum: Spon(latest.quorum.to()),
             locked: Spon(self.ballots().await?.iter().map(|(_, ballot)| ballot.locked.to::<u128>()).sum()),
@@ -114,60 +95,55 @@ impl Economy {
 
     /// Opens an election that is due, or has one counted that has ended.
     pub async fn advance_election(&self) -> Result<Sent<Council>> {
-        if self.council().await?.phase == "counting" {
-            return self
-                .send_to_council("finish_election", "count the votes", &ICouncil::finishCall {})
-                .await;
+        if self.council().await?.is_in(Phase::Counting) {
+            self.send_to_council("finish_election", "count the votes", &ICouncil::finishCall {}).await
+        } else {
+            self.send_to_council("open_election", "open an election", &ICouncil::openElectionCall {}).await
         }
-        self.send_to_council("open_election", "open an election", &ICouncil::openElectionCall {}).await
     }
 
-    /// For a nominator.
+    /// Nominates a candidate. The account has to be a nominator.
     pub async fn nominate(&self, candidate: Address) -> Result<Sent<Council>> {
-        self.send_to_council(
-            "nominate",
-            &format!("nominate {candidate}"),
-            &ICouncil::nominateCall { candidate },
-        )
-        .await
+        let doing = format!("nominate {candidate}");
+        self.send_to_council("nominate", &doing, &ICouncil::nominateCall { candidate }).await
     }
 
     /// Supports a candidate in the pre-election, or votes for one after it. The SPON are locked until a week after the election.
     pub async fn vote_for(&self, candidate: Address, amount: &str) -> Result<Sent<Council>> {
-        let (tokens, is_vote) = (Self::spon(amount)?, self.council().await?.phase == "vote");
-        let free = self
-            .ballots()
-            .await?
-            .first()
-            .map(|(_, own)| own.locked.saturating_sub(if is_vote { own.voted } else { own.supported }));
+        let tokens = Self::spon(amount)?;
+        let is_vote = self.council().await?.is_in(Phase::Vote);
+        // SPON that are locked for the pre-election count again in the vote, so only the rest is paid in.
+        let mut missing = tokens;
+        if let Some((_, ballot)) = self.ballots().await?.first() {
+            let used = if is_vote { ballot.voted } else { ballot.supported };
+            let unused = ballot.locked.saturating_sub(used);
+            missing = tokens.saturating_sub(unused);
+        }
         let doing = format!(
             "vote for {candidate} with {} SPON, which are locked until a week after the election",
             Spon(tokens.to())
         );
-        let step = Step::new(
-            "vote_for_candidate",
-            doing,
-            self.council_at()?,
-            &ICouncil::voteCall { candidate, tokens },
-        );
-        let missing = U256::from(tokens.saturating_sub(free.unwrap_or_default()));
-        self.with_council(self.pay(self.chain().book.spon, missing, step).await?).await
+        let call = ICouncil::voteCall { candidate, tokens };
+        let step = Step::new("vote_for_candidate", doing, self.council_at()?, &call);
+        let transactions = self.pay(self.chain().book.spon, U256::from(missing), step).await?;
+        self.with_council(transactions).await
     }
 
     /// Takes the account's SPON back from all elections that ended a week ago.
     pub async fn withdraw_votes(&self) -> Result<Sent<Council>> {
-        let (at, sender) = (self.council_at()?, self.client.sender().await?);
-        let is_running = matches!(self.council().await?.phase, "nomination" | "vote");
-        let ended = self
-            .ballots()
-            .await?
-            .into_iter()
-            .skip(is_running.into())
-            .filter(|(_, ballot)| !ballot.locked.is_zero());
-        let steps = ended.map(|(election, _)| {
-            Step::new("withdraw_votes", "withdraw the votes", at, &ICouncil::withdrawCall { election })
-        });
-        let transactions = sender.send_each(steps.collect()).await?;
+        let at = self.council_at()?;
+        let sender = self.client.sender().await?;
+        let council = self.council().await?;
+        let is_latest_running = council.is_in(Phase::Nomination) || council.is_in(Phase::Vote);
+        let running_elections = usize::from(is_latest_running);
+        let mut steps = Vec::new();
+        for (election, ballot) in self.ballots().await?.into_iter().skip(running_elections) {
+            if !ballot.locked.is_zero() {
+                let call = ICouncil::withdrawCall { election };
+                steps.push(Step::new("withdraw_votes", "withdraw the votes", at, &call));
+            }
+        }
+        let transactions = sender.send_each(steps).await?;
         sender.finish()?;
         self.with_council(transactions).await
     }
@@ -176,29 +152,63 @@ impl Economy {
         part(self.chain().book.council, "council")
     }
 
+    /// Reads the tallies of the nominees, and then those of the others whom the pre-election has chosen.
+    async fn candidates(
+        &self,
+        election: U256,
+        nominees: &[Address],
+        pre_elected: &[Address],
+    ) -> Result<Vec<Candidate>> {
+        let mut accounts = nominees.to_vec();
+        accounts.extend(pre_elected.iter().filter(|account| !nominees.contains(account)));
+        let calls = accounts.iter().map(|&candidate| ICouncil::tallyOfCall { election, candidate }).collect();
+        let tallies = self.chain().view_all(self.council_at()?, calls).await?;
+        let candidates = accounts.into_iter().zip(tallies).map(|(candidate, tally)| Candidate {
+            candidate,
+            is_nominee: nominees.contains(&candidate),
+            support: Spon(tally.support.to()),
+            votes: Spon(tally.votes.to()),
+        });
+        Ok(candidates.collect())
+    }
+
+    /// Whether the council has all the roles that it needs to use the timelock.
+    async fn has_council_power(&self) -> Result<bool> {
+        let council = self.council_at()?;
+        let timelock = ITimelock::new(part(self.chain().book.timelock, "council")?, &self.chain().rpc);
+        let mut has_all = true;
+        for (role, _) in COUNCIL_ROLES {
+            has_all &= timelock.hasRole(keccak256(role), council).call().await.or_call(UNREAD)?;
+        }
+        Ok(has_all)
+    }
+
     async fn send_to_council(
         &self,
         name: &'static str,
         doing: &str,
         call: &impl SolCall,
     ) -> Result<Sent<Council>> {
-        self.with_council(vec![self.client.send(Step::new(name, doing, self.council_at()?, call)).await?])
-            .await
+        let step = Step::new(name, doing, self.council_at()?, call);
+        let sent = self.client.send(step).await?;
+        self.with_council(vec![sent]).await
     }
 
     async fn with_council(&self, transactions: Vec<StepReceipt>) -> Result<Sent<Council>> {
         Ok(Sent { result: self.council().await?, transactions })
     }
 
-    /// The account's, by election, the newest first.
+    /// The account's ballots, each after the number of its election, the newest first.
     async fn ballots(&self) -> Result<Vec<(U256, ICouncil::ballotOfReturn)>> {
-        let (chain, at, voter) = (self.chain(), self.council_at()?, self.reader().await);
-        let count: u64 =
+        let chain = self.chain();
+        let at = self.council_at()?;
+        let voter = self.reader().await;
+        let newest: u64 =
             ICouncil::new(at, &chain.rpc).electionCount().call().await.or_call(UNREAD)?.saturating_to();
-        let elections = || (count.saturating_sub(SEARCHED) + 1..=count).rev().map(U256::from);
-        let ballots = chain
-            .view_all(at, elections().map(|election| ICouncil::ballotOfCall { election, voter }).collect())
-            .await?;
-        Ok(elections().zip(ballots).collect())
+        let oldest = newest.saturating_sub(SEARCHED_ELECTIONS) + 1;
+        let elections: Vec<U256> = (oldest..=newest).rev().map(U256::from).collect();
+        let calls = elections.iter().map(|&election| ICouncil::ballotOfCall { election, voter }).collect();
+        let ballots = chain.view_all(at, calls).await?;
+        Ok(elections.into_iter().zip(ballots).collect())
     }
 }

@@ -9,6 +9,9 @@ use iono_client::{Client, Error, ErrorKind, Result, allowance};
 use iono_primitives::money::parse_decimal;
 use serde::Serialize;
 
+const SPON_DECIMALS: u8 = 18;
+pub(crate) const WEI_PER_SPON: u64 = 10_u64.pow(SPON_DECIMALS as u32);
+
 /// The optional parts of a market, for a client's account.
 #[derive(Clone)]
 pub struct Economy {
@@ -25,7 +28,7 @@ pub struct Sent<T> {
     pub transactions: Vec<StepReceipt>,
 }
 
-/// A contract of the address book. `parameter` is the one of a plan that deploys it.
+/// The address of an optional contract, or an error if the market lacks it. `parameter` is the one of a plan that deploys it.
 pub fn part(address: Option<Address>, parameter: &str) -> Result<Address> {
     address.ok_or_else(|| {
         Error::new(ErrorKind::Setup, format!("this market was deployed without `{parameter}`")).hint(
@@ -35,15 +38,16 @@ pub fn part(address: Option<Address>, parameter: &str) -> Result<Address> {
 }
 
 impl Economy {
-    /// Makes no request.
+    /// Acts for the client's account. It makes no request.
     #[must_use]
     pub fn of(client: &Client) -> Self {
         Self { client: client.clone() }
     }
 
-    /// Whole SPON in wei.
+    /// Reads an amount of whole SPON, such as `12.5`, as wei.
     pub fn spon(amount: &str) -> Result<U96> {
-        let wei = parse_decimal(amount.trim(), 18).map_err(|error| Error::new(ErrorKind::Usage, error))?;
+        let wei = parse_decimal(amount.trim(), SPON_DECIMALS)
+            .map_err(|error| Error::new(ErrorKind::Usage, error))?;
         U96::checked_from_limbs_slice(wei.as_limbs())
             .ok_or_else(|| Error::new(ErrorKind::Usage, format!("{amount} SPON are more than there are")))
     }
@@ -52,22 +56,37 @@ impl Economy {
         self.client.chain()
     }
 
-    /// Zero for a reader without a key.
+    /// The account whose own stakes and votes are shown. It is zero for a client without a key.
     pub(crate) async fn reader(&self) -> Address {
         self.client.address().await.unwrap_or_default()
     }
 
     pub(crate) async fn token(&self, asset: Address) -> Result<Token> {
-        self.client.tokens().await?.0.into_iter().find(|token| token.asset == asset).ok_or_else(|| {
+        let tokens = self.client.tokens().await?;
+        tokens.0.into_iter().find(|token| token.asset == asset).ok_or_else(|| {
             Error::new(ErrorKind::NotFound, format!("{asset} is no payment token of this market"))
                 .hint("`iono admin token list` shows those that are")
         })
     }
 
+    /// Unix seconds by the chain, or by this machine if that is ahead: an idle chain has no recent block.
+    pub(crate) async fn now(&self) -> Result<u64> {
+        let here = iono_time::unix_now();
+        Ok(self.block_time().await?.max(here))
+    }
+
+    /// Unix seconds of the latest block.
+    pub(crate) async fn block_time(&self) -> Result<u64> {
+        let (_, time) = self.chain().head().await?;
+        Ok(time)
+    }
+
     /// Sends a step whose contract takes this amount of the account's tokens.
     pub(crate) async fn pay(&self, asset: Address, amount: U256, step: Step) -> Result<Vec<StepReceipt>> {
-        let (token, sender, mut sent) = (self.token(asset).await?, self.client.sender().await?, Vec::new());
+        let token = self.token(asset).await?;
+        let sender = self.client.sender().await?;
         token.require_balance(self.chain(), sender.address(), amount).await?;
+        let mut sent = Vec::new();
         allowance::approve(self.chain(), &sender, &token, step.to, amount, &mut sent).await?;
         sent.push(sender.send_last(step).await?);
         Ok(sent)

@@ -1,5 +1,7 @@
 //! The pool of SPON and dollars, STB, and the swap reserve (SS-7 to SS-9).
 
+mod quote;
+
 use std::time::Duration;
 
 use alloy::primitives::{Address, U256};
@@ -8,19 +10,23 @@ use iono_client::chain::CallContext as _;
 use iono_client::governance::describe_split;
 use iono_client::spon::Spon;
 use iono_client::token::Token;
-use iono_client::tx::Step;
+use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result};
+use iono_time::{Backoff, HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use self::quote::{Reserves, quote};
+use crate::economy::WEI_PER_SPON;
 use crate::{Economy, Sent, part};
 
 const UNREAD: &str = "cannot read the exchange";
-const BP: u64 = 10_000;
-/// Seconds between two purchases of the reserve, and for which a market order is valid.
-const TIMES: (u64, u64) = (3_600, 1_200);
-/// Of a purchase, while the latest block has changed the pool.
-const RETRIES: (u32, Duration) = (15, Duration::from_secs(2));
+/// Seconds that the reserve's contract demands between two purchases.
+const PURCHASE_INTERVAL: u64 = HOUR;
+/// Seconds for which a market order is valid.
+const SWAP_VALIDITY: u64 = 20 * MINUTE;
+/// The reserve refuses to buy in a block that has changed the pool, so a purchase is tried again in later blocks.
+const PURCHASE_RETRY: Backoff = Backoff::constant(Duration::from_secs(2)).attempts(16);
 /// The most that a market order loses against the pool's price unless its maker says so, in bp.
 pub const DEFAULT_SLIPPAGE: u16 = 200;
 
@@ -55,7 +61,7 @@ pub struct Exchange {
     pub pool_dollars: Amount,
     /// Its SPON.
     pub pool_spon: Spon,
-    /// Of one SPON; `None` if the pool is empty.
+    /// The price of one SPON; `None` if the pool is empty.
     pub price: Option<Amount>,
     /// The split of the call fees of new versions, in words.
     pub split: Option<String>,
@@ -68,20 +74,20 @@ pub struct Exchange {
 /// What the account has given and got.
 #[derive(Debug, Clone, Serialize)]
 pub struct Trade {
-    /// Whole tokens.
+    /// What the account has given.
     pub paid: Amount,
-    /// Whole tokens.
+    /// What the account has got.
     pub received: Amount,
 }
 
 /// A purchase of the reserve.
 #[derive(Debug, Clone, Serialize)]
 pub struct Buyback {
-    /// 0 if it has only noted the price.
+    /// What the reserve has spent; 0 if it has only noted the price.
     pub dollars: Amount,
     /// What they bought.
     pub spon: Spon,
-    /// With fees that were paid in SPON.
+    /// What was burnt, with fees that were paid in SPON.
     pub burnt: Spon,
     /// What network support got.
     pub supported: Spon,
@@ -97,33 +103,42 @@ pub(crate) struct Market {
 }
 
 impl Economy {
-    /// The pool and the reserve.
+    /// Reads the pool and the reserve.
     pub async fn exchange(&self) -> Result<Exchange> {
-        let (chain, market) = (self.chain(), self.market().await?);
-        let (dollars, spon) = (
-            market.dollar.balance(chain, market.pool).await?,
-            market.spon.balance(chain, market.pool).await?,
-        );
+        let chain = self.chain();
+        let market = self.market().await?;
+        let pool_dollars = market.dollar.balance(chain, market.pool).await?;
+        let pool_spon = market.spon.balance(chain, market.pool).await?;
+        let price = (pool_dollars * U256::from(WEI_PER_SPON)).checked_div(pool_spon);
+
+        let waiting = self.waiting_in_reserve(market.reserve).await?;
         let reserve = ISwapReserve::new(market.reserve, &chain.rpc);
-        let (mask, mut waiting) = (reserve.tokens().call().await.or_call(UNREAD)?, Vec::new());
-        for token in self.client.tokens().await?.0.iter().filter(|token| mask.bit(token.id.into())) {
-            let payee = market.reserve.into_word().into();
-            let ledger = chain.escrow().ledgerOf(payee, U256::from(token.id)).call().await.or_call(UNREAD)?;
-            waiting.push(token.show(ledger.net + token.balance(chain, market.reserve).await?));
-        }
-        let observed: u64 = reserve.observedAt().call().await.or_call(UNREAD)?.to();
+        let observed_at: u64 = reserve.observedAt().call().await.or_call(UNREAD)?.to();
         Ok(Exchange {
             dollar: market.dollar.symbol.clone(),
             pool: market.pool,
-            pool_dollars: market.dollar.amount(dollars),
-            pool_spon: spon.into(),
-            price: (dollars * U256::from(10_u64.pow(18)))
-                .checked_div(spon)
-                .map(|price| market.dollar.amount(price)),
+            pool_dollars: market.dollar.amount(pool_dollars),
+            pool_spon: pool_spon.into(),
+            price: price.map(|price| market.dollar.amount(price)),
             split: self.split().await?,
             reserve: waiting,
-            buys_from: (observed + TIMES.0).max(chain.head().await?.1),
+            buys_from: (observed_at + PURCHASE_INTERVAL).max(self.block_time().await?),
         })
+    }
+
+    /// What the reserve has of each token that it takes, in its ledger and on its address together.
+    async fn waiting_in_reserve(&self, reserve: Address) -> Result<Vec<String>> {
+        let chain = self.chain();
+        let taken_tokens = ISwapReserve::new(reserve, &chain.rpc).tokens().call().await.or_call(UNREAD)?;
+        let tokens = self.client.tokens().await?;
+        let mut waiting = Vec::new();
+        for token in tokens.0.iter().filter(|token| taken_tokens.bit(token.id.into())) {
+            let payee = reserve.into_word().into();
+            let ledger = chain.escrow().ledgerOf(payee, U256::from(token.id)).call().await.or_call(UNREAD)?;
+            let balance = token.balance(chain, reserve).await?;
+            waiting.push(token.show(ledger.net + balance));
+        }
+        Ok(waiting)
     }
 
     /// The split of the call fees of new versions in words; `None` without one.
@@ -137,70 +152,70 @@ impl Economy {
     /// A market order for an amount of what is paid. It gets at most `slippage` bp less than the pool's price now gives,
     /// with the pool's fee and the order's own effect.
     pub async fn swap(&self, side: Side, amount: &str, slippage: u16) -> Result<Sent<Trade>> {
-        let (chain, market, account) = (self.chain(), self.market().await?, self.client.address().await?);
+        let chain = self.chain();
+        let market = self.market().await?;
+        let account = self.client.address().await?;
         let (from, to) = match side {
             Side::Buy => (&market.dollar, &market.spon),
             Side::Sell => (&market.spon, &market.dollar),
         };
-        let (paid, path) = (above_zero(from, amount)?, vec![from.asset, to.asset]);
+        let paid = above_zero(from, amount)?;
         from.require_balance(chain, account, paid).await?;
-        let (has, gives) = (from.balance(chain, market.pool).await?, to.balance(chain, market.pool).await?);
-        let fair = (paid * gives).checked_div(has).ok_or_else(|| {
-            Error::new(ErrorKind::Refused, "the pool is empty").hint("`iono swap order` needs no pool")
-        })?;
-        let least = (fair * U256::from(BP.saturating_sub(slippage.into())) / U256::from(BP)).max(U256::ONE);
+
+        let reserves = Reserves {
+            paid: from.balance(chain, market.pool).await?,
+            received: to.balance(chain, market.pool).await?,
+        };
+        let Some(quote) = quote(paid, reserves, slippage) else {
+            return Err(
+                Error::new(ErrorKind::Refused, "the pool is empty").hint("`iono swap order` needs no pool")
+            );
+        };
+        let path = vec![from.asset, to.asset];
         let router = IUniswapRouter::new(market.router, &chain.rpc);
-        let offered =
-            router.getAmountsOut(paid, path.clone()).call().await.or_call(UNREAD)?.pop().unwrap_or_default();
-        if offered < least {
+        let amounts_on_path = router.getAmountsOut(paid, path.clone()).call().await.or_call(UNREAD)?;
+        let offered = amounts_on_path.last().copied().unwrap_or_default();
+        if offered < quote.least {
             let why = format!(
                 "the pool gives only {} for this amount, and {} by its price",
                 to.show(offered),
-                to.show(fair)
+                to.show(quote.at_price)
             );
             return Err(Error::new(ErrorKind::Refused, why).hint("swap less, or accept it with --slippage"));
         }
-        let deadline = U256::from(self.now().await? + TIMES.1);
+
         let call = IUniswapRouter::swapExactTokensForTokensCall {
             amountIn: paid,
-            amountOutMin: least,
+            amountOutMin: quote.least,
             path,
             to: account,
-            deadline,
+            deadline: U256::from(self.now().await? + SWAP_VALIDITY),
         };
-        let doing = format!("swap {} for at least {}", from.show(paid), to.show(least));
+        let doing = format!("swap {} for at least {}", from.show(paid), to.show(quote.least));
         let transactions = self.pay(from.asset, paid, Step::new("swap", doing, market.router, &call)).await?;
-        let logs = transactions.iter().flat_map(|sent| &sent.logs).filter(|log| log.address() == to.asset);
-        let received = logs
-            .filter_map(|log| log.log_decode::<IERC20::Transfer>().ok())
-            .map(|log| log.inner.data.value)
-            .sum();
+        let received = transferred(to.asset, &transactions);
         Ok(Sent { result: Trade { paid: from.amount(paid), received: to.amount(received) }, transactions })
     }
 
     /// Turns the stablecoin into STB, or back.
     pub async fn wrap(&self, amount: &str, back: bool) -> Result<Sent<Trade>> {
-        let (chain, at, account) =
-            (self.chain(), part(self.chain().book.stb, "stb")?, self.client.address().await?);
-        let underlying = IWrapper::new(at, &chain.rpc).underlying().call().await.or_call(UNREAD)?;
-        let (stb, dollar) = (self.token(at).await?, self.token(underlying).await?);
+        let chain = self.chain();
+        let wrapper = part(chain.book.stb, "stb")?;
+        let account = self.client.address().await?;
+        let underlying = IWrapper::new(wrapper, &chain.rpc).underlying().call().await.or_call(UNREAD)?;
+        let stb = self.token(wrapper).await?;
+        let dollar = self.token(underlying).await?;
         let (from, to) = if back { (&stb, &dollar) } else { (&dollar, &stb) };
         let value = above_zero(from, amount)?;
         let doing = format!("turn {} into {}", from.show(value), to.symbol);
         let transactions = if back {
+            // The wrapper burns its own token, which needs no approval.
             stb.require_balance(chain, account, value).await?;
-            vec![
-                self.client
-                    .send(Step::new("unwrap", doing, at, &IWrapper::withdrawToCall { account, value }))
-                    .await?,
-            ]
+            let step = Step::new("unwrap", doing, wrapper, &IWrapper::withdrawToCall { account, value });
+            vec![self.client.send(step).await?]
         } else {
-            self.pay(
-                underlying,
-                value,
-                Step::new("wrap", doing, at, &IWrapper::depositForCall { account, value }),
-            )
-            .await?
+            let step = Step::new("wrap", doing, wrapper, &IWrapper::depositForCall { account, value });
+            self.pay(underlying, value, step).await?
         };
         Ok(Sent { result: Trade { paid: from.amount(value), received: to.amount(value) }, transactions })
     }
@@ -209,15 +224,18 @@ impl Economy {
     pub async fn buyback(&self) -> Result<Sent<Buyback>> {
         let market = self.market().await?;
         let step = Step::new("buyback", "have the reserve buy", market.reserve, &ISwapReserve::buyCall {});
-        let mut sent = self.client.send(step.clone()).await;
-        for _ in 0..RETRIES.0 {
-            if !sent.as_ref().is_err_and(|error| error.message.contains("SwapReserve_PoolJustChanged")) {
-                break;
+        let has_pool_changed = |error: &Error| error.is_revert::<ISwapReserve::SwapReserve_PoolJustChanged>();
+        let mut retries = PURCHASE_RETRY.start();
+        let sent = loop {
+            match self.client.send(step.clone()).await {
+                Ok(sent) => break sent,
+                Err(error) => {
+                    if !has_pool_changed(&error) || !retries.wait().await {
+                        return Err(error);
+                    }
+                }
             }
-            tokio::time::sleep(RETRIES.1).await;
-            sent = self.client.send(step.clone()).await;
-        }
-        let sent = sent?;
+        };
         let ISwapReserve::Bought { dollars, spon, burnt, supported } = sent.event().unwrap_or_default();
         let result = Buyback {
             dollars: market.dollar.amount(dollars),
@@ -229,22 +247,32 @@ impl Economy {
     }
 
     pub(crate) async fn market(&self) -> Result<Market> {
-        let at = part(self.chain().book.swap_reserve, "swap_router")?;
-        let reserve = ISwapReserve::new(at, &self.chain().rpc);
-        let (wiring, pool) =
-            (reserve.wiring().call().await.or_call(UNREAD)?, reserve.pair().call().await.or_call(UNREAD)?);
-        let (dollar, spon) = (self.token(wiring.dollar).await?, self.token(wiring.spon).await?);
-        Ok(Market { reserve: at, router: wiring.router, pool, dollar, spon })
-    }
-
-    /// Unix seconds by the chain, or by this machine if that is ahead: an idle chain has no recent block.
-    pub(crate) async fn now(&self) -> Result<u64> {
-        let here = std::time::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_secs());
-        Ok(self.chain().head().await?.1.max(here))
+        let reserve = part(self.chain().book.swap_reserve, "swap_router")?;
+        let contract = ISwapReserve::new(reserve, &self.chain().rpc);
+        let wiring = contract.wiring().call().await.or_call(UNREAD)?;
+        Ok(Market {
+            reserve,
+            router: wiring.router,
+            pool: contract.pair().call().await.or_call(UNREAD)?,
+            dollar: self.token(wiring.dollar).await?,
+            spon: self.token(wiring.spon).await?,
+        })
     }
 }
 
+/// Reads an amount of whole tokens as the token's smallest units, and refuses zero.
 pub(crate) fn above_zero(token: &Token, amount: &str) -> Result<U256> {
     let units = token.parse(amount)?;
-    if units.is_zero() { Err(Error::new(ErrorKind::Usage, "an amount is above zero")) } else { Ok(units) }
+    if units.is_zero() {
+        return Err(Error::new(ErrorKind::Usage, "an amount is above zero"));
+    }
+    Ok(units)
+}
+
+/// The sum of all transfers of a token in these transactions.
+fn transferred(asset: Address, transactions: &[StepReceipt]) -> U256 {
+    let logs = transactions.iter().flat_map(|sent| &sent.logs);
+    let of_token = logs.filter(|log| log.address() == asset);
+    let transfers = of_token.filter_map(|log| log.log_decode::<IERC20::Transfer>().ok());
+    transfers.map(|transfer| transfer.inner.data.value).sum()
 }

@@ -20,7 +20,7 @@ pub enum Request<'a> {
         provider: u32,
         /// The version with its wrong result, and that version's published definition.
         version: Option<(B256, Bytes)>,
-        /// Of its stake, to slash too.
+        /// The part of its stake that is to be slashed too, in basis points.
         bp: u16,
     },
     /// To flag a function for a banned activity, or without one to lift its flag.
@@ -49,13 +49,11 @@ impl Economy {
         match request {
             Request::Complaint { provider, version, bp } => {
                 let (version, definition) = version.unwrap_or_default();
-                let (provider, definition) =
-                    (U256::from(provider), if bp == 0 { Bytes::new() } else { definition });
-                self.send_case(
-                    Power::Complaints,
-                    &IComplaints::complainCall { provider, version, definition, bp, evidence },
-                )
-                .await
+                // The contract needs the definition only to slash.
+                let definition = if bp == 0 { Bytes::new() } else { definition };
+                let provider = U256::from(provider);
+                let call = IComplaints::complainCall { provider, version, definition, bp, evidence };
+                self.send_case(Power::Complaints, &call).await
             }
             Request::Flag(id, activity) => {
                 let activity = activity.map_or(Ok(B256::ZERO), word::from_name)?;
@@ -70,7 +68,8 @@ impl Economy {
                     .await
             }
             Request::Payment { fund, payee, amount, purpose } => {
-                let (tokens, purpose) = (Self::spon(amount)?, word::from_name(purpose)?);
+                let tokens = Self::spon(amount)?;
+                let purpose = word::from_name(purpose)?;
                 self.send_case(fund, &IFund::claimCall { payee, tokens, purpose, evidence }).await
             }
         }
@@ -84,18 +83,19 @@ impl Economy {
     }
 
     async fn send_case(&self, power: Power, call: &impl SolCall) -> Result<Sent<Motion>> {
-        let (chain, at) = (self.chain(), power.contract(&self.chain().book)?);
+        let chain = self.chain();
+        let at = power.contract(&chain.book)?;
         let deposit =
             ICases::new(at, &chain.rpc).deposit().call().await.or_call("cannot read the deposit")?;
         let step = Step::new("file_case", "file the case", at, call);
-        self.opened(self.pay(chain.book.spon, U256::from(deposit), step).await?).await
+        let transactions = self.pay(chain.book.spon, U256::from(deposit), step).await?;
+        self.opened(transactions).await
     }
 
+    /// Reads the motion that these transactions have opened.
     async fn opened(&self, transactions: Vec<StepReceipt>) -> Result<Sent<Motion>> {
         let opened = transactions.iter().find_map(StepReceipt::event::<ICommittees::MotionOpened>);
-        Ok(Sent {
-            result: self.motion(opened.unwrap_or_default().motion.saturating_to()).await?,
-            transactions,
-        })
+        let number = opened.unwrap_or_default().motion.saturating_to();
+        Ok(Sent { result: self.motion(number).await?, transactions })
     }
 }

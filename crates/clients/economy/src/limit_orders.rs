@@ -1,5 +1,7 @@
 //! Limit orders, which travel as files (SS-9).
 
+mod amounts;
+
 use std::path::Path;
 
 use alloy::primitives::{Address, B256, Bytes, U256};
@@ -7,10 +9,12 @@ use alloy::sol_types::eip712_domain;
 use alloy_dyn_abi::TypedData;
 use iono_bindings::{IERC20, ILimitOrders};
 use iono_client::chain::CallContext as _;
-use iono_client::tx::Step;
+use iono_client::token::Token;
+use iono_client::tx::{Sender, Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorContext as _, ErrorKind, Result, allowance, files};
 use serde::{Deserialize, Serialize};
 
+use self::amounts::OrderAmounts;
 use crate::exchange::{Side, Trade, above_zero};
 use crate::{Economy, Sent, part};
 
@@ -19,7 +23,7 @@ const FORMAT: u32 = 1;
 const UNREAD: &str = "cannot read the order";
 
 alloy::sol! {
-    /// As it is signed. Its amounts are text in JSON, which other programs read exactly.
+    /// An order as it is signed. Its amounts are text in JSON, which other programs read exactly.
     #[derive(Serialize)]
     struct LimitOrder {
         address maker;
@@ -46,7 +50,7 @@ pub struct SignedOrder {
     sell_amount: u128,
     #[serde(with = "decimal")]
     buy_amount: u128,
-    /// Unix seconds.
+    /// Unix seconds after which the order cannot be filled.
     pub expiry: u64,
     salt: B256,
     signature: Bytes,
@@ -59,7 +63,7 @@ pub struct Offer {
     pub sells: Amount,
     /// What it gets for all of that.
     pub buys: Amount,
-    /// For its file.
+    /// The content of the order's file.
     pub order: SignedOrder,
 }
 
@@ -88,8 +92,10 @@ impl SignedOrder {
 
     /// Writes a file that does not exist yet: an order cannot be cancelled without its file.
     pub fn write(&self, path: &Path) -> Result<()> {
-        let write =
-            || Ok::<_, std::io::Error>(serde_json::to_writer_pretty(std::fs::File::create_new(path)?, self)?);
+        let write = || -> std::io::Result<()> {
+            let file = std::fs::File::create_new(path)?;
+            Ok(serde_json::to_writer_pretty(file, self)?)
+        };
         write().or_hint(
             ErrorKind::Setup,
             format_args!("cannot write {}", path.display()),
@@ -105,6 +111,11 @@ impl SignedOrder {
         }
     }
 
+    fn amounts(&self) -> OrderAmounts {
+        OrderAmounts { sell: self.sell_amount, buy: self.buy_amount }
+    }
+
+    /// The order as the contract's functions take it.
     fn call(&self) -> iono_bindings::LimitOrder {
         let Self { maker, sell, buy, sell_amount, buy_amount, expiry, salt, .. } = *self;
         iono_bindings::LimitOrder {
@@ -122,42 +133,53 @@ impl SignedOrder {
 impl Economy {
     /// Signs an order for whole SPON at a price in dollars, and approves what it sells besides the account's other orders.
     pub async fn make_order(&self, side: Side, spon: &str, price: &str, seconds: u64) -> Result<Sent<Offer>> {
-        let (chain, at, market) = (self.chain(), self.limit_orders()?, self.market().await?);
-        let (spon, whole) = (above_zero(&market.spon, spon)?, U256::from(10_u64.pow(18)));
-        let worth = spon.saturating_mul(above_zero(&market.dollar, price)?);
-        let ((sell, sold), (buy, bought)) = match side {
-            Side::Buy => ((&market.dollar, worth / whole), (&market.spon, spon)),
-            Side::Sell => ((&market.spon, spon), (&market.dollar, worth.div_ceil(whole))),
-        };
-        let (Ok(sell_amount @ 1..), Ok(buy_amount)) = (u128::try_from(sold), u128::try_from(bought)) else {
+        let chain = self.chain();
+        let contract = self.limit_orders()?;
+        let market = self.market().await?;
+        let spon = above_zero(&market.spon, spon)?;
+        let price = above_zero(&market.dollar, price)?;
+        let Some(amounts) = OrderAmounts::at_price(side, spon, price) else {
             return Err(Error::new(ErrorKind::Usage, "the order is too small or too large"));
         };
-        let (sender, mut transactions) = (self.client.sender().await?, Vec::new());
-        let (maker, expiry, salt) =
-            (sender.address(), self.now().await?.saturating_add(seconds), B256::new(rand::random()));
-        sell.require_balance(chain, maker, sold).await?;
-        let allowed =
-            IERC20::new(sell.asset, &chain.rpc).allowance(maker, at).call().await.or_call(UNREAD)?;
-        allowance::approve(chain, &sender, sell, at, allowed.saturating_add(sold), &mut transactions).await?;
+        let (sell, buy) = match side {
+            Side::Buy => (&market.dollar, &market.spon),
+            Side::Sell => (&market.spon, &market.dollar),
+        };
+
+        let sender = self.client.sender().await?;
+        let expiry = self.now().await?.saturating_add(seconds);
+        let transactions = self.approve_more(&sender, sell, contract, U256::from(amounts.sell)).await?;
         sender.finish()?;
 
-        let (chain_id, (sells, buys)) = (chain.book.chain_id, (sell.amount(sold), buy.amount(bought)));
-        let (sell, buy) = (sell.asset, buy.asset);
-        let domain = eip712_domain! { name: "Ionosphere LimitOrders", version: "1", chain_id: chain_id, verifying_contract: at, };
-        let signed =
-            LimitOrder { maker, sell, buy, sellAmount: sell_amount, buyAmount: buy_amount, expiry, salt };
-        let data = TypedData::from_struct(&signed, Some(domain));
+        let terms = LimitOrder {
+            maker: sender.address(),
+            sell: sell.asset,
+            buy: buy.asset,
+            sellAmount: amounts.sell,
+            buyAmount: amounts.buy,
+            expiry,
+            salt: B256::new(rand::random()),
+        };
+        let domain = eip712_domain! {
+            name: "Ionosphere LimitOrders",
+            version: "1",
+            chain_id: chain.book.chain_id,
+            verifying_contract: contract,
+        };
+        let data = TypedData::from_struct(&terms, Some(domain));
+        let sells = sell.amount(U256::from(amounts.sell));
+        let buys = buy.amount(U256::from(amounts.buy));
         let signature = sender.account().sign(&format!("offer {sells} for {buys}"), &data).await?;
         let order = SignedOrder {
             format: FORMAT,
-            chain_id,
-            maker,
-            sell,
-            buy,
-            sell_amount,
-            buy_amount,
+            chain_id: chain.book.chain_id,
+            maker: terms.maker,
+            sell: terms.sell,
+            buy: terms.buy,
+            sell_amount: terms.sellAmount,
+            buy_amount: terms.buyAmount,
             expiry,
-            salt,
+            salt: terms.salt,
             signature,
         };
         Ok(Sent { result: Offer { sells, buys, order }, transactions })
@@ -170,10 +192,17 @@ impl Economy {
         amount: Option<&str>,
         pay_at_most: &str,
     ) -> Result<Sent<Trade>> {
-        let (chain, at) = (self.chain(), self.contract_of(order)?);
-        let (sell, buy) = (self.token(order.sell).await?, self.token(order.buy).await?);
-        let left = ILimitOrders::new(at, &chain.rpc).leftOf(order.call()).call().await.or_call(UNREAD)?;
-        let amount = amount.map_or(Ok(left), |amount| above_zero(&sell, amount))?;
+        let chain = self.chain();
+        let contract = self.contract_of(order)?;
+        let sell = self.token(order.sell).await?;
+        let buy = self.token(order.buy).await?;
+        let left =
+            ILimitOrders::new(contract, &chain.rpc).leftOf(order.call()).call().await.or_call(UNREAD)?;
+        let amount = match amount {
+            Some(amount) => above_zero(&sell, amount)?,
+            None => left,
+        };
+
         let refuse = |why: String| Err(Error::new(ErrorKind::Refused, why));
         if amount.is_zero() || amount > left {
             return refuse(format!(
@@ -184,7 +213,7 @@ impl Economy {
         if order.expiry < self.now().await? {
             return refuse("the order has expired".to_owned());
         }
-        let paid = (amount * U256::from(order.buy_amount)).div_ceil(U256::from(order.sell_amount));
+        let paid = order.amounts().price_of(amount);
         if paid > buy.parse(pay_at_most)? {
             return refuse(format!(
                 "the order asks {} for {}, which is more than you pay",
@@ -192,33 +221,48 @@ impl Economy {
                 sell.show(amount)
             ));
         }
-        let allowed =
-            IERC20::new(sell.asset, &chain.rpc).allowance(order.maker, at).call().await.or_call(UNREAD)?;
+        // The tokens stay with the maker, who may have spent them or withdrawn the approval.
+        let allowed = self.allowance(&sell, order.maker, contract).await?;
         let backed = allowed.min(sell.balance(chain, order.maker).await?);
         if backed < amount {
             return refuse(format!("its maker has only {} for it now", sell.show(backed)));
         }
+
         let call = ILimitOrders::fillCall { order: order.call(), signature: order.signature.clone(), amount };
         let doing = format!("pay {} for {}", buy.show(paid), sell.show(amount));
-        let step = Step::new("fill_order", doing, at, &call);
-        // The approval of the account's own orders stays.
-        let (sender, mut transactions) = (self.client.sender().await?, Vec::new());
-        buy.require_balance(chain, sender.address(), paid).await?;
-        let own = IERC20::new(buy.asset, &chain.rpc)
-            .allowance(sender.address(), at)
-            .call()
-            .await
-            .or_call(UNREAD)?;
-        allowance::approve(chain, &sender, &buy, at, own.saturating_add(paid), &mut transactions).await?;
+        let step = Step::new("fill_order", doing, contract, &call);
+        let sender = self.client.sender().await?;
+        let mut transactions = self.approve_more(&sender, &buy, contract, paid).await?;
         transactions.push(sender.send_last(step).await?);
         Ok(Sent { result: Trade { paid: buy.amount(paid), received: sell.amount(amount) }, transactions })
     }
 
-    /// For its maker.
+    /// Cancels an order that the account has made.
     pub async fn cancel_order(&self, order: SignedOrder) -> Result<Sent<SignedOrder>> {
         let call = ILimitOrders::cancelCall { order: order.call() };
         let step = Step::new("cancel_order", "cancel the order", self.contract_of(&order)?, &call);
         Ok(Sent { transactions: vec![self.client.send(step).await?], result: order })
+    }
+
+    /// Lets the contract take `amount` more of the account's tokens. What it may take now is for the account's other
+    /// orders, and has to stay.
+    async fn approve_more(
+        &self,
+        sender: &Sender,
+        token: &Token,
+        contract: Address,
+        amount: U256,
+    ) -> Result<Vec<StepReceipt>> {
+        token.require_balance(self.chain(), sender.address(), amount).await?;
+        let allowed = self.allowance(token, sender.address(), contract).await?;
+        let mut sent = Vec::new();
+        allowance::approve(self.chain(), sender, token, contract, allowed.saturating_add(amount), &mut sent)
+            .await?;
+        Ok(sent)
+    }
+
+    async fn allowance(&self, token: &Token, owner: Address, spender: Address) -> Result<U256> {
+        IERC20::new(token.asset, &self.chain().rpc).allowance(owner, spender).call().await.or_call(UNREAD)
     }
 
     fn limit_orders(&self) -> Result<Address> {
@@ -243,7 +287,8 @@ mod tests {
         #[test]
         fn a_file_is_read_as_it_was_written(sell_amount: u128, buy_amount: u128, expiry: u64, format in 1_u32..3) {
             let [maker, sell, buy] = [1, 2, 3].map(Address::repeat_byte);
-            let (salt, signature) = (B256::ZERO, Bytes::from([7; 65]));
+            let salt = B256::ZERO;
+            let signature = Bytes::from([7; 65]);
             let order = SignedOrder { format, chain_id: 1, maker, sell, buy, sell_amount, buy_amount, expiry, salt, signature };
             let text = format!("\u{feff}{}", serde_json::to_string_pretty(&order).unwrap().replace('\n', "\r\n"));
             assert_eq!(SignedOrder::parse(&text).ok(), (format == FORMAT).then_some(order));

@@ -50,14 +50,15 @@ pub struct Lock {
     pub releasable: Spon,
     /// Unix seconds at which the release begins.
     pub start: u64,
-    /// And ends.
+    /// Unix seconds at which the release ends.
     pub end: u64,
 }
 
 impl Economy {
-    /// All SPON, and those that are locked.
+    /// Reads how many SPON there are, and which are locked.
     pub async fn supply(&self) -> Result<Supply> {
-        let (book, rpc, mut locks) = (&self.chain().book, &self.chain().rpc, Vec::new());
+        let book = &self.chain().book;
+        let rpc = &self.chain().rpc;
         let all = [
             ("deposits", book.deposits_lock),
             ("ecosystem", book.ecosystem_lock),
@@ -65,7 +66,9 @@ impl Economy {
             ("investors", book.investors_lock),
         ];
         let spon = IERC20::new(book.spon, rpc);
-        for (name, address) in all.into_iter().filter_map(|(name, address)| Some((name, address?))) {
+        let mut locks = Vec::new();
+        for (name, address) in all {
+            let Some(address) = address else { continue };
             let lock = IVestingLock::new(address, rpc);
             locks.push(Lock {
                 name,
@@ -82,8 +85,8 @@ impl Economy {
 
     /// Pays the owners of all locks what is released.
     pub async fn release(&self) -> Result<Sent<Supply>> {
-        let (call, sender) =
-            (IVestingLock::releaseCall { token: self.chain().book.spon }, self.client.sender().await?);
+        let call = IVestingLock::releaseCall { token: self.chain().book.spon };
+        let sender = self.client.sender().await?;
         let due = self.supply().await?.locks.into_iter().filter(|lock| lock.releasable.0 != 0);
         let steps = due.map(|lock| {
             Step::new("release", format!("release the SPON of {}", lock.name), lock.address, &call)

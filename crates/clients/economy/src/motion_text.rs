@@ -12,7 +12,8 @@ use crate::word::to_name;
 
 /// What a vote for the case does.
 pub(crate) fn effect(power: Power, case: &Case) -> String {
-    let (Case { subject, detail, .. }, amount) = (case, U256::from(case.amount));
+    let Case { subject, detail, .. } = case;
+    let amount = U256::from(case.amount);
     match case.kind {
         case_kind::COMPLAINT if amount.is_zero() => {
             format!("leave a mark on provider {}", U256::from_be_bytes(subject.0))
@@ -46,7 +47,8 @@ pub(crate) fn effect(power: Power, case: &Case) -> String {
 pub(crate) fn state(motion: &iono_bindings::Motion, now: u64) -> (&'static str, String) {
     let left = |time: u64| format_span(time.saturating_sub(now));
     let ended = |name, text: &str| {
-        (name, format!("{text}{}", if motion.isClosed { "" } else { "; anyone can close it" }))
+        let advice = if motion.isClosed { "" } else { "; anyone can close it" };
+        (name, format!("{text}{advice}"))
     };
     match motion.state {
         motion_state::OPEN => ("open", format!("open for {}", left(motion.endsAt.to()))),

@@ -15,8 +15,8 @@ use crate::committees::Power;
 use crate::{Economy, Sent, motion_text};
 
 const UNREAD: &str = "cannot read the motions";
-/// Motions on a page.
-const PAGE: u64 = 50;
+/// The most motions on a page.
+const PAGE_SIZE: u64 = 50;
 
 /// A case, or a round of app mining.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -70,13 +70,17 @@ pub struct App {
 }
 
 impl Economy {
-    /// A page of motions, the newest first.
+    /// Reads a page of motions, the newest first. With `before` it has only those with lower numbers.
     pub async fn motions(&self, before: Option<u64>) -> Result<Vec<Motion>> {
-        let last = self.motion_count().await?.min(before.map_or(u64::MAX, |before| before.saturating_sub(1)));
-        self.read_motions((last.saturating_sub(PAGE) + 1..=last).rev().collect()).await
+        let mut newest = self.motion_count().await?;
+        if let Some(before) = before {
+            newest = newest.min(before.saturating_sub(1));
+        }
+        let oldest = newest.saturating_sub(PAGE_SIZE) + 1;
+        self.read_motions((oldest..=newest).rev().collect()).await
     }
 
-    /// One motion.
+    /// Reads one motion.
     pub async fn motion(&self, number: u64) -> Result<Motion> {
         if !(1..=self.motion_count().await?).contains(&number) {
             return Err(Error::new(ErrorKind::NotFound, format!("there is no motion {number}"))
@@ -85,25 +89,30 @@ impl Economy {
         Ok(self.read_motions(vec![number]).await?.remove(0))
     }
 
-    /// `choice` is `yes` or `no`, or in a round of app mining a function's id.
+    /// Votes on a motion. `choice` is `yes` or `no`, or in a round of app mining a function's id.
     pub async fn vote(&self, number: u64, choice: &str) -> Result<Sent<Motion>> {
-        let (known, motion, choice) =
-            (self.motion(number).await?, U256::from(number), choice.trim().to_lowercase());
-        let (doing, is_round) =
-            (format!("vote {choice} on motion {number}"), known.power == Some(Power::AppMining));
-        let step = match (choice.as_str(), choice.parse::<B256>()) {
-            (_, Ok(id)) if is_round => {
-                let at = Power::AppMining.contract(&self.chain().book)?;
-                Step::new("vote_on_motion", doing, at, &IAppMining::voteCall { round: motion, id })
-            }
-            ("yes" | "no", _) if !is_round => {
-                let call = ICommittees::voteCall { motion, support: choice == "yes" };
-                Step::new("vote_on_motion", doing, self.committees_at()?, &call)
-            }
-            _ if is_round => {
+        let known = self.motion(number).await?;
+        let motion = U256::from(number);
+        let choice = choice.trim().to_lowercase();
+        let doing = format!("vote {choice} on motion {number}");
+        let step = if known.power == Some(Power::AppMining) {
+            let Ok(id) = choice.parse::<B256>() else {
                 return Err(Error::new(ErrorKind::Usage, "a vote in app mining is the id of a function"));
-            }
-            _ => return Err(Error::new(ErrorKind::Usage, "a vote on a case is yes or no")),
+            };
+            let at = Power::AppMining.contract(&self.chain().book)?;
+            Step::new("vote_on_motion", doing, at, &IAppMining::voteCall { round: motion, id })
+        } else {
+            let support = match choice.as_str() {
+                "yes" => true,
+                "no" => false,
+                _ => return Err(Error::new(ErrorKind::Usage, "a vote on a case is yes or no")),
+            };
+            Step::new(
+                "vote_on_motion",
+                doing,
+                self.committees_at()?,
+                &ICommittees::voteCall { motion, support },
+            )
         };
         self.client.emit(Event::ProposedChange { change: known.effect });
         let transactions = vec![self.client.send(step).await?];
@@ -113,34 +122,31 @@ impl Economy {
     /// Closes a motion unless it is closed, and pays what is due: the account's fee as a voter, and the functions of a round.
     /// `also` is a function that the round does not list.
     pub async fn close(&self, number: u64, also: Option<B256>) -> Result<Sent<Motion>> {
-        let (mut known, motion, sender) =
-            (self.motion(number).await?, U256::from(number), self.client.sender().await?);
-        let unknown = || Error::new(ErrorKind::Refused, "this release does not know the motion's contract");
-        let (at, mut transactions) =
-            (known.power.ok_or_else(unknown)?.contract(&self.chain().book)?, Vec::new());
+        let mut known = self.motion(number).await?;
+        let motion = U256::from(number);
+        let sender = self.client.sender().await?;
+        let Some(power) = known.power else {
+            return Err(Error::new(ErrorKind::Refused, "this release does not know the motion's contract"));
+        };
+        let at = power.contract(&self.chain().book)?;
+
+        let mut transactions = Vec::new();
         if !known.is_closed {
-            // App mining has the same function.
-            let step = Step::new(
-                "close_motion",
-                format!("close motion {number}"),
-                at,
-                &ICases::closeCall { motion },
-            );
+            // The contract of app mining has the same function as those of cases.
+            let call = ICases::closeCall { motion };
+            let step = Step::new("close_motion", format!("close motion {number}"), at, &call);
             transactions.push(sender.send_last(step).await?);
             known = self.motion(number).await?;
         }
-        let call = ICases::collectCall { motion, voter: sender.address() };
-        let mut steps = Vec::from_iter(
-            (known.fee.0 != 0).then(|| Step::new("collect_fee", "collect the fee", at, &call)),
-        );
-        let unlisted = also.filter(|id| known.apps.iter().all(|app| app.function != *id));
-        for id in known.apps.iter().filter(|app| app.due.0 != 0).map(|app| app.function).chain(unlisted) {
-            steps.push(Step::new(
-                "pay_app",
-                format!("pay function {id}"),
-                at,
-                &IAppMining::payCall { round: motion, id },
-            ));
+
+        let mut steps = Vec::new();
+        if known.fee.0 != 0 {
+            let call = ICases::collectCall { motion, voter: sender.address() };
+            steps.push(Step::new("collect_fee", "collect the fee", at, &call));
+        }
+        for id in functions_to_pay(&known.apps, also) {
+            let call = IAppMining::payCall { round: motion, id };
+            steps.push(Step::new("pay_app", format!("pay function {id}"), at, &call));
         }
         transactions.extend(sender.send_each(steps).await?);
         sender.finish()?;
@@ -153,62 +159,86 @@ impl Economy {
     }
 
     async fn read_motions(&self, numbers: Vec<u64>) -> Result<Vec<Motion>> {
-        let (chain, voter) = (self.chain(), self.reader().await);
-        let calls = numbers.iter().map(|number| ICommittees::motionOfCall { motion: U256::from(*number) });
-        let (read, (_, now)) =
-            (chain.view_all(self.committees_at()?, calls.collect()).await?, chain.head().await?);
-        let mut all: Vec<Motion> =
-            numbers.iter().zip(&read).map(|(number, one)| Motion::new(*number, one, now)).collect();
+        let chain = self.chain();
+        let voter = self.reader().await;
+        let calls =
+            numbers.iter().map(|number| ICommittees::motionOfCall { motion: U256::from(*number) }).collect();
+        let stored = chain.view_all(self.committees_at()?, calls).await?;
+        let now = self.block_time().await?;
+        let mut motions: Vec<Motion> =
+            numbers.iter().zip(&stored).map(|(number, stored)| Motion::new(*number, stored, now)).collect();
+
+        // What a motion is about is stored in the contract of its power.
         for (_, power) in Power::ALL {
             let at = power.contract(&chain.book)?;
-            let mut own: Vec<&mut Motion> = all
-                .iter_mut()
-                .zip(&read)
-                .filter(|(_, one)| one.power == at)
-                .map(|(motion, _)| motion)
-                .collect();
-            own.iter_mut().for_each(|motion| motion.power = Some(power));
-            if power == Power::AppMining {
-                for motion in own {
-                    "share the pool of app mining among functions, by their votes"
-                        .clone_into(&mut motion.effect);
-                    motion.apps = self.apps(at, U256::from(motion.motion)).await?;
+            let mut of_power = Vec::new();
+            for (motion, stored) in motions.iter_mut().zip(&stored) {
+                if stored.power == at {
+                    motion.power = Some(power);
+                    of_power.push(motion);
                 }
-                continue;
             }
-            let ids: Vec<U256> = own.iter().map(|motion| U256::from(motion.motion)).collect();
-            let cases =
-                chain.view_all(at, ids.iter().map(|id| ICases::caseOfCall { motion: *id }).collect()).await?;
-            let fees = chain
-                .view_all(at, ids.iter().map(|id| ICases::feeOfCall { motion: *id, voter }).collect())
-                .await?;
-            for ((motion, case), fee) in own.into_iter().zip(cases).zip(fees) {
-                (motion.effect, motion.filer) = (motion_text::effect(power, &case), Some(case.filer));
-                (motion.evidence, motion.result, motion.fee) =
-                    (Some(one_line(&case.evidence)), Spon(case.result.to()), fee.into());
+            if power == Power::AppMining {
+                self.add_rounds(at, of_power).await?;
+            } else {
+                self.add_cases(power, voter, of_power).await?;
             }
         }
-        Ok(all)
+        Ok(motions)
+    }
+
+    /// Completes motions with their cases, and with the fees that `voter` can collect.
+    async fn add_cases(&self, power: Power, voter: Address, motions: Vec<&mut Motion>) -> Result<()> {
+        let chain = self.chain();
+        let at = power.contract(&chain.book)?;
+        let ids: Vec<U256> = motions.iter().map(|motion| U256::from(motion.motion)).collect();
+        let calls = ids.iter().map(|&motion| ICases::caseOfCall { motion }).collect();
+        let cases = chain.view_all(at, calls).await?;
+        let calls = ids.iter().map(|&motion| ICases::feeOfCall { motion, voter }).collect();
+        let fees = chain.view_all(at, calls).await?;
+        for ((motion, case), fee) in motions.into_iter().zip(cases).zip(fees) {
+            motion.effect = motion_text::effect(power, &case);
+            motion.filer = Some(case.filer);
+            motion.evidence = Some(one_line(&case.evidence));
+            motion.result = Spon(case.result.to());
+            motion.fee = fee.into();
+        }
+        Ok(())
+    }
+
+    /// Completes rounds of app mining with their functions.
+    async fn add_rounds(&self, at: Address, motions: Vec<&mut Motion>) -> Result<()> {
+        for motion in motions {
+            motion.effect = "share the pool of app mining among functions, by their votes".to_owned();
+            motion.apps = self.apps(at, U256::from(motion.motion)).await?;
+        }
+        Ok(())
     }
 
     async fn apps(&self, at: Address, round: U256) -> Result<Vec<App>> {
         let chain = self.chain();
         let ids = IAppMining::new(at, &chain.rpc).roundOf(round).call().await.or_call(UNREAD)?.functions;
-        let votes = chain
-            .view_all(at, ids.iter().map(|id| IAppMining::votesForCall { round, id: *id }).collect())
-            .await?;
-        let due = chain
-            .view_all(at, ids.iter().map(|id| IAppMining::dueOfCall { round, id: *id }).collect())
-            .await?;
-        let apps = ids.into_iter().zip(votes).zip(due);
-        Ok(apps
-            .map(|((function, votes), due)| App { function, votes: votes.into(), due: due.into() })
-            .collect())
+        let calls = ids.iter().map(|&id| IAppMining::votesForCall { round, id }).collect();
+        let votes = chain.view_all(at, calls).await?;
+        let calls = ids.iter().map(|&id| IAppMining::dueOfCall { round, id }).collect();
+        let dues = chain.view_all(at, calls).await?;
+        let mut apps = Vec::new();
+        for ((function, votes), due) in ids.into_iter().zip(votes).zip(dues) {
+            apps.push(App { function, votes: votes.into(), due: due.into() });
+        }
+        Ok(apps)
     }
 }
 
+/// The functions to which a round owes something, and `also` unless the round lists it.
+fn functions_to_pay(apps: &[App], also: Option<B256>) -> Vec<B256> {
+    let owed = apps.iter().filter(|app| app.due.0 != 0).map(|app| app.function);
+    let unlisted = also.filter(|id| apps.iter().all(|app| app.function != *id));
+    owed.chain(unlisted).collect()
+}
+
 impl Motion {
-    /// Without what its power knows.
+    /// A motion without what only the contract of its power knows.
     fn new(number: u64, read: &iono_bindings::Motion, now: u64) -> Self {
         let (state, status) = motion_text::state(read, now);
         Self {

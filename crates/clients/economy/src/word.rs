@@ -4,19 +4,18 @@ use alloy::primitives::B256;
 use iono_client::governance::one_line;
 use iono_client::{Error, ErrorKind, Result};
 
-/// In small letters, so that a name has one spelling.
+/// Encodes a name in small letters, so that a name has one spelling.
 pub fn from_name(name: &str) -> Result<B256> {
     let name = name.trim().to_lowercase();
-    if !(1..=32).contains(&name.len())
-        || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
-    {
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    if !is_plain || !(1..=32).contains(&name.len()) {
         return Err(Error::new(ErrorKind::Usage, format!("`{}` is no name", one_line(&name)))
             .hint("a name has up to 32 letters, digits and dashes"));
     }
     Ok(B256::right_padding_from(name.as_bytes()))
 }
 
-/// Strangers choose theirs, so it is escaped.
+/// Decodes a name. It is escaped, since a stranger may have chosen it.
 #[must_use]
 pub fn to_name(word: B256) -> String {
     one_line(String::from_utf8_lossy(word.as_slice()).trim_end_matches('\0'))

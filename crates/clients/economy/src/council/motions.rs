@@ -8,18 +8,21 @@ use iono_client::chain::CallContext as _;
 use iono_client::governance::{Call, one_line};
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Result};
+use iono_time::{DAY, WEEK};
 use serde::Serialize;
 use ts_rs::TS;
 
 use super::{Council, UNREAD};
 use crate::{Economy, Sent, part};
 
-/// Older motions are listed only while they can be executed and have two approvals, so that one member hides none.
-const LISTED: usize = 20;
-/// Motions that are read at once.
-const PAGE: u64 = 100;
+/// So many of the latest motions are listed in any state.
+const ALWAYS_LISTED: usize = 20;
+/// The most motions that are read at once.
+const PAGE_SIZE: u64 = 100;
 /// Seconds after a motion's `until` in which an earlier one can still be executed.
-const LONGEST_LIFE: u64 = 60 * 86_400;
+const LONGEST_LIFE: u64 = 60 * DAY;
+/// Seconds after which a proposal has expired: its vote takes at most a week, and it can be executed for two more.
+const PROPOSAL_LIFE: u64 = 3 * WEEK;
 
 /// A motion of the council.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -42,33 +45,22 @@ pub struct CouncilMotion {
 }
 
 impl Economy {
-    /// For a member.
+    /// Makes a motion. The account has to be a member.
     pub async fn propose_in_council(&self, title: String, calls: Vec<Call>) -> Result<Sent<Council>> {
         self.client.governance().await?.announce(&calls).await?;
         let (targets, calls) = calls.into_iter().map(|call| (call.to, call.data)).unzip();
-        self.send_to_council(
-            "propose_in_council",
-            "make the motion",
-            &ICouncil::proposeCall { title, targets, calls },
-        )
-        .await
+        let call = ICouncil::proposeCall { title, targets, calls };
+        self.send_to_council("propose_in_council", "make the motion", &call).await
     }
 
-    /// For a member.
+    /// Approves a motion. The account has to be a member.
     pub async fn approve_in_council(&self, number: u64) -> Result<Sent<Council>> {
         let motion = U256::from(number);
-        let read = ICouncil::new(self.council_at()?, &self.chain().rpc)
-            .motionOf(motion)
-            .call()
-            .await
-            .or_call(UNREAD)?;
-        self.client.governance().await?.announce(&calls_of(&read)).await?;
-        self.send_to_council(
-            "approve_in_council",
-            &format!("approve motion {number}"),
-            &ICouncil::approveCall { motion },
-        )
-        .await
+        let contract = ICouncil::new(self.council_at()?, &self.chain().rpc);
+        let stored = contract.motionOf(motion).call().await.or_call(UNREAD)?;
+        self.client.governance().await?.announce(&calls_of(&stored)).await?;
+        let doing = format!("approve motion {number}");
+        self.send_to_council("approve_in_council", &doing, &ICouncil::approveCall { motion }).await
     }
 
     /// Has the timelock make the calls of a motion that is ready.
@@ -79,8 +71,6 @@ impl Economy {
 
     /// The call by which a vote takes the next step of the amendment with these calls.
     pub async fn amendment_step(&self, calls: Vec<Call>) -> Result<Call> {
-        /// A vote takes at most a week, and can be executed for two more.
-        const LEAD: u64 = 21 * 86_400;
         let to = part(self.chain().book.amendments, "amendments")?;
         let (targets, calls): (Vec<_>, Vec<_>) = calls.into_iter().map(|call| (call.to, call.data)).unzip();
         let contract = IAmendments::new(to, &self.chain().rpc);
@@ -90,55 +80,78 @@ impl Economy {
             .await
             .or_call("cannot read the amendment")?;
         let wait = next.from.saturating_to::<u64>().saturating_sub(self.now().await?);
-        if wait > LEAD {
+        if wait > PROPOSAL_LIFE {
             let why = format!("step {} of this amendment is possible in {}", next.step, format_span(wait));
             return Err(Error::new(ErrorKind::Refused, why)
                 .hint("a proposal would expire before; make it a week before that"));
         }
-        Ok(Call {
-            to,
-            ether: U256::ZERO,
-            data: IAmendments::approveCall { step: next.step, targets, calls }.abi_encode().into(),
-        })
+        let call = IAmendments::approveCall { step: next.step, targets, calls };
+        Ok(Call { to, ether: U256::ZERO, data: call.abi_encode().into() })
     }
 
+    /// The latest motions, and older ones that still matter, the newest first.
     pub(super) async fn council_motions(&self, now: u64) -> Result<Vec<CouncilMotion>> {
-        let (chain, at, governance) = (self.chain(), self.council_at()?, self.client.governance().await?);
-        let count: u64 =
-            ICouncil::new(at, &chain.rpc).motionCount().call().await.or_call(UNREAD)?.saturating_to();
-        let (mut found, mut last, mut all) =
-            (Vec::<(u64, iono_bindings::CouncilMotion)>::new(), count, Vec::new());
-        while last != 0 && found.last().is_none_or(|(_, read)| read.until.to::<u64>() + LONGEST_LIFE > now) {
-            let numbers = (last.saturating_sub(PAGE) + 1..=last).rev();
-            let calls = numbers.clone().map(|number| ICouncil::motionOfCall { motion: U256::from(number) });
-            found.extend(numbers.zip(chain.view_all(at, calls.collect()).await?));
-            last = last.saturating_sub(PAGE);
-        }
-        for (index, (motion, read)) in found.into_iter().enumerate() {
-            if index >= LISTED && (read.state > state::READY || read.approvals < 2) {
+        let governance = self.client.governance().await?;
+        let mut listed = Vec::new();
+        for (index, (number, stored)) in self.recent_motions(now).await?.into_iter().enumerate() {
+            if index >= ALWAYS_LISTED && !still_matters(&stored) {
                 continue;
             }
-            let left = format_span(read.until.to::<u64>().saturating_sub(now));
-            let (state, status) = match read.state {
-                state::OPEN => ("open", format!("open for {left}")),
-                state::WAITING => ("waiting", format!("passed; a vote can cancel it for {left}")),
-                state::READY => ("ready", "passed; anyone can execute it".to_owned()),
-                state::EXECUTED => ("executed", "executed".to_owned()),
-                state::CANCELLED => ("cancelled", "cancelled".to_owned()),
-                _ => ("expired", "expired".to_owned()),
-            };
-            let (title, changes) = (one_line(&read.title), governance.describe(&calls_of(&read)).await?);
-            all.push(CouncilMotion {
-                motion,
-                title,
-                changes,
+            let (state, status) = describe_state(&stored, now);
+            listed.push(CouncilMotion {
+                motion: number,
+                title: one_line(&stored.title),
+                changes: governance.describe(&calls_of(&stored)).await?,
                 state,
                 status,
-                approvals: read.approvals,
-                needed: read.needed,
+                approvals: stored.approvals,
+                needed: stored.needed,
             });
         }
-        Ok(all)
+        Ok(listed)
+    }
+
+    /// Reads motions with their numbers, from the newest back to where none can be executed any more.
+    async fn recent_motions(&self, now: u64) -> Result<Vec<(u64, iono_bindings::CouncilMotion)>> {
+        let chain = self.chain();
+        let at = self.council_at()?;
+        let mut newest: u64 =
+            ICouncil::new(at, &chain.rpc).motionCount().call().await.or_call(UNREAD)?.saturating_to();
+        let mut found = Vec::new();
+        while newest != 0 {
+            let oldest = newest.saturating_sub(PAGE_SIZE) + 1;
+            let numbers = (oldest..=newest).rev();
+            let calls =
+                numbers.clone().map(|number| ICouncil::motionOfCall { motion: U256::from(number) }).collect();
+            let page = chain.view_all(at, calls).await?;
+            let are_older_expired =
+                page.last().is_some_and(|motion| motion.until.to::<u64>() + LONGEST_LIFE <= now);
+            found.extend(numbers.zip(page));
+            if are_older_expired {
+                break;
+            }
+            newest = oldest - 1;
+        }
+        Ok(found)
+    }
+}
+
+/// Whether a motion can still be executed, and is more than one member's. Such a motion stays in the list, so that a
+/// member cannot hide it behind many new ones.
+fn still_matters(motion: &iono_bindings::CouncilMotion) -> bool {
+    motion.state <= state::READY && motion.approvals >= 2
+}
+
+/// The name of a motion's state, and the state in words.
+fn describe_state(motion: &iono_bindings::CouncilMotion, now: u64) -> (&'static str, String) {
+    let left = format_span(motion.until.to::<u64>().saturating_sub(now));
+    match motion.state {
+        state::OPEN => ("open", format!("open for {left}")),
+        state::WAITING => ("waiting", format!("passed; a vote can cancel it for {left}")),
+        state::READY => ("ready", "passed; anyone can execute it".to_owned()),
+        state::EXECUTED => ("executed", "executed".to_owned()),
+        state::CANCELLED => ("cancelled", "cancelled".to_owned()),
+        _ => ("expired", "expired".to_owned()),
     }
 }
 
