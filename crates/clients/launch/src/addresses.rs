@@ -27,9 +27,10 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
     AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 /// Those of them that a market has only if its plan says so.
-pub(crate) const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
+const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
     SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
-const NOT_IN_BOOK: [&str; 4] = ["FirstBalances", "TestDollar", "DevDollar", "RestakingSource"];
+/// Contracts that the script deploys, and that an address book does not name.
+const NOT_IN_BOOK: &str = "FirstBalances TestDollar DevDollar RestakingSource";
 const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -40,7 +41,12 @@ pub(crate) fn names_in_book() -> impl Iterator<Item = &'static str> {
 
 /// Names of all contracts that the script deploys.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    names_in_book().chain(NOT_IN_BOOK)
+    names_in_book().chain(NOT_IN_BOOK.split_whitespace())
+}
+
+/// Whether a market has this contract only if its plan says so.
+pub(crate) fn is_optional(name: &str) -> bool {
+    OPTIONAL.split_whitespace().any(|optional| optional == name)
 }
 
 /// A contract's key in the address book.
@@ -48,8 +54,11 @@ pub(crate) fn key_of(name: &str) -> String {
     name[..1].to_lowercase() + &name[1..]
 }
 
+/// Where a deployer's contract is, by CREATE3: the factory creates a proxy, which creates the contract with nonce 1.
 pub(crate) fn address_of(deployer: Address, name: &str) -> Address {
-    FACTORY.create2(keccak256((deployer, keccak256(name)).abi_encode()), PROXY_HASH).create(1)
+    let salt = keccak256((deployer, keccak256(name)).abi_encode());
+    let proxy = FACTORY.create2(salt, PROXY_HASH);
+    proxy.create(1)
 }
 
 /// The book with all that this account can deploy on the chain of the first RPC that answers, whether it is there or not.
@@ -89,9 +98,8 @@ pub(crate) async fn deployed(
 ) -> Result<Vec<&'static str>> {
     let read = async |name| {
         let code = chain.rpc.get_code_at(address_of(deployer, name)).await;
-        Ok::<_, Error>(
-            (!code.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?.is_empty()).then_some(name),
-        )
+        let code = code.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
+        Ok::<_, Error>((!code.is_empty()).then_some(name))
     };
     let reads: Vec<_> = names.map(read).collect();
     let found: Vec<_> = stream::iter(reads).buffered(CONCURRENT_READS).try_collect().await?;
@@ -100,7 +108,8 @@ pub(crate) async fn deployed(
 
 async fn read_book(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
     let chain = Chain::connect(rpc, book_before_deployment(rpc, deployer).await?).await?;
-    let (id, names) = (chain.book.chain_id, deployed(&chain, deployer, names_in_book()).await?);
+    let id = chain.book.chain_id;
+    let names = deployed(&chain, deployer, names_in_book()).await?;
     let mut book = book_with(id, deployer, names.into_iter()).map_err(|_| {
         Error::new(
             ErrorKind::NotFound,
@@ -108,8 +117,8 @@ async fn read_book(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
         )
         .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
     })?;
-    book.tokens =
-        Tokens::load(&chain).await?.0.into_iter().map(|token| (token.symbol, token.asset)).collect();
+    let tokens = Tokens::load(&chain).await?;
+    book.tokens = tokens.0.into_iter().map(|token| (token.symbol, token.asset)).collect();
     Ok(book)
 }
 
@@ -118,7 +127,8 @@ async fn download_book(url: Url) -> Result<AddressBook> {
     let download = async {
         let client =
             reqwest::Client::builder().timeout(TIMEOUT).https_only(url.scheme() == "https").build()?;
-        iono_chain::read_body(client.get(url).send().await?.error_for_status()?, MAX_BOOK_BYTES).await
+        let response = client.get(url).send().await?.error_for_status()?;
+        iono_chain::read_body(response, MAX_BOOK_BYTES).await
     };
     let body = download.await.map_err(reqwest::Error::without_url).or_fail(ErrorKind::Setup, &doing)?;
     let body =
@@ -138,8 +148,9 @@ fn book_with(
 ) -> Result<AddressBook> {
     let mut book: Map<String, Value> =
         names.map(|name| (key_of(name), json!(address_of(deployer, name)))).collect();
-    let rest = [("chainId", json!(chain_id)), ("startBlock", json!(0)), ("deployer", json!(deployer))];
-    book.extend(rest.map(|(key, value)| (key.to_owned(), value)));
+    book.insert("chainId".to_owned(), json!(chain_id));
+    book.insert("startBlock".to_owned(), json!(0));
+    book.insert("deployer".to_owned(), json!(deployer));
     serde_json::from_value(book.into()).or_fail(ErrorKind::NotFound, "a contract is missing")
 }
 

@@ -32,7 +32,7 @@ struct Place {
 }
 
 impl Artifact {
-    /// Those that the script can deploy under a name.
+    /// Reads the contracts that the script can deploy under a name.
     pub(crate) fn named(repository: &Repository, name: &str) -> Result<Vec<Self>> {
         let contracts = match name {
             "Spon" => vec!["SPON"],
@@ -45,17 +45,18 @@ impl Artifact {
             name if name.ends_with("Lock") => vec!["VestingLock"],
             name => vec![name],
         };
-        let read = |contract: &str| {
-            let file =
-                |profile| repository.artifacts().join(format!("{contract}.sol/{contract}{profile}.json"));
-            // Forge may add the profile's name to a library's contract that the tests use too.
-            let path =
-                Some(file(".default")).filter(|path| path.exists() && !file("").exists()).unwrap_or(file(""));
-            let doing = format!("cannot read {}", path.display());
-            serde_json::from_slice(&std::fs::read(&path).or_fail(ErrorKind::Setup, &doing)?)
-                .or_fail(ErrorKind::Setup, doing)
-        };
-        contracts.into_iter().map(read).collect()
+        contracts.into_iter().map(|contract| Self::read(repository, contract)).collect()
+    }
+
+    fn read(repository: &Repository, contract: &str) -> Result<Self> {
+        let folder = repository.artifacts().join(format!("{contract}.sol"));
+        let plain = folder.join(format!("{contract}.json"));
+        // Forge may add the profile's name to a library's contract that the tests use too.
+        let with_profile = folder.join(format!("{contract}.default.json"));
+        let path = if with_profile.exists() && !plain.exists() { with_profile } else { plain };
+        let doing = format!("cannot read {}", path.display());
+        let json = std::fs::read(&path).or_fail(ErrorKind::Setup, &doing)?;
+        serde_json::from_slice(&json).or_fail(ErrorKind::Setup, doing)
     }
 
     /// What follows its code in a creation; `None` if that has other code.
@@ -77,16 +78,13 @@ pub(crate) fn arguments_file(book: &Path) -> PathBuf {
     book.with_extension("arguments.json")
 }
 
-/// By contract; none without the file.
+/// Reads the constructors' arguments by the contracts' addresses. Without the file there are none.
 pub(crate) fn read_arguments(book: &Path) -> Result<BTreeMap<Address, Bytes>> {
     let path = arguments_file(book);
     if !path.exists() {
         return Ok(BTreeMap::new());
     }
     let doing = format!("cannot read {}", path.display());
-    serde_json::from_slice(&files::read_bytes(&path, ErrorKind::Setup)?).or_hint(
-        ErrorKind::Setup,
-        doing,
-        "delete it",
-    )
+    let json = files::read_bytes(&path, ErrorKind::Setup)?;
+    serde_json::from_slice(&json).or_hint(ErrorKind::Setup, doing, "delete it")
 }

@@ -19,17 +19,24 @@ pub fn set_start_block(path: &Path, block: u64) -> Result<bool> {
     let doing = format!("cannot read {}", path.display());
     let text = files::read_bytes(path, ErrorKind::Setup)?;
     let mut book: Value = serde_json::from_slice(&text).or_fail(ErrorKind::Setup, &doing)?;
-    if book["startBlock"].as_u64().is_none_or(|written| (1..=block).contains(&written)) {
+    let needs_correction = book["startBlock"].as_u64().is_some_and(|written| written == 0 || written > block);
+    if !needs_correction {
         return Ok(false);
     }
     book["startBlock"] = block.into();
-    write_json(&path.canonicalize().or_fail(ErrorKind::Setup, doing)?, &book).map(|()| true)
+    // A link has to stay a link, so the file that it leads to is replaced.
+    let file = path.canonicalize().or_fail(ErrorKind::Setup, doing)?;
+    write_json(&file, &book)?;
+    Ok(true)
 }
 
 pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<()> {
     let write = || {
-        path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
-        iono_files::replace(path, READABLE, (serde_json::to_string_pretty(value)? + "\n").as_bytes())
+        if let Some(folder) = path.parent() {
+            std::fs::create_dir_all(folder)?;
+        }
+        let text = serde_json::to_string_pretty(value)? + "\n";
+        iono_files::replace(path, READABLE, text.as_bytes())
     };
     write().or_fail(ErrorKind::Setup, format_args!("cannot write {}", path.display()))
 }

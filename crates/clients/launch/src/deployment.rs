@@ -1,5 +1,8 @@
 //! Deploys what a market lacks. Each run begins with the chain's state, so it can follow an interruption at any point.
 
+#[cfg(test)]
+mod tests;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -23,12 +26,15 @@ use crate::repository::Repository;
 use crate::script::{Simulation, Transaction, simulate};
 use crate::{first_state, preflight};
 
-/// The script takes it for a devnet.
+/// The id of Anvil's chain, which counts as a devnet unless there is a plan.
 const ANVIL: u64 = 31_337;
-/// The script's default, in seconds, and the blocks that a provider needs at least to confirm a lease.
-const CONFIRM_WINDOW: (u64, u32) = (60, 4);
-/// Number of looks at the deployer's pending transactions, and the time between them.
-const PENDING_LOOKS: (u32, Duration) = (120, Duration::from_secs(1));
+/// The script's default for the time in which a provider confirms a lease.
+const DEFAULT_CONFIRM_WINDOW_SECONDS: u64 = 60;
+/// The fewest blocks in which a provider can confirm a lease.
+const MIN_CONFIRM_BLOCKS: u32 = 4;
+/// How often the deployer's pending transactions are looked at before the deployment gives up.
+const PENDING_LOOKS: u32 = 120;
+const PENDING_PAUSE: Duration = Duration::from_secs(1);
 
 alloy::sol! {
     function deploy(bytes32 name, bytes initCode);
@@ -51,9 +57,9 @@ pub struct Options<'a> {
 pub struct Cost {
     /// Their number.
     pub transactions: usize,
-    /// Estimated.
+    /// Their estimated gas.
     pub gas: u64,
-    /// With a rollup's fees for data.
+    /// Their price, with a rollup's fees for data.
     #[serde(serialize_with = "decimal")]
     pub wei: U256,
     /// The deployer's wei.
@@ -77,16 +83,20 @@ impl<'a> Deployment<'a> {
     /// Checks the chain and finds what is missing. The client's account is the deployer, and its book that of
     /// [`book_before_deployment`](crate::book_before_deployment).
     pub async fn plan(client: &'a Client, options: Options<'_>) -> Result<Self> {
-        let (chain, deployer) = (client.chain(), client.address().await?);
+        let chain = client.chain();
+        let deployer = client.address().await?;
         let mut parameters = parameters_of(&options, chain, deployer).await?;
         preflight::check_chain(chain).await?;
         let repository = Repository::find(options.repository)?;
         wait_for_pending(chain, deployer).await?;
 
-        let (mut notes, last) = (Vec::new(), ["Guardian"].into_iter());
-        if deployed(chain, deployer, last).await?.is_empty() {
+        // A market counts as launched once it has its guardian.
+        let is_launched = !deployed(chain, deployer, std::iter::once("Guardian")).await?.is_empty();
+        let mut notes = Vec::new();
+        if !is_launched {
             if parameters["DEVNET"] != "true" {
-                notes.push(follow_block_time(&mut parameters, preflight::block_time(chain).await?)?);
+                let block_time = preflight::block_time(chain).await?;
+                notes.push(follow_block_time(&mut parameters, block_time)?);
             }
         } else if options.plan.is_some() {
             notes.push(
@@ -113,10 +123,11 @@ impl<'a> Deployment<'a> {
 
     /// Sends the transactions, and writes the address book. `progress` gets a line before each.
     pub async fn send(&self, progress: impl Fn(&str)) -> Result<AddressBook> {
-        let (chain, sender, Cost { transactions, wei, balance, .. }) =
-            (self.client.chain(), self.client.sender().await?, self.cost);
+        let sender = self.client.sender().await?;
+        let Cost { transactions, wei, balance, .. } = self.cost;
         if balance < wei {
-            let [has, needs] = [balance, wei].map(format_ether);
+            let has = format_ether(balance);
+            let needs = format_ether(wei);
             let message =
                 format!("the deployer {} has {has} ether, and needs about {needs}", sender.address());
             return Err(
@@ -124,30 +135,33 @@ impl<'a> Deployment<'a> {
             );
         }
         self.keep_arguments(sender.address())?;
-        for (number, transaction) in (1..).zip(&self.simulation.transactions) {
+        for (done, transaction) in self.simulation.transactions.iter().enumerate() {
             let step = self.step(transaction);
-            progress(&format!("{number} of {transactions}: {}", step.doing));
-            sender.send_last(step).await.map_err(|failure| {
-                let done = format!(
-                    "{} of {transactions} transactions are done; the same command continues",
-                    number - 1
-                );
-                let hint = failure.hint.iter().chain([&done]).cloned().collect::<Vec<_>>().join("; ");
-                failure.hint(hint)
-            })?;
+            progress(&format!("{} of {transactions}: {}", done + 1, step.doing));
+            if let Err(failure) = sender.send_last(step).await {
+                let state =
+                    format!("{done} of {transactions} transactions are done; the same command continues");
+                let hint = match &failure.hint {
+                    Some(hint) => format!("{hint}; {state}"),
+                    None => state,
+                };
+                return Err(failure.hint(hint));
+            }
         }
-        let mut book = self.book().clone();
-        let found = iono_slots::find_start_block(&chain.rpc, &chain.logs, &book).await;
-        // An RPC may have dropped old logs. The simulation knows a block before a new market, and a file that of an old one.
-        let known = AddressBook::load(&self.out)
-            .ok()
-            .filter(|old| (old.chain_id, old.escrow) == (book.chain_id, book.escrow));
-        book.start_block = match (found.ok().flatten(), book.start_block) {
-            (Some(block), _) | (None, block @ 1..) => block,
-            (None, 0) => known.map_or(0, |old| old.start_block),
-        };
+        let book = self.book_with_start_block().await;
         write_book(&self.out, &book)?;
         Ok(book)
+    }
+
+    async fn book_with_start_block(&self) -> AddressBook {
+        let chain = self.client.chain();
+        let mut book = self.book().clone();
+        let in_logs = iono_slots::find_start_block(&chain.rpc, &chain.logs, &book).await.ok().flatten();
+        let is_same_market =
+            |other: &AddressBook| other.chain_id == book.chain_id && other.escrow == book.escrow;
+        let earlier_book = AddressBook::load(&self.out).ok().filter(is_same_market);
+        book.start_block = start_block(in_logs, book.start_block, earlier_book.map(|book| book.start_block));
+        book
     }
 
     fn step(&self, transaction: &Transaction) -> Step {
@@ -160,18 +174,26 @@ impl<'a> Deployment<'a> {
         Step { name: "deploy", doing, to: *to, input: input.clone(), function: "" }
     }
 
-    /// Before anything is sent, so that no interruption loses them.
+    /// Writes the constructors' arguments beside the address book. That happens before anything is sent, so that no interruption loses them.
     fn keep_arguments(&self, deployer: Address) -> Result<()> {
         let mut all = read_arguments(&self.out)?;
         for (name, code) in self.simulation.transactions.iter().filter_map(creation) {
-            let arguments = Artifact::named(&self.repository, name)?
-                .iter()
-                .find_map(|artifact| artifact.arguments(&code));
-            all.extend(
-                arguments.map(|arguments| (address_of(deployer, name), Bytes::copy_from_slice(arguments))),
-            );
+            let artifacts = Artifact::named(&self.repository, name)?;
+            if let Some(arguments) = artifacts.iter().find_map(|artifact| artifact.arguments(&code)) {
+                all.insert(address_of(deployer, name), Bytes::copy_from_slice(arguments));
+            }
         }
         if all.is_empty() { Ok(()) } else { write_json(&arguments_file(&self.out), &all) }
+    }
+}
+
+/// Chooses a market's start block. The logs know best, but an RPC may have dropped old ones. The simulation knows a
+/// block before a new market, and has 0 for an old one, whose earlier address book may know.
+fn start_block(in_logs: Option<u64>, simulated: u64, in_earlier_book: Option<u64>) -> u64 {
+    match in_logs {
+        Some(block) => block,
+        None if simulated != 0 => simulated,
+        None => in_earlier_book.unwrap_or(0),
     }
 }
 
@@ -184,8 +206,8 @@ async fn parameters_of(options: &Options<'_>, chain: &Chain, deployer: Address) 
         }
         Some(plan) => {
             let mut parameters = parameters::from_plan(plan, deployer)?;
-            parameters
-                .insert("LAUNCH".to_owned(), first_state::encode(plan, chain, deployer).await?.to_string());
+            let launch = first_state::encode(plan, chain, deployer).await?;
+            parameters.insert("LAUNCH".to_owned(), launch.to_string());
             parameters
         }
     };
@@ -203,10 +225,9 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
                 .to_owned(),
         );
     };
-    let least = (time * CONFIRM_WINDOW.1).as_secs();
-    let window = parameters
-        .entry("CONFIRM_WINDOW".to_owned())
-        .or_insert_with(|| least.max(CONFIRM_WINDOW.0).to_string());
+    let least = (time * MIN_CONFIRM_BLOCKS).as_secs();
+    let default_window = least.max(DEFAULT_CONFIRM_WINDOW_SECONDS);
+    let window = parameters.entry("CONFIRM_WINDOW".to_owned()).or_insert_with(|| default_window.to_string());
     if window.parse().is_ok_and(|window: u64| window < least) {
         let message =
             format!("a block takes {time:?}, so no provider could confirm a lease within {window} seconds");
@@ -220,14 +241,14 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
 
 /// The last transaction of an interrupted run may still be on its way.
 async fn wait_for_pending(chain: &Chain, deployer: Address) -> Result<()> {
-    for _ in 0..PENDING_LOOKS.0 {
+    for _ in 0..PENDING_LOOKS {
         let count = || chain.rpc.get_transaction_count(deployer);
         let counts = futures::try_join!(count().pending().into_future(), count().latest().into_future());
         let (sent, mined) = counts.or_fail(ErrorKind::Rpc, "cannot read the deployer's nonce")?;
         if sent <= mined {
             return Ok(());
         }
-        tokio::time::sleep(PENDING_LOOKS.1).await;
+        tokio::time::sleep(PENDING_PAUSE).await;
     }
     Err(Error::new(ErrorKind::Timeout, format!("an earlier transaction of {deployer} is still in no block"))
         .hint("nothing was sent; wait for it, or replace it with higher fees"))
@@ -235,7 +256,8 @@ async fn wait_for_pending(chain: &Chain, deployer: Address) -> Result<()> {
 
 async fn cost_of(chain: &Chain, deployer: Address, transactions: &[Transaction]) -> Result<Cost> {
     let expected: u64 = transactions.iter().map(|transaction| transaction.gas.to::<u64>()).sum();
-    let gas = expected.saturating_mul(preflight::storage_price(chain, deployer).await?) / 100;
+    let percent = preflight::storage_price_percent(chain, deployer).await?;
+    let gas = expected.saturating_mul(percent) / 100;
     let unread = "cannot read the chain's fees";
     let price = chain.rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, unread)?;
     let bytes = transactions.iter().map(|transaction| transaction.input.len()).sum();
@@ -250,28 +272,14 @@ async fn cost_of(chain: &Chain, deployer: Address, transactions: &[Transaction])
 
 /// The name of the contract that a transaction deploys, and its code with the arguments.
 fn creation(transaction: &Transaction) -> Option<(&'static str, Bytes)> {
-    let call = deployCall::abi_decode(&transaction.input).ok().filter(|_| transaction.to == FACTORY)?;
-    Some((names().find(|name| keccak256(name) == call.name)?, call.initCode))
+    if transaction.to != FACTORY {
+        return None;
+    }
+    let call = deployCall::abi_decode(&transaction.input).ok()?;
+    let name = names().find(|name| keccak256(name) == call.name)?;
+    Some((name, call.initCode))
 }
 
 fn decimal<S: serde::Serializer>(wei: &U256, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(wei)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn windows_that_are_not_given_follow_the_block_time() {
-        let with = |seconds, given: &[(&str, &str)]| {
-            let mut all =
-                given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            follow_block_time(&mut all, Some(Duration::from_secs(seconds)))
-                .map(|_| all.into_values().collect::<Vec<_>>())
-        };
-        assert_eq!(with(2, &[]).unwrap(), ["5", "60"]);
-        assert_eq!(with(30, &[("BID_BLOCKS", "3")]).unwrap(), ["3", "120"]);
-        assert!(with(30, &[("CONFIRM_WINDOW", "60")]).unwrap_err().hint.unwrap().contains("120 or more"));
-    }
 }

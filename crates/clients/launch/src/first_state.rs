@@ -14,9 +14,9 @@ use iono_client::governance::PRICE_DECIMALS;
 use iono_client::spon::Spon;
 
 use crate::addresses::address_of;
-use crate::plan::{Faucet, Plan, account, address, wrong};
+use crate::plan::{self, Faucet, LICENSE_TIERS, Plan, account, address, wrong};
 
-/// One transaction mints them all.
+/// The most first balances, since one transaction mints them all.
 const MAX_BALANCES: usize = 50;
 /// The cap of SPON, in wei.
 const CAP: u128 = 10_u128.pow(27);
@@ -70,33 +70,40 @@ pub(crate) async fn encode(plan: &Plan, chain: &Chain, deployer: Address) -> Res
     supply::add(plan, deployer, &mut launch)?;
     for token in &plan.tokens {
         let asset = address(&token.address, "tokens.address")?;
+        // Only a token answers this.
         decimals_of(chain, asset, "tokens.address").await?;
         launch.tokens.push(asset);
-        launch.prices.push(above_zero(token.price.units(PRICE_DECIMALS, "tokens.price")?, "tokens.price")?);
+        launch.prices.push(price(&token.price, PRICE_DECIMALS, "tokens.price")?);
     }
     for sale in &plan.licenses {
-        let (asset, decimals) = match sale.token.trim().to_uppercase().as_str() {
-            "SPON" => (chain.book.spon, SPON_DECIMALS),
-            "TESTUSD" if launch.testDollars.is_zero() => {
-                return Err(wrong("licenses.token", "TESTUSD exists only with `faucet.dollars`"));
-            }
-            "TESTUSD" => (address_of(deployer, "TestDollar"), DOLLAR_DECIMALS),
-            _ => {
-                let asset = address(&sale.token, "licenses.token")?;
-                (asset, decimals_of(chain, asset, "licenses.token").await?)
-            }
-        };
-        let tier = U256::from(sale.tier);
-        if !(1..=6).contains(&sale.tier) || launch.tiers.contains(&tier) {
-            return Err(wrong("licenses.tier", "each of the tiers 1 to 6 can have one sale"));
-        }
-        let price = above_zero(sale.price.units(decimals, "licenses.price")?, "licenses.price")?;
-        let price = U96::checked_from_limbs_slice(price.as_limbs());
-        let price = price.ok_or_else(|| wrong("licenses.price", "it is too high"))?;
-        launch.tiers.push(tier);
-        launch.sales.push(Sale { asset, price, left: sale.count });
+        add_sale(sale, chain, deployer, &mut launch).await?;
     }
     Ok(launch.abi_encode().into())
+}
+
+async fn add_sale(sale: &plan::Sale, chain: &Chain, deployer: Address, launch: &mut Launch) -> Result<()> {
+    let (asset, decimals) = match sale.token.trim().to_uppercase().as_str() {
+        "SPON" => (chain.book.spon, SPON_DECIMALS),
+        "TESTUSD" if launch.testDollars.is_zero() => {
+            return Err(wrong("licenses.token", "TESTUSD exists only with `faucet.dollars`"));
+        }
+        "TESTUSD" => (address_of(deployer, "TestDollar"), DOLLAR_DECIMALS),
+        _ => {
+            let asset = address(&sale.token, "licenses.token")?;
+            (asset, decimals_of(chain, asset, "licenses.token").await?)
+        }
+    };
+    let tier = U256::from(sale.tier);
+    if !LICENSE_TIERS.contains(&sale.tier) || launch.tiers.contains(&tier) {
+        return Err(wrong("licenses.tier", "each of the tiers 1 to 6 can have one sale"));
+    }
+    let units = price(&sale.price, decimals, "licenses.price")?;
+    let Some(price) = U96::checked_from_limbs_slice(units.as_limbs()) else {
+        return Err(wrong("licenses.price", "it is too high"));
+    };
+    launch.tiers.push(tier);
+    launch.sales.push(Sale { asset, price, left: sale.count });
+    Ok(())
 }
 
 /// The first balances, with that of the faucet.
@@ -107,7 +114,8 @@ fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
             format!("it has more than {MAX_BALANCES} accounts; `iono send` pays others"),
         ));
     }
-    let (mut launch, mut seen) = (Launch::default(), BTreeSet::new());
+    let mut launch = Launch::default();
+    let mut seen = BTreeSet::new();
     for (owner, amount) in &plan.balances {
         let key = format!("balances.{owner}");
         let owner = account(owner, deployer, &key)?;
@@ -117,18 +125,8 @@ fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
         launch.accounts.push(owner);
         launch.balances.push(amount.units(SPON_DECIMALS, &key)?);
     }
-    if let Some(Faucet { spon, dollars, accounts_per_day, days }) = &plan.faucet {
-        let limits =
-            [spon.units(SPON_DECIMALS, "faucet.spon")?, dollars.units(DOLLAR_DECIMALS, "faucet.dollars")?];
-        let gifts = U256::from(u64::from(*accounts_per_day) * u64::from(*days));
-        let [spon, dollars] = limits.map(|limit| limit.saturating_mul(gifts));
-        if (spon | dollars).is_zero() || dollars > U256::from(CAP) {
-            return Err(wrong("faucet", "it would hold nothing, or more than any supply"));
-        }
-        (launch.faucetLimits, launch.faucetAccounts, launch.testDollars) =
-            (limits, U256::from(*accounts_per_day), dollars);
-        launch.accounts.push(address_of(deployer, "Faucet"));
-        launch.balances.push(spon);
+    if let Some(faucet) = &plan.faucet {
+        add_faucet(faucet, deployer, &mut launch)?;
     }
     let supply = launch.balances.iter().fold(U256::ZERO, |sum, balance| sum.saturating_add(*balance));
     if supply > U256::from(CAP) {
@@ -140,12 +138,33 @@ fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
     Ok(launch)
 }
 
+/// Fills the faucet for as many days as the plan says, on each of which all gifts are taken.
+fn add_faucet(faucet: &Faucet, deployer: Address, launch: &mut Launch) -> Result<()> {
+    let spon_per_gift = faucet.spon.units(SPON_DECIMALS, "faucet.spon")?;
+    let dollars_per_gift = faucet.dollars.units(DOLLAR_DECIMALS, "faucet.dollars")?;
+    let gifts = U256::from(faucet.accounts_per_day) * U256::from(faucet.days);
+    let spon = spon_per_gift.saturating_mul(gifts);
+    let dollars = dollars_per_gift.saturating_mul(gifts);
+    let is_empty = spon.is_zero() && dollars.is_zero();
+    if is_empty || dollars > U256::from(CAP) {
+        return Err(wrong("faucet", "it would hold nothing, or more than any supply"));
+    }
+    launch.faucetLimits = [spon_per_gift, dollars_per_gift];
+    launch.faucetAccounts = U256::from(faucet.accounts_per_day);
+    launch.testDollars = dollars;
+    launch.accounts.push(address_of(deployer, "Faucet"));
+    launch.balances.push(spon);
+    Ok(())
+}
+
 async fn decimals_of(chain: &Chain, asset: Address, key: &str) -> Result<u8> {
     let decimals = IERC20::new(asset, &chain.rpc).decimals().call().await;
     decimals.map_err(|error| wrong(key, format!("{asset} does not answer as a token on this chain: {error}")))
 }
 
-fn above_zero(units: U256, key: &str) -> Result<U256> {
+/// A price of the plan in the smallest unit.
+fn price(amount: &plan::Amount, decimals: u8, key: &str) -> Result<U256> {
+    let units = amount.units(decimals, key)?;
     if units.is_zero() { Err(wrong(key, "a price is above zero")) } else { Ok(units) }
 }
 

@@ -8,20 +8,22 @@ use toml::Value;
 
 use crate::plan::{Plan, account, address, wrong};
 
-/// In seconds.
+/// The keys of a plan's `[delays]`, which the script reads in seconds.
 const DELAYS: &str = "amendment_period challenge_window confirm_window drand_delay era_length fault_delay foundation_term holdback \
     judge_delay max_pause objection_period payment_delay rating_seconds slark_lock subnet_grace subnet_voting \
     timelock_delay unbonding verdict_delay voting_delay voting_grace voting_period";
+/// The keys of a plan's `[parameters]`.
 const OTHERS: &str = "amendments bid_blocks bracket case_deposit commission committees council drand \
     drand_genesis drand_key drand_period eigenlayer eigenlayer_strategies eigenlayer_tokens emission \
     foundation_threshold home_token match_fee min_deposit min_operator_weight miss_penalty operator_capacity \
     payer_fee pool_limit proposal_threshold rating_cents receiver_fee repeat_bp response_eras slark_capacity \
     slark_min_operators slark_min_weight slash_bp slash_limit spon_price spon_supply stablecoin stb subnet_quorum \
     subnet_threshold swap_router tier1_rebate voting_quorum weights";
-/// Those of them for which forge would take its default in place of any other kind of value.
-const ADDRESSES: [&str; 2] = ["stablecoin", "swap_router"];
-const FLAGS: [&str; 4] = ["amendments", "committees", "council", "stb"];
-/// Those that a plan has elsewhere, or not at all.
+/// The parameters that must be addresses. Forge would take its default in place of any other kind of value.
+const ADDRESSES: &[&str] = &["stablecoin", "swap_router"];
+/// The parameters that must be true or false, for the same reason.
+const FLAGS: &[&str] = &["amendments", "committees", "council", "stb"];
+/// The script's variables that a plan has elsewhere, or not at all.
 const REST: &str = "address_book admin devnet foundation guardian launch";
 
 /// Values by the name of their variable.
@@ -50,7 +52,8 @@ pub(crate) fn from_plan(plan: &Plan, deployer: Address) -> Result<Parameters> {
     for (name, value) in &plan.delays {
         let key = known("delays", name, DELAYS)?;
         let why = "it is a number of seconds, or a time such as \"7d\"";
-        parameters.insert(name.to_uppercase(), seconds(value).ok_or_else(|| wrong(&key, why))?.to_string());
+        let seconds = seconds(value).ok_or_else(|| wrong(&key, why))?;
+        parameters.insert(name.to_uppercase(), seconds.to_string());
     }
     for (name, value) in &plan.parameters {
         let key = known("parameters", name, OTHERS)?;
@@ -65,9 +68,10 @@ pub(crate) fn from_plan(plan: &Plan, deployer: Address) -> Result<Parameters> {
     Ok(parameters)
 }
 
-/// The key with its table.
+/// Fails unless the table can have this name. Returns the key with its table, as messages write it.
 fn known(table: &str, name: &str, names: &str) -> Result<String> {
-    let (key, names): (_, Vec<&str>) = (format!("{table}.{name}"), names.split_whitespace().collect());
+    let key = format!("{table}.{name}");
+    let names: Vec<&str> = names.split_whitespace().collect();
     if names.contains(&name) {
         Ok(key)
     } else {
@@ -92,8 +96,12 @@ fn text(value: &Value) -> Option<String> {
         Value::Integer(number @ 0..) => Some(number.to_string()),
         Value::Boolean(flag) => Some(flag.to_string()),
         Value::String(text) => {
-            let (digits, radix) = text.strip_prefix("0x").map_or((text.as_str(), 10), |digits| (digits, 16));
-            (!digits.is_empty() && digits.chars().all(|digit| digit.is_digit(radix))).then(|| text.clone())
+            let (digits, radix) = match text.strip_prefix("0x") {
+                Some(digits) => (digits, 16),
+                None => (text.as_str(), 10),
+            };
+            let is_number = !digits.is_empty() && digits.chars().all(|digit| digit.is_digit(radix));
+            is_number.then(|| text.clone())
         }
         Value::Array(values) => Some(values.iter().map(text).collect::<Option<Vec<_>>>()?.join(",")),
         _ => None,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use alloy::primitives::{Address, U256};
@@ -9,6 +10,9 @@ use iono_client::{Error, ErrorKind, Result, files};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::parse_address;
 use serde::Deserialize;
+
+/// The tiers that licenses can have.
+pub(crate) const LICENSE_TIERS: RangeInclusive<u8> = 1..=6;
 
 /// A network before its launch.
 #[derive(Debug, Default, Deserialize)]
@@ -69,7 +73,7 @@ pub(crate) struct Sale {
 #[derive(Debug, Deserialize)]
 #[serde(tag = "preset", rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum Supply {
-    /// Of the first balances.
+    /// The emission is a share of the first balances.
     Inflation {},
     Staspace {},
     Spacebook(Box<Allocations>),
@@ -86,9 +90,9 @@ pub(crate) struct Allocations {
     pub(crate) investors: String,
     /// A time, over which the investors' SPON are released.
     pub(crate) investors_over: toml::Value,
-    /// Of all SPON, up to 20; deposits get the rest of that.
+    /// The liquidity's share of all SPON, up to 20; deposits get the rest of that.
     pub(crate) liquidity_percent: u8,
-    /// Of the emission, up to 35, for the foundation.
+    /// The foundation's share of the emission, up to 35.
     pub(crate) scheduling_percent: u8,
 }
 
@@ -107,7 +111,7 @@ impl Default for Amount {
 }
 
 impl Amount {
-    /// In the token's smallest unit. `key` names it in the plan.
+    /// The amount in the token's smallest unit. `key` names it in the plan.
     pub(crate) fn units(&self, decimals: u8, key: &str) -> Result<U256> {
         let text = match self {
             Self::Whole(whole) => &whole.to_string(),

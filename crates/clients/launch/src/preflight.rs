@@ -12,14 +12,23 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 const CREATE2_FACTORY: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
 /// Largest accepted difference between the two block numbers, which are read one after the other.
 const MAX_BLOCK_DIFFERENCE: u64 = 1_000;
-/// The least and the most blocks over which the block time is taken.
-const SAMPLE: (u64, u64) = (10, 100);
+/// The fewest blocks from which the block time is taken.
+const MIN_SAMPLE_BLOCKS: u64 = 10;
+/// The most blocks from which the block time is taken.
+const MAX_SAMPLE_BLOCKS: u64 = 100;
 /// In this time a provider with a slow RPC sees an order and gets its bid into a block.
 const BID_TIME: Duration = Duration::from_secs(10);
-/// The least and the most blocks of bidding.
-const BID_BLOCKS: (u64, u64) = (2, 200);
-/// Creates a contract of 8 KiB, and the gas for that under Osaka's rules.
-const STORAGE_PROBE: ([u8; 5], u64) = (hex!("6120005ff3"), 1_692_400);
+const MIN_BID_BLOCKS: u64 = 2;
+const MAX_BID_BLOCKS: u64 = 200;
+/// Code that returns the block number by way of transient storage: number, push 0, tstore, push 0, tload, push 0,
+/// mstore, push 32, push 0, return.
+const BLOCK_NUMBER_PROBE: &[u8] = &hex!("435f5d5f5c5f5260205ff3");
+/// The precompile that checks a pairing on BLS12-381.
+const BLS_PAIRING: Address = Address::with_last_byte(0x0f);
+/// Code that creates a contract of 8 KiB.
+const STORAGE_PROBE: &[u8] = &hex!("6120005ff3");
+/// The gas of [`STORAGE_PROBE`] under Osaka's rules, which forge applies.
+const STORAGE_PROBE_GAS: u64 = 1_692_400;
 
 /// Refuses a chain on which the market would not work, with all that it lacks.
 pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
@@ -30,9 +39,7 @@ pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
     };
     let mut lacks = Vec::new();
     let followed = chain.block_number().await?;
-    // number, push 0, tstore, push 0, tload, push 0, mstore, push 32, push 0, return
-    let seen =
-        call(chain, TransactionRequest::default().with_deploy_code(hex!("435f5d5f5c5f5260205ff3"))).await?;
+    let seen = call(chain, TransactionRequest::default().with_deploy_code(BLOCK_NUMBER_PROBE)).await?;
     match seen.and_then(|seen| U256::try_from_be_slice(&seen)) {
         None => lacks.push("it has no transient storage (Cancun)".to_owned()),
         // As on Arbitrum, where contracts see the number of another chain.
@@ -44,7 +51,7 @@ pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
         Some(_) => {}
     }
     // The pairing of the points at infinity is one.
-    let pairing = TransactionRequest::default().with_to(Address::with_last_byte(0x0f)).with_input([0; 384]);
+    let pairing = TransactionRequest::default().with_to(BLS_PAIRING).with_input([0; 384]);
     if call(chain, pairing).await?.is_none_or(|answer| answer.last() != Some(&1)) {
         lacks.push("it has no precompiles for BLS12-381 (EIP-2537, Prague)".to_owned());
     }
@@ -55,7 +62,7 @@ pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
     if lacks.is_empty() { Ok(()) } else { refuse(&lacks.join("; ")) }
 }
 
-/// `None` if the chain's EVM fails on it.
+/// Simulates a transaction. Returns `None` if the chain's EVM fails on it.
 async fn call(chain: &Chain, request: TransactionRequest) -> Result<Option<Bytes>> {
     match chain.rpc.call(request).await {
         Err(error) if error.as_error_resp().is_some() => Ok(None),
@@ -63,11 +70,12 @@ async fn call(chain: &Chain, request: TransactionRequest) -> Result<Option<Bytes
     }
 }
 
-/// The average of the latest blocks; `None` if there are too few. That of block 0 is often made up.
+/// The average time of the latest blocks; `None` if there are too few.
 pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
     let (head, time) = chain.head().await?;
-    let blocks = head.saturating_sub(1).min(SAMPLE.1);
-    if blocks < SAMPLE.0 {
+    // Block 0 is left out, since its time is often made up.
+    let blocks = head.saturating_sub(1).min(MAX_SAMPLE_BLOCKS);
+    if blocks < MIN_SAMPLE_BLOCKS {
         return Ok(None);
     }
     let seconds = time.saturating_sub(chain.time_of(head - blocks).await?);
@@ -76,18 +84,19 @@ pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
 
 /// Blocks of bidding that providers need.
 pub(crate) fn bid_blocks(block_time: Duration) -> u64 {
-    (BID_TIME.as_millis().div_ceil(block_time.as_millis().max(1)) as u64).clamp(BID_BLOCKS.0, BID_BLOCKS.1)
+    let blocks = BID_TIME.as_millis().div_ceil(block_time.as_millis().max(1)) as u64;
+    blocks.clamp(MIN_BID_BLOCKS, MAX_BID_BLOCKS)
 }
 
 /// What the chain charges for new contracts, in percent of what forge expects; 100 at least.
-pub(crate) async fn storage_price(chain: &Chain, deployer: Address) -> Result<u64> {
-    let probe = TransactionRequest::default().with_from(deployer).with_deploy_code(STORAGE_PROBE.0);
+pub(crate) async fn storage_price_percent(chain: &Chain, deployer: Address) -> Result<u64> {
+    let probe = TransactionRequest::default().with_from(deployer).with_deploy_code(STORAGE_PROBE);
     let gas = chain
         .rpc
         .estimate_gas(probe)
         .await
         .or_fail(ErrorKind::Rpc, "cannot estimate the gas of a contract")?;
-    Ok((gas.saturating_mul(100) / STORAGE_PROBE.1).max(100))
+    Ok((gas.saturating_mul(100) / STORAGE_PROBE_GAS).max(100))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 /// Path of the script in the repository.
 pub(crate) const SCRIPT: &str = "contracts/script/Deploy.s.sol";
-/// Lines of a failure that are shown.
+/// So many of the last lines of forge's output are shown with a failure.
 const LAST_LINES: usize = 15;
 
 /// A checkout in which `npm ci` has run.
@@ -53,16 +53,17 @@ impl Repository {
 pub(crate) async fn run(forge: &mut Command, doing: &str) -> Result<String> {
     let hint = "`npm ci` in the repository installs it";
     let output = forge.output().await.or_hint(ErrorKind::Setup, "cannot start forge", hint)?;
-    let [printed, errors] =
-        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    let errors = String::from_utf8_lossy(&output.stderr).into_owned();
     if output.status.success() {
         return Ok(printed);
     }
     let text = if errors.trim().is_empty() { printed } else { errors };
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    // Warnings come before.
-    let error = lines.iter().position(|line| line.starts_with("Error")).unwrap_or(0);
-    let last = lines[error.max(lines.len().saturating_sub(LAST_LINES))..].join("\n");
+    // What comes before the first error is warnings.
+    let first_error = lines.iter().position(|line| line.starts_with("Error")).unwrap_or(0);
+    let first_shown = first_error.max(lines.len().saturating_sub(LAST_LINES));
+    let last = lines[first_shown..].join("\n");
     Err(Error::new(ErrorKind::Refused, format!("cannot {doing}:\n{last}")))
 }
 

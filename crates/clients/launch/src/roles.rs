@@ -9,6 +9,13 @@ use iono_client::chain::{CallContext as _, Chain};
 use iono_client::governance::ROLES;
 use serde::Serialize;
 
+// The numbers of roles, which are also their places in `ROLES` and in what `read` returns.
+pub(crate) const ADMINISTRATOR: usize = 0;
+pub(crate) const VERIFIER: usize = 1;
+pub(crate) const MINTER: usize = 2;
+pub(crate) const TIER_SETTER: usize = 3;
+pub(crate) const PAUSER: usize = 4;
+
 /// A role with all who have it.
 #[derive(Debug, Serialize)]
 pub struct Role {
@@ -33,16 +40,19 @@ impl Role {
     }
 }
 
-/// Those of [`ROLES`], then the guardian and the foundation. The `AccessManager` lists no members, so they come from its logs.
+/// Reads the roles of [`ROLES`], then the guardian and the foundation.
 pub(crate) async fn read(chain: &Chain) -> Result<Vec<Role>> {
-    let (book, unread) = (&chain.book, "cannot read the roles");
+    let book = &chain.book;
+    let unread = "cannot read the roles";
     let holder = |address| {
         let name = book.name_of(address).or((book.deployer == Some(address)).then_some("deployer"));
         Holder { address, name: name.map(str::to_owned) }
     };
+    // The `AccessManager` lists no members, so the candidates come from its logs.
     let grants = chain.all_events::<IAccessManager::RoleGranted>(book.access_manager, [None; 3]).await?;
     let grants: BTreeSet<_> = grants.into_iter().map(|(grant, _)| (grant.role, grant.account)).collect();
-    let (manager, mut roles) = (IAccessManager::new(book.access_manager, &chain.rpc), Vec::new());
+    let manager = IAccessManager::new(book.access_manager, &chain.rpc);
+    let mut roles = Vec::new();
     for (number, role) in (0..).zip(ROLES) {
         let mut holders = Vec::new();
         for (_, account) in grants.iter().filter(|(granted, _)| *granted == number) {

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, Bytes, U64};
 use iono_bindings::AddressBook;
 use iono_client::chain::{Chain, load_book, redacted};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use serde::Deserialize;
 
 use crate::parameters::{self, Parameters};
@@ -49,7 +49,8 @@ pub(crate) async fn simulate(
     let writable = repository.root.join(WRITABLE_FOLDER);
     let folder = std::fs::create_dir_all(&writable).and_then(|()| tempfile::tempdir_in(&writable));
     let folder = folder.or_fail(ErrorKind::Setup, format_args!("cannot write to {}", writable.display()))?;
-    let (book, mut forge) = (folder.path().join("book.json"), repository.forge());
+    let book = folder.path().join("book.json");
+    let mut forge = repository.forge();
     for name in parameters::names() {
         forge.env_remove(name);
     }
@@ -58,17 +59,15 @@ pub(crate) async fn simulate(
     forge.env("ADDRESS_BOOK", &book).env("FOUNDRY_BROADCAST", folder.path());
     forge.args(["script", SCRIPT, "--no-storage-caching", "--gas-estimate-multiplier", "100"]);
     forge.args(["--sender", &deployer.to_string()]);
-    let printed = run(&mut forge, "plan the deployment").await.map_err(|failure| {
-        let message = failure.message.replace(chain.url.as_str(), &redacted(&chain.url));
-        Error {
-            message,
-            hint: failure.hint.clone().or_else(|| Some("nothing was sent".to_owned())),
-            ..failure
-        }
+    let printed = run(&mut forge, "plan the deployment").await.map_err(|mut failure| {
+        failure.message = failure.message.replace(chain.url.as_str(), &redacted(&chain.url));
+        failure.hint.get_or_insert_with(|| "nothing was sent".to_owned());
+        failure
     })?;
 
     let file = folder.path().join(format!("Deploy.s.sol/{}/dry-run/run-latest.json", chain.book.chain_id));
     let entries = match std::fs::read(file) {
+        // Forge writes no file if nothing is missing.
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
         read => {
             let doing = "cannot read the transactions that forge planned";

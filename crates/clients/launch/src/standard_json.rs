@@ -6,8 +6,11 @@ use iono_client::{ErrorContext as _, ErrorKind, Result, files};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-/// `tools/solc` compiles this source first, and says why. The code would differ without it.
-const PAD: (&str, &str) = ("!", "// SPDX-License-Identifier: Apache-2.0\npragma solidity *;\nerror Pad(uint");
+/// The name of a source that `tools/solc` compiles first, and says why. The code would differ without it.
+const PAD_PATH: &str = "!";
+/// That source up to the first parameter of its only error.
+const PAD_START: &str = "// SPDX-License-Identifier: Apache-2.0\npragma solidity *;\nerror Pad(uint";
+/// The number of further parameters.
 const PAD_PARAMETERS: usize = 50_000;
 
 /// What the compiler says about a contract's compilation.
@@ -32,22 +35,21 @@ impl Metadata {
         &self.compiler.version
     }
 
-    /// `path:Name`.
-    pub(crate) fn identifier(&self) -> String {
-        let target =
-            self.settings.get("compilationTarget").and_then(|target| target.as_object()?.iter().next());
-        target.and_then(|(path, name)| Some(format!("{path}:{}", name.as_str()?))).unwrap_or_default()
+    /// The contract as `path:Name`, or `None` if the metadata names none.
+    pub(crate) fn identifier(&self) -> Option<String> {
+        let targets = self.settings.get("compilationTarget")?.as_object()?;
+        let (path, name) = targets.iter().next()?;
+        Some(format!("{path}:{}", name.as_str()?))
     }
 
-    /// With the sources below `root`.
+    /// The compiler's input, with the sources below `root`.
     pub(crate) fn standard_json(&self, root: &Path) -> Result<Value> {
-        let pad = format!("{}{});", PAD.1, ",uint".repeat(PAD_PARAMETERS));
-        let mut sources = Map::from_iter([(PAD.0.to_owned(), json!({ "content": pad }))]);
+        let pad = format!("{PAD_START}{});", ",uint".repeat(PAD_PARAMETERS));
+        let mut sources = Map::new();
+        sources.insert(PAD_PATH.to_owned(), json!({ "content": pad }));
         for path in self.sources.keys() {
-            sources.insert(
-                path.clone(),
-                json!({ "content": files::read_text(&root.join(path), ErrorKind::Setup)? }),
-            );
+            let content = files::read_text(&root.join(path), ErrorKind::Setup)?;
+            sources.insert(path.clone(), json!({ "content": content }));
         }
         let mut settings = self.settings.clone();
         settings.remove("compilationTarget");

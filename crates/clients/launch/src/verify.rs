@@ -11,6 +11,7 @@ use serde::Serialize;
 use crate::addresses::{address_of, deployed, key_of, names};
 use crate::artifacts::{Artifact, read_arguments};
 use crate::book_file::write_json;
+use crate::parameters::Parameters;
 use crate::repository::Repository;
 use crate::script::simulate;
 use crate::standard_json::Metadata;
@@ -18,9 +19,9 @@ use crate::standard_json::Metadata;
 /// A deployed contract, and how it is compiled.
 #[derive(Debug, Serialize)]
 pub struct Source {
-    /// As in the address book.
+    /// The contract's key, as in the address book.
     pub name: String,
-    /// On the chain.
+    /// Its address on the chain.
     pub address: Address,
     /// `None` if the repository compiles to other code, as that of another release does.
     #[serde(flatten)]
@@ -34,7 +35,7 @@ pub struct Compiled {
     pub contract: String,
     /// The version of solc.
     pub compiler: String,
-    /// Of the constructor; `None` without the file beside the address book.
+    /// The constructor's arguments; `None` without the file beside the address book.
     pub arguments: Option<Bytes>,
     /// The standard JSON input.
     pub input: PathBuf,
@@ -53,39 +54,50 @@ pub async fn write_sources(
         Error::new(ErrorKind::Setup, "the address book names no deployer")
             .hint("`iono admin deploy` writes one that does")
     })?;
-    let mut present = deployed(chain, deployer, names()).await?;
-    if let Some(unknown) =
-        wanted.iter().find(|one| !present.iter().any(|name| name.eq_ignore_ascii_case(one)))
-    {
-        let all: Vec<String> = present.into_iter().map(key_of).collect();
-        return Err(Error::new(ErrorKind::NotFound, format!("the market has no `{unknown}`"))
-            .hint(format!("it has {}", all.join(", "))));
-    }
-    present.retain(|name| wanted.is_empty() || wanted.iter().any(|one| name.eq_ignore_ascii_case(one)));
+    let present = deployed(chain, deployer, names()).await?;
+    let chosen = choose(present, wanted)?;
     progress("compiling the contracts");
     // Forge compiles for a script in another way than for a build, so this has the code that a deployment sends.
-    simulate(repository, chain, deployer, &[("DEVNET".to_owned(), "false".to_owned())].into()).await?;
+    let parameters = Parameters::from([("DEVNET".to_owned(), "false".to_owned())]);
+    simulate(repository, chain, deployer, &parameters).await?;
 
-    let (mut arguments, mut sources) = (read_arguments(book)?, Vec::new());
-    for name in present {
+    let mut arguments = read_arguments(book)?;
+    let mut sources = Vec::new();
+    for name in chosen {
         progress(&format!("the sources of {name}"));
-        let (address, input) = (address_of(deployer, name), folder.join(format!("{}.json", key_of(name))));
-        let code = chain
-            .rpc
-            .get_code_at(address)
-            .await
-            .or_fail(ErrorKind::Rpc, format_args!("cannot read {name}"))?;
+        let address = address_of(deployer, name);
+        let code = chain.rpc.get_code_at(address).await;
+        let code = code.or_fail(ErrorKind::Rpc, format_args!("cannot read {name}"))?;
+        let artifacts = Artifact::named(repository, name)?;
         let mut compiled = None;
-        if let Some(artifact) =
-            Artifact::named(repository, name)?.iter().find(|artifact| artifact.has_code(code.to_vec()))
-        {
+        if let Some(artifact) = artifacts.iter().find(|artifact| artifact.has_code(code.to_vec())) {
             let metadata = Metadata::read(&artifact.raw_metadata)?;
+            let input = folder.join(format!("{}.json", key_of(name)));
             write_json(&input, &metadata.standard_json(&repository.root)?)?;
-            let (contract, compiler) = (metadata.identifier(), metadata.compiler().to_owned());
-            compiled = Some(Compiled { contract, compiler, arguments: arguments.remove(&address), input });
+            compiled = Some(Compiled {
+                contract: metadata.identifier().unwrap_or_default(),
+                compiler: metadata.compiler().to_owned(),
+                arguments: arguments.remove(&address),
+                input,
+            });
         }
         sources.push(Source { name: key_of(name), address, compiled });
     }
     write_json(&folder.join("contracts.json"), &sources)?;
     Ok(sources)
+}
+
+/// Those of the market's contracts that are wanted, or all if none is named. Fails for a name that the market lacks.
+fn choose(mut present: Vec<&'static str>, wanted: &[String]) -> Result<Vec<&'static str>> {
+    for one in wanted {
+        if !present.iter().any(|name| name.eq_ignore_ascii_case(one)) {
+            let all: Vec<String> = present.into_iter().map(key_of).collect();
+            return Err(Error::new(ErrorKind::NotFound, format!("the market has no `{one}`"))
+                .hint(format!("it has {}", all.join(", "))));
+        }
+    }
+    if !wanted.is_empty() {
+        present.retain(|name| wanted.iter().any(|one| name.eq_ignore_ascii_case(one)));
+    }
+    Ok(present)
 }

@@ -7,21 +7,26 @@ use iono_client::time::format_span;
 use iono_client::{Result, slark};
 
 use super::{Finding, State, UNREAD, finding};
+use crate::plan::LICENSE_TIERS;
 
-/// Of a license of the highest tier.
+/// The weight of a license of the highest tier.
 const MAX_LICENSE_WEIGHT: u64 = 20;
 
 pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
-    let (contract, mut for_sale) = (slark::licenses(chain)?, 0_u64);
+    let contract = slark::licenses(chain)?;
     let issued: u64 = contract.licenseCount().call().await.or_call(UNREAD)?.saturating_to();
-    for tier in 1..=6 {
+    let mut for_sale = 0;
+    for tier in LICENSE_TIERS {
         for_sale += u64::from(contract.saleOf(U256::from(tier)).call().await.or_call(UNREAD)?.left);
     }
-    // Markets of `6f3f8b0` need one operator.
-    let smallest = slark::registry(chain)?.smallestSet().call().await;
-    let needed = smallest.map_or(1, |set| {
-        set.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT).max(set.size.saturating_to())
-    });
+    let needed = match slark::registry(chain)?.smallestSet().call().await {
+        Ok(smallest) => {
+            let for_weight = smallest.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT);
+            for_weight.max(smallest.size.saturating_to())
+        }
+        // Markets of `6f3f8b0` lack the function, and need one operator.
+        Err(_) => 1,
+    };
     let present = format!("{issued} are issued and {for_sale} for sale");
     Ok(if issued + for_sale < needed {
         finding(
@@ -35,10 +40,10 @@ pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
 }
 
 pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
-    let (arbiter, mut latest) = (chain.arbiter()?, 0);
-    for judge in
-        [chain.book.challenge_manager, chain.book.penalties, chain.book.function_judge].into_iter().flatten()
-    {
+    let arbiter = chain.arbiter()?;
+    let judges = [chain.book.challenge_manager, chain.book.penalties, chain.book.function_judge];
+    let mut latest = 0;
+    for judge in judges.into_iter().flatten() {
         let from: u64 = arbiter.judgeFrom(judge).call().await.or_call(UNREAD)?.saturating_to();
         if from == 0 {
             let name = chain.book.name_of(judge).unwrap_or_default();
@@ -50,7 +55,8 @@ pub(super) async fn judges(chain: &Chain) -> Result<Finding> {
         }
         latest = latest.max(from);
     }
-    Ok(match latest.saturating_sub(chain.head().await?.1) {
+    let (_, now) = chain.head().await?;
+    Ok(match latest.saturating_sub(now) {
         0 => finding("judges", State::Ok, "results of challenges count"),
         left => {
             finding("judges", State::Later, format!("results of challenges count in {}", format_span(left)))

@@ -3,17 +3,35 @@
 use alloy::primitives::{Address, U256};
 use iono_client::Result;
 use iono_rewards::emission::Preset;
+use iono_time::{DAY, YEAR};
 
 use super::{CAP, Emission, Launch, Lock, Split};
 use crate::addresses::address_of;
 use crate::parameters::seconds;
 use crate::plan::{Allocations, Plan, Supply, account, wrong};
 
-/// The script's default, in seconds.
-const ERA_LENGTH: u32 = 86_400;
-const YEAR: u64 = 365 * 86_400;
+/// The script's default for the length of an era, in seconds.
+const DEFAULT_ERA_LENGTH: u64 = DAY;
+/// The share of all SPON that liquidity and deposits have together.
+const LIQUIDITY_AND_DEPOSITS_PERCENT: u8 = 20;
+/// The largest share of the emission that the foundation can get for scheduling.
+const MAX_SCHEDULING_PERCENT: u8 = 35;
+/// The share of the emission that licenses get.
+const LICENSES_PERCENT: u16 = 1;
 
-/// `launch` has the plan's other balances.
+/// A share of all SPON that a lock releases over time.
+struct LockedShare<'a> {
+    name: &'static str,
+    /// The account as the plan writes it.
+    owner: &'a str,
+    percent: u8,
+    /// Seconds before the release begins.
+    cliff: u64,
+    /// Seconds over which the share is released.
+    duration: u64,
+}
+
+/// Adds the emission, and the allocations if the plan has some. `launch` has the plan's other balances.
 pub(super) fn add(plan: &Plan, deployer: Address, launch: &mut Launch) -> Result<()> {
     let Some(supply) = &plan.supply else { return Ok(()) };
     let first: U256 = launch.balances.iter().sum();
@@ -31,9 +49,11 @@ pub(super) fn add(plan: &Plan, deployer: Address, launch: &mut Launch) -> Result
         }
         Supply::Spacebook(_) => Preset::Spacebook,
     };
-    let era_length = u64::from(plan.delays.get("era_length").and_then(seconds).unwrap_or(ERA_LENGTH).max(1));
-    let (steps, splits) = (preset.steps(0, era_length).into_iter(), preset.splits(0, era_length).into_iter());
+    let era_length =
+        plan.delays.get("era_length").and_then(seconds).map_or(DEFAULT_ERA_LENGTH, u64::from).max(1);
+    let steps = preset.steps(0, era_length).into_iter();
     launch.emission = steps.map(|step| Emission { fromEra: step.fromEra, perEra: step.perEra }).collect();
+    let splits = preset.splits(0, era_length).into_iter();
     launch.splits = splits.map(|step| Split { fromEra: step.fromEra, split: step.split }).collect();
     if let Supply::Spacebook(allocations) = supply {
         allocate(allocations, deployer, launch)?;
@@ -41,35 +61,69 @@ pub(super) fn add(plan: &Plan, deployer: Address, launch: &mut Launch) -> Result
     Ok(())
 }
 
+/// Shares out the SPON as the Spacebook paper does.
 fn allocate(all: &Allocations, deployer: Address, launch: &mut Launch) -> Result<()> {
-    if all.liquidity_percent > 20 {
-        return Err(wrong("supply.liquidity_percent", "it is at most 20"));
+    if all.liquidity_percent > LIQUIDITY_AND_DEPOSITS_PERCENT {
+        return Err(wrong(
+            "supply.liquidity_percent",
+            format!("it is at most {LIQUIDITY_AND_DEPOSITS_PERCENT}"),
+        ));
     }
-    if all.scheduling_percent > 35 {
-        return Err(wrong("supply.scheduling_percent", "it is at most 35"));
+    if all.scheduling_percent > MAX_SCHEDULING_PERCENT {
+        return Err(wrong("supply.scheduling_percent", format!("it is at most {MAX_SCHEDULING_PERCENT}")));
     }
-    let over = seconds(&all.investors_over)
-        .ok_or_else(|| wrong("supply.investors_over", "it is a time such as \"730d\""))?;
-    let share = |percent: u8| U256::from(CAP / 100 * u128::from(percent));
+    let Some(investors_over) = seconds(&all.investors_over) else {
+        return Err(wrong("supply.investors_over", "it is a time such as \"730d\""));
+    };
     launch.accounts.push(account(&all.liquidity, deployer, "supply.liquidity")?);
-    launch.balances.push(share(all.liquidity_percent));
-    for (name, owner, percent, cliff, duration) in [
-        ("Deposits", &all.deposits, 20 - all.liquidity_percent, YEAR, 0),
-        ("Ecosystem", &all.ecosystem, 15, 0, 5 * YEAR),
-        ("Team", &all.team, 15, 0, 6 * YEAR),
-        ("Investors", &all.investors, 5, YEAR / 2, over.into()),
-    ] {
+    launch.balances.push(share_of_cap(all.liquidity_percent));
+    for LockedShare { name, owner, percent, cliff, duration } in locked_shares(all, investors_over.into()) {
         let beneficiary = account(owner, deployer, &format!("supply.{}", name.to_lowercase()))?;
         let name = format!("{name}Lock");
         launch.accounts.push(address_of(deployer, &name));
-        launch.balances.push(share(percent));
+        launch.balances.push(share_of_cap(percent));
         launch.locks.push(Lock { name, beneficiary, cliff, duration });
     }
-    // Providers get what billing and scheduling leave, as 3 : 1 for liveness and bonus.
-    let (scheduling, providers) = (u16::from(all.scheduling_percent), 99 - u16::from(all.scheduling_percent));
-    launch.splits =
-        vec![Split { fromEra: 0, split: [75 * providers, 25 * providers, 100, 100 * scheduling] }];
+    launch.splits = vec![Split { fromEra: 0, split: emission_split(all.scheduling_percent.into()) }];
     Ok(())
+}
+
+fn locked_shares(all: &Allocations, investors_over: u64) -> [LockedShare<'_>; 4] {
+    let deposits_percent = LIQUIDITY_AND_DEPOSITS_PERCENT - all.liquidity_percent;
+    [
+        LockedShare {
+            name: "Deposits",
+            owner: &all.deposits,
+            percent: deposits_percent,
+            cliff: YEAR,
+            duration: 0,
+        },
+        LockedShare { name: "Ecosystem", owner: &all.ecosystem, percent: 15, cliff: 0, duration: 5 * YEAR },
+        LockedShare { name: "Team", owner: &all.team, percent: 15, cliff: 0, duration: 6 * YEAR },
+        LockedShare {
+            name: "Investors",
+            owner: &all.investors,
+            percent: 5,
+            cliff: YEAR / 2,
+            duration: investors_over,
+        },
+    ]
+}
+
+/// The emission's split in basis points. Providers get what licenses and scheduling leave: three quarters of it for
+/// liveness, and one as bonus.
+fn emission_split(scheduling_percent: u16) -> [u16; 4] {
+    let providers_percent = 100 - LICENSES_PERCENT - scheduling_percent;
+    let liveness = 75 * providers_percent;
+    let bonus = 25 * providers_percent;
+    let licenses = 100 * LICENSES_PERCENT;
+    let foundation = 100 * scheduling_percent;
+    [liveness, bonus, licenses, foundation]
+}
+
+/// A share of all SPON, in wei.
+fn share_of_cap(percent: u8) -> U256 {
+    U256::from(CAP / 100 * u128::from(percent))
 }
 
 #[cfg(test)]
@@ -94,7 +148,7 @@ mod tests {
         let launch = spacebook(0, "").unwrap();
         let millions = launch.balances.iter().map(|wei| wei.to::<u128>() / 10_u128.pow(24));
         assert!(millions.eq([80, 120, 150, 150, 50]));
-        let days = launch.locks.iter().map(|lock| (lock.cliff / 86_400, lock.duration / 86_400));
+        let days = launch.locks.iter().map(|lock| (lock.cliff / DAY, lock.duration / DAY));
         assert!(days.eq([(365, 0), (0, 1_825), (0, 2_190), (182, 730)]));
         for (scheduling, expected) in [(0, [9_900, 100, 0]), (35, [6_400, 100, 3_500])] {
             let [liveness, bonus, licenses, foundation] = spacebook(scheduling, "").unwrap().splits[0].split;

@@ -1,0 +1,24 @@
+use super::*;
+
+/// The values of `BID_BLOCKS` and `CONFIRM_WINDOW` on a chain with this block time.
+fn windows(block_seconds: u64, given: &[(&str, &str)]) -> Result<Vec<String>> {
+    let mut parameters =
+        given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    follow_block_time(&mut parameters, Some(Duration::from_secs(block_seconds)))?;
+    Ok(parameters.into_values().collect())
+}
+
+#[test]
+fn windows_that_are_not_given_follow_the_block_time() {
+    assert_eq!(windows(2, &[]).unwrap(), ["5", "60"]);
+    assert_eq!(windows(30, &[("BID_BLOCKS", "3")]).unwrap(), ["3", "120"]);
+    assert!(windows(30, &[("CONFIRM_WINDOW", "60")]).unwrap_err().hint.unwrap().contains("120 or more"));
+}
+
+#[test]
+fn the_start_block_comes_from_the_logs_or_the_simulation_or_the_earlier_book() {
+    let cases = [(Some(7), 5, Some(3), 7), (None, 5, Some(3), 5), (None, 0, Some(3), 3), (None, 0, None, 0)];
+    for (in_logs, simulated, in_earlier_book, expected) in cases {
+        assert_eq!(start_block(in_logs, simulated, in_earlier_book), expected);
+    }
+}
