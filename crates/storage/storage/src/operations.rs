@@ -1,0 +1,149 @@
+//! The methods of a vault that take many steps. Each passes its work to the module of its job.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use iono_client::Result;
+use iono_sharing::{Id, SiteName};
+use iono_vault::ObjectName;
+use tokio::io::AsyncWrite;
+
+use crate::access::Access;
+use crate::files::{self, Transferred};
+use crate::filter::Filter;
+use crate::pay::{self, Debt};
+use crate::progress::Progress;
+use crate::query::{self, Matches};
+use crate::setup::{self, InitOptions};
+use crate::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, Source, links, sites};
+use crate::status::{self, Status};
+use crate::vault::Vault;
+use crate::{compact, recover};
+
+/// Settings, money and upkeep.
+impl Vault {
+    /// Creates the vault or changes it, and waits until it has its holders.
+    pub async fn init(access: &Access, options: &InitOptions, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
+        Box::pin(setup::init(access, options, note)).await
+    }
+
+    /// Deletes the cache, reads the whole journal again, and has the indexer do the same if it has lost the vault. The
+    /// journal has to have the last commit that this machine has seen, unless `is_forced`.
+    pub async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
+        Box::pin(recover::recover(access, is_forced, note)).await
+    }
+
+    /// The vault's health and costs. It works without the indexer, and then says so.
+    pub async fn status(&self) -> Result<Status> {
+        status::status(self).await
+    }
+
+    /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.
+    /// If it cannot pay one, it pays the others and then fails.
+    pub async fn pay(&self, access: &Access, most: Option<&str>) -> Result<Vec<Debt>> {
+        pay::pay_debts(&self.journal, access, most).await
+    }
+
+    /// Compacts all slices of which at most half is used, and returns their number. Other clients may write meanwhile:
+    /// a move applies to the objects that use the slice at its commit.
+    pub async fn compact(self: &Arc<Self>) -> Result<usize> {
+        compact::compact(self).await
+    }
+}
+
+/// Files, folders and documents.
+impl Vault {
+    /// Stores a file as `to`, or in it if that ends with a slash or is a bucket. The files of a folder go below `to`.
+    pub async fn put_path(
+        self: &Arc<Self>,
+        from: &Path,
+        to: &ObjectName,
+        progress: Progress<'_>,
+    ) -> Result<Transferred> {
+        files::put_path(self, from, to, progress).await
+    }
+
+    /// Writes the object `from` to the file or into the folder `to`; if there is none, those below `from/` into the
+    /// folder. A file gets its name only when it is complete.
+    pub async fn get_path(
+        &self,
+        from: &ObjectName,
+        to: &Path,
+        progress: Progress<'_>,
+    ) -> Result<Transferred> {
+        files::get_path(self, from, to, progress).await
+    }
+
+    /// The bytes that [`Vault::get_path`] would fetch.
+    pub async fn size_of(&self, name: &ObjectName) -> Result<u64> {
+        files::size_of(self, name).await
+    }
+
+    /// Writes an object to a stream. `progress` gets the bytes of each chunk.
+    pub async fn get_into(
+        &self,
+        name: &ObjectName,
+        to: impl AsyncWrite + Unpin,
+        progress: &(dyn Fn(u64) + Sync),
+    ) -> Result<()> {
+        files::get_into(self, name, to, progress).await
+    }
+
+    /// Removes the object; if there is none and `is_recursive`, those below `name/`.
+    pub async fn remove(self: &Arc<Self>, name: &ObjectName, is_recursive: bool) -> Result<Transferred> {
+        files::remove(self, name, is_recursive).await
+    }
+
+    /// Reads the JSON objects whose names begin with `prefix`, until `limit` of them match the filter.
+    pub async fn query(&self, prefix: &ObjectName, filter: &Filter, limit: usize) -> Result<Matches> {
+        query::query(self, prefix, filter, limit).await
+    }
+}
+
+/// Links and sites.
+impl Vault {
+    /// Stores a copy of a file under a fresh key, and has the indexer serve it at a link.
+    pub async fn share(
+        self: &Arc<Self>,
+        source: &Source,
+        terms: LinkTerms,
+        progress: Progress<'_>,
+    ) -> Result<LinkInfo> {
+        links::create(self, source, terms, progress).await
+    }
+
+    /// The open links, and those that ended within 30 days.
+    pub async fn links(&self) -> Result<Vec<LinkInfo>> {
+        links::list(self).await
+    }
+
+    /// Ends a link and deletes its copy, also during a download.
+    pub async fn revoke_link(&self, id: Id) -> Result<()> {
+        links::revoke(self, id).await
+    }
+
+    /// Publishes the files of a folder, and then removes the versions before. Without `daily_traffic` a site keeps its
+    /// budget.
+    pub async fn publish_site(
+        self: &Arc<Self>,
+        folder: &Path,
+        name: &SiteName,
+        daily_traffic: Option<u64>,
+        progress: Progress<'_>,
+    ) -> Result<Published> {
+        sites::publish(self, folder, name, daily_traffic, progress).await
+    }
+
+    /// The sites in the vault, and those that the indexer has.
+    pub async fn sites(&self) -> Result<Vec<SiteInfo>> {
+        sites::list(self).await
+    }
+
+    /// Ends a site, and removes its copy.
+    pub async fn remove_site(&self, name: &SiteName) -> Result<()> {
+        sites::remove(self, name).await
+    }
+}
+
+#[cfg(test)]
+mod tests;
