@@ -75,7 +75,8 @@ async fn targets(function: &Function, version: &Version, total: U256) -> Result<
 /// What to deposit into a budget, if it needs a transaction. A deposit of zero only accepts the new price.
 fn deposit_for(target: &Target, budget: &CallBudget, demands: Demands) -> Option<U256> {
     let kind = Kind::from_number(target.key.kind);
-    let is_of_triggers = kind == Some(Kind::Trigger);
+    // Anybody can open a budget of this kind for the owner. Only the one without a caller pays for joining.
+    let is_of_triggers = kind == Some(Kind::Trigger) && target.key.caller.is_zero();
     // The reserve of requests belongs to calls that are open. Any other is for settlements, so it still pays for
     // calls, but not for joining.
     let usable_reserve = if kind == Some(Kind::Request) { 0 } else { budget.reserved };

@@ -35,3 +35,12 @@ fn a_budget_with_money_accepts_a_higher_price() {
     assert_eq!(deposit(Kind::Signed, 0, &budget(0, 0, 49)), None);
     assert_eq!(deposit(Kind::Trigger, 0, &budget(8, 0, 49)), None);
 }
+
+#[test]
+fn a_budget_of_triggers_that_names_a_caller_gets_no_fees_for_joining() {
+    let caller = Address::repeat_byte(1);
+    let key = BudgetKey { id: B256::ZERO, payer: Address::ZERO, caller, kind: Kind::Trigger as u8 };
+    let target = Target { key, for_calls: U256::ZERO };
+    let demands = Demands { join_fees: U256::from(8), max_price: 50 };
+    assert_eq!(deposit_for(&target, &budget(1, 0, 50), demands), None);
+}
