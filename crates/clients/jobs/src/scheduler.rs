@@ -300,10 +300,8 @@ impl Scheduler {
     fn handle_failed_order(&mut self, rental: &Rental, plan: OrderPlan, error: Error) {
         let stage = if rental.provider != NO_PROVIDER {
             Stage::Leased { provider: rental.provider }
-        } else if rental.order.is_some() {
-            Stage::Unmatched
         } else {
-            Stage::NotPlaced
+            Stage::Unmatched
         };
         let is_dry_run = error.plan.is_some();
         let is_reported = match self.supply.order_failed(plan, stage, error.clone()) {
@@ -370,10 +368,12 @@ impl Scheduler {
     fn no_lease_error(&self) -> Error {
         let context = &self.context;
         match self.supply.last_obstacle() {
-            Obstacle::Failure { error, was_free } => {
+            Obstacle::Failure(error) => {
                 let has_paid = !context.job.state().cost().is_zero();
-                // The hint says that nothing is paid. That holds for the one order, but not for the job.
-                if *was_free && has_paid { Error { hint: None, ..error.clone() } } else { error.clone() }
+                // Such a hint holds for the one order, but not for the job. The kind of an error does not tell
+                // whether it has one.
+                let says_free = error.hint.as_ref().is_some_and(|hint| hint.contains("nothing is paid"));
+                if says_free && has_paid { Error { hint: None, ..error.clone() } } else { error.clone() }
             }
             Obstacle::BudgetTooSmall { needed, left } => {
                 let who = if context.spec().is_spread { "the nodes need" } else { "a lease needs" };

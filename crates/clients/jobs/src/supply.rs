@@ -46,9 +46,7 @@ pub(crate) enum NoOrder {
 /// How far an order came that gave no lease for tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// It is not on the chain.
-    NotPlaced,
-    /// It got no match.
+    /// It was not placed, or got no match.
     Unmatched,
     /// It got a lease, which did not become ready.
     Leased { provider: u32 },
@@ -71,11 +69,7 @@ pub(crate) enum Consequence {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Obstacle {
     /// An order or a lease has failed.
-    Failure {
-        error: Error,
-        /// Whether the client stopped before it sent anything, which its hint then says.
-        was_free: bool,
-    },
+    Failure(Error),
     BudgetTooSmall {
         needed: U256,
         left: U256,
@@ -149,18 +143,13 @@ impl Supply {
     /// Notes that an order gave no lease for tasks.
     pub(crate) fn order_failed(&mut self, plan: OrderPlan, stage: Stage, error: Error) -> Consequence {
         let consequence = self.consequence(&plan, stage, error.kind);
-        let was_free = match error.kind {
-            ErrorKind::NoMatch => stage == Stage::NotPlaced,
-            ErrorKind::Declined => true,
-            _ => false,
-        };
         match consequence {
-            Consequence::GiveUp => self.give_up(Obstacle::Failure { error, was_free }),
+            Consequence::GiveUp => self.give_up(Obstacle::Failure(error)),
             Consequence::AvoidProvider(provider) => self.provider_failed(provider, error),
             Consequence::DissolveGroup(group) => self.groups.dissolve(group),
             Consequence::StopAsking => {
                 self.without_bids.insert(plan.avoided);
-                self.latest_obstacle = Obstacle::Failure { error, was_free };
+                self.latest_obstacle = Obstacle::Failure(error);
             }
         }
         consequence
@@ -194,7 +183,7 @@ impl Supply {
             self.failed_providers.insert(0, provider);
             self.failed_providers_in_a_row += 1;
         }
-        self.latest_obstacle = Obstacle::Failure { error, was_free: false };
+        self.latest_obstacle = Obstacle::Failure(error);
         if self.failed_providers_in_a_row >= MAX_FAILED_PROVIDERS_IN_A_ROW {
             self.give_up(self.latest_obstacle.clone());
         }

@@ -34,9 +34,8 @@ fn a_failed_order_is_repeated_only_if_another_provider_may_do_better() {
         (leased, ErrorKind::NoMatch, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
         (leased, ErrorKind::Workload, Consequence::GiveUp, Err(NoOrder::GaveUp)),
         (Stage::Unmatched, ErrorKind::NoMatch, Consequence::StopAsking, Err(NoOrder::NobodyBids)),
-        (Stage::NotPlaced, ErrorKind::NoMatch, Consequence::StopAsking, Err(NoOrder::NobodyBids)),
-        (Stage::NotPlaced, ErrorKind::Funds, Consequence::GiveUp, Err(NoOrder::GaveUp)),
-        (Stage::NotPlaced, ErrorKind::Rpc, Consequence::GiveUp, Err(NoOrder::GaveUp)),
+        (Stage::Unmatched, ErrorKind::Funds, Consequence::GiveUp, Err(NoOrder::GaveUp)),
+        (Stage::Unmatched, ErrorKind::Rpc, Consequence::GiveUp, Err(NoOrder::GaveUp)),
     ] {
         let mut supply = Supply::new(&spec());
         assert_eq!(fail_order(&mut supply, &[], stage, kind), consequence, "{stage:?} {kind:?}");
@@ -115,19 +114,7 @@ fn a_spread_job_needs_the_money_for_all_of_its_nodes() {
 #[test]
 fn the_reason_for_giving_up_outlasts_later_failures() {
     let mut supply = Supply::new(&spec());
-    fail_order(&mut supply, &[], Stage::NotPlaced, ErrorKind::Funds);
+    fail_order(&mut supply, &[], Stage::Unmatched, ErrorKind::Funds);
     supply.provider_failed(1, error(ErrorKind::Provider));
-    assert_eq!(
-        supply.last_obstacle(),
-        &Obstacle::Failure { error: error(ErrorKind::Funds), was_free: false }
-    );
-}
-
-#[test]
-fn an_order_that_nobody_could_take_was_free_only_if_it_was_not_placed() {
-    for (stage, was_free) in [(Stage::NotPlaced, true), (Stage::Unmatched, false)] {
-        let mut supply = Supply::new(&spec());
-        fail_order(&mut supply, &[], stage, ErrorKind::NoMatch);
-        assert_eq!(supply.last_obstacle(), &Obstacle::Failure { error: error(ErrorKind::NoMatch), was_free });
-    }
+    assert_eq!(supply.last_obstacle(), &Obstacle::Failure(error(ErrorKind::Funds)));
 }
