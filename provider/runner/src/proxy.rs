@@ -69,11 +69,17 @@ async fn forward(mut request: Request, outbound: &Outbound) -> io::Result<Respon
     let host = HeaderValue::from_str(host.unwrap_or_default()).map_err(io::Error::other)?;
     remove_hop_headers(request.headers_mut());
     request.headers_mut().insert(header::HOST, host);
+    let is_head = request.method() == Method::HEAD;
     let (mut response, driver) = send(remote, request).await.map_err(io::Error::other)?;
     // The connection ends when the response's body is read or dropped.
     drop(driver.detach());
     remove_hop_headers(response.headers_mut());
-    Ok(response.map(Body::new))
+    let response = response.map(Body::new);
+    if is_head {
+        // If the host has named no length, axum would add that of the empty body. A stream has none.
+        return Ok(response.map(|body| Body::from_stream(body.into_data_stream())));
+    }
+    Ok(response)
 }
 
 fn remove_hop_headers(headers: &mut HeaderMap) {
