@@ -3,7 +3,7 @@
 //! A holder first *earns* into its [`Account`](crate::account::Account), in two ways:
 //!
 //! - [`rent`], in an audit round (hourly by default), for the time since its rent was last counted, and only if it
-//!   has passed that round's audit at the first attempt;
+//!   has given correct proofs for that round's fresh questions, whatever else the round finds about its health;
 //! - [`traffic`], in each cycle (ten minutes by default), for the bytes that readers have signed receipts for.
 //!
 //! Right after that, [`payout`] sends each holder that has answered the round's heartbeat a voucher for all that it has
@@ -53,7 +53,7 @@ impl Payments {
         states: &States,
         visits: &[Visit],
     ) -> Result<(), Refusal> {
-        // If nobody answers, the fault is likely the indexer's, and no holder should lose rent by it.
+        // If nobody answers the heartbeat, the fault is likely the indexer's, and no holder should lose rent by it.
         if states.is_empty() {
             return Ok(());
         }

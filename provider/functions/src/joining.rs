@@ -231,8 +231,8 @@ impl Joiner {
         let report_gas = report_gas(state.record.terms.callbackGas, state.node_count(), 0);
         Ok(GasCosts {
             one_native_token: version.split.gross(one_native_token),
-            report: version.gas_cost(report_gas).await?,
-            joining: version.gas_cost(JOIN_GAS).await?,
+            report: version.earnings_to_cover_gas(report_gas).await?,
+            joining: version.earnings_to_cover_gas(JOIN_GAS).await?,
         })
     }
 

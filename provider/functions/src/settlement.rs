@@ -162,8 +162,8 @@ impl Collector {
         if !rules::exceeds_minimum(facts.due, one_dollar, urgency) {
             return Ok(Look::NotSettled);
         }
-        let gas_cost = version.gas_cost(SETTLEMENT_GAS).await?;
-        if !rules::is_worth_gas(facts.due, gas_cost, urgency) {
+        let break_even = version.earnings_to_cover_gas(SETTLEMENT_GAS).await?;
+        if !rules::is_worth_gas(facts.due, break_even, urgency) {
             history.note_too_small(&facts, urgency);
             return Ok(Look::NotSettled);
         }
@@ -172,7 +172,7 @@ impl Collector {
         history.note_attempt(now);
         // The quorum may have signed less than this node has counted. That is still taken if it pays the gas.
         let payment = limits.due(U256::from(signed.total));
-        if payment <= gas_cost {
+        if payment <= break_even {
             return Ok(Look::NotSettled);
         }
         self.send_settlement(ledger, &signed, paid_on_chain).await?;
@@ -225,7 +225,7 @@ impl Collector {
         let version = &self.version;
         let record = version.context.book.versionOf(version.id).call().await?;
         let earnings = U256::from(record.nodes.get(version.me).map_or(0, |node| node.earned));
-        let threshold = version.gas_cost(stage.gas_that_earnings_must_exceed()).await?;
+        let threshold = version.earnings_to_cover_gas(stage.gas_that_earnings_must_exceed()).await?;
         if earnings > threshold {
             let claim = IFunctionBook::claimCall { version: version.id, node: U256::from(version.me) };
             let key = format!("claim:{}:{}", version.id, version.context.now());

@@ -183,7 +183,7 @@ impl Version {
     }
 
     /// What this node has to earn, in the function's token, to pay for this much gas now.
-    pub(crate) async fn gas_cost(&self, gas: u64) -> Result<U256> {
+    pub(crate) async fn earnings_to_cover_gas(&self, gas: u64) -> Result<U256> {
         let token = self.state().info.token;
         let cost = self.context.prices.gas_cost(gas, token).await?;
         Ok(self.split.gross(cost))

@@ -39,7 +39,7 @@ pub(crate) struct Account {
     /// The fund has no open channel to the holder's provider.
     pub(crate) lacks_channel: bool,
     /// The time that counts towards the vault's deletion; see [`Account::is_given_up`].
-    unpaid_seconds: u64,
+    deletion_clock_seconds: u64,
 }
 
 /// What a vault is billed for in one count.
@@ -80,7 +80,7 @@ impl Account {
 
     /// Whether the vault has been unpaid for so long that it is deleted.
     pub(crate) fn is_given_up(&self) -> bool {
-        self.unpaid_seconds >= GRACE
+        self.deletion_clock_seconds >= GRACE
     }
 
     /// Brings the account up to the time of `view`. `voucher` is one that has just come, with a valid signature, and
@@ -104,9 +104,9 @@ impl Account {
         self.lacks_channel = view.channels_of(provider).all(|channel| channel.closed);
 
         if !self.is_unpaid() {
-            self.unpaid_seconds = 0;
+            self.deletion_clock_seconds = 0;
         } else if was_unpaid {
-            self.unpaid_seconds += self.seconds_towards_deletion(usage.seconds, view);
+            self.deletion_clock_seconds += self.seconds_towards_deletion(usage.seconds, view);
         }
 
         // A voucher is rounded down to the token's smallest unit, which can be more than a small vault's daily rent.

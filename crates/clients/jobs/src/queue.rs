@@ -66,7 +66,7 @@ impl Queue {
     }
 
     /// Lets any provider have the tasks of a group, but drops its checks: they would prove nothing.
-    pub(crate) fn stop_avoiding(&mut self, avoided: &[u32]) {
+    pub(crate) fn retry_anywhere_and_drop_checks(&mut self, avoided: &[u32]) {
         for item in self.0.remove(avoided).unwrap_or_default() {
             if !item.is_check {
                 self.push(item, Vec::new());
@@ -92,7 +92,7 @@ mod tests {
         queue.push(Item::check(3), vec![1, 2]);
         assert_eq!(queue.take(3), Some(Item::task(1)));
         assert_eq!([queue.take(1), queue.take(1)], [Some(Item::task(0)), None]);
-        queue.stop_avoiding(&[1, 2]);
+        queue.retry_anywhere_and_drop_checks(&[1, 2]);
         assert_eq!([queue.take(1), queue.take(3)], [Some(Item::task(2)), None]);
         assert!(queue.is_empty());
     }

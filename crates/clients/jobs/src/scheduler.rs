@@ -155,7 +155,7 @@ impl Scheduler {
                 break;
             }
             for waiting in stranded {
-                self.tasks.queue.stop_avoiding(&waiting.avoided);
+                self.tasks.queue.retry_anywhere_and_drop_checks(&waiting.avoided);
             }
         }
         if !self.fleet.keeps_idle_leases(!self.tasks.queue.is_empty()) {
@@ -308,7 +308,7 @@ impl Scheduler {
             Consequence::AvoidProvider(_) => true,
             Consequence::DissolveGroup(_) => false,
             // An array may go on with its other leases. Any other job ends, and shows this error then.
-            Consequence::GiveUp | Consequence::StopAsking => {
+            Consequence::StopOrdering | Consequence::StopAsking => {
                 self.context.spec().array.is_some() && !is_dry_run
             }
         };
@@ -321,7 +321,7 @@ impl Scheduler {
         let index = worker.index;
         match outcome {
             Outcome::LeaseUsable(result) => {
-                self.supply.task_ran();
+                self.supply.task_ended_on_usable_lease();
                 self.idle.push(worker);
                 self.finish_attempt(index, attempt, result)?;
             }

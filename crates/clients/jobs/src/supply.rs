@@ -4,8 +4,11 @@
 //! timer. So a job orders again at once whenever [`Fleet::demand`](crate::fleet::Fleet::demand) wants a lease for
 //! waiting tasks, unless one of the reasons in [`NoOrder`] holds. [`Consequence`] says how failures lead to those.
 //!
-//! A job that cannot order goes on with the leases that it has. It fails, with [`Supply::last_obstacle`], only when
-//! tasks wait and no order, task or close is under way. A spread job fails as soon as it lacks a node and cannot order.
+//! A job that cannot order goes on with the leases that it has. Tasks that find no other provider than one that they
+//! avoid are retried anywhere, and their checks are dropped. For lack of a lease a job fails, with
+//! [`Supply::last_obstacle`], only when tasks wait and no order, task or close is under way; a spread job does so as
+//! soon as it lacks a node and cannot order. The scheduler also ends a job at once if its workload cannot run, or if
+//! outputs cannot be fetched.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +18,8 @@ use crate::budget::{OrderPrice, Prepayment};
 use crate::provider_groups::{Bidders, ProviderGroups};
 use crate::spec::{JobSpec, Terms};
 
-/// A job gives up when this many different providers have failed it, and no task has run to its end in between. Each
-/// of their leases has cost a fee.
+/// A job stops ordering when this many different providers have failed it, and no task has ended in between on a lease
+/// that stayed usable. Each of their leases has cost a fee.
 const MAX_FAILED_PROVIDERS_IN_A_ROW: u32 = 3;
 
 /// An order that the job has decided to send.
@@ -32,7 +35,7 @@ pub(crate) struct OrderPlan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoOrder {
     /// The job orders nothing more in this run.
-    GaveUp,
+    StoppedOrdering,
     /// An order for tasks that avoid the same providers was open to all others, and nobody took it. The job asks
     /// again after [`Supply::provider_failed`] or [`Supply::lease_closed`].
     NobodyBids,
@@ -55,8 +58,9 @@ pub(crate) enum Stage {
 /// What follows from an order that gave no lease for tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Consequence {
-    /// Another order would fail in the same way, such as for lack of funds: [`NoOrder::GaveUp`] from now on.
-    GiveUp,
+    /// The failure is none of a provider or of the market, such as a lack of funds or a failing RPC. From now on
+    /// [`NoOrder::StoppedOrdering`] holds, and the leases that the job has go on.
+    StopOrdering,
     /// The job orders again without this provider, unless it is the third in a row: [`Supply::provider_failed`].
     AvoidProvider(u32),
     /// Nobody in this group took the order. The job orders again from another group, and at last from everybody.
@@ -89,7 +93,7 @@ pub(crate) struct Supply {
     without_bids: BTreeSet<Vec<u32>>,
     /// Whether a task has run to its end, which shows that the image works.
     has_run_a_task: bool,
-    gave_up_for: Option<Obstacle>,
+    stopped_ordering_for: Option<Obstacle>,
     latest_obstacle: Obstacle,
 }
 
@@ -103,7 +107,7 @@ impl Supply {
             failed_providers_in_a_row: 0,
             without_bids: BTreeSet::new(),
             has_run_a_task: false,
-            gave_up_for: None,
+            stopped_ordering_for: None,
             latest_obstacle: Obstacle::NoProviderLeft,
         }
     }
@@ -121,8 +125,8 @@ impl Supply {
         price: &OrderPrice,
         budget_left: U256,
     ) -> Result<OrderPlan, NoOrder> {
-        if self.gave_up_for.is_some() {
-            return Err(NoOrder::GaveUp);
+        if self.stopped_ordering_for.is_some() {
+            return Err(NoOrder::StoppedOrdering);
         }
         if self.without_bids.contains(avoided) {
             return Err(NoOrder::NobodyBids);
@@ -144,7 +148,7 @@ impl Supply {
     pub(crate) fn order_failed(&mut self, plan: OrderPlan, stage: Stage, error: Error) -> Consequence {
         let consequence = self.consequence(&plan, stage, error.kind);
         match consequence {
-            Consequence::GiveUp => self.give_up(Obstacle::Failure(error)),
+            Consequence::StopOrdering => self.give_up(Obstacle::Failure(error)),
             Consequence::AvoidProvider(provider) => self.provider_failed(provider, error),
             Consequence::DissolveGroup(group) => self.groups.dissolve(group),
             Consequence::StopAsking => {
@@ -163,7 +167,7 @@ impl Supply {
             _ => false,
         };
         if !may_work_elsewhere {
-            return Consequence::GiveUp;
+            return Consequence::StopOrdering;
         }
         if let Stage::Leased { provider } = stage {
             return Consequence::AvoidProvider(provider);
@@ -190,7 +194,7 @@ impl Supply {
     }
 
     /// Notes that a task has run to its end, with any exit code, on a lease that goes on. This does not undo giving up.
-    pub(crate) fn task_ran(&mut self) {
+    pub(crate) fn task_ended_on_usable_lease(&mut self) {
         self.has_run_a_task = true;
         self.failed_providers_in_a_row = 0;
     }
@@ -203,12 +207,12 @@ impl Supply {
 
     /// Why tasks are left without a lease: the reason for giving up, or else the latest one.
     pub(crate) fn last_obstacle(&self) -> &Obstacle {
-        self.gave_up_for.as_ref().unwrap_or(&self.latest_obstacle)
+        self.stopped_ordering_for.as_ref().unwrap_or(&self.latest_obstacle)
     }
 
     /// The first reason stays.
     fn give_up(&mut self, obstacle: Obstacle) {
-        self.gave_up_for.get_or_insert(obstacle);
+        self.stopped_ordering_for.get_or_insert(obstacle);
     }
 }
 

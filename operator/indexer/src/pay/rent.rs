@@ -12,7 +12,7 @@ use crate::vault::Vault;
 struct Period {
     seconds: u64,
     price: Price,
-    /// The holder has passed this round's audit at the first attempt; see [`Visit::earns_rent`].
+    /// The holder has given correct proofs for this round's fresh questions; see [`Visit::earns_rent`].
     has_proven_data: bool,
     /// The bytes that the holder should have now, according to the index.
     indexed_bytes: u64,
@@ -29,7 +29,7 @@ struct Period {
 struct Accrual {
     rent: PreciseAmount,
     /// The part of the period that is dealt with, as paid or as lost. The rest waits for the next audit round.
-    counted_seconds: u64,
+    paid_or_lost_seconds: u64,
     /// The `earlier_bytes` of the next period.
     bytes: u64,
 }
@@ -44,7 +44,7 @@ fn accrue(period: Period, max_lost_seconds: u64, token_price: u128) -> Accrual {
         return Accrual {
             rent: PreciseAmount::ZERO,
             // Older time, as after the indexer was stopped, is still paid when the holder passes a later audit.
-            counted_seconds: period.seconds.min(max_lost_seconds),
+            paid_or_lost_seconds: period.seconds.min(max_lost_seconds),
             // Bytes that no audit has shown must not raise what the holder can claim for the next period.
             bytes: bytes.min(period.earlier_bytes),
         };
@@ -54,7 +54,7 @@ fn accrue(period: Period, max_lost_seconds: u64, token_price: u128) -> Accrual {
     // believed, up to the rent for the larger of the sizes at the period's beginning and at its end.
     let max_believed = rent_for(period.indexed_bytes.max(period.earlier_bytes));
     let believed_debt = period.claimed_debt.min(max_believed);
-    Accrual { rent: rent_for(bytes).max(believed_debt), counted_seconds: period.seconds, bytes }
+    Accrual { rent: rent_for(bytes).max(believed_debt), paid_or_lost_seconds: period.seconds, bytes }
 }
 
 /// Adds to each holder's account the rent that it has earned, and returns the sum.
@@ -86,7 +86,7 @@ pub(super) async fn count(
             .members
             .update(provider, |member| {
                 member.account.earned += accrual.rent;
-                member.account.counted_at = Some(counted_at + accrual.counted_seconds);
+                member.account.counted_at = Some(counted_at + accrual.paid_or_lost_seconds);
                 member.bytes = accrual.bytes;
             })
             .await?;

@@ -113,7 +113,7 @@ impl Delivery {
         let state = self.version.state();
         let terms = &state.record.terms;
         let gas = report_gas(terms.callbackGas, state.node_count(), output_bytes);
-        let cost = self.version.gas_cost(gas).await?;
+        let cost = self.version.earnings_to_cover_gas(gas).await?;
         ensure!(cost <= U256::from(terms.gasCap), "gas costs more than the function repays");
         match self.version.context.send_to_book(key, transaction).await {
             Ok(()) => Ok(Sent::Mined),

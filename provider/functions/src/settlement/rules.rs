@@ -104,7 +104,7 @@ pub(super) fn decide(facts: &Facts, history: &History) -> Decision {
     if facts.is_budget_outdated {
         return Decision::Wait(Reason::BudgetOutdated);
     }
-    if facts.now < history.attempted_at + PAUSE_AFTER_ATTEMPT_SECS {
+    if facts.now < history.signed_or_first_seen_at + PAUSE_AFTER_ATTEMPT_SECS {
         return Decision::Wait(Reason::JustAttempted);
     }
     let urgency = urgency(facts, history);
@@ -125,7 +125,7 @@ fn urgency(facts: &Facts, history: &History) -> Urgency {
         Urgency::LastChance
     } else if facts.due > facts.reserve_per_node / U256::from(2) {
         Urgency::OutgrowsReserve
-    } else if facts.now >= history.attempted_at + DAY {
+    } else if facts.now >= history.signed_or_first_seen_at + DAY {
         Urgency::Daily
     } else {
         Urgency::Routine
@@ -138,21 +138,21 @@ pub(super) fn exceeds_minimum(due: U256, one_dollar: U256, urgency: Urgency) -> 
 }
 
 /// The sum has to be above a multiple of what the settlement's gas costs. So no node ever settles at a loss.
-pub(super) fn is_worth_gas(due: U256, gas_cost: U256, urgency: Urgency) -> bool {
+pub(super) fn is_worth_gas(due: U256, break_even: U256, urgency: Urgency) -> bool {
     let multiple: u64 = match urgency {
         Urgency::LastChance => 1,
         Urgency::OutgrowsReserve => 3,
         Urgency::Daily => 10,
         Urgency::Routine => 50,
     };
-    due > gas_cost * U256::from(multiple)
+    due > break_even * U256::from(multiple)
 }
 
 /// What a node remembers of its attempts to settle one account. A restart forgets it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct History {
     /// When a quorum last signed this node's total. Until then, it is when the node first looked at the account.
-    attempted_at: u64,
+    signed_or_first_seen_at: u64,
     failed_at: Option<u64>,
     mined: Option<Mined>,
     too_small: Option<TooSmall>,
@@ -178,7 +178,13 @@ struct TooSmall {
 
 impl History {
     pub(super) fn new(now: u64) -> Self {
-        Self { attempted_at: now, failed_at: None, mined: None, too_small: None, handled_successor: None }
+        Self {
+            signed_or_first_seen_at: now,
+            failed_at: None,
+            mined: None,
+            too_small: None,
+            handled_successor: None,
+        }
     }
 
     /// Whether the node leaves the account alone, because something has just failed.
@@ -205,7 +211,7 @@ impl History {
     }
 
     pub(super) fn note_attempt(&mut self, now: u64) {
-        self.attempted_at = now;
+        self.signed_or_first_seen_at = now;
     }
 
     pub(super) fn note_mined(&mut self, facts: &Facts, paid_in_all: U256) {

@@ -132,16 +132,23 @@ fn unpaid_time_counts_slowly_while_the_fund_could_pay() {
         let mut account = Account::default();
         account.count(usage(1, 200), None, PROVIDER, &view);
         assert!(account.is_unpaid(), "{what}");
-        assert_eq!(account.unpaid_seconds, 0, "{what}: the time begins with the count that finds it unpaid");
+        assert_eq!(
+            account.deletion_clock_seconds, 0,
+            "{what}: the time begins with the count that finds it unpaid"
+        );
         account.count(usage(1, hours), None, PROVIDER, &view);
-        assert_eq!(account.unpaid_seconds, counted_hours * HOUR, "{what}");
+        assert_eq!(account.deletion_clock_seconds, counted_hours * HOUR, "{what}");
     }
 }
 
 #[test]
 fn a_payment_saves_a_vault_from_its_deletion() {
-    let mut account =
-        Account { owed: precise(500), is_in_arrears: true, unpaid_seconds: GRACE, ..Account::default() };
+    let mut account = Account {
+        owed: precise(500),
+        is_in_arrears: true,
+        deletion_clock_seconds: GRACE,
+        ..Account::default()
+    };
     assert!(account.is_given_up());
     account.count(usage(1, 0), Some(voucher(500)), PROVIDER, &fund(0, channel()));
     assert!(!account.is_unpaid());
@@ -153,7 +160,7 @@ fn a_small_voucher_is_redeemed_only_at_the_last_chance() {
     let lasting = Channel { paid: units(50), ..channel() };
     let ending = Channel { closesAt: U256::from(NOW), ..lasting.clone() };
     let closed = Channel { closed: true, ..lasting.clone() };
-    for (what, cents, channel, unpaid_seconds, value) in [
+    for (what, cents, channel, deletion_clock_seconds, value) in [
         ("too small", 149, &lasting, 0, None),
         ("worth its gas", 150, &lasting, 0, Some(100)),
         ("the channel has a notice", 51, &ending, 0, Some(1)),
@@ -161,7 +168,8 @@ fn a_small_voucher_is_redeemed_only_at_the_last_chance() {
         ("redeemed already", 50, &ending, 0, None),
         ("too late", 500, &closed, 0, None),
     ] {
-        let account = Account { vouchers: vec![voucher(cents)], unpaid_seconds, ..Account::default() };
+        let account =
+            Account { vouchers: vec![voucher(cents)], deletion_clock_seconds, ..Account::default() };
         let redemption = account.due_redemption(channel, units(100));
         assert_eq!(redemption.map(|redemption| redemption.value), value.map(units), "{what}");
     }

@@ -32,10 +32,10 @@ fn a_failed_order_is_repeated_only_if_another_provider_may_do_better() {
         (leased, ErrorKind::Provider, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
         (leased, ErrorKind::Timeout, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
         (leased, ErrorKind::NoMatch, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
-        (leased, ErrorKind::Workload, Consequence::GiveUp, Err(NoOrder::GaveUp)),
+        (leased, ErrorKind::Workload, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
         (Stage::Unmatched, ErrorKind::NoMatch, Consequence::StopAsking, Err(NoOrder::NobodyBids)),
-        (Stage::Unmatched, ErrorKind::Funds, Consequence::GiveUp, Err(NoOrder::GaveUp)),
-        (Stage::Unmatched, ErrorKind::Rpc, Consequence::GiveUp, Err(NoOrder::GaveUp)),
+        (Stage::Unmatched, ErrorKind::Funds, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
+        (Stage::Unmatched, ErrorKind::Rpc, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
     ] {
         let mut supply = Supply::new(&spec());
         assert_eq!(fail_order(&mut supply, &[], stage, kind), consequence, "{stage:?} {kind:?}");
@@ -46,7 +46,7 @@ fn a_failed_order_is_repeated_only_if_another_provider_may_do_better() {
 #[test]
 fn an_image_that_has_run_is_tried_elsewhere() {
     let mut supply = Supply::new(&spec());
-    supply.task_ran();
+    supply.task_ended_on_usable_lease();
     let consequence = fail_order(&mut supply, &[], Stage::Leased { provider: 7 }, ErrorKind::Workload);
     assert_eq!(consequence, Consequence::AvoidProvider(7));
 }
@@ -86,10 +86,10 @@ fn three_different_providers_in_a_row_end_the_ordering() {
         for step in &history {
             match step {
                 Some(provider) => supply.provider_failed(*provider, error(ErrorKind::Provider)),
-                None => supply.task_ran(),
+                None => supply.task_ended_on_usable_lease(),
             }
         }
-        assert_eq!(plan(&mut supply, &[]) == Err(NoOrder::GaveUp), gives_up, "{history:?}");
+        assert_eq!(plan(&mut supply, &[]) == Err(NoOrder::StoppedOrdering), gives_up, "{history:?}");
     }
 }
 

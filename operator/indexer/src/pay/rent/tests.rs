@@ -28,7 +28,7 @@ fn a_holder_that_proves_its_data_earns_for_the_whole_period() {
         ("data was deleted, and it overstates", Period { claimed_debt: precise(99), ..shrunk }, 50, 2),
     ] {
         let expected =
-            Accrual { rent: precise(cents), counted_seconds: 10 * HOUR, bytes: terabytes * TERABYTE };
+            Accrual { rent: precise(cents), paid_or_lost_seconds: 10 * HOUR, bytes: terabytes * TERABYTE };
         assert_eq!(accrue(period, MAX_LOST_SECONDS, TOKEN_PRICE), expected, "{what}");
     }
 }
@@ -42,8 +42,11 @@ fn a_holder_without_proof_loses_the_time_of_one_audit() {
         ("the holder is away", Period { claimed_bytes: None, ..unproven }, 2, 2),
         ("new bytes are not noted", Period { earlier_bytes: TERABYTE, ..unproven }, 2, 1),
     ] {
-        let expected =
-            Accrual { rent: precise(0), counted_seconds: lost_hours * HOUR, bytes: terabytes * TERABYTE };
+        let expected = Accrual {
+            rent: precise(0),
+            paid_or_lost_seconds: lost_hours * HOUR,
+            bytes: terabytes * TERABYTE,
+        };
         assert_eq!(accrue(period, MAX_LOST_SECONDS, TOKEN_PRICE), expected, "{what}");
     }
 }

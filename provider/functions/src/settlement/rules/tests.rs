@@ -103,10 +103,10 @@ fn each_successor_is_a_last_chance_once() {
 
 #[test]
 fn a_sum_has_to_be_above_a_multiple_of_the_gas() {
-    let gas_cost = amount(7);
+    let break_even = amount(7);
     for (urgency, too_small) in [(LastChance, 7), (OutgrowsReserve, 21), (Daily, 70), (Routine, 350)] {
-        assert!(!is_worth_gas(amount(too_small), gas_cost, urgency), "{urgency:?}");
-        assert!(is_worth_gas(amount(too_small + 1), gas_cost, urgency), "{urgency:?}");
+        assert!(!is_worth_gas(amount(too_small), break_even, urgency), "{urgency:?}");
+        assert!(is_worth_gas(amount(too_small + 1), break_even, urgency), "{urgency:?}");
     }
 }
 
