@@ -139,7 +139,7 @@ pub(crate) struct Global {
 
 /// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may
 /// end a lease, spend money or grant rights.
-const SAFE_SUGGESTIONS: [&str; 35] = [
+const SAFE_SUGGESTIONS: &[&str] = &[
     "account",
     "admin",
     "balance",

@@ -1,27 +1,11 @@
-//! One file per group of commands; each function takes the context and its arguments and returns a report.
+//! One module for each group of commands. Each function takes the context and its arguments and returns a report.
 
 mod admin;
-mod admin_challenges;
-mod admin_check;
-mod admin_deploy;
-mod admin_economy;
-mod admin_emission;
-mod admin_foundation;
-mod admin_governance;
-mod admin_judge;
-mod admin_limits;
-mod admin_rewards;
-mod admin_slark;
-mod admin_terms;
 mod bids;
 mod cash_out;
 mod check;
-mod committees;
 mod completions;
 mod copy;
-mod council;
-#[cfg(feature = "functions")]
-mod database;
 mod delegate;
 mod deploy;
 mod escrow;
@@ -29,20 +13,9 @@ mod explain;
 mod faucet;
 mod fizz;
 #[cfg(feature = "functions")]
-mod function_cases;
-#[cfg(feature = "functions")]
-mod function_cost;
-#[cfg(feature = "functions")]
-mod function_view;
-#[cfg(feature = "functions")]
 mod functions;
 mod gov;
-mod gov_commands;
 mod init;
-#[cfg(feature = "storage")]
-mod job_buckets;
-#[cfg(feature = "jobs")]
-mod job_progress;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod lifecycle;
@@ -51,27 +24,16 @@ mod manifest;
 mod market;
 mod network;
 mod operator;
-mod operator_register;
-mod operator_seat;
-mod operator_view;
 mod port_forward;
 mod provider;
-mod provider_challenges;
-mod provider_view;
 mod ps;
 mod quote;
 mod rewards;
-#[cfg(feature = "jobs")]
-mod run;
 mod send;
 mod send_manifest;
 mod sent;
-#[cfg(feature = "storage")]
-mod sharing;
 mod shell;
 mod slark;
-mod slark_licenses;
-mod slark_status;
 #[cfg(feature = "ssh")]
 mod ssh;
 mod stake;
@@ -79,14 +41,9 @@ mod stats;
 mod status;
 #[cfg(feature = "storage")]
 mod storage;
-#[cfg(feature = "storage")]
-mod storage_common;
-#[cfg(feature = "storage")]
-mod storage_serve;
 mod subnet;
 mod swap;
-#[cfg(feature = "jobs")]
-mod template;
+mod text;
 mod tier;
 mod update;
 mod usage;
@@ -117,7 +74,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Usage(args) => usage::run(context, args).await,
         Command::Swap(args) => swap::run(context, args).await,
         #[cfg(feature = "jobs")]
-        Command::Run(args) => run::run(context, *args).await,
+        Command::Run(args) => jobs::run::run(context, *args).await,
         #[cfg(feature = "jobs")]
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
@@ -125,11 +82,11 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         #[cfg(feature = "functions")]
         Command::Fn(args) => functions::run(context, *args).await,
         #[cfg(feature = "functions")]
-        Command::Db(args) => database::run(context, *args).await,
+        Command::Db(args) => functions::database::run(context, *args).await,
         #[cfg(feature = "vpn")]
         Command::Vpn(args) => vpn::run(context, args).await,
         #[cfg(feature = "jobs")]
-        Command::Template(args) => template::run(args),
+        Command::Template(args) => jobs::template::run(args),
         Command::Network(args) => network::run(context, args).await,
         Command::Deploy(args) => deploy::run(context, &args).await,
         Command::SendManifest(args) => send_manifest::run(context, &args).await,

@@ -22,7 +22,8 @@ const GROUPS: [(&str, &str); 9] = [
 
 /// Clap has one list of commands, so each group is laid out as a command of its own.
 pub(super) fn with_groups(command: Command) -> Command {
-    let (mut lists, header) = (String::new(), super::STYLES.get_header().to_owned());
+    let mut lists = String::new();
+    let header = super::STYLES.get_header().to_owned();
     for (title, names) in GROUPS {
         let members = names.split_whitespace().filter_map(|name| {
             Some(Command::new(name).about(command.find_subcommand(name)?.get_about()?.clone()))

@@ -11,7 +11,7 @@ use iono_primitives::LeaseId;
 use super::Cli;
 
 /// Folders and files with texts for people, from the repository's root.
-const TEXT_PATHS: [&str; 10] = [
+const TEXT_PATHS: &[&str] = &[
     "cli/src",
     "crates",
     "provider/host/src",
@@ -24,7 +24,7 @@ const TEXT_PATHS: [&str; 10] = [
     "deploy",
 ];
 /// Tokens that end a command in a shell.
-const SHELL_OPERATORS: [&str; 7] = ["|", "||", "&&", ">", ">>", "#", ";"];
+const SHELL_OPERATORS: &[&str] = &["|", "||", "&&", ">", ">>", "#", ";"];
 
 static COMMAND: LazyLock<clap::Command> = LazyLock::new(|| {
     let mut command = Cli::command();

@@ -10,7 +10,8 @@ use crate::output::{Report, table};
 
 pub(crate) async fn run(context: &Context, args: &Bids) -> Result<Report> {
     let found = context.client().await?.order(args.order).bids(args.timeout).await?;
-    let (bids, declined) = (&found.bids, &found.declined);
+    let bids = &found.bids;
+    let declined = &found.declined;
     let mut text = format!("order {}: {}; at most {}", args.order, found.state, found.max_rate_per_hour);
     if !bids.is_empty() {
         let rows = bids.iter().map(|bid| {

@@ -15,7 +15,8 @@ pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
     let checked = lease.check(&options).await?;
     drop(progress);
 
-    let (service, asked) = (&checked.service, checked.asked());
+    let service = &checked.service;
+    let asked = checked.asked();
     if let Some(why) = &checked.gpu_error {
         context.output.note(&format!("the GPUs were not measured: {why}"));
     }

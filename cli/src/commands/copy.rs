@@ -20,7 +20,9 @@ impl CopyPath {
     /// Parses `LEASE:SERVICE:/path`; anything else is a local path.
     fn read(text: &str) -> Self {
         let mut parts = text.splitn(3, ':');
-        if let (Some(lease), Some(service), Some(path)) = (parts.next(), parts.next(), parts.next())
+        if let Some(lease) = parts.next()
+            && let Some(service) = parts.next()
+            && let Some(path) = parts.next()
             && let Ok(lease) = lease.parse()
             && path.starts_with('/')
         {

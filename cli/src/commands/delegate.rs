@@ -11,7 +11,8 @@ pub(crate) async fn run(context: &Context, args: Delegate) -> Result<Report> {
     match args {
         Delegate::Add { account, length, write, wallet } => {
             let added = client.add_delegate(wallet, account, length, write).await?;
-            let (wallet, span) = (added.grant.wallet, time::format_span(length.into()));
+            let wallet = added.grant.wallet;
+            let span = time::format_span(length.into());
             let may = if write { "read and change" } else { "read" };
             Ok(Report::new(&added, format!("{account} may {may} the leases of wallet {wallet} for {span}")))
         }

@@ -67,7 +67,8 @@ fn status(status: &LightNodeStatus) -> Report {
     let LightNodeStatus { node, share_bp, delegation, to_withdraw, offer } = status;
     let earned: Vec<String> =
         to_withdraw.iter().map(|(symbol, amount)| format!("{amount} {symbol}")).collect();
-    let (held, needed) = (delegation.held.exact(), delegation.needed.exact());
+    let held = delegation.held.exact();
+    let needed = delegation.needed.exact();
     let bids = node.why_not.as_ref().map(|why| format!("may not name it: {why}"));
     let pairs = [
         ("light node", node.fizz.to_string()),

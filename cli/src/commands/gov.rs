@@ -1,11 +1,15 @@
 //! `iono gov`: proposals and votes of the network (SP-52).
 
-use iono_client::Result;
-use iono_client::eras::deployed;
-use iono_client::governance::{NetworkProposal, Title};
-use iono_economy::{Economy, part};
+mod commands;
+mod committees;
+mod council;
+pub(super) mod motions;
 
-use super::{committees, council, gov_commands};
+use iono_admin::proposals::Executor;
+use iono_client::Result;
+use iono_client::governance::{NetworkProposal, Title};
+use iono_economy::Economy;
+
 use crate::args::gov::Gov;
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
@@ -15,14 +19,14 @@ pub(crate) async fn run(context: &Context, args: Gov) -> Result<Report> {
     let governance = client.governance().await?;
     let changed = match args {
         Gov::List => return Ok(list(context, &governance.proposals().await?)),
-        Gov::Committee(args) => return committees::committee(context, args).await,
-        Gov::Motion(args) => return committees::motion(context, args).await,
+        Gov::Committee(args) => return committees::run(context, args).await,
+        Gov::Motion(args) => return motions::run(context, args).await,
         Gov::Council(args) => return council::run(context, args).await,
         Gov::Propose { title, amendment, commands } => {
-            let (title, book) = (Title::new(title)?, &client.chain().book);
-            let executor =
-                if amendment { part(book.amendments, "amendments")? } else { deployed(book.timelock)? };
-            let mut calls = gov_commands::calls(context, client.chain(), executor, &commands).await?;
+            let title = Title::new(title)?;
+            let chain = client.chain();
+            let executor = if amendment { Executor::amendments(chain)? } else { Executor::timelock(chain)? };
+            let mut calls = commands::calls(context, executor, &commands).await?;
             if amendment {
                 calls = vec![Economy::of(client).amendment_step(calls).await?];
             }

@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use alloy::providers::Provider;
-use futures::future::try_join_all;
 use iono_client::chain::{Chain, load_book};
 use iono_client::token::Tokens;
 use iono_client::{Error, ErrorContext, ErrorKind, Result};
@@ -26,17 +24,17 @@ struct Configured<'a> {
 
 pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     let rpc = context.rpc();
-    let (Some(book), false) = (context.address_book(), rpc.is_empty()) else {
+    let Some(book) = context.address_book().filter(|_| !rpc.is_empty()) else {
         return Err(Error::new(ErrorKind::Usage, "--rpc and --address-book are needed")
             .hint("iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json"));
     };
     let found = iono_launch::find_book(rpc, &book.to_string_lossy()).await?;
     let file = args.out.clone().or_else(|| found.as_ref().map(|found| context.home.address_book(found)));
     let mut chain = Chain::connect(rpc, found.map_or_else(|| load_book(book), Ok)?).await?;
-    contracts_exist(&chain).await?;
+    chain.require_contracts().await?;
     let book = std::path::absolute(file.as_deref().unwrap_or(book));
     let book = book.or_fail(ErrorKind::Setup, "cannot find the address book")?;
-    let is_corrected = iono_slots::verify_start_block(&chain.rpc, &chain.logs, &mut chain.book).await;
+    let is_corrected = chain.verify_start_block().await;
     if file.is_some() {
         iono_launch::write_book(&book, &chain.book)?;
         context.output.note(&format!("wrote {}", book.display()));
@@ -76,22 +74,4 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
         ("config", path.display().to_string()),
     ]);
     Ok(Report::new(&result, text))
-}
-
-/// Checks that all contracts exist: a restarted devnet has the same chain id but not the contracts of the old
-/// address book.
-async fn contracts_exist(chain: &Chain) -> Result<()> {
-    let contracts = chain.book.contracts();
-    let codes =
-        try_join_all(contracts.iter().map(|(_, address)| chain.rpc.get_code_at(*address).into_future()))
-            .await
-            .or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
-    match contracts.iter().zip(codes).find(|(_, code)| code.is_empty()) {
-        Some(((name, address), _)) => Err(Error::new(
-            ErrorKind::Setup,
-            format!("the chain has no contract at {address}, which the address book calls {name}"),
-        )
-        .hint("deploy again with `iono admin deploy`, or use the address book of this chain")),
-        None => Ok(()),
-    }
 }

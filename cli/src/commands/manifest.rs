@@ -52,7 +52,8 @@ async fn check(context: &Context, file: &Path, strict: bool) -> Result<Report> {
 fn describe(check: &ManifestCheck, summary: &ManifestSummary) -> String {
     let names: Vec<String> =
         summary.services.iter().map(|service| format!("{} × {}", service.count, service.name)).collect();
-    let (cost, span) = (&summary.cost, summary.duration_seconds.map(|secs| time::format_span(secs.into())));
+    let cost = &summary.cost;
+    let span = summary.duration_seconds.map(|secs| time::format_span(secs.into()));
     let mut pairs = vec![
         ("dialect", check.dialect.map_or("unknown", dialect).to_owned()),
         ("services", names.join(", ")),

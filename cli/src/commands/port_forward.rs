@@ -21,7 +21,8 @@ pub(crate) async fn run(context: &Context, args: &PortForward) -> Result<Report>
     let forwards = args.ports.iter().map(|(local, remote)| replica.forward(*local, *remote));
     let forwards = futures::future::try_join_all(forwards).await?;
     for (forward, &(_, port)) in forwards.iter().zip(&args.ports) {
-        let (service, local_port) = (replica.service(), forward.local_port());
+        let service = replica.service();
+        let local_port = forward.local_port();
         if context.output.json {
             context.output.document(&Listening { lease: args.lease, service, local_port, port }, false)?;
         } else {

@@ -35,7 +35,9 @@ pub(crate) async fn run(context: &Context, args: Rewards) -> Result<Report> {
         Rewards::Eras { last } => closed_eras(context, &rewards.closed_eras(last).await?),
         Rewards::Commission { provider, bp } => {
             let set = rewards.set_commission(provider, bp).await?;
-            let (percent, from, era) = (hundredths(bp), set.from_era, rewards.era());
+            let percent = hundredths(bp);
+            let from = set.from_era;
+            let era = rewards.era();
             let text = format!("provider {provider} takes {percent}% from era {from} on; this is era {era}");
             Report::new(&set, text)
         }

@@ -1,27 +1,12 @@
-//! Commands that send one transaction and report what they set.
+//! The report of a command that has sent one transaction.
 
-use iono_client::Result;
-use iono_client::tx::{Step, StepReceipt};
+use iono_client::tx::StepReceipt;
+use iono_economy::Sent;
 use serde::Serialize;
 
-use crate::context::Context;
 use crate::output::Report;
 
-/// A result with the transactions that led to it.
-#[derive(Serialize)]
-struct Sent<T> {
-    #[serde(flatten)]
-    result: T,
-    transactions: Vec<StepReceipt>,
-}
-
-/// Sends a command's only step; reports `text`, and `result` with the transaction.
-pub(super) async fn send_only(
-    context: &Context,
-    step: Step,
-    result: impl Serialize,
-    text: impl Into<String>,
-) -> Result<Report> {
-    let transactions = vec![context.client().await?.send(step).await?];
-    Ok(Report::new(&Sent { result, transactions }, text))
+/// Reports `text` to people. The JSON has the fields of `result`, and the transaction.
+pub(super) fn report(receipt: StepReceipt, result: impl Serialize, text: impl Into<String>) -> Report {
+    Report::new(&Sent { result, transactions: vec![receipt] }, text)
 }

@@ -19,7 +19,8 @@ struct Configured {
 }
 
 pub(crate) async fn run(context: &Context, args: &Ssh) -> Result<Report> {
-    let (lease, folder) = (context.client().await?.lease(args.lease), context.home.ssh());
+    let lease = context.client().await?.lease(args.lease);
+    let folder = context.home.ssh();
     let replica = lease.replica(args.place.service.as_deref(), args.place.replica).await?;
     if args.stdio {
         iono_ssh::serve(replica, folder.host_key()?, stdio()?).await?;
@@ -62,7 +63,8 @@ fn stdio() -> Result<impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin +
 fn host(context: &Context, args: &Ssh, service: &str) -> Result<Host> {
     let text = |path: &Path| std::path::absolute(path).unwrap_or_default().to_string_lossy().into_owned();
     let program = std::env::current_exe().or_fail(ErrorKind::Setup, "cannot find this program's path")?;
-    let (global, replica) = (&context.global, args.place.replica.map(|index| index.to_string()));
+    let global = &context.global;
+    let replica = args.place.replica.map(|index| index.to_string());
     let options = [
         ("service", Some(service.to_owned())),
         ("replica", replica.clone()),

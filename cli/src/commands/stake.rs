@@ -44,7 +44,8 @@ pub(super) fn staked_report(done: &Staked) -> Report {
 
 pub(super) async fn unstaked_report(chain: &Chain, done: &Unstaked) -> Result<Report> {
     let (_, now) = chain.head().await?;
-    let (spon, left) = (done.tokens.exact(), format_span(done.until.saturating_sub(now)));
+    let spon = done.tokens.exact();
+    let left = format_span(done.until.saturating_sub(now));
     Ok(Report::new(done, format!("request {}: {spon} SPON can be withdrawn in {left}", done.request)))
 }
 
@@ -64,7 +65,8 @@ async fn show(context: &Context, client: &Client) -> Result<Report> {
         .iter()
         .map(|stake| vec![stake.provider.to_string(), stake.tokens.exact(), "staked".to_owned()]);
     let unbonding = all.unbonding.iter().map(|one| {
-        let (request, when) = (one.request, one.describe_wait(now));
+        let request = one.request;
+        let when = one.describe_wait(now);
         let state = match one.target {
             0 => format!("request {request}: withdrawable {when}"),
             target => format!("request {request}: goes to provider {target}, {when}"),

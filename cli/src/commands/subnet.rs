@@ -53,7 +53,8 @@ async fn parse_terms(client: &Client, terms: &SubnetTerms) -> Result<Terms> {
 async fn propose(client: &Client, provider: u32, change: Change) -> Result<Report> {
     let made = client.subnets().propose(provider, change).await?;
     let (_, now) = client.chain().head().await?;
-    let (proposal, left) = (made.proposal, format_span(made.closes.saturating_sub(now)));
+    let proposal = made.proposal;
+    let left = format_span(made.closes.saturating_sub(now));
     let text = format!("proposal {proposal} is voted on for {left}: `iono subnet vote {proposal} yes`");
     Ok(Report::new(&made, text))
 }
@@ -67,7 +68,8 @@ fn show(subnet: &Subnet) -> Report {
         ("delegation", format!("{} SPON for each light node", terms.min_delegation.exact())),
     ];
     if terms != next {
-        let (share, delegation) = (format_share(next.share_bp), next.min_delegation.exact());
+        let share = format_share(next.share_bp);
+        let delegation = next.min_delegation.exact();
         pairs.push(("then", format!("{share} and {delegation} SPON from era {next_from_era} on")));
     }
     Report::new(subnet, format_pairs(&pairs))

@@ -1,11 +1,11 @@
 //! `iono swap`: the pool, limit orders, STB and the swap reserve.
 
-use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorKind, Result};
-use iono_economy::Economy;
 use iono_economy::exchange::{Buyback, DEFAULT_SLIPPAGE, Exchange, Side};
 use iono_economy::limit_orders::SignedOrder;
+use iono_economy::{Economy, Sent};
 
+use super::text::date;
 use crate::args::swap::{self, Swap};
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
@@ -23,7 +23,8 @@ pub(super) async fn run(context: &Context, args: Swap) -> Result<Report> {
         Swap::Wrap { amount } => economy.wrap(&amount, false).await?,
         Swap::Unwrap { amount } => economy.wrap(&amount, true).await?,
         Swap::Fill { file, pay, take } => {
-            economy.fill_order(&SignedOrder::read(&file)?, take.as_deref(), &pay).await?
+            let order = SignedOrder::read(&file)?;
+            economy.fill_order(&order, take.as_deref(), &pay).await?
         }
         Swap::Order { out, .. } if out.exists() => {
             return Err(Error::new(ErrorKind::Usage, format!("{} exists", out.display()))
@@ -35,8 +36,9 @@ pub(super) async fn run(context: &Context, args: Swap) -> Result<Report> {
                 swap::Side::Sell => Side::Sell,
             };
             let made = economy.make_order(side, &spon, &price, valid_for.into()).await?;
-            let (offer, until) = (&made.result, format_timestamp(made.result.order.expiry * 1_000));
+            let offer = &made.result;
             offer.order.write(&out)?;
+            let until = date(offer.order.expiry);
             let text = format!(
                 "whoever has {} can take {} for {} until {until}",
                 out.display(),
@@ -46,43 +48,38 @@ pub(super) async fn run(context: &Context, args: Swap) -> Result<Report> {
             return Ok(Report::new(&made, text));
         }
         Swap::Cancel { file } => {
-            return Ok(Report::new(
-                &economy.cancel_order(SignedOrder::read(&file)?).await?,
-                "the order is cancelled",
-            ));
+            let cancelled = economy.cancel_order(SignedOrder::read(&file)?).await?;
+            return Ok(Report::new(&cancelled, "the order is cancelled"));
         }
-        Swap::Buyback => {
-            let bought = economy.buyback().await?;
-            let Buyback { dollars, spon, burnt, supported } = &bought.result;
-            let purchase = if spon.0 == 0 {
-                "only noted the price".to_owned()
-            } else {
-                format!("bought {spon} SPON for {dollars}")
-            };
-            return Ok(Report::new(
-                &bought,
-                format!(
-                    "the reserve has {purchase}; {burnt} SPON are burnt, and network support got {supported}"
-                ),
-            ));
-        }
+        Swap::Buyback => return Ok(report_buyback(&economy.buyback().await?)),
     };
     Ok(Report::new(&traded, format!("paid {}, and got {}", traded.result.paid, traded.result.received)))
 }
 
+fn report_buyback(bought: &Sent<Buyback>) -> Report {
+    let Buyback { dollars, spon, burnt, supported } = &bought.result;
+    let purchase = if spon.0 == 0 {
+        "only noted the price".to_owned()
+    } else {
+        format!("bought {spon} SPON for {dollars}")
+    };
+    let text =
+        format!("the reserve has {purchase}; {burnt} SPON are burnt, and network support got {supported}");
+    Report::new(bought, text)
+}
+
 fn show(exchange: &Exchange) -> Report {
     let Exchange { pool, pool_dollars, pool_spon, price, split, reserve, buys_from, .. } = exchange;
+    let price = match price {
+        Some(price) => format!("{price} for a SPON"),
+        None => "none; the pool is empty".to_owned(),
+    };
     let text = format_pairs(&[
-        (
-            "price",
-            price
-                .as_ref()
-                .map_or("none; the pool is empty".to_owned(), |price| format!("{price} for a SPON")),
-        ),
+        ("price", price),
         ("pool", format!("{pool_spon} SPON and {pool_dollars}, at {pool}")),
-        ("call fees", split.clone().unwrap_or("not split".to_owned())),
+        ("call fees", split.as_deref().unwrap_or("not split").to_owned()),
         ("reserve", reserve.join(", ")),
-        ("buys from", format_timestamp(buys_from * 1_000)),
+        ("buys from", date(*buys_from)),
     ]);
     Report::new(exchange, text)
 }

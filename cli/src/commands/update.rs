@@ -7,7 +7,8 @@ use crate::context::Context;
 use crate::output::Report;
 
 pub(crate) async fn run(context: &Context, args: &Update) -> Result<Report> {
-    let (client, lease) = (context.client().await?, args.lease);
+    let client = context.client().await?;
+    let lease = args.lease;
     let manifest = Manifest::from_file(&args.file)?.strict(args.strict);
     let updated =
         client.lease(lease).update_within(&manifest, args.max_rate.as_deref(), args.timeout).await?;

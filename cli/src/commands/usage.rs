@@ -1,11 +1,10 @@
 //! `iono usage`: funds and channels of billing by use.
 
-use alloy::primitives::B256;
 use iono_client::Result;
-use iono_client::time::format_timestamp;
 use iono_usage::{FundSummary, UsageBook};
 use serde_json::json;
 
+use super::text::{date, or_dash, short_id};
 use crate::args::usage::Usage;
 use crate::context::Context;
 use crate::output::{Report, table};
@@ -14,25 +13,33 @@ pub(crate) async fn run(context: &Context, command: Usage) -> Result<Report> {
     let book = UsageBook::of(context.client().await?)?;
     match command {
         Usage::List { fund: None } => funds(context, &book).await,
-        Usage::List { fund: Some(fund) } => Ok(channels(&book.summary(book.find(&fund).await?).await?)),
+        Usage::List { fund: Some(fund) } => {
+            let fund = book.find(&fund).await?;
+            Ok(channels(&book.summary(fund).await?))
+        }
         Usage::TopUp { fund, amount } => {
             let fund = book.find(&fund).await?;
             let transactions = book.top_up(fund, &amount).await?;
-            let text = format!("added {amount} to fund {}", short(fund));
+            let text = format!("added {amount} to fund {}", short_id(fund));
             Ok(Report::new(&json!({"fund": fund, "deposited": amount, "transactions": transactions}), text))
         }
         Usage::Close { fund } => {
-            let closed = book.close(book.find(&fund).await?).await?;
-            let rest = closed.repeat_at.map_or("the fund is empty".to_owned(), |time| {
-                format!("channels hold {} until {}: run this again then", closed.reserved, date(time))
-            });
+            let fund = book.find(&fund).await?;
+            let closed = book.close(fund).await?;
+            let rest = match closed.repeat_at {
+                Some(time) => {
+                    format!("channels hold {} until {}: run this again then", closed.reserved, date(time))
+                }
+                None => "the fund is empty".to_owned(),
+            };
             Ok(Report::new(&closed, format!("withdrew {}; {rest}", closed.withdrawn)))
         }
     }
 }
 
 async fn funds(context: &Context, book: &UsageBook) -> Result<Report> {
-    let (owner, mut funds) = (context.address().await?, Vec::new());
+    let owner = context.address().await?;
+    let mut funds = Vec::new();
     for fund in book.funds_of(owner).await? {
         funds.push(book.summary(fund).await?);
     }
@@ -42,14 +49,13 @@ async fn funds(context: &Context, book: &UsageBook) -> Result<Report> {
     }
     let rows = funds.iter().map(|fund| {
         vec![
-            short(fund.fund),
+            short_id(fund.fund),
             fund.token.clone(),
             fund.free.plain(),
             fund.reserved.plain(),
             fund.paid.plain(),
             fund.channels.len().to_string(),
-            fund.manager
-                .map_or("-".to_owned(), |manager| format!("{manager}, {} a day", fund.daily_limit.plain())),
+            or_dash(fund.manager.map(|manager| format!("{manager}, {} a day", fund.daily_limit.plain()))),
         ]
     });
     Ok(Report::new(
@@ -61,21 +67,13 @@ async fn funds(context: &Context, book: &UsageBook) -> Result<Report> {
 fn channels(fund: &FundSummary) -> Report {
     let rows = fund.channels.iter().map(|channel| {
         vec![
-            short(channel.channel),
+            short_id(channel.channel),
             channel.payee.to_string(),
             channel.limit.to_string(),
             channel.paid.plain(),
             channel.traffic.plain(),
-            channel.closes_at.map_or("-".to_owned(), date),
+            or_dash(channel.closes_at.map(date)),
         ]
     });
     Report::new(fund, table(&["CHANNEL", "PAYEE", "LIMIT", "PAID", "FOR TRAFFIC", "NOTICE ENDS"], rows))
-}
-
-fn short(id: B256) -> String {
-    alloy::hex::encode(&id[..4])
-}
-
-fn date(seconds: u64) -> String {
-    format_timestamp(seconds.saturating_mul(1_000))
 }

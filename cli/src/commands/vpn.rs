@@ -5,22 +5,27 @@ use std::path::{Path, PathBuf};
 
 use futures::future::try_join_all;
 use iono_client::size::format_bytes;
-use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vpn::socks::Socks;
 use iono_vpn::{Closed, Exit, ExitRow, Mode, Pass, PassStatus, Profile, Protocol, Purchase};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::text::date;
 use crate::args::vpn::{Command, Destination, Device, Vpn};
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
 
-pub(crate) async fn run(context: &Context, Vpn { pass: digits, command }: Vpn) -> Result<Report> {
+/// Largest number of an exit's ranges of ports that the table shows.
+const SHOWN_PORT_RANGES: usize = 4;
+/// A profile has a secret, so only its owner may read the file.
+const PROFILE_FILE_MODE: u32 = 0o600;
+
+pub(crate) async fn run(context: &Context, args: Vpn) -> Result<Report> {
     let client = context.client().await?;
     let vpn = context.vpn(client);
-    let pass = || vpn.find(digits.as_deref());
-    Ok(match command {
+    let chosen_pass = || vpn.find(args.pass.as_deref());
+    Ok(match args.command {
         Command::Exits { region } => exits(context, &Exit::list(client, region.unwrap_or_default()).await?),
         Command::Buy { provider, limit, token, verified, max_price } => {
             let mode = if verified { Mode::Verified } else { Mode::Metered };
@@ -32,20 +37,23 @@ pub(crate) async fn run(context: &Context, Vpn { pass: digits, command }: Vpn) -
             Report::new(&bought, describe(&bought.status))
         }
         Command::Status => {
-            let passes = if digits.is_some() { vec![pass()?] } else { vpn.passes()? };
+            let passes = if args.pass.is_some() { vec![chosen_pass()?] } else { vpn.passes()? };
             let all = try_join_all(passes.iter().map(Pass::status)).await?;
             if all.is_empty() {
                 context.output.note("this machine has no pass; `iono vpn exits` lists where to buy one");
             }
-            Report::new(&all, all.iter().map(describe).collect::<Vec<_>>().join("\n\n"))
+            let paragraphs: Vec<String> = all.iter().map(describe).collect();
+            Report::new(&all, paragraphs.join("\n\n"))
         }
         Command::TopUp { amount } => {
-            let raised = pass()?.top_up(&amount).await?;
+            let raised = chosen_pass()?.top_up(&amount).await?;
             Report::new(&raised, describe(&raised.status))
         }
-        Command::Close => closed(context, &pass()?.close().await?),
-        Command::Device(command) => device(&pass()?, command).await?,
-        Command::Socks { listen, accept_count } => socks(context, pass()?, listen, accept_count).await?,
+        Command::Close => closed(context, &chosen_pass()?.close().await?),
+        Command::Device(command) => device(&chosen_pass()?, command).await?,
+        Command::Socks { listen, accept_count } => {
+            socks(context, chosen_pass()?, listen, accept_count).await?
+        }
     })
 }
 
@@ -55,10 +63,6 @@ fn exits(context: &Context, exits: &[ExitRow]) -> Report {
         return Report::new(&exits, "");
     }
     let rows = exits.iter().map(|exit| {
-        let ports =
-            exit.ports.iter().take(4).map(|(first, last)| {
-                if first == last { first.to_string() } else { format!("{first}-{last}") }
-            });
         vec![
             exit.provider.to_string(),
             exit.region.clone(),
@@ -66,7 +70,7 @@ fn exits(context: &Context, exits: &[ExitRow]) -> Report {
             exit.price.clone(),
             if exit.has_room { exit.min_limit.clone() } else { "full".to_owned() },
             if exit.ipv6 { "yes" } else { "no" }.to_owned(),
-            ports.chain((exit.ports.len() > 4).then(|| "…".to_owned())).collect::<Vec<_>>().join(" "),
+            describe_ports(&exit.ports),
         ]
     });
     Report::new(
@@ -75,14 +79,26 @@ fn exits(context: &Context, exits: &[ExitRow]) -> Report {
     )
 }
 
+fn describe_ports(ranges: &[(u16, u16)]) -> String {
+    let mut words = Vec::new();
+    for (first, last) in ranges.iter().take(SHOWN_PORT_RANGES) {
+        words.push(if first == last { first.to_string() } else { format!("{first}-{last}") });
+    }
+    if ranges.len() > SHOWN_PORT_RANGES {
+        words.push("…".to_owned());
+    }
+    words.join(" ")
+}
+
 fn describe(pass: &PassStatus) -> String {
     let mode = match pass.mode {
         Mode::Metered => "metered: the exit counts, and signs the bill",
         Mode::Verified => "verified: you sign what both ends have counted",
     };
     let used = pass.used_bytes.map_or("?".to_owned(), format_bytes);
+    let id = format!("{:x}", pass.pass);
     format_pairs(&[
-        ("pass", format!("{:.8} at provider {}", format!("{:x}", pass.pass), pass.provider)),
+        ("pass", format!("{id:.8} at provider {}", pass.provider)),
         ("state", pass.reason.clone().unwrap_or_else(|| "active".to_owned())),
         ("mode", mode.to_owned()),
         ("traffic", format!("{used} of {}", format_bytes(pass.limit_bytes))),
@@ -95,13 +111,14 @@ fn closed(context: &Context, closed: &Closed) -> Report {
     if let Some(failure) = &closed.exit_failure {
         context.output.warn(failure);
     }
-    let rest = closed.repeat_at.map_or(format!("the pass has cost {}", closed.paid), |time| {
-        let end = format_timestamp(time.saturating_mul(1_000));
-        format!(
-            "{} stay reserved until the exit has billed, at most until {end}: run this again then",
-            closed.reserved
-        )
-    });
+    let rest = match closed.repeat_at {
+        Some(time) => format!(
+            "{} stay reserved until the exit has billed, at most until {}: run this again then",
+            closed.reserved,
+            date(time)
+        ),
+        None => format!("the pass has cost {}", closed.paid),
+    };
     Report::new(closed, format!("{} are back; {rest}", closed.withdrawn))
 }
 
@@ -117,24 +134,27 @@ async fn device(pass: &Pass, command: Device) -> Result<Report> {
             let devices = pass.status().await?.devices;
             let rows = devices
                 .iter()
-                .map(|one| vec![one.name.clone(), one.protocol.map_or("?", client_of).to_owned()]);
+                .map(|device| vec![device.name.clone(), device.protocol.map_or("?", client_of).to_owned()]);
             Ok(Report::new(&devices, table(&["DEVICE", "PROTOCOL"], rows)))
         }
     }
 }
 
+/// Shows a profile as a QR code, prints it, or writes it to a file.
 fn deliver(profile: &Profile, Destination { out, qr }: Destination) -> Result<Report> {
     let file = out.unwrap_or_else(|| PathBuf::from(profile.file_name()));
     if qr {
         return Ok(Report::new(profile, profile.qr_for_terminal()?));
-    } else if file == Path::new("-") {
+    }
+    if file == Path::new("-") {
         return Ok(Report::new(profile, profile.text.trim_end()));
     }
     let hint = "the device exists; `iono vpn device show` with --out writes its profile elsewhere";
-    if std::fs::read(&file).is_ok_and(|present| present != profile.text.as_bytes()) {
+    let has_other_content = std::fs::read(&file).is_ok_and(|present| present != profile.text.as_bytes());
+    if has_other_content {
         return Err(Error::new(ErrorKind::Usage, format!("{} exists", file.display())).hint(hint));
     }
-    let written = iono_files::replace(&file, 0o600, profile.text.as_bytes());
+    let written = iono_files::replace(&file, PROFILE_FILE_MODE, profile.text.as_bytes());
     written.or_hint(ErrorKind::Setup, format_args!("cannot write {}", file.display()), hint)?;
     let text = format!(
         "{} is the profile for {}; whoever has it can spend the pass",
@@ -158,9 +178,10 @@ fn client_of(protocol: Protocol) -> &'static str {
 
 async fn socks(context: &Context, pass: Pass, listen: SocketAddr, accept_count: bool) -> Result<Report> {
     let watch = |kind| signal(kind).or_fail(ErrorKind::Failed, "cannot watch for signals");
-    let (mut interrupted, mut terminated) =
-        (watch(SignalKind::interrupt())?, watch(SignalKind::terminate())?);
-    let (socks, output) = (Socks::start(pass, listen, accept_count).await?, &context.output);
+    let mut interrupted = watch(SignalKind::interrupt())?;
+    let mut terminated = watch(SignalKind::terminate())?;
+    let output = &context.output;
+    let socks = Socks::start(pass, listen, accept_count).await?;
     let url = format!("socks5h://{}", socks.address()?);
     if output.json {
         output.document(&json!({"url": url}), false)?;
@@ -172,10 +193,11 @@ async fn socks(context: &Context, pass: Pass, listen: SocketAddr, accept_count: 
             _ = terminated.recv() => {}
         }
     };
-    let tell = |reason: Option<&str>| {
-        reason.map_or_else(|| output.note("traffic flows again"), |reason| output.warn(reason))
+    let show_blockage = |reason: Option<&str>| match reason {
+        Some(reason) => output.warn(reason),
+        None => output.note("traffic flows again"),
     };
-    let bytes = socks.serve(stop, tell).await?;
+    let bytes = socks.serve(stop, show_blockage).await?;
     output.note(&format!("{} have passed", format_bytes(bytes)));
     Ok(Report::streamed(0))
 }

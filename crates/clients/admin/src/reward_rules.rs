@@ -64,7 +64,7 @@ impl NextRules {
 }
 
 /// Records the tiers that an audit has found at a provider.
-pub async fn attest(client: &Client, provider: u32, tiers: Attributes) -> Result<StepReceipt> {
+pub async fn attest(client: &Client, provider: u32, tiers: &Attributes) -> Result<StepReceipt> {
     let chain = client.chain();
     let provider = Provider::load(chain, provider).await?.id;
     let call = IRewardRules::attestCall { provider: U256::from(provider), attributes: tiers.packed() as u16 };

@@ -1,0 +1,198 @@
+//! Functions, their calls and their costs as text.
+
+use alloy::primitives::Bytes;
+use iono_client::{ErrorKind, Result};
+use iono_functions::local::{Run, Trial};
+use iono_functions::summary::{CallSummary, FunctionReputation, FunctionSummary, NodeSummary};
+use iono_functions::{BudgetSummary, CallResult, Function, Functions};
+
+use crate::commands::text::{date, or_dash, or_none};
+use crate::context::Context;
+use crate::output::{Report, format_pairs, table};
+
+/// Largest number of calls in the text of `show`.
+const SHOWN_CALLS: usize = 10;
+/// Largest number of characters of an output in a table.
+const SHOWN_OUTPUT_CHARS: usize = 70;
+
+pub(super) async fn list(context: &Context) -> Result<Report> {
+    let own = Functions::of(context.client().await?)?.own().await?;
+    let rows: Vec<_> = own.iter().map(Function::row).collect();
+    if rows.is_empty() {
+        context.output.note("you have no function; `iono fn new NAME` begins one");
+        return Ok(Report::new(&rows, ""));
+    }
+    let cells = rows.iter().map(|row| {
+        vec![row.name.clone(), row.state.to_owned(), row.requests.to_string(), row.id.to_string()]
+    });
+    Ok(Report::new(&rows, table(&["NAME", "STATE", "REQUESTS", "ID"], cells)))
+}
+
+pub(super) fn details(function: &FunctionSummary) -> Report {
+    let facts = format_pairs(&[
+        ("function", format!("{}, {}", function.row.name, function.row.state)),
+        ("id", function.row.id.to_string()),
+        ("version", format!("{}, {}", function.number, function.version)),
+        ("code", function.code.clone()),
+        ("hosts", or_none(&function.hosts.join(", "))),
+        ("highest price", function.max_price.to_string()),
+        ("paid on chain", function.spent.to_string()),
+        ("owner's fees", function.fees.to_string()),
+        ("reputation", describe_reputation(&function.reputation)),
+    ]);
+    let node_head =
+        ["PROVIDER", "LEASE", "STAKE", "SLASHES", "AGREED", "MINORITY", "ABSENT", "PAID UNTIL", "STATE"];
+    let reputation_head = ["PROVIDER", "RECENT FUNCTIONS", "MINORITY", "UPTIME", "COMPLAINTS"];
+    let mut paragraphs = vec![
+        facts,
+        table(&node_head, function.nodes.iter().map(node_row)),
+        table(&reputation_head, function.nodes.iter().map(reputation_row)),
+    ];
+    if !function.calls.is_empty() {
+        let rows = function.calls.iter().take(SHOWN_CALLS).map(call_row);
+        paragraphs.push(table(&["CALL", "TIME", "BY", "STATUS", "PAID NODES", "PRICE"], rows));
+    }
+    if !function.budgets.is_empty() {
+        paragraphs.push(budgets(&function.budgets));
+    }
+    Report::new(function, paragraphs.join("\n\n"))
+}
+
+fn node_row(node: &NodeSummary) -> Vec<String> {
+    vec![
+        node.provider.to_string(),
+        node.lease.to_string(),
+        node.stake.to_string(),
+        node.slashes.to_string(),
+        node.agreed.to_string(),
+        node.minority.to_string(),
+        node.absent.to_string(),
+        date(node.ends_at),
+        node.state.clone(),
+    ]
+}
+
+fn reputation_row(node: &NodeSummary) -> Vec<String> {
+    let reputation = &node.reputation;
+    // A provider without an uptime has had no calls, so its share in minorities means nothing.
+    let minority = reputation.uptime.is_some().then_some(reputation.minority);
+    vec![
+        node.provider.to_string(),
+        reputation.functions.to_string(),
+        or_dash(minority.map(percent)),
+        or_dash(reputation.uptime.map(percent)),
+        reputation.marks.to_string(),
+    ]
+}
+
+fn call_row(call: &CallSummary) -> Vec<String> {
+    let mut status = format!("{:?}", call.status).to_lowercase();
+    if call.callback_failed {
+        status += ", callback failed";
+    }
+    let id = call.call.to_string();
+    vec![
+        format!("{id:.10}"),
+        date(call.time),
+        call.kind.to_owned(),
+        status,
+        call.paid.to_string(),
+        call.price.plain(),
+    ]
+}
+
+fn describe_reputation(reputation: &FunctionReputation) -> String {
+    let mut facts = Vec::new();
+    if let Some(activity) = &reputation.flag {
+        facts.push(format!("FLAGGED for {activity}"));
+    }
+    if reputation.is_open_source {
+        facts.push("open source".to_owned());
+    }
+    if reputation.bond.0 != 0 {
+        facts.push(match reputation.unbonds_at {
+            Some(time) => format!("a bond of {} SPON until {}", reputation.bond, date(time)),
+            None => format!("a bond of {} SPON", reputation.bond),
+        });
+    }
+    if let Some(uptime) = reputation.uptime {
+        facts.push(format!("a result in {} of {} calls", percent(uptime), reputation.calls));
+    }
+    if let Some(stars) = reputation.rating {
+        facts.push(format!("{stars:.1} stars by {} providers", reputation.ratings));
+    }
+    facts.push(match reputation.requests_a_minute {
+        Some(0) => "no outbound requests".to_owned(),
+        Some(rate) => format!("{rate} outbound requests a minute"),
+        None => "as many outbound requests as providers allow".to_owned(),
+    });
+    facts.push(format!("created {}", date(reputation.created_at)));
+    facts.join("; ")
+}
+
+fn percent(share: f64) -> String {
+    format!("{:.1}%", share * 100.0)
+}
+
+pub(super) fn budgets(budgets: &[BudgetSummary]) -> String {
+    let rows = budgets.iter().map(|budget| {
+        vec![
+            budget.kind.to_owned(),
+            if budget.caller.is_zero() { "-".to_owned() } else { budget.caller.to_string() },
+            budget.balance.to_string(),
+            budget.reserved.plain(),
+            or_dash(budget.closes_at.map(date)),
+        ]
+    });
+    table(&["BUDGET", "CALLER", "BALANCE", "RESERVED", "NOTICE ENDS"], rows)
+}
+
+pub(super) fn agreement(result: &CallResult) -> String {
+    let agreeing = result.paid.len();
+    let nodes = agreeing + result.unpaid.len();
+    format!("{agreeing} of {nodes} nodes agree; {}", result.price)
+}
+
+/// Shows text as it is, and other bytes in hexadecimal digits.
+pub(super) fn printable(output: &Bytes) -> String {
+    let is_unprintable = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
+    match std::str::from_utf8(output) {
+        Ok(text) if !text.contains(is_unprintable) => text.trim_end_matches('\n').to_owned(),
+        _ => output.to_string(),
+    }
+}
+
+/// A trial succeeds if a quorum of its runs agree, and a quorum of them end without an error.
+pub(super) fn trial(trial: &Trial) -> Report {
+    let runs = trial.runs.len();
+    let has_result = trial.agreeing >= trial.quorum;
+    let verdict = match &trial.difference {
+        None => format!("all {runs} runs agree"),
+        Some(difference) if has_result => {
+            format!("{} of {runs} runs agree, which is enough; {difference}", trial.agreeing)
+        }
+        Some(difference) => format!("it is not deterministic, so its nodes would disagree: {difference}"),
+    };
+    let rows = (1..).zip(&trial.runs).map(|(number, run)| run_row(number, run));
+    let text = format!("{}\n{verdict}", table(&["RUN", "MS", "UNITS", "REQUESTS", "OUTPUT"], rows));
+
+    let runs_without_error = trial.runs.iter().filter(|run| run.error.is_none()).count();
+    let has_succeeded = has_result && runs_without_error >= trial.quorum;
+    let status = if has_succeeded { 0 } else { ErrorKind::Workload as u8 };
+    Report { status, ..Report::new(trial, text) }
+}
+
+fn run_row(number: usize, run: &Run) -> Vec<String> {
+    let output = match &run.output {
+        Some(output) => printable(output),
+        None => format!("error: {}", run.error.as_deref().unwrap_or_default()),
+    };
+    let one_line = output.replace(char::is_control, " ");
+    vec![
+        number.to_string(),
+        format!("{:.0}", run.milliseconds),
+        run.units.to_string(),
+        run.requests.to_string(),
+        one_line.chars().take(SHOWN_OUTPUT_CHARS).collect(),
+    ]
+}

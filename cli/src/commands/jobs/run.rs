@@ -1,0 +1,171 @@
+//! `iono run`: makes a job or a service of the options, and runs it.
+
+use std::collections::BTreeMap;
+
+use futures::FutureExt as _;
+use iono_client::{Error, ErrorKind, Result};
+use iono_jobs::{Array, JobPath, JobSpec, RunMode, Service, Size, Template, Terminal, Terms, Workload};
+
+use super::follow::follow;
+use super::progress::JobProgress;
+use crate::args::job::{JobId, Jobs, JobsCommand, Run};
+use crate::commands::{deploy, shell};
+use crate::context::Context;
+use crate::output::{Report, format_pairs};
+
+pub(crate) async fn run(context: &Context, args: Run) -> Result<Report> {
+    if let Some(job) = args.resume {
+        let resume = JobsCommand::Resume { id: JobId { job }, budget: args.terms.budget };
+        return super::run(context, Jobs { command: Some(resume) }).await;
+    }
+    let Some(name) = &args.template else {
+        let is_shell = args.interactive && args.command.is_empty();
+        let command = if is_shell { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
+        let spec = JobSpec::new(String::new(), command, args.array.array.clone().map(Array::new));
+        return run_job(context, with_options(spec, &args)?, &args).await;
+    };
+    let template = Template::find(name)?;
+    let parameters = args.set.iter().cloned().collect();
+    match template.fill(&parameters, args.command.clone())? {
+        Workload::Job(spec) => {
+            context.output.note(&template.summary);
+            run_job(context, with_options(*spec, &args)?, &args).await
+        }
+        Workload::Service(service) => run_service(context, *service, &args).await,
+    }
+}
+
+async fn run_job(context: &Context, mut spec: JobSpec, args: &Run) -> Result<Report> {
+    let progress = JobProgress::new(&context.output, &spec);
+    let terminal = spec.is_interactive.then(|| terminal(progress.clone(), args.tty));
+    let client = progress.client(context).await?;
+    if args.detach {
+        spec.detach(&client, args.terms.duration).await?;
+    }
+    let mode = if args.detach { RunMode::Detach } else { RunMode::Finish };
+    let job = context.home.jobs().create(&client, spec).await?;
+    let report = follow(context, &client, &job, progress.options(mode, terminal, None)).await;
+    if report.is_err() && job.summary().leases.is_empty() {
+        // Nothing was ordered, so there is nothing to resume.
+        job.remove()?;
+    }
+    report
+}
+
+async fn run_service(context: &Context, mut service: Service, args: &Run) -> Result<Report> {
+    let has_files = !args.inputs.is_empty() || args.out.is_some() || !args.publish.is_empty();
+    if has_files || args.size.nodes.is_some() || args.size.spread || args.timeout.is_some() {
+        return Err(Error::new(
+            ErrorKind::Usage,
+            "--in, --out, --publish, --nodes, --spread and --timeout are for jobs, and this is a service",
+        )
+        .hint("`iono cp` and `iono port-forward` reach its lease, and --duration ends it"));
+    }
+    if let Some(image) = &args.image {
+        service.image.clone_from(image);
+    }
+    service.env.extend(variables(&args.env)?);
+    set_size(&mut service.size, args);
+    service.terms = terms(args, service.terms.duration);
+    let client = context.client().await?;
+    let started = async {
+        let started = service.start(client).await?;
+        let is_unencrypted = started.url.as_ref().is_some_and(|url| url.starts_with("http:"));
+        if started.secret.is_some() && is_unencrypted {
+            context.output.warn("the provider has no certificate, so others can read the secret at this URL: forward the port");
+        }
+        let mut pairs = deploy::terms(&started.deployed);
+        let access = [("url", &started.url), ("secret", &started.secret), ("connect", &started.connect)];
+        for (name, value) in access {
+            if let Some(value) = value {
+                pairs.push((name, value.clone()));
+            }
+        }
+        pairs.push(("end", format!("iono close {}", started.deployed.lease)));
+        Ok(Report::new(&started, format_pairs(&pairs)))
+    };
+    deploy::unless_interrupted(context, client, started).await
+}
+
+/// Gives this terminal to the command of an interactive job.
+fn terminal(progress: JobProgress, tty: bool) -> Terminal {
+    Box::new(move |replica, command| {
+        let output = progress.hide();
+        let session = async move {
+            let ended = shell::attach(&output, &replica, command, tty, None).await?;
+            Ok(ended.status)
+        };
+        session.boxed()
+    })
+}
+
+/// Lets the options of the command line replace what a template or the defaults say.
+fn with_options(mut spec: JobSpec, args: &Run) -> Result<JobSpec> {
+    if let Some(array) = &mut spec.array {
+        array.parallel = args.array.parallel.unwrap_or(array.parallel);
+        array.verify_percent = args.array.verify.unwrap_or(array.verify_percent);
+        array.until_output = args.array.until_output.clone().or(array.until_output.take());
+        array.has_join |= args.array.join;
+    }
+    spec.env.extend(variables(&args.env)?);
+    set_size(&mut spec.size, args);
+    for path in &args.inputs {
+        spec.inputs.push(JobPath::parse(path, &args.vault)?);
+    }
+    let output = match &args.out {
+        Some(path) => Some(JobPath::parse(path, &args.vault)?),
+        None => spec.output,
+    };
+    Ok(JobSpec {
+        image: args.image.clone().unwrap_or(spec.image),
+        nodes: args.size.nodes.unwrap_or(spec.nodes),
+        is_spread: args.size.spread,
+        output,
+        ports: args.publish.clone(),
+        retries: args.retries.unwrap_or(spec.retries),
+        timeout: args.timeout,
+        provider_timeout: args.provider_timeout.unwrap_or(spec.provider_timeout),
+        is_interactive: args.interactive,
+        terms: terms(args, spec.terms.duration),
+        ..spec
+    })
+}
+
+fn set_size(size: &mut Size, args: &Run) {
+    let given = &args.size;
+    size.set(given.cpus.clone(), given.memory.clone(), given.disk.clone(), given.gpu.clone(), given.gpus);
+}
+
+fn terms(args: &Run, default_seconds: u32) -> Terms {
+    let terms = &args.terms;
+    Terms {
+        token: terms.token.clone(),
+        max_rate: terms.max_rate.clone(),
+        duration: terms.duration.unwrap_or(default_seconds),
+        budget: terms.budget.clone(),
+        allow: terms.allow.clone(),
+        deny: terms.deny.clone(),
+        region: terms.region,
+        verified: terms.verified,
+        light_nodes: terms.light_nodes,
+    }
+}
+
+/// Reads the arguments of `--env`: `NAME=VALUE`, or `NAME` for the value that the variable has here.
+fn variables(arguments: &[String]) -> Result<BTreeMap<String, String>> {
+    let mut variables = BTreeMap::new();
+    for argument in arguments {
+        if let Some((name, value)) = argument.split_once('=') {
+            variables.insert(name.to_owned(), value.to_owned());
+            continue;
+        }
+        let Ok(value) = std::env::var(argument) else {
+            return Err(Error::new(
+                ErrorKind::Usage,
+                format!("the variable {argument} is not set here, or is no text"),
+            ));
+        };
+        variables.insert(argument.clone(), value);
+    }
+    Ok(variables)
+}

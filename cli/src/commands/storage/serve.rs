@@ -1,0 +1,54 @@
+//! `iono storage serve`.
+
+use std::io::IsTerminal as _;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_s3::Settings;
+use iono_storage::Vault;
+use iono_telemetry::{Health, Shutdown, TelemetryConfig};
+use tokio::net::TcpListener;
+
+use crate::args::storage::Serve;
+use crate::output::{Output, Report, write_out};
+
+pub(super) async fn run(output: &Output, vault: Arc<Vault>, args: &Serve) -> Result<Report> {
+    if args.settings {
+        let settings = Settings::new(&vault, args.port);
+        return Ok(Report::new(&settings, settings.exports()));
+    }
+    let wanted = SocketAddr::from((Ipv4Addr::LOCALHOST, args.port));
+    let listener = TcpListener::bind(wanted).await.or_hint(
+        ErrorKind::Setup,
+        format_args!("cannot listen on {wanted}"),
+        "is another `iono storage serve` running? --port takes another port",
+    )?;
+    let address = listener.local_addr().or_fail(ErrorKind::Failed, "cannot read the server's address")?;
+    let shutdown = Shutdown::on_signals().or_fail(ErrorKind::Failed, "cannot listen for signals")?;
+    if let Some(address) = args.metrics {
+        serve_metrics(address, &shutdown).await?;
+    }
+    let settings = Settings::new(&vault, address.port());
+    // The settings have a secret. If stdout is a log, it gets them only with --json.
+    if output.json {
+        output.document(&settings, false)?;
+    } else if std::io::stdout().is_terminal() {
+        write_out(settings.exports().as_bytes(), true)?;
+    }
+    output.note(&format!(
+        "serving S3 at {}; --settings prints the credentials, and Ctrl-C ends it",
+        settings.url
+    ));
+    iono_s3::serve(vault, listener, &settings, shutdown.token(), &|text| output.warn(text)).await;
+    Ok(Report::streamed(0))
+}
+
+async fn serve_metrics(address: SocketAddr, shutdown: &Shutdown) -> Result<()> {
+    let config =
+        TelemetryConfig { listen: Some(address), filter: "off".to_owned(), ..TelemetryConfig::default() };
+    iono_telemetry::init(&config).or_fail(ErrorKind::Setup, "cannot record metrics")?;
+    let served = iono_telemetry::serve(&config, &Health::default(), shutdown).await;
+    served.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
+    Ok(())
+}

@@ -1,0 +1,147 @@
+//! `iono storage share`, `link` and `site`.
+
+use std::io::{BufRead as _, Read as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use iono_client::size::format_bytes;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_sharing::{LinkUrl, SiteName};
+use iono_storage::{LinkInfo, LinkTerms, SiteInfo, Source, Vault};
+use serde_json::json;
+
+use super::STANDARD_STREAM;
+use super::progress::show_progress;
+use super::view::{printable_name, warn_of_skipped};
+use crate::args::sharing::{LinkCommand, SharingCommand, SiteCommand};
+use crate::commands::text::{date, or_dash};
+use crate::context::Context;
+use crate::output::{Report, table};
+
+/// Largest length of a link that is read from stdin.
+const MAX_URL_BYTES: u64 = 4 << 10;
+const BYTES_PER_MIB: u64 = 1 << 20;
+
+pub(super) async fn run(context: &Context, vault: String, command: SharingCommand) -> Result<Report> {
+    match command {
+        SharingCommand::Share { source, downloads, expires } => {
+            share(context, vault, source, LinkTerms { downloads, lifetime: expires.as_secs() }).await
+        }
+        SharingCommand::Link(command) => link(context, vault, command).await,
+        SharingCommand::Site(command) => site(context, vault, command).await,
+    }
+}
+
+async fn open(context: &Context, vault: String) -> Result<Arc<Vault>> {
+    super::open(&context.vault_access(vault).await?, &context.output).await
+}
+
+async fn share(context: &Context, vault: String, path: PathBuf, terms: LinkTerms) -> Result<Report> {
+    let source = source_of(path);
+    let progress = |done, total| show_progress(&context.output, done, total);
+    let link = open(context, vault).await?.share(&source, terms, &progress).await?;
+    let plural = if link.downloads == 1 { "" } else { "s" };
+    context.output.note(&format!("{} download{plural}, until {}", link.downloads, date(link.expires)));
+    Ok(Report::new(&link, link.url.clone().unwrap_or_default()))
+}
+
+/// A path names an object of the vault only if this machine has no such file.
+fn source_of(path: PathBuf) -> Source {
+    if path.symlink_metadata().is_ok() {
+        return Source::File(path);
+    }
+    match path.to_str().and_then(|text| text.parse().ok()) {
+        Some(name) => Source::Object(name),
+        None => Source::File(path),
+    }
+}
+
+async fn link(context: &Context, vault: String, command: LinkCommand) -> Result<Report> {
+    match command {
+        LinkCommand::Ls => Ok(list_links(&open(context, vault).await?.links().await?)),
+        LinkCommand::Revoke { id } => {
+            open(context, vault).await?.revoke_link(id).await?;
+            Ok(Report::new(&json!({ "id": id }), format!("the link {id} has ended")))
+        }
+        LinkCommand::Get { url, to } => {
+            let progress = |done, total| show_progress(&context.output, done, total);
+            let done = iono_sharing::download(&read_url(url)?, &to, &progress).await?;
+            Ok(Report::new(&done, format!("wrote {}, {}", done.path.display(), format_bytes(done.bytes))))
+        }
+    }
+}
+
+async fn site(context: &Context, vault: String, command: SiteCommand) -> Result<Report> {
+    match command {
+        SiteCommand::Publish { folder, name, daily_mib } => {
+            let name = match name {
+                Some(name) => name,
+                None => name_of(&folder)?,
+            };
+            let daily_bytes = daily_mib.map(|mib| u64::from(mib) * BYTES_PER_MIB);
+            let output = &context.output;
+            let progress = |done, total| show_progress(output, done, total);
+            let done =
+                open(context, vault).await?.publish_site(&folder, &name, daily_bytes, &progress).await?;
+            warn_of_skipped(output, &done.skipped);
+            let plural = if done.files == 1 { "" } else { "s" };
+            output.note(&format!("published {} file{plural}, {}", done.files, format_bytes(done.bytes)));
+            Ok(Report::new(&done, &done.url))
+        }
+        SiteCommand::Ls => Ok(list_sites(&open(context, vault).await?.sites().await?)),
+        SiteCommand::Rm { name } => {
+            open(context, vault).await?.remove_site(&name).await?;
+            Ok(Report::new(&json!({ "name": name }), format!("removed the site {name}")))
+        }
+    }
+}
+
+/// The parser of arguments does not read links, because its errors would repeat the key that a link contains.
+fn read_url(mut text: String) -> Result<LinkUrl> {
+    if text == STANDARD_STREAM {
+        text.clear();
+        let read = std::io::stdin().lock().take(MAX_URL_BYTES).read_line(&mut text);
+        read.or_fail(ErrorKind::Usage, "cannot read the link from stdin")?;
+    }
+    text.parse().map_err(|why| Error::new(ErrorKind::Usage, why))
+}
+
+fn name_of(folder: &Path) -> Result<SiteName> {
+    let whole =
+        folder.canonicalize().or_fail(ErrorKind::Usage, format_args!("cannot read {}", folder.display()))?;
+    let name = whole.file_name().unwrap_or_default().to_string_lossy();
+    name.parse().or_hint(ErrorKind::Usage, "the folder's name does not fit", "choose one with --name")
+}
+
+fn list_links(links: &[LinkInfo]) -> Report {
+    if links.is_empty() {
+        return Report::new(&links, "");
+    }
+    let rows = links.iter().map(|link| {
+        vec![
+            link.id.to_string(),
+            format!("{:?}", link.state).to_lowercase(),
+            format!("{} of {}", link.claimed, link.downloads),
+            date(link.expires),
+            format_bytes(link.size),
+            printable_name(&link.name),
+        ]
+    });
+    Report::new(&links, table(&["ID", "STATE", "DOWNLOADS", "EXPIRES", "SIZE", "NAME"], rows))
+}
+
+fn list_sites(sites: &[SiteInfo]) -> Report {
+    if sites.is_empty() {
+        return Report::new(&sites, "");
+    }
+    let rows = sites.iter().map(|site| {
+        let today = format_bytes(site.traffic_today);
+        vec![
+            site.name.to_string(),
+            format!("{:?}", site.state).to_lowercase(),
+            or_dash(site.daily_traffic.map(|limit| format!("{today} of {}", format_bytes(limit)))),
+            or_dash(site.url.as_ref()),
+        ]
+    });
+    Report::new(&sites, table(&["NAME", "STATE", "TRAFFIC TODAY", "URL"], rows))
+}

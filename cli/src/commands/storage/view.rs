@@ -1,0 +1,108 @@
+//! Vaults, their objects and their holders as text.
+
+use std::fmt::Display;
+
+use iono_client::size::format_bytes;
+use iono_storage::{Debt, Entry, HolderStatus, Matches, Status, Transferred};
+
+use crate::commands::text::{date, or_dash, short_id};
+use crate::output::{Output, Report, format_pairs, table};
+
+/// Money that lasts for a hundred years or more is shown without its number of days.
+const MAX_SHOWN_DAYS: u64 = 36_500;
+
+/// `verb` says what happened to the objects, such as "stored".
+pub(super) fn transferred(output: &Output, verb: &str, done: &Transferred) -> Report {
+    warn_of_skipped(output, &done.skipped);
+    let plural = if done.objects == 1 { "" } else { "s" };
+    Report::new(done, format!("{verb} {} object{plural}, {}", done.objects, format_bytes(done.bytes)))
+}
+
+pub(super) fn warn_of_skipped(output: &Output, reasons: &[String]) {
+    for why in reasons {
+        output.warn(&format!("left out: {why}"));
+    }
+}
+
+pub(super) fn debts(debts: &[Debt]) -> Report {
+    if debts.is_empty() {
+        return Report::new(&debts, "no holder is unpaid");
+    }
+    let rows = debts.iter().map(|debt| {
+        let paid = if debt.is_paid { "yes" } else { "no" };
+        vec![debt.provider.to_string(), debt.amount.to_string(), paid.to_owned()]
+    });
+    Report::new(&debts, table(&["PROVIDER", "ASKS FOR", "PAID"], rows))
+}
+
+pub(super) fn matches(output: &Output, found: &Matches) -> Report {
+    if found.skipped > 0 {
+        output.warn(&format!("{} left out: {}", found.skipped, found.reasons.join("; ")));
+    }
+    if found.is_truncated {
+        output.warn("more objects match; a result has at most --limit objects and 16 MiB");
+    }
+    let mut text = String::new();
+    for document in &found.documents {
+        text += &format!("{}  {}\n", printable_name(&document.name), document.value);
+    }
+    Report::new(found, text)
+}
+
+pub(super) fn listing(entries: &[Entry]) -> Report {
+    if entries.is_empty() {
+        return Report::new(&entries, "");
+    }
+    let rows = entries
+        .iter()
+        .map(|entry| vec![date(entry.modified), format_bytes(entry.size), printable_name(&entry.name)]);
+    Report::new(&entries, table(&["MODIFIED", "SIZE", "NAME"], rows))
+}
+
+/// A line break in a name could fake another line of a list.
+pub(super) fn printable_name(name: &impl Display) -> String {
+    name.to_string().replace(char::is_control, "\u{fffd}")
+}
+
+pub(super) fn status(status: &Status) -> Report {
+    let lasts = match status.days_left {
+        Some(days) if days < MAX_SHOWN_DAYS => format!(", for {days} days"),
+        _ => String::new(),
+    };
+    let replicas = status.min_replicas.map(|fewest| format!("{fewest} of {}", status.replicas));
+    let mut pairs = vec![
+        ("fund", short_id(status.fund)),
+        ("indexer", status.indexer.address().to_owned()),
+        ("objects", format!("{}, {}", status.objects, format_bytes(status.bytes))),
+        ("replicas", or_dash(replicas)),
+        ("rent", format!("{} a month", status.monthly_rent)),
+        ("money", format!("{}{lasts}", status.money_left)),
+    ];
+    if let Some(fewest) = status.min_shards {
+        pairs.push(("shards", format!("{fewest} of 10")));
+    }
+    if let Some(standby) = &status.standby {
+        pairs.push(("standby", standby.address().to_owned()));
+    }
+    if status.fee != Default::default() {
+        pairs.push(("fee", status.fee.to_string()));
+    }
+    if let Some(problem) = &status.problem {
+        pairs.push(("problem", problem.clone()));
+    }
+    let head = ["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED", "BY TRAFFIC"];
+    let holders = table(&head, status.holders.iter().map(holder_row));
+    Report::new(status, format!("{}\n\n{holders}", format_pairs(&pairs)))
+}
+
+fn holder_row(holder: &HolderStatus) -> Vec<String> {
+    vec![
+        holder.provider.to_string(),
+        format!("{:?}", holder.health).to_lowercase(),
+        format_bytes(holder.bytes),
+        or_dash(holder.price.map(|price| format!("${price}"))),
+        holder.monthly_rent.plain(),
+        holder.earned.plain(),
+        holder.earned_by_traffic.plain(),
+    ]
+}
