@@ -6,7 +6,6 @@ use std::time::Duration;
 use alloy::primitives::{B128, B256, hex};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::Refusal;
-use iono_time::Backoff;
 use reqwest::header::RANGE;
 use reqwest::{Client, RequestBuilder, StatusCode, redirect};
 
@@ -17,7 +16,7 @@ use crate::link_key::LinkUrl;
 const MAX_MESSAGE_BYTES: usize = 4 << 10;
 /// How long a connection, or the next bytes of an answer, are waited for.
 const TIMEOUT: Duration = Duration::from_secs(60);
-const RETRY: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::MAX).attempts(5);
+const RETRY_PAUSES_MILLIS: [u64; 4] = [500, 1_500, 3_500, 7_500];
 
 /// Sends the requests about one link.
 pub(super) struct LinkRequests {
@@ -84,7 +83,7 @@ impl LinkRequests {
 
 /// Returns the body of a success. It tries again after failures that may pass.
 async fn send(request: impl Fn() -> RequestBuilder, max_bytes: usize) -> Result<Vec<u8>> {
-    let mut retries = RETRY.start();
+    let mut pauses = RETRY_PAUSES_MILLIS.into_iter();
     let reason = loop {
         let reason = match receive(request(), max_bytes).await {
             Ok(answer) if answer.status.is_success() => return Ok(answer.body),
@@ -97,9 +96,8 @@ async fn send(request: impl Fn() -> RequestBuilder, max_bytes: usize) -> Result<
             Ok(answer) => break answer.reason(),
             Err(error) => error.message,
         };
-        if !retries.wait().await {
-            break reason;
-        }
+        let Some(millis) = pauses.next() else { break reason };
+        tokio::time::sleep(Duration::from_millis(millis)).await;
     };
     Err(Error::new(ErrorKind::Provider, reason).hint("the same command resumes a download within a day"))
 }
