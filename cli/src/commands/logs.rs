@@ -4,8 +4,8 @@ use std::io::{IsTerminal as _, Write as _};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Lease, Result, time};
-use iono_identity::unix_now;
 use iono_lease_api::{LogLine, LogQuery};
+use iono_time::unix_now;
 use serde::Serialize;
 
 use crate::args::lease::{Events, Logs};

@@ -80,7 +80,7 @@ pub(crate) async fn sign(
     });
     let Some(domain) = domain else { return Ok(None) };
     let (_, now) = chain.head().await?;
-    let deadline = U256::from(now.max(iono_identity::unix_now()) + VALIDITY_SECONDS);
+    let deadline = U256::from(now.max(iono_time::unix_now()) + VALIDITY_SECONDS);
     let permit = Permit { owner: account.address(), spender, value: amount, nonce, deadline };
     let purpose = format!("allow that {} are taken", token.show(amount));
     let signature = account.sign(&purpose, &TypedData::from_struct(&permit, Some(domain))).await?;

@@ -7,9 +7,10 @@ use std::time::Duration;
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
 use iono_identity::client::LIFETIME;
-use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity, unix_now};
+use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity};
 use iono_lease_api::{Client as ApiClient, ClientError, Hosting};
 use iono_primitives::{LeaseId, LightNodeId, WalletId};
+use iono_time::unix_now;
 
 use crate::chain::{CallContext, Chain};
 use crate::client::Client;

@@ -93,7 +93,7 @@ impl Lease {
             .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no extension"))?;
         sent.push(extended);
         // It is paid: an error would make the caller pay again.
-        let now = chain.head().await.map_or_else(|_| iono_identity::unix_now(), |(_, now)| now);
+        let now = chain.head().await.map_or_else(|_| iono_time::unix_now(), |(_, now)| now);
         let ends_at: u64 = event.end.saturating_to();
         let left = ends_at.saturating_sub(now);
         Ok(Extended {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use iono_identity::unix_now;
 use iono_primitives::{LeaseState, OrderState};
+use iono_time::unix_now;
 
 use super::find::order_of;
 use super::pending::{Deployed, PendingOrder};

@@ -55,7 +55,7 @@ impl DeploymentRecord {
             manifest: text,
             order: None,
             done: false,
-            created: iono_identity::unix_now(),
+            created: iono_time::unix_now(),
             name: name.map(str::to_owned),
             process: Some(std::process::id()),
         })
