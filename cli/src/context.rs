@@ -8,7 +8,6 @@ use alloy::signers::local::PrivateKeySigner;
 use async_trait::async_trait;
 use iono_client::account::{Account, AccountSource};
 use iono_client::chain::{Chain, load_book};
-use iono_client::tx::Sender;
 use iono_client::{Client, ClientBuilder, Error, ErrorKind, Event, LocalAccount, Result};
 use tokio::sync::OnceCell;
 use url::Url;
@@ -133,11 +132,6 @@ impl Context {
         Ok(self.client().await?.chain().clone())
     }
 
-    /// The transaction sender of the account.
-    pub(crate) async fn sender(&self) -> Result<Sender> {
-        self.client().await?.sender().await
-    }
-
     /// The file of the key that signs.
     pub(crate) fn key(&self) -> Result<KeyFile> {
         self.key.file()
@@ -151,7 +145,8 @@ impl Context {
     /// For a vault of the key that signs.
     #[cfg(feature = "storage")]
     pub(crate) async fn vault_access(&self, name: String) -> Result<iono_storage::Access> {
-        let (client, wallet) = (self.client().await?.clone(), self.signer().await?);
+        let client = self.client().await?.clone();
+        let wallet = self.signer().await?;
         Ok(iono_storage::Access {
             client,
             wallet,

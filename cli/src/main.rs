@@ -2,13 +2,10 @@
 //! command, writes its result and sets the exit code.
 
 mod args;
-mod challenge_reports;
 mod commands;
 mod context;
 mod home;
 mod keys;
-mod operator_sets;
-mod operators;
 mod output;
 #[cfg(feature = "portal")]
 mod portal;
@@ -56,9 +53,9 @@ async fn run(cli: Cli, output: &Output) -> Result<Report> {
     let result = match cli.program {
         Program::Command(command) => commands::run(&context, command).await,
         #[cfg(feature = "portal")]
-        Program::Portal(args) => portal::run(&context, &args).await,
+        Program::Portal(args) => portal::serve_page(&context, &args).await,
         #[cfg(feature = "portal")]
-        Program::Serve(args) => portal::rest::run(&context, &args).await,
+        Program::Serve(args) => portal::serve_rest(&context, &args).await,
     };
     output.end_progress();
     match result {

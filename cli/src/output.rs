@@ -58,8 +58,8 @@ pub(crate) struct Output {
 
 /// A failure as JSON.
 #[derive(Serialize)]
-pub(crate) struct ErrorDocument<'a> {
-    pub(crate) error: &'a Error,
+struct ErrorDocument<'a> {
+    error: &'a Error,
 }
 
 impl Output {

@@ -3,9 +3,10 @@
 use alloy::primitives::Address;
 use clap::{Args, Subcommand};
 use iono_bindings::FizzOffer;
+use iono_client::light_nodes::offer::{self, parse_cores, parse_dollars, parse_mebibytes};
 use iono_identity::Pin;
-use iono_primitives::{Resources, parse_address};
-use serde::Deserialize;
+use iono_primitives::money::parse_decimal;
+use iono_primitives::parse_address;
 
 /// Light nodes: register, list, status, price, withdraw; owners: payout, rotate-pin, leave
 #[derive(Debug, Subcommand)]
@@ -108,88 +109,45 @@ pub(crate) struct Register {
 }
 
 /// Capacity and prices of a light node.
-#[derive(Debug, Args, Deserialize)]
-#[serde(try_from = "WrittenOffer")]
+#[derive(Debug, Args)]
 pub(crate) struct LightNodeOffer {
     /// Cores that it lends at most
-    #[arg(long, value_parser = cores)]
+    #[arg(long, value_parser = parse_cores)]
     pub(crate) cpu: u32,
     /// Memory, such as 8Gi
-    #[arg(long, value_parser = mebibytes)]
+    #[arg(long, value_parser = parse_mebibytes)]
     pub(crate) memory: u32,
     /// Disk, such as 50Gi
-    #[arg(long, value_parser = mebibytes)]
+    #[arg(long, value_parser = parse_mebibytes)]
     pub(crate) storage: u32,
     /// GPUs
     #[arg(long, default_value_t = 0)]
     pub(crate) gpus: u8,
     /// Dollars an hour for a core
-    #[arg(long, value_name = "DOLLARS", value_parser = dollars)]
+    #[arg(long, value_name = "DOLLARS", value_parser = parse_dollars)]
     pub(crate) core: u64,
     /// Dollars an hour for a GiB of memory
-    #[arg(long, value_name = "DOLLARS", value_parser = dollars)]
+    #[arg(long, value_name = "DOLLARS", value_parser = parse_dollars)]
     pub(crate) memory_gib: u64,
     /// Dollars an hour for a GiB of disk
-    #[arg(long, value_name = "DOLLARS", value_parser = dollars, default_value = "0")]
+    #[arg(long, value_name = "DOLLARS", value_parser = parse_dollars, default_value = "0")]
     pub(crate) storage_gib: u64,
     /// Dollars an hour for a GPU
-    #[arg(long, value_name = "DOLLARS", value_parser = dollars, default_value = "0")]
+    #[arg(long, value_name = "DOLLARS", value_parser = parse_dollars, default_value = "0")]
     pub(crate) gpu: u64,
 }
 
 impl From<LightNodeOffer> for FizzOffer {
-    fn from(offer: LightNodeOffer) -> Self {
-        let capacity = Resources {
-            cpu: offer.cpu,
-            memory: offer.memory,
-            storage: offer.storage,
-            gpus: offer.gpus,
-            ..Resources::default()
-        };
-        Self {
-            capacity: capacity.packed(),
-            core: offer.core,
-            gibMemory: offer.memory_gib,
-            gibStorage: offer.storage_gib,
-            gpu: offer.gpu,
-        }
-    }
-}
-
-/// An offer as people write it.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct WrittenOffer {
-    cpu: String,
-    memory: String,
-    storage: String,
-    #[serde(default)]
-    gpus: u8,
-    core: String,
-    memory_gib: String,
-    storage_gib: String,
-    #[serde(default = "free")]
-    gpu: String,
-}
-
-fn free() -> String {
-    "0".to_owned()
-}
-
-impl TryFrom<WrittenOffer> for LightNodeOffer {
-    type Error = String;
-
-    fn try_from(written: WrittenOffer) -> Result<Self, String> {
-        let named = |what: &'static str| move |why: String| format!("{what} {why}");
-        Ok(Self {
-            cpu: cores(&written.cpu).map_err(named("the number of cores"))?,
-            memory: mebibytes(&written.memory).map_err(named("the memory"))?,
-            storage: mebibytes(&written.storage).map_err(named("the disk"))?,
-            gpus: written.gpus,
-            core: dollars(&written.core).map_err(named("the price of a core"))?,
-            memory_gib: dollars(&written.memory_gib).map_err(named("the price of memory"))?,
-            storage_gib: dollars(&written.storage_gib).map_err(named("the price of disk"))?,
-            gpu: dollars(&written.gpu).map_err(named("the price of a GPU"))?,
+    fn from(args: LightNodeOffer) -> Self {
+        Self::from(offer::LightNodeOffer {
+            millicores: args.cpu,
+            memory_mib: args.memory,
+            storage_mib: args.storage,
+            gpus: args.gpus,
+            core_price: args.core,
+            memory_price: args.memory_gib,
+            storage_price: args.storage_gib,
+            gpu_price: args.gpu,
         })
     }
 }
@@ -295,33 +253,8 @@ pub(crate) enum Side {
 
 /// Parses percent with two decimals into basis points.
 fn percent(text: &str) -> Result<u16, String> {
-    let points = decimal(text.trim_end_matches('%'), 2)?;
+    let points = parse_decimal(text.trim_end_matches('%'), 2).map_err(|error| error.to_string())?;
     u16::try_from(points).ok().filter(|points| *points <= 10_000).ok_or_else(|| "is above 100 percent".into())
-}
-
-/// Parses dollars into units of 1e-8 dollars.
-fn dollars(text: &str) -> Result<u64, String> {
-    decimal(text, 8)
-}
-
-/// Parses cores into millicores.
-fn cores(text: &str) -> Result<u32, String> {
-    let millicores = decimal(text, 3)?;
-    u32::try_from(millicores).ok().filter(|cores| *cores > 0).ok_or_else(|| "is no number of cores".into())
-}
-
-/// Parses an amount with a unit into MiB.
-fn mebibytes(text: &str) -> Result<u32, String> {
-    let units = [("Mi", 1), ("Gi", 1 << 10), ("Ti", 1 << 20)];
-    let found = units.iter().find_map(|(unit, size)| Some((text.strip_suffix(unit)?, *size)));
-    let (number, size) = found.ok_or("has no unit; write Mi, Gi or Ti")?;
-    let amount = number.parse::<u32>().ok().and_then(|number| number.checked_mul(size));
-    amount.filter(|amount| *amount > 0).ok_or_else(|| "is no amount that can be registered".into())
-}
-
-fn decimal(text: &str, digits: u8) -> Result<u64, String> {
-    let amount = iono_primitives::money::parse_decimal(text, digits).map_err(|error| error.to_string())?;
-    u64::try_from(amount).map_err(|_| "is too large".into())
 }
 
 #[cfg(test)]
@@ -329,15 +262,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_read_in_the_units_of_the_chain() {
-        assert_eq!((percent("80"), percent("12.5%"), percent("100")), (Ok(8_000), Ok(1_250), Ok(10_000)));
-        assert_eq!((cores("4"), cores("0.5")), (Ok(4_000), Ok(500)));
-        assert_eq!(
-            (mebibytes("512Mi"), mebibytes("8Gi"), mebibytes("1Ti")),
-            (Ok(512), Ok(8_192), Ok(1 << 20))
-        );
-        assert_eq!(dollars("0.0015"), Ok(150_000));
-        assert!(percent("100.01").is_err() && cores("0").is_err() && cores("x").is_err());
-        assert!(mebibytes("8").is_err() && mebibytes("0Gi").is_err() && mebibytes("99999Ti").is_err());
+    fn percent_is_read_in_basis_points() {
+        for (text, points) in [("80", 8_000), ("12.5%", 1_250), ("100", 10_000)] {
+            assert_eq!(percent(text), Ok(points));
+        }
+        assert!(percent("100.01").is_err());
     }
 }

@@ -1,5 +1,6 @@
 //! Light nodes in their registry: what owners and providers change (SP-35).
 
+pub mod offer;
 mod status;
 
 use alloy::primitives::{Address, U256};

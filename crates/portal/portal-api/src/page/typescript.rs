@@ -8,7 +8,7 @@ use ts_rs::{Config, TS, TypeVisitor};
 
 use super::{economy, functions, job, routes, runs, storage, vpn};
 
-const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../portal/src/types.ts");
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../portal/src/types.ts");
 const HEADER: &str =
     "// The answers of the server. `tools/portal types` generates this file from their Rust types.\n";
 

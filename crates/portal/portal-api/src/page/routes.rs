@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
+use axum::http::header::HeaderMap;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use futures::TryStreamExt as _;
@@ -14,7 +15,6 @@ use iono_client::market::{ManifestCheck, Market, MarketQuery, Quote, QuoteOption
 use iono_client::order::Price;
 use iono_client::{Error, ErrorContext, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
-use reqwest::header::HeaderMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use ts_rs::TS;
@@ -22,25 +22,29 @@ use url::Url;
 
 use super::action::{Action, TenantAction};
 use super::job::{Answer, Job, JobView, Jobs};
-use super::manifest_input::ManifestInput;
-use super::server::{Answered, Portal, Reader, connected};
+use super::machine::Machine;
+use super::portal::{Portal, Reader, connected};
 use super::{economy, logs, network, runs, shell, templates};
-use crate::args::Global;
+use crate::manifest_input::ManifestInput;
+use crate::refusal::Answered;
 
 /// How long a request waits for a job's next change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// Manifests to start from: a name and the text.
-const EXAMPLES: [(&str, &str); 5] = [
-    ("Web server", include_str!("../../../examples/hello.yaml")),
-    ("Web server and database", include_str!("../../../examples/web-and-database.yaml")),
-    ("Language model on a GPU", include_str!("../../../examples/gpu.yaml")),
-    ("Notebook", include_str!("../../../examples/notebook.yaml")),
-    ("Secrets", include_str!("../../../examples/secrets.yaml")),
+/// The manifests that the editor offers to start from.
+const EXAMPLES: [Example; 5] = [
+    Example { name: "Web server", text: include_str!("../../../../../examples/hello.yaml") },
+    Example {
+        name: "Web server and database",
+        text: include_str!("../../../../../examples/web-and-database.yaml"),
+    },
+    Example { name: "Language model on a GPU", text: include_str!("../../../../../examples/gpu.yaml") },
+    Example { name: "Notebook", text: include_str!("../../../../../examples/notebook.yaml") },
+    Example { name: "Secrets", text: include_str!("../../../../../examples/secrets.yaml") },
 ];
 
-pub(super) fn api(global: Global) -> Router {
-    let portal = Arc::new(Portal { global, jobs: Jobs::default() });
+pub(super) fn api(machine: Box<dyn Machine>) -> Router {
+    let portal = Arc::new(Portal { machine, jobs: Jobs::default() });
     let router = Router::new();
     #[cfg(feature = "functions")]
     let router = router.merge(super::functions::routes());
@@ -98,7 +102,8 @@ pub(super) struct Example {
 }
 
 async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answered<Info> {
-    let (tokens, is_devnet) = (client.tokens().await?, client.is_devnet().await);
+    let tokens = client.tokens().await?;
+    let is_devnet = client.is_devnet().await;
     let enabled = tokens.0.iter().filter(|token| token.enabled);
     Ok(Json(Info {
         chain_id: client.chain().book.chain_id,
@@ -107,8 +112,8 @@ async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answ
         token: client.pick_token(&tokens, None).ok().map(|token| token.symbol.clone()),
         is_devnet,
         version: env!("CARGO_PKG_VERSION"),
-        terminal_account: portal.terminal_account()?,
-        examples: EXAMPLES.map(|(name, text)| Example { name, text }).into(),
+        terminal_account: portal.machine.terminal_account()?,
+        examples: EXAMPLES.into(),
     }))
 }
 
@@ -183,7 +188,8 @@ async fn start(
         return Err(Error::new(ErrorKind::Usage, "a deployment is still running").into());
     }
     let job = portal.jobs.create(&name, address);
-    let (running, view) = (Arc::clone(&job), job.view());
+    let view = job.view();
+    let running = Arc::clone(&job);
     let task = tokio::spawn(async move {
         let client = portal.client_for(Arc::clone(&running)).await?;
         action.run(&portal, &client, &running).await

@@ -13,9 +13,9 @@ use serde_json::Value;
 
 use super::economy::EconomyAction;
 use super::job::Job;
-use super::manifest_input::ManifestInput;
 use super::network::NetworkAction;
-use super::server::{Portal, document};
+use super::portal::{Portal, document};
+use crate::manifest_input::ManifestInput;
 
 /// How long a deployment may take, with the time that the owner needs to sign.
 const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
@@ -109,31 +109,28 @@ pub(super) enum TenantAction {
 impl Action {
     /// Reads a request. Wrong input is refused here, before a job exists.
     pub(super) fn parse(request: &Value) -> Result<Self> {
-        // An untagged enum would hide what is wrong with a known action.
-        let is_unknown = |error: &serde_json::Error| error.to_string().starts_with("unknown variant");
-        let action = TenantAction::deserialize(request)
-            .map(Self::Tenant)
-            .or_else(|error| {
-                if is_unknown(&error) {
-                    NetworkAction::deserialize(request).map(Self::Network)
-                } else {
-                    Err(error)
-                }
-            })
-            .or_else(|error| {
-                if is_unknown(&error) {
-                    EconomyAction::deserialize(request).map(Self::Economy)
-                } else {
-                    Err(error)
-                }
-            });
-        let action = action.or_fail(ErrorKind::Usage, "this cannot be done")?;
+        let action = Self::deserialize(request).or_fail(ErrorKind::Usage, "this cannot be done")?;
         if let Self::Tenant(TenantAction::Deploy { manifest, .. } | TenantAction::Update { manifest, .. }) =
             &action
         {
             manifest.check()?;
         }
         Ok(action)
+    }
+
+    /// Tries each kind of action in turn. An untagged enum would hide what is wrong with a known action.
+    fn deserialize(request: &Value) -> serde_json::Result<Self> {
+        // Serde's errors have no kinds, so only the text tells an unknown action from a wrong field.
+        let is_other_kind = |error: &serde_json::Error| error.to_string().starts_with("unknown variant");
+        match TenantAction::deserialize(request) {
+            Err(error) if is_other_kind(&error) => {}
+            result => return result.map(Self::Tenant),
+        }
+        match NetworkAction::deserialize(request) {
+            Err(error) if is_other_kind(&error) => {}
+            result => return result.map(Self::Network),
+        }
+        EconomyAction::deserialize(request).map(Self::Economy)
     }
 
     /// The result is the document that the command of the same name writes with `--json`.
@@ -158,7 +155,8 @@ impl TenantAction {
     async fn run(self, portal: &Portal, client: &Client, job: &Job) -> Result<Value> {
         match self {
             Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
-                let (price, manifest) = (Price { token, max_rate, duration }, manifest.decode()?);
+                let price = Price { token, max_rate, duration };
+                let manifest = manifest.decode()?;
                 let timeout = DEPLOY_TIMEOUT + manifest.ready_within();
                 let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
                 document(client.place_order(&manifest, &options).await?.wait().await?)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{FromRequestParts, Path, Query};
+use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
@@ -14,17 +15,18 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage::{
     Entry, LinkInfo, LinkTerms, Listing, ObjectName, SiteInfo, Source, Status, Vault, Writer,
 };
-use reqwest::header;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use tokio_util::io::StreamReader;
 use ts_rs::TS;
 
-use super::server::{Answered, Portal, Refusal};
+use super::portal::Portal;
+use crate::refusal::{Answered, Refusal};
 
+/// Largest number of names in one page of a folder.
 const PAGE: usize = 200;
 
-/// Those that are open, by name.
+/// The vaults that are open, by name.
 type Vaults = Arc<Mutex<BTreeMap<String, Arc<Vault>>>>;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
@@ -49,7 +51,7 @@ impl FromRequestParts<Arc<Portal>> for Open {
         let vaults = parts.extensions.get::<Vaults>().cloned().unwrap_or_default();
         let mut vaults = vaults.lock().await;
         if !vaults.contains_key(&name) {
-            let vault = Vault::open(&portal.context()?.vault_access(name.clone()).await?).await?;
+            let vault = Vault::open(&portal.machine.vault_access(name.clone()).await?).await?;
             vaults.insert(name.clone(), Arc::new(vault));
         }
         let vault = Arc::clone(&vaults[&name]);
@@ -111,7 +113,7 @@ async fn list(Open(vault): Open, Query(Place { prefix, after }): Query<Place>) -
     Ok(Json(Folder { folders: page.prefixes, files: page.entries, next: page.next }))
 }
 
-/// No browser may run it.
+/// Sends a file as plain bytes, so that no browser runs it with the rights of the page.
 async fn download(Open(vault): Open, Query(Named { name }): Query<Named>) -> Result<Response, Refusal> {
     let missing = || Error::new(ErrorKind::NotFound, format!("there is no object {name}"));
     let object = vault.object(&object_name(&name)?).await?.ok_or_else(missing)?;

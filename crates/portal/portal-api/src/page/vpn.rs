@@ -14,7 +14,8 @@ use serde_json::Value;
 use ts_rs::TS;
 
 use super::job::Job;
-use super::server::{Answered, Portal, Reader, document};
+use super::portal::{Portal, Reader, document};
+use crate::refusal::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
@@ -61,7 +62,8 @@ pub(super) struct BuyPass {
 
 impl BuyPass {
     pub(super) async fn run(self, portal: &Portal, client: &Client) -> Result<Value> {
-        let (Self { provider, limit, token, mode, max_price }, vpn) = (self, portal.context()?.vpn(client));
+        let Self { provider, limit, token, mode, max_price } = self;
+        let vpn = portal.machine.vpn(client)?;
         let purchase =
             Purchase { provider, limit: &limit, token: token.as_deref(), mode, max_price: &max_price };
         document(vpn.buy(&purchase).await?)
@@ -69,7 +71,7 @@ impl BuyPass {
 }
 
 pub(super) fn find(portal: &Portal, client: &Client, pass: &str) -> Result<Pass> {
-    portal.context()?.vpn(client).find(Some(pass))
+    portal.machine.vpn(client)?.find(Some(pass))
 }
 
 pub(super) async fn close(pass: &Pass, job: &Job) -> Result<Value> {
@@ -89,7 +91,7 @@ async fn exits(Reader(client): Reader) -> Answered<Vec<ExitRow>> {
 }
 
 async fn passes(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answered<Vec<PassStatus>> {
-    let passes = portal.context()?.vpn(&client).passes()?;
+    let passes = portal.machine.vpn(&client)?.passes()?;
     Ok(Json(try_join_all(passes.iter().map(Pass::status).collect::<Vec<_>>()).await?))
 }
 

@@ -20,6 +20,8 @@ const SIGN_TIMEOUT: Duration = Duration::from_secs(600);
 const MAX_MESSAGES: usize = 200;
 /// Largest number of ended jobs that are kept.
 const MAX_ENDED: usize = 50;
+/// The code of EIP-1193 for a request that the wallet's owner has rejected.
+const USER_REJECTED: i64 = 4001;
 
 /// What the wallet has to do.
 #[derive(Debug, Clone, Serialize, TS)]
@@ -128,7 +130,9 @@ impl Job {
 
     pub(crate) fn end(&self, result: Result<Value>) {
         self.change(|view| {
-            (view.running, view.waiting, view.prompt) = (false, None, None);
+            view.running = false;
+            view.waiting = None;
+            view.prompt = None;
             match result {
                 Ok(result) => view.result = Some(result),
                 Err(failure) => view.error = Some(failure),
@@ -141,15 +145,14 @@ impl Job {
         let (sender, receiver) = oneshot::channel();
         *self.answer.lock() = Some(sender);
         self.change(|view| {
-            let (id, purpose) = (view.version, purpose.to_owned());
-            view.prompt = Some(Prompt { id, purpose, request, is_taken: false });
+            view.prompt =
+                Some(Prompt { id: view.version, purpose: purpose.to_owned(), request, is_taken: false });
         });
         let answer = tokio::time::timeout(SIGN_TIMEOUT, receiver).await;
         self.change(|view| view.prompt = None);
         match answer {
             Ok(Ok(Answer::Result(text))) => Ok(text),
-            // 4001 of EIP-1193: the user rejected the request.
-            Ok(Ok(Answer::Error { code: 4001, .. })) => {
+            Ok(Ok(Answer::Error { code: USER_REJECTED, .. })) => {
                 Err(Error::new(ErrorKind::Declined, format!("you did not sign to {purpose}"))
                     .hint("nothing was sent by this step"))
             }
@@ -257,7 +260,7 @@ mod tests {
         let asked = job.ask("deposit 5 DUSD", json!({}));
         let refuse = async {
             let prompt = job.newer_than(1, SIGN_TIMEOUT).await.prompt.unwrap();
-            job.answer(prompt.id, Answer::Error { code: 4001, message: "User rejected".into() });
+            job.answer(prompt.id, Answer::Error { code: USER_REJECTED, message: "User rejected".into() });
         };
         let (asked, ()) = tokio::join!(asked, refuse);
         let failure = asked.unwrap_err();

@@ -27,13 +27,13 @@ impl Spending {
     /// Takes the most that a request can cost.
     pub(super) fn reserve(&self, amount: U256) -> Result<()> {
         let mut left = self.left.lock();
-        *left = left.checked_sub(amount).ok_or_else(|| {
-            let (amount, left) = (self.token.show(amount), self.token.show(*left));
-            Error::new(
-                ErrorKind::Funds,
-                format!("this can cost {amount}, and {left} of the server's limit are left"),
-            )
-        })?;
+        if amount > *left {
+            let cost = self.token.show(amount);
+            let left = self.token.show(*left);
+            let why = format!("this can cost {cost}, and {left} of the server's limit are left");
+            return Err(Error::new(ErrorKind::Funds, why));
+        }
+        *left -= amount;
         Ok(())
     }
 
@@ -43,7 +43,10 @@ impl Spending {
     }
 
     pub(super) fn view(&self) -> SpendingView {
-        let (limit, left) = (self.token.amount(self.limit), self.token.amount(*self.left.lock()));
-        SpendingView { limit, left, token: self.token.symbol.clone() }
+        SpendingView {
+            limit: self.token.amount(self.limit),
+            left: self.token.amount(*self.left.lock()),
+            token: self.token.symbol.clone(),
+        }
     }
 }

@@ -16,11 +16,11 @@ use iono_primitives::OrderState;
 use serde::Deserialize;
 
 use super::{Server, parse};
-use crate::portal::manifest_input::ManifestInput;
-use crate::portal::server::Answered;
+use crate::manifest_input::ManifestInput;
+use crate::refusal::Answered;
 
-/// Of each replica, and of all.
-const MAX_LOG_LINES: (u32, usize) = (1_000, 10_000);
+const MAX_LOG_LINES_PER_REPLICA: u32 = 1_000;
+const MAX_LOG_LINES: usize = 10_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -53,8 +53,8 @@ pub(super) async fn logs(
     State(server): State<Arc<Server>>,
     Path(lease): Path<u64>,
 ) -> Answered<Vec<LogLine>> {
-    let query = LogQuery { tail: Some(MAX_LOG_LINES.0), ..LogQuery::default() };
-    Ok(Json(server.client.lease(lease).logs(&query).await?.take(MAX_LOG_LINES.1).try_collect().await?))
+    let query = LogQuery { tail: Some(MAX_LOG_LINES_PER_REPLICA), ..LogQuery::default() };
+    Ok(Json(server.client.lease(lease).logs(&query).await?.take(MAX_LOG_LINES).try_collect().await?))
 }
 
 pub(super) async fn close(State(server): State<Arc<Server>>, Path(lease): Path<u64>) -> Answered<Closed> {
@@ -70,8 +70,8 @@ pub(super) async fn deploy(State(server): State<Arc<Server>>, body: Bytes) -> An
 /// The order's whole reserve counts as spent, once it has a lease.
 async fn order(server: Arc<Server>, request: LeaseRequest) -> Result<Deployed> {
     let LeaseRequest { manifest, max_rate, duration } = request;
-    let (manifest, price) =
-        (manifest.decode()?, Price { token: Some(server.token.id.to_string()), max_rate, duration });
+    let manifest = manifest.decode()?;
+    let price = Price { token: Some(server.token.id.to_string()), max_rate, duration };
     let quote = QuoteOptions { price: price.clone(), blocks: 0, timeout: None };
     let reserve = server.client.quote(&manifest, &quote).await?.reserve.units;
     server.spending.reserve(reserve)?;

@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::server::{Answered, Portal, Reader, document};
+use super::portal::{Portal, Reader, document};
+use crate::refusal::Answered;
 
 /// An action with its choices. Amounts are whole tokens.
 #[derive(Debug, Deserialize)]
@@ -66,7 +67,7 @@ impl EconomyAction {
     }
 }
 
-/// Parts that the market lacks are left out.
+/// The exchange and the supply of SPON. Parts that the market lacks are left out.
 #[derive(Serialize, TS)]
 pub(super) struct SponMarket {
     exchange: Option<Exchange>,
@@ -74,7 +75,7 @@ pub(super) struct SponMarket {
     supply: Supply,
 }
 
-/// The same.
+/// The committees with their motions, and the council. Parts that the market lacks are left out.
 #[derive(Serialize, TS)]
 pub(super) struct CommitteesAndCouncil {
     committees: Option<Committees>,
@@ -87,16 +88,19 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 }
 
 async fn exchange(Reader(client): Reader) -> Answered<SponMarket> {
-    let (economy, book) = (Economy::of(&client), &client.chain().book);
+    let economy = Economy::of(&client);
+    let book = &client.chain().book;
     let exchange = if book.swap_reserve.is_some() { Some(economy.exchange().await?) } else { None };
     Ok(Json(SponMarket { exchange, has_stb: book.stb.is_some(), supply: economy.supply().await? }))
 }
 
 async fn committees(Reader(client): Reader) -> Answered<CommitteesAndCouncil> {
-    let (economy, book) = (Economy::of(&client), &client.chain().book);
+    let economy = Economy::of(&client);
+    let book = &client.chain().book;
     let mut all = CommitteesAndCouncil { committees: None, motions: Vec::new(), council: None };
     if book.committees.is_some() {
-        (all.committees, all.motions) = (Some(economy.committees().await?), economy.motions(None).await?);
+        all.committees = Some(economy.committees().await?);
+        all.motions = economy.motions(None).await?;
     }
     if book.council.is_some() {
         all.council = Some(economy.council().await?);

@@ -91,7 +91,7 @@ mod tests {
     }
 
     fn with_secret(file: &str) -> String {
-        include_str!("../../../examples/secrets.yaml").replace("./secrets/tls.key", file)
+        include_str!("../../../../examples/secrets.yaml").replace("./secrets/tls.key", file)
     }
 
     #[tokio::test]

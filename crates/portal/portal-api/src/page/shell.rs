@@ -13,7 +13,7 @@ use iono_lease_api::{ShellInput, ShellOutput, ShellRequest, ShellSession, TtySiz
 use serde::Deserialize;
 use serde_json::json;
 
-use super::server::Portal;
+use super::portal::Portal;
 
 /// The protocol that the page asks for, beside the one that carries its session.
 const PROTOCOL: &str = "ionosphere-shell";

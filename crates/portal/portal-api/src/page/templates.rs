@@ -9,7 +9,8 @@ use iono_client::{Error, ErrorKind};
 use iono_jobs::{ServiceManifest, Template, TemplateKind, Workload};
 use serde::Deserialize;
 
-use super::server::{Answered, Portal, Reader};
+use super::portal::{Portal, Reader};
+use crate::refusal::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
@@ -33,15 +34,15 @@ struct Form {
 }
 
 async fn manifest(Reader(client): Reader, Json(form): Json<Form>) -> Answered<ServiceManifest> {
-    // A job's parameters name files of this machine.
-    let template =
-        Some(Template::find(&form.template)?).filter(|template| template.kind == TemplateKind::Service);
-    let Some(Workload::Service(mut service)) =
-        template.map(|one| one.fill(&form.values, Vec::new())).transpose()?
-    else {
-        return Err(Error::new(ErrorKind::Usage, "this template is a job")
-            .hint("start it with `iono run --template`")
-            .into());
+    let template = Template::find(&form.template)?;
+    let is_a_job =
+        || Error::new(ErrorKind::Usage, "this template is a job").hint("start it with `iono run --template`");
+    // A job's parameters name files of this machine, so its template is not even filled in.
+    if template.kind != TemplateKind::Service {
+        return Err(is_a_job().into());
+    }
+    let Workload::Service(mut service) = template.fill(&form.values, Vec::new())? else {
+        return Err(is_a_job().into());
     };
     service.image = form.image.unwrap_or(service.image);
     service.size.set(form.cpus, form.memory, form.disk, form.gpu, form.gpus);

@@ -9,21 +9,21 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result, U256};
 use iono_jobs::{
     Array, Job, JobEvent, JobPath, JobSpec, JobState, Observer, RunMode, RunOptions, Stream, Summary,
     TaskRange,
 };
 use parking_lot::Mutex;
-use reqwest::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::{Server, parse};
-use crate::portal::job_files;
-use crate::portal::server::{Answered, Refusal};
+use crate::job_files;
+use crate::refusal::{Answered, Refusal};
 
 const MAX_WAIT_SECONDS: u64 = 600;
 const WAIT_INTERVAL: Duration = Duration::from_millis(250);
@@ -64,7 +64,7 @@ pub(super) struct JobView {
     error: Option<Error>,
 }
 
-/// Callers read the summary and the logs.
+/// Ignores a job's progress, since callers read its summary and logs.
 struct Unobserved;
 
 impl Observer for Unobserved {
@@ -81,62 +81,57 @@ impl JobRequest {
             .map(|array| Array { parallel: self.parallel.unwrap_or(array.parallel), ..array });
         let mut spec = JobSpec::new(self.image, self.command, array);
         let inputs = folder.join("in");
-        for (name, content) in &self.files {
-            let doing = format!("the file `{}`", name.display());
-            if !name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
-                return Err(Error::new(
-                    ErrorKind::Usage,
-                    format!("{doing} is outside of the working directory"),
-                ));
-            }
-            if name.components().find(|part| *part != Component::CurDir)
-                == Some(Component::Normal(OUTPUTS.as_ref()))
-            {
-                return Err(Error::new(
-                    ErrorKind::Usage,
-                    format!("{doing} is in the output folder, which each task gets empty"),
-                ));
-            }
-            let (path, content) =
-                (inputs.join(name), STANDARD.decode(content).or_fail(ErrorKind::Usage, &doing)?);
-            let written = std::fs::create_dir_all(path.parent().unwrap_or(folder))
-                .and_then(|()| std::fs::write(&path, content));
-            written.or_fail(ErrorKind::Failed, format_args!("cannot write {doing}"))?;
+        for (name, base64) in &self.files {
+            write_input(&inputs, name, base64)?;
         }
-        spec.inputs.extend((!self.files.is_empty()).then(|| JobPath::at(inputs, "")));
+        if !self.files.is_empty() {
+            spec.inputs.push(JobPath::at(inputs, ""));
+        }
         spec.uses_gitignore = false;
         spec.output = Some(JobPath::at(folder.join(OUTPUTS), OUTPUTS));
         spec.size.set(self.cpus.map(|cpus| cpus.to_string()), self.memory, self.disk, self.gpu, self.gpus);
-        (spec.env, spec.timeout) = (self.env, self.timeout);
-        (spec.nodes, spec.retries) = (self.nodes.unwrap_or(spec.nodes), self.retries.unwrap_or(spec.retries));
-        (spec.terms.budget, spec.terms.max_rate) = (Some(self.budget), self.max_rate);
+        spec.env = self.env;
+        spec.timeout = self.timeout;
+        spec.nodes = self.nodes.unwrap_or(spec.nodes);
+        spec.retries = self.retries.unwrap_or(spec.retries);
+        spec.terms.budget = Some(self.budget);
+        spec.terms.max_rate = self.max_rate;
         spec.terms.token = Some(server.token.id.to_string());
         Ok(spec)
     }
 }
 
-/// A task of its own keeps the spending right also if the caller is gone.
+/// Writes a file of a request below `inputs`.
+fn write_input(inputs: &LocalPath, name: &LocalPath, base64: &str) -> Result<()> {
+    let file = format!("the file `{}`", name.display());
+    let mut parts = name.components().filter(|part| *part != Component::CurDir);
+    if !parts.clone().all(|part| matches!(part, Component::Normal(_))) {
+        return Err(Error::new(ErrorKind::Usage, format!("{file} is outside of the working directory")));
+    }
+    if parts.next() == Some(Component::Normal(OUTPUTS.as_ref())) {
+        let why = format!("{file} is in the output folder, which each task gets empty");
+        return Err(Error::new(ErrorKind::Usage, why));
+    }
+    let content = STANDARD.decode(base64).or_fail(ErrorKind::Usage, &file)?;
+    let path = inputs.join(name);
+    let doing = format!("cannot write {file}");
+    std::fs::create_dir_all(path.parent().unwrap_or(inputs)).or_fail(ErrorKind::Failed, &doing)?;
+    std::fs::write(&path, content).or_fail(ErrorKind::Failed, &doing)
+}
+
+/// Answers as soon as the job exists. A task of its own keeps the spending right also if the caller is gone.
 pub(super) async fn start(
     State(server): State<Arc<Server>>,
     body: Bytes,
 ) -> Result<(StatusCode, Json<JobView>), Refusal> {
-    let (request, (started, answer)) = (parse(&body)?, tokio::sync::oneshot::channel());
+    let request = parse(&body)?;
+    let (started, answer) = tokio::sync::oneshot::channel();
     let shared = Arc::clone(&server);
     server.running_jobs.spawn(async move {
         match create(&shared, request).await {
-            Ok((job, budget)) => {
-                drop(started.send(Ok(job.id().to_owned())));
-                let options = RunOptions {
-                    mode: RunMode::Finish,
-                    observer: Box::new(Unobserved),
-                    terminal: None,
-                    budget: None,
-                    buckets: None,
-                };
-                if let Err(error) = job.run(&shared.client, options, shared.stop.cancelled()).await {
-                    shared.failures.lock().insert(job.id().to_owned(), error);
-                }
-                shared.spending.release(budget.saturating_sub(job.summary().cost.units));
+            Ok(funded) => {
+                drop(started.send(Ok(funded.job.id().to_owned())));
+                run(&shared, funded).await;
             }
             Err(error) => drop(started.send(Err(error))),
         }
@@ -145,17 +140,40 @@ pub(super) async fn start(
     Ok((StatusCode::ACCEPTED, Json(view(&server, server.store.summary(&id)?))))
 }
 
-async fn create(server: &Server, request: JobRequest) -> Result<(Job, iono_client::U256)> {
-    let (budget, folder) =
-        (server.token.parse(&request.budget)?, server.files.join(format!("{:016x}", rand::random::<u64>())));
+/// A job whose budget is reserved from the server's limit.
+struct FundedJob {
+    job: Job,
+    budget: U256,
+}
+
+async fn create(server: &Server, request: JobRequest) -> Result<FundedJob> {
+    let budget = server.token.parse(&request.budget)?;
+    let folder = server.files.join(format!("{:016x}", rand::random::<u64>()));
     server.spending.reserve(budget)?;
-    let created =
-        async { server.store.create(&server.client, request.into_spec(server, &folder)?).await }.await;
+    let created = match request.into_spec(server, &folder) {
+        Ok(spec) => server.store.create(&server.client, spec).await,
+        Err(error) => Err(error),
+    };
     if created.is_err() {
         server.spending.release(budget);
         drop(std::fs::remove_dir_all(&folder));
     }
-    created.map(|job| (job, budget))
+    Ok(FundedJob { job: created?, budget })
+}
+
+/// Runs a job to its end, and gives back the part of its budget that it has not spent.
+async fn run(server: &Server, FundedJob { job, budget }: FundedJob) {
+    let options = RunOptions {
+        mode: RunMode::Finish,
+        observer: Box::new(Unobserved),
+        terminal: None,
+        budget: None,
+        buckets: None,
+    };
+    if let Err(error) = job.run(&server.client, options, server.stop.cancelled()).await {
+        server.failures.lock().insert(job.id().to_owned(), error);
+    }
+    server.spending.release(budget.saturating_sub(job.summary().cost.units));
 }
 
 fn view(server: &Server, summary: Summary) -> JobView {

@@ -11,8 +11,9 @@ use iono_jobs::{Summary, TaskResult};
 use serde::Serialize;
 use ts_rs::TS;
 
-use super::job_files;
-use super::server::{Answered, Portal, Refusal};
+use super::portal::Portal;
+use crate::job_files;
+use crate::refusal::{Answered, Refusal};
 
 /// Most results and most files of an answer.
 const MAX_SHOWN: usize = 1_000;
@@ -35,12 +36,13 @@ pub(super) struct JobDetails {
 }
 
 async fn list(State(portal): State<Arc<Portal>>) -> Answered<Vec<Summary>> {
-    Ok(Json(portal.context()?.home.jobs().list().into_iter().flatten().collect()))
+    Ok(Json(portal.machine.job_store()?.list().into_iter().flatten().collect()))
 }
 
 async fn show(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobDetails> {
-    let store = portal.context()?.home.jobs();
-    let (summary, results) = (store.summary(&id)?, store.results(&id)?.into_iter().take(MAX_SHOWN).collect());
+    let store = portal.machine.job_store()?;
+    let summary = store.summary(&id)?;
+    let results = store.results(&id)?.into_iter().take(MAX_SHOWN).collect();
     let mut names = summary.output.iter().flat_map(|folder| iono_jobs::output_files(folder));
     let files = names.by_ref().take(MAX_SHOWN).map(|name| name.to_string_lossy().into_owned()).collect();
     let more_files = names.next().is_some();
@@ -52,7 +54,7 @@ async fn log(
     State(portal): State<Arc<Portal>>,
     Path((id, task)): Path<(String, u32)>,
 ) -> Result<Response, Refusal> {
-    let store = portal.context()?.home.jobs();
+    let store = portal.machine.job_store()?;
     Ok(job_files::log(&store, &id, task).await?)
 }
 
@@ -60,6 +62,6 @@ async fn output(
     State(portal): State<Arc<Portal>>,
     Path((id, name)): Path<(String, PathBuf)>,
 ) -> Result<Response, Refusal> {
-    let folder = portal.context()?.home.jobs().summary(&id)?.output;
+    let folder = portal.machine.job_store()?.summary(&id)?.output;
     Ok(job_files::output(&id, folder.as_deref(), &name).await?)
 }

@@ -3,14 +3,15 @@
 use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query};
+use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::Result;
 use iono_lease_api::{LeaseEvent, LogLine, LogQuery};
-use reqwest::header;
 use serde::Deserialize;
 
-use super::server::{Answered, Reader, Refusal};
+use super::portal::Reader;
+use crate::refusal::{Answered, Refusal};
 
 #[derive(Deserialize)]
 pub(super) struct Wanted {

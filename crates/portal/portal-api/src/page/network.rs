@@ -7,6 +7,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use iono_client::governance::{Choice, NetworkProposal};
 use iono_client::licenses::{License, LicenseTier};
+use iono_client::light_nodes::offer::LightNodeOffer;
 use iono_client::light_nodes::{LightNode, LightNodeStatus, Registration};
 use iono_client::rewards::{AutoClaim, RewardStatement, TierStanding};
 use iono_client::staking::Stakes;
@@ -16,9 +17,11 @@ use iono_identity::Pin;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
-use super::server::{Answered, Portal, Reader, document};
-use crate::args::fizz::LightNodeOffer;
-use crate::args::rewards::RECENT_ERAS;
+use super::portal::{Portal, Reader, document};
+use crate::refusal::Answered;
+
+/// Number of eras that the page lists in an account's statement.
+const SHOWN_ERAS: u32 = 7;
 
 /// An action with its choices. Amounts are whole tokens.
 #[derive(Debug, Deserialize)]
@@ -173,7 +176,7 @@ async fn subnet_proposals(
 }
 
 async fn rewards(Reader(client): Reader) -> Answered<RewardStatement> {
-    Ok(Json(client.rewards().await?.statement(client.address().await?, RECENT_ERAS).await?))
+    Ok(Json(client.rewards().await?.statement(client.address().await?, SHOWN_ERAS).await?))
 }
 
 async fn tier(Reader(client): Reader, Path(provider): Path<u32>) -> Answered<TierStanding> {

@@ -19,8 +19,9 @@ use super::job::Job;
 
 /// Interval at which the chain is searched for a transaction while the page gives no answer.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(3);
-/// Attempts to read a sent transaction, and the time between them.
-const READ_ATTEMPTS: (u32, Duration) = (20, Duration::from_millis(200));
+/// How often a sent transaction is looked up. The wallet may have sent it to another node than the client's.
+const READ_ATTEMPTS: u32 = 20;
+const READ_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Asks the page of a job to sign. Without a job nothing can be signed: the page only reads then.
 pub(crate) struct BrowserAccount {
@@ -87,11 +88,11 @@ impl BrowserAccount {
     }
 
     async fn nonce_of(&self, chain: &Chain, hash: B256) -> Option<u64> {
-        for _ in 0..READ_ATTEMPTS.0 {
+        for _ in 0..READ_ATTEMPTS {
             if let Ok(Some(transaction)) = chain.rpc.get_transaction_by_hash(hash).await {
                 return Some(transaction.nonce());
             }
-            tokio::time::sleep(READ_ATTEMPTS.1).await;
+            tokio::time::sleep(READ_INTERVAL).await;
         }
         None
     }

@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 use ts_rs::TS;
 
 use super::job::Job;
-use super::server::{Answered, Portal, Reader, document};
+use super::portal::{Portal, Reader, document};
+use crate::refusal::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new().route("/api/functions", get(list)).route("/api/function", get(show))
@@ -36,7 +37,7 @@ struct Named {
 
 /// The functions for the key of `iono`, which deploys them. `None` without a key, or if it is the connected account.
 async fn of_terminal(portal: &Portal, connected: Address) -> Result<Option<Functions>> {
-    match portal.terminal_account()?.filter(|key| *key != connected) {
+    match portal.machine.terminal_account()?.filter(|key| *key != connected) {
         Some(key) => Functions::of(&portal.reader(key).await?).map(Some),
         None => Ok(None),
     }
@@ -55,7 +56,8 @@ async fn show(
     Reader(client): Reader,
     Query(Named { name }): Query<Named>,
 ) -> Answered<FunctionDetails> {
-    let (functions, account) = (Functions::of(&client)?, client.address().await?);
+    let functions = Functions::of(&client)?;
+    let account = client.address().await?;
     let terminal = of_terminal(&portal, account).await?;
     // A name without an owner may be that of either account's function.
     let id = match (functions.find(&name).await, &terminal) {
@@ -121,7 +123,7 @@ pub(super) async fn withdraw_budgets(client: &Client, job: &Job, id: B256) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::portal::action::Action;
+    use crate::page::action::Action;
 
     #[test]
     fn no_request_names_a_file_or_runs_a_command_of_the_terminal() {

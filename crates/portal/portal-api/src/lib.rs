@@ -1,0 +1,13 @@
+//! The two servers with which `iono` offers the client to other programs on its machine.
+//!
+//! - [`page`] is `iono portal`. It answers the portal's page, and a browser's wallet signs.
+//! - [`rest`] is `iono serve`. It answers scripts, and the key of `iono` signs within a spending limit.
+//!
+//! Both listen on the loopback address only, behind the checks of `iono-portal`.
+
+mod job_files;
+mod listener;
+mod manifest_input;
+pub mod page;
+mod refusal;
+pub mod rest;

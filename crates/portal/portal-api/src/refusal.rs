@@ -1,0 +1,46 @@
+//! A failure of the client as an HTTP response, with the document that `iono --json` writes for it.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use iono_client::{Error, ErrorKind};
+use iono_http::ErrorResponse;
+use serde::Serialize;
+
+/// What a handler returns.
+pub(crate) type Answered<T> = Result<Json<T>, Refusal>;
+
+/// Lets a handler pass on an error of the client with `?`.
+pub(crate) struct Refusal {
+    status: StatusCode,
+    document: ErrorDocument,
+}
+
+#[derive(Serialize)]
+struct ErrorDocument {
+    error: Error,
+}
+
+impl Refusal {
+    pub(crate) fn new(status: StatusCode, error: Error) -> Self {
+        Self { status, document: ErrorDocument { error } }
+    }
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        let status = match error.kind {
+            ErrorKind::Usage | ErrorKind::Manifest => StatusCode::BAD_REQUEST,
+            ErrorKind::NotFound => StatusCode::NOT_FOUND,
+            ErrorKind::Rpc | ErrorKind::Provider | ErrorKind::Timeout => StatusCode::BAD_GATEWAY,
+            _ => StatusCode::CONFLICT,
+        };
+        Self::new(status, error)
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        ErrorResponse::json(self.status, &self.document).into_response()
+    }
+}

@@ -1,0 +1,53 @@
+//! The token that shows a request to come from the owner of the machine's key.
+
+use std::path::Path;
+
+use alloy::primitives::{B256, keccak256};
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+use iono_client::{Error, ErrorKind, Result, files};
+
+use crate::refusal::Refusal;
+
+const MIN_TOKEN_BYTES: usize = 16;
+
+/// Only the token's hash is compared, so that the time of a comparison tells nothing about the token.
+#[derive(Clone, Copy)]
+pub(super) struct BearerToken {
+    hash: B256,
+}
+
+impl BearerToken {
+    /// Reads the token from a file, which gets a random one if it is missing.
+    pub(super) fn load_or_create(file: &Path) -> Result<Self> {
+        if !file.exists() {
+            let token = B256::from(rand::random::<[u8; 32]>());
+            files::write_private(file, format!("{token:x}\n").as_bytes())?;
+        }
+        let text = files::read_text(file, ErrorKind::Setup)?;
+        let token = text.trim();
+        if token.len() < MIN_TOKEN_BYTES {
+            let why = format!("the token in {} has fewer than {MIN_TOKEN_BYTES} characters", file.display());
+            return Err(Error::new(ErrorKind::Setup, why).hint("delete the file to get a random one"));
+        }
+        Ok(Self { hash: keccak256(token) })
+    }
+
+    fn is_in(self, headers: &HeaderMap) -> bool {
+        let value = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
+        let Some((scheme, token)) = value.and_then(|value| value.split_once(' ')) else { return false };
+        scheme.eq_ignore_ascii_case("bearer") && keccak256(token.trim()) == self.hash
+    }
+}
+
+pub(super) async fn authorise(State(token): State<BearerToken>, request: Request, next: Next) -> Response {
+    if token.is_in(request.headers()) {
+        return next.run(request).await;
+    }
+    let error = Error::new(ErrorKind::Setup, "the token is missing or wrong")
+        .hint("send `Authorization: Bearer` with that of IONO_HOME/serve/token");
+    let challenge = [(header::WWW_AUTHENTICATE, "Bearer")];
+    (challenge, Refusal::new(StatusCode::UNAUTHORIZED, error)).into_response()
+}
