@@ -6,6 +6,7 @@ mod bindings;
 mod contracts;
 mod devnet;
 mod documentation;
+mod layout;
 mod levels;
 mod manifests;
 mod modules;
