@@ -12,5 +12,5 @@ pub use accept::accept;
 pub use client::client_of;
 pub use counts::{Counts, Permit};
 pub use networks::{DOCUMENTATION_NETWORKS, Ipv4Network, PRIVATE_NETWORKS, is_in_private_network};
-pub use public::{PrivateAddress, RESERVED_V4, is_public, refuse_private, resolve_public};
+pub use public::{PrivateAddress, is_public, refuse_private, resolve_public};
 pub use udp::connect_udp;

@@ -9,23 +9,6 @@ use crate::networks::{DOCUMENTATION_NETWORKS, is_in_private_network};
 #[cfg(test)]
 mod tests;
 
-/// IPv4 networks that the internet does not route (IANA's special-purpose registry), with their prefix lengths.
-pub const RESERVED_V4: [([u8; 4], u32); 13] = [
-    ([0, 0, 0, 0], 8),
-    ([10, 0, 0, 0], 8),
-    ([100, 64, 0, 0], 10),
-    ([127, 0, 0, 0], 8),
-    ([169, 254, 0, 0], 16),
-    ([172, 16, 0, 0], 12),
-    ([192, 0, 0, 0], 24),
-    ([192, 0, 2, 0], 24),
-    ([192, 168, 0, 0], 16),
-    ([198, 18, 0, 0], 15),
-    ([198, 51, 100, 0], 24),
-    ([203, 0, 113, 0], 24),
-    ([224, 0, 0, 0], 3),
-];
-
 /// Whether an address is one of the internet: not private, loopback, link-local, multicast or otherwise reserved.
 #[must_use]
 pub fn is_public(address: IpAddr) -> bool {

@@ -86,5 +86,3 @@ impl IdentityError {
         Self::Invalid { what: what.into(), why: why.into() }
     }
 }
-
-pub use iono_time::unix_now;

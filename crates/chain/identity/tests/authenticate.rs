@@ -15,9 +15,9 @@ use alloy::signers::local::PrivateKeySigner;
 use iono_identity::authorisation::{EXTENSION_OID, Envelope};
 use iono_identity::{
     Authenticator, ClientIdentity, Domain, IdentityError, IdentityRequest, Need, Refusal, UnsignedIdentity,
-    unix_now,
 };
 use iono_primitives::{LeaseId, WalletId};
+use iono_time::unix_now;
 use memory_access::MemoryAccess;
 use rcgen::{CertificateParams, CustomExtension, KeyPair};
 

@@ -5,7 +5,7 @@ mod body;
 mod caller;
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,10 +74,4 @@ async fn serve_connection(connection: Connection, tls: Arc<ServerConfig>, routes
     let key = connection.client_certificate().and_then(|certificate| Pin::of_certificate(certificate));
     let key = key.ok_or_else(|| io::Error::other("no certificate"))?;
     connection.serve(routes.layer(Extension(Caller(key))), PROTOCOL).await
-}
-
-/// An IPv4 address, or the /64 of an IPv6 address.
-#[must_use]
-pub fn client_of(peer: SocketAddr) -> IpAddr {
-    iono_net::client_of(peer.ip())
 }
