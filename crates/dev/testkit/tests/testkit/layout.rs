@@ -18,7 +18,7 @@ const GROUPS: [(&str, &[&str]); 13] = [
     ("daemon", &["base", "chain", "slark"]),
     ("clients", &["base", "chain", "puzzles", "market", "slark"]),
     ("usage", &["base", "chain", "clients"]),
-    ("storage", &["base", "chain", "clients", "usage"]),
+    ("storage", &["base", "clients", "usage"]),
     ("functions", &["base", "chain", "market", "hosting", "clients"]),
     ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions"]),
     ("dev", &["base", "chain", "market", "slark"]),
