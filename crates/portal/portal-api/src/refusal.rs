@@ -1,4 +1,4 @@
-//! A failure of the client as an HTTP response, with the document that `iono --json` writes for it.
+//! A failure of the client as an HTTP response, with the document that a command writes for it with `--json`.
 
 use axum::Json;
 use axum::http::StatusCode;

@@ -69,7 +69,9 @@ fn modules(src: &Path) -> BTreeMap<Module, String> {
             let path = entry.unwrap().path();
             if path.is_dir() && path != src.join("bin") {
                 folders.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
+            } else if path.extension().is_some_and(|extension| extension == "rs")
+                && !path.ends_with("tests.rs")
+            {
                 let relative = path.strip_prefix(src).unwrap().with_extension("");
                 let mut module: Module =
                     relative.iter().map(|part| part.to_str().unwrap().to_owned()).collect();
