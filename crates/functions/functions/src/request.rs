@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256, Bytes};
-use iono_bindings::IFunctionBook::{self, CallEnded, Requested};
+use iono_bindings::IFunctionBook::{self, CallEnded, FunctionBook_NotOpen, Requested};
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
+use iono_time::Backoff;
 
 use crate::function::Function;
 use crate::result::CallResult;
@@ -13,6 +14,8 @@ use crate::result::CallResult;
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// How many blocks are read again, since an RPC may be late with their logs.
 const OVERLAP_BLOCKS: u64 = 12;
+/// How long a node's transaction may take to reach a block: two minutes, which are ten blocks of Ethereum.
+const WAIT_FOR_NODE: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(120);
 
 impl Function {
     /// Calls the function by a transaction, and waits for the call's end. The account's own budget pays, unless
@@ -45,6 +48,7 @@ async fn wait_for_end(
 ) -> Result<CallEnded> {
     let client = function.client();
     let mut from_block = requested_in;
+    let mut waits_for_node = WAIT_FOR_NODE.start();
     loop {
         let (head, now) = client.chain().head().await?;
         if let Some(ended) = find_end(function, request.call, from_block).await? {
@@ -57,7 +61,13 @@ async fn wait_for_end(
             if let Some(ended) = find_end(function, request.call, requested_in).await? {
                 return Ok(ended);
             }
-            expiry?;
+            if let Err(error) = expiry {
+                // The estimate of gas sees a node's pending transaction, whose event comes only with the next block.
+                let node_was_first = error.is_revert::<FunctionBook_NotOpen>();
+                if !(node_was_first && waits_for_node.wait().await) {
+                    return Err(error);
+                }
+            }
         }
         from_block = from_block.max(head.saturating_sub(OVERLAP_BLOCKS));
         tokio::time::sleep(POLL_INTERVAL).await;
