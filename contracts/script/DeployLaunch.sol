@@ -16,7 +16,7 @@ import {DeployRoles} from "./DeployRoles.sol";
 /// @notice `iono admin deploy` passes them from the plan as LAUNCH, the ABI encoding of a `Launch`. Each step can be
 ///         repeated.
 abstract contract DeployLaunch is DeployRoles {
-    /// `crates/launch` has the same.
+    /// `crates/clients/launch` has the same.
     struct Launch {
         address[] accounts;
         uint256[] balances; // wei

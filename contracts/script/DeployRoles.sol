@@ -10,7 +10,7 @@ import {Parameters} from "./Parameters.sol";
 
 /// @title  DeployRoles: creates the roles of the AccessManager, and moves the deployer's to ADMIN
 abstract contract DeployRoles is Deployer, Parameters {
-    /// `ROLES` in crates/client has the same numbers and names.
+    /// `ROLES` in crates/clients/client has the same numbers and names.
     uint64 private constant ADMINISTRATOR = 0;
     /// Suspends and bars providers, and sets their measured attributes.
     uint64 internal constant VERIFIER = 1;

@@ -3,7 +3,7 @@ pragma solidity ^0.8.37;
 
 /// @title  Types: packed words of orders, bids, leases and profiles, and the types around them
 /// @notice Fields are listed from the least significant bit up. `contracts/src/lib/<Name>Word.sol` packs and reads each
-///         word. `crates/bindings/src/words.rs` does the same in Rust, and a differential test compares the two.
+///         word. `crates/chain/bindings/src/words.rs` does the same in Rust, and a differential test compares the two.
 ///
 ///         Resources  cpu 32 (millicores) | memory 32 (MiB) | storage 32 (MiB) | gpus 8 | gpuTier 8 (0 none, 1–10) |
 ///                    storageClass 8 (0 any, 1 HDD, 2 SSD, 3 NVMe) | endpoints 8 | gpuModel 128 (ASCII, left-aligned)

@@ -5,7 +5,7 @@ import {Result} from "../interfaces/IMatchTaskManager.sol";
 import {Order0, Order1} from "../lib/OrderWord.sol";
 import {OrderState} from "../lib/Types.sol";
 
-/// @title  MatchMessage: leaves and root that operators sign (see IMatchTaskManager); same as `crates/quorum`
+/// @title  MatchMessage: leaves and root that operators sign (see IMatchTaskManager); same as `crates/market/quorum`
 library MatchMessage {
     bytes32 private constant ROOT_TYPEHASH = keccak256("MatchRoot(uint256 closeBlock,uint256 setEra,bytes32 root)");
     bytes32 private constant MATCH_TYPEHASH =

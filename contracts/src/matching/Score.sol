@@ -5,7 +5,7 @@ import {BidWord} from "../lib/BidWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {Bid, Profile} from "../lib/Types.sol";
 
-/// @title  Score: integer score of a bid for an order (SP-12); same as `crates/matching`
+/// @title  Score: integer score of a bid for an order (SP-12); same as `crates/market/matching`
 /// @notice score = Σ weight × component over the eight components below, each 0 to 10,000. The weights sum to 10,000, so
 ///         a score is at most 100,000,000. All divisions round down. Inputs are the weights word (IMatchPolicy), the
 ///         order's maxRate and region, the bid word and the seed; nothing else.

@@ -8,7 +8,7 @@ import {EraRules} from "../interfaces/IRewardRules.sol";
 import {BP} from "../lib/Bill.sol";
 
 /// @title  RewardMath: rewards and penalties of a provider's era, in wei (SP-5, SP-6, SP-8, SP-49, SP-50)
-/// @notice `crates/rewards/src/math.rs` computes the same; a test compares them on random records.
+/// @notice `crates/slark/rewards/src/math.rs` computes the same; a test compares them on random records.
 library RewardMath {
     /// Fields of a provider's attributes (layout in Types.sol).
     uint256 private constant COMPUTE_MASK = 0x3;

@@ -8,8 +8,8 @@ import {Profile} from "../../src/lib/Types.sol";
 import {Eligibility} from "../../src/matching/Eligibility.sol";
 
 /// @title  EligibilityReplay: compares eligibility for random providers and orders with the Rust implementation
-/// @notice `crates/matching/tests/differential` writes files of records and runs this test on them. Without files in
-///         the environment the test does nothing. A record is 32-byte words: word 0 of the order, its list of
+/// @notice `crates/market/matching/tests/differential` writes files of records and runs this test on them. Without
+///         files in the environment the test does nothing. A record is 32-byte words: word 0 of the order, its list of
 ///         providers, the profile, the light node or zero, then the expected reason: its length in bytes and two words
 ///         of text. A difference reverts with the record's number.
 contract EligibilityReplayTest is Test {

@@ -11,8 +11,8 @@ import {OrderBook} from "../../src/market/OrderBook.sol";
 import {Built} from "../Built.sol";
 
 /// @title  Replay: places and resolves bids for random orders and compares the results with the Rust implementation
-/// @notice `crates/matching/tests/differential` writes files of records and runs this test on them. Without files in
-///         the environment the test does nothing. A record is 32-byte words: weights, seed, word 0 and word 1 of the
+/// @notice `crates/market/matching/tests/differential` writes files of records and runs this test on them. Without
+///         files in the environment the test does nothing. A record is 32-byte words: weights, seed, word 0 and word 1 of the
 ///         order, number of bids, then per bid its profile, rate << 32 | fizz and its outcome (0 new, 1 replaces, 2
 ///         outbid), then the winner's word, its score, and the keccak256 of all stored bids in the order of their
 ///         slots. A difference reverts with the order's number.

@@ -8,7 +8,8 @@ import {ProfileFlags, Terms} from "../../src/lib/Types.sol";
 import {EraBase} from "./EraBase.sol";
 
 /// @title  PaperTables: the papers' tables and worked figures of tiers and rewards, by feature id
-/// @notice Those of penalties are in Penalties.t.sol, those of measurements and emission schedules in crates/rewards.
+/// @notice Those of penalties are in Penalties.t.sol, those of measurements and emission schedules in
+///         crates/slark/rewards.
 contract PaperTablesTest is EraBase {
     /// The paper's prose says "meeting or exceeding" and its table ">"; the table counts. Only a stake may equal its
     /// bound, as for bids (SP-3).
