@@ -41,7 +41,7 @@ pub(crate) fn read(path: &Path) -> Result<Zeroizing<String>, IdentityError> {
     text(path, &bytes(path)?)
 }
 
-/// Reads a file with a user's key or phrase, in any encoding that [`read_any_encoding`] supports.
+/// Reads a file with a user's key or phrase, in any encoding that `read_any_encoding` supports.
 ///
 /// # Errors
 /// [`IdentityError`] when the file cannot be read, is too large or is not text. The error does not contain the

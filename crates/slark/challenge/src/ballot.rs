@@ -35,7 +35,7 @@ pub enum Vote {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Receipt {
-    /// The operator's nonce: [`nonce`](crate::nonce) for an answer, [`heartbeat_nonce`](crate::heartbeat_nonce)
+    /// The operator's nonce: one of [`nonces`](crate::nonces) for an answer, [`heartbeat_nonce`](crate::heartbeat_nonce)
     /// for a heartbeat.
     pub nonce: B256,
     /// Hash of the answer; zero for a heartbeat.

@@ -1,5 +1,5 @@
 //! The orders and leases that this host knows, from the chain's events and its own decisions. Applying events is
-//! idempotent ([`apply`]); a re-org is rolled back ([`rollback`]). Changes are stored as [`documents`] in the same
+//! idempotent ([`apply`]); a re-org is rolled back (`rollback`). Changes are stored as `documents` in the same
 //! transaction as the follower's cursor.
 
 pub mod apply;
