@@ -1,5 +1,5 @@
 //! A simulated year of rewards with the rules of a default deployment, and the gas of eras. Writes the curves of
-//! docs/rewards.md.
+//! docs/concepts/rewards.md.
 
 mod chart;
 mod providers;
@@ -37,7 +37,7 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let terms = deployed_terms().await?;
     let mut economy = Economy::new(&terms, PROVIDERS, DELEGATORS);
     let eras: Vec<_> = (0..ERAS).map(|_| economy.run_era()).collect();
-    write_charts(&repo_root()?.join("docs/rewards"), &terms, &eras)?;
+    write_charts(&repo_root()?.join("docs/concepts/rewards"), &terms, &eras)?;
     let mut figures = figures(&terms, &eras);
     figures.push(
         Figure::new("economy_unaccounted", "SPON in no account", economy.unaccounted() as f64, "wei")

@@ -46,7 +46,7 @@ pub(crate) struct Figure {
     /// Values of the single runs, if there were several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) runs: Vec<f64>,
-    /// Whether `docs/bench.md` leaves it out, since another row has its value.
+    /// Whether `docs/reference/bench.md` leaves it out, since another row has its value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_detail: bool,
 }

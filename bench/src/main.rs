@@ -1,6 +1,6 @@
 //! `make bench`: measures the project's performance goals, prints each figure beside its bound and writes
 //! `bench/results.json`. Machines differ, so times are compared with a baseline that alternates on the same
-//! machine. Exits with 1 when a bound is missed. See `docs/bench.md`.
+//! machine. Exits with 1 when a bound is missed. See `docs/reference/bench.md`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -49,7 +49,7 @@ use clap::{Parser, ValueEnum};
 struct Args {
     /// Parts to measure; all when left out.
     part: Vec<Part>,
-    /// File for the results, in place of `bench/results.json` and `docs/bench.md`.
+    /// File for the results, in place of `bench/results.json` and `docs/reference/bench.md`.
     #[arg(long)]
     out: Option<PathBuf>,
     /// Divides the sizes and numbers of objects of the part `storage`, to try it.
@@ -97,7 +97,7 @@ enum Part {
     NetworkTest,
     /// Checks of GPUs: the speeds of an OpenCL device, and what it shows when it answers for four cards.
     Gpu,
-    /// A simulated year of rewards, with its curves in docs/rewards; gas of claims, slashes and eras.
+    /// A simulated year of rewards, with its curves in docs/concepts/rewards; gas of claims, slashes and eras.
     Economy,
     /// Requests, CPU time and memory of a lease on a cluster, with 50 and with 200 leases.
     Cluster,

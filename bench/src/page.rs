@@ -1,4 +1,4 @@
-//! The tables of `docs/bench.md`, generated from the results.
+//! The tables of `docs/reference/bench.md`, generated from the results.
 
 use std::fs;
 use std::ops::Range;
@@ -10,7 +10,7 @@ use crate::figure::{Bound, Figure, format_number};
 use crate::results::{self, Machine, Results, Run};
 
 /// Relative to the repository's root.
-const FILE: &str = "docs/bench.md";
+const FILE: &str = "docs/reference/bench.md";
 
 /// Rewrites the page from the repository's results.
 pub(crate) fn update(root: &Path) -> Result<()> {

@@ -1,4 +1,4 @@
-# Alert rules of Prometheus for the daemons: docs/monitoring.md.
+# Alert rules of Prometheus for the daemons: docs/operating/monitoring.md.
 # A counter does not exist before its first event, which `increase` therefore misses. `unless … offset` finds it.
 groups:
   - name: ionosphere-daemons

@@ -1,4 +1,4 @@
-# /etc/patroni/config.yml: one of three Postgres servers for the index. See docs/storage-cluster.md.
+# /etc/patroni/config.yml: one of three Postgres servers for the index. See docs/operating/storage-cluster.md.
 scope: ionosphere
 name: @NAME@
 

@@ -1,6 +1,6 @@
 //! The public interfaces of each release, as lines of text, and the markets that its programs made. The binary
 //! `record` writes both for a release, and tests check that later versions stay compatible with them. The same
-//! code reads the recorded interfaces and the present ones. docs/compatibility.md has the promises.
+//! code reads the recorded interfaces and the present ones. docs/reference/compatibility.md has the promises.
 
 pub mod commands;
 pub mod contracts;

@@ -307,7 +307,7 @@ fn change(text: &str) -> Result<Change, String> {
 /// Deploy all contracts to a chain and write its address book
 ///
 /// Checks the chain, shows the cost, and sends what is missing, so it can be run again at any point. Addresses depend on
-/// the deployer alone. docs/deploy.md has the plan's keys. Without a plan, parameters come from the environment, under
+/// the deployer alone. docs/operating/deploy.md has the plan's keys. Without a plan, parameters come from the environment, under
 /// the same names in capitals.
 #[derive(Debug, Args)]
 #[command(after_help = "\

@@ -1,4 +1,4 @@
-//! `iono rewards` and `iono tier` after closed eras, with the figures of the example in docs/rewards.md.
+//! `iono rewards` and `iono tier` after closed eras, with the figures of the example in docs/concepts/rewards.md.
 
 use alloy::primitives::U256;
 use iono_bindings::IProviderRegistry;

@@ -39,7 +39,7 @@ fn every_command_has_help_with_an_example() {
     }
 }
 
-/// The commands of the table in `docs/cli.md`: `` `stake add/show`, `ps` `` are three.
+/// The commands of the table in `docs/reference/cli.md`: `` `stake add/show`, `ps` `` are three.
 fn documented_commands(page: &str) -> Vec<String> {
     let table = page.lines().skip_while(|line| !line.starts_with("| family |")).skip(2);
     let cells = table.take_while(|line| line.starts_with('|')).filter_map(|line| line.split('|').nth(2));
@@ -55,7 +55,7 @@ fn documented_commands(page: &str) -> Vec<String> {
 fn the_reference_lists_every_command() {
     let mut leaves = Vec::new();
     walk(&Person::unconfigured(), &[], &mut leaves);
-    let page = std::fs::read_to_string(crate::person::repository("docs/cli.md")).unwrap();
+    let page = std::fs::read_to_string(crate::person::repository("docs/reference/cli.md")).unwrap();
     let mut listed = documented_commands(&page);
     leaves.sort();
     listed.sort();

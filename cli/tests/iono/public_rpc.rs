@@ -74,5 +74,8 @@ async fn no_market_is_deployed_where_contracts_see_other_block_numbers() {
     let out = ann.write("book.json", "");
     let message =
         ann.fails(5, &["admin", "deploy", "--rpc", &endpoint.url(), "--out", out.to_str().unwrap()]);
-    assert!(message.contains("no order could be bid on") && message.contains("docs/deploy.md"), "{message}");
+    assert!(
+        message.contains("no order could be bid on") && message.contains("docs/operating/deploy.md"),
+        "{message}"
+    );
 }

@@ -17,7 +17,8 @@ use crate::person::{IONO, Person, quick_market};
 async fn the_manual_pays_a_voucher_and_gets_the_rest_back() {
     let devnet = quick_market().await;
     let (ann, rpc, book) = (Person::funded(&devnet), devnet.anvil.url(), devnet.book_path());
-    let guide = Guide::open("docs/usage.md", &[(RPC, &rpc), (BOOK, book.to_str().unwrap())]).unwrap();
+    let guide =
+        Guide::open("docs/concepts/usage.md", &[(RPC, &rpc), (BOOK, book.to_str().unwrap())]).unwrap();
     guide.program("cast", &paths::foundry("cast").unwrap()).unwrap();
     guide.program("iono", Path::new(IONO)).unwrap();
     let account = "ETH_KEYSTORE=$(echo $IONO_HOME/keystore/*.json) ETH_PASSWORD=$IONO_HOME/passphrase";

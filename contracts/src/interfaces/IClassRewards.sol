@@ -16,7 +16,7 @@ struct ClassStanding {
 }
 
 /// @title  ClassRewards: shares a budget 60/20/10/10 among base, GPU, VPN and rent, equally within each (ST-12)
-/// @notice It mints nothing and has no role: it pays from the SPON that is sent to it. docs/rewards.md is the manual.
+/// @notice It mints nothing and has no role: it pays from the SPON that is sent to it. See docs/concepts/rewards.md.
 ///         Invariant: its balance ≥ `reserved`, and a provider gets at most half of its fees in the last two classes.
 interface IClassRewards {
     event BudgetSet(uint256 perEra);

@@ -121,7 +121,7 @@ struct CallReport {
 }
 
 /// @title  FunctionBook: functions, their nodes, budgets and calls (SS-1, SS-3 to SS-6)
-/// @notice Immutable code without administrator. Its money is in one escrow wallet. docs/functions.md is the manual.
+/// @notice Immutable code without administrator. Its money is in one escrow wallet. See docs/guides/functions.md.
 ///         Invariant per token: that wallet's balance ≥ Σ budgets with their reserves + Σ earnings.
 interface IFunctionBook {
     event FunctionCreated(bytes32 indexed id, address indexed owner, bytes32 name);

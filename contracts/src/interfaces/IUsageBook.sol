@@ -56,7 +56,7 @@ struct SignedVoucher {
 }
 
 /// @title  UsageBook: billing by use, with funds, channels and cumulative vouchers (SR-6, SB-8)
-/// @notice Immutable code that holds no tokens. docs/usage.md is the manual.
+/// @notice Immutable code that holds no tokens. docs/concepts/usage.md is the manual.
 ///         Invariant per fund: its wallet's balance ≥ reserved = Σ (limit − paid) of its open channels.
 interface IUsageBook {
     event FundCreated(bytes32 indexed fund, address indexed owner, uint256 wallet, uint256 token);

@@ -37,7 +37,7 @@ type Bid is uint256;
 struct Spec {
     /// Totals of all services and replicas.
     Resources resources;
-    /// keccak256(salt ‖ canonical manifest); see docs/manifest.md.
+    /// keccak256(salt ‖ canonical manifest); see docs/reference/manifest.md.
     bytes32 manifestHash;
     /// Up to eight provider ids of 32 bits, lowest first, zero-terminated. The order's flags say whether they are
     /// allowed or denied.

@@ -17,7 +17,7 @@ use self::listing::Listing;
 use self::sources::Sources;
 use super::Interface;
 
-/// The crates that a user's program links. docs/compatibility.md names the same.
+/// The crates that a user's program links. docs/reference/compatibility.md names the same.
 const CLIENT_CRATES: [&str; 9] = [
     "iono_client",
     "iono_economy",

@@ -1,4 +1,4 @@
-//! Follows docs/any-wallet.md as written, with `cast` and with viem at the same time and without `iono`.
+//! Follows docs/guides/any-wallet.md as written, with `cast` and with viem at the same time and without `iono`.
 
 use std::process::Command;
 
@@ -21,7 +21,7 @@ cast send "$(jq -r .tokens.DUSD target/devnet.json)" 'faucet()'
 fn page(market: &Market, abis: &str) -> Guide {
     let (rpc, book) = (market.network.anvil.url(), market.network.book_path.to_str().unwrap());
     let replaced = [(RPC, rpc.as_str()), (BOOK, book), ("/usr/share/ionosphere/abi", abis)];
-    let guide = Guide::open("docs/any-wallet.md", &replaced).unwrap();
+    let guide = Guide::open("docs/guides/any-wallet.md", &replaced).unwrap();
     guide.program("cast", &paths::foundry("cast").unwrap()).unwrap();
     let modules = repo_root().unwrap().join("e2e/node_modules");
     assert!(modules.is_dir(), "{} is missing: run `tools/setup test`", modules.display());

@@ -1,4 +1,4 @@
-//! Launches a testnet by docs/deploy.md as written; the daemons join it by their pages. `tools/soak launch` runs it on
+//! Launches a testnet by docs/operating/deploy.md as written; the daemons join it by their pages. `tools/soak launch` runs it on
 //! Hardhat, and goes on until an era is closed.
 
 use std::path::Path;
@@ -35,7 +35,7 @@ async fn launch(anvil: &Anvil) -> AddressBook {
         ("--out", &in_repository),
         ("admin verify", "admin verify escrow"),
     ];
-    let guide = Guide::open("docs/deploy.md", &replacements).unwrap();
+    let guide = Guide::open("docs/operating/deploy.md", &replacements).unwrap();
     let commands = guide.blocks.join("\n");
     assert!(commands.lines().count() <= 10, "{commands}");
     guide.program("iono", &binary("iono").unwrap()).unwrap();
@@ -66,7 +66,7 @@ async fn fund(network: &Network, key_file: &Path) {
 }
 
 async fn matchmaker(network: &Network) -> GuideMachine {
-    let machine = GuideMachine::new(network, "matchmaker", "docs/matchmaker.md", &[]).unwrap();
+    let machine = GuideMachine::new(network, "matchmaker", "docs/operating/matchmaker.md", &[]).unwrap();
     machine.configure(&network.rpc, "").unwrap();
     machine.run(&format!("iono {}", init(network))).unwrap();
     let [key, set_up] = machine.guide.blocks.as_slice() else { panic!("the page has other blocks") };
@@ -77,7 +77,7 @@ async fn matchmaker(network: &Network) -> GuideMachine {
 }
 
 async fn provider(network: &Network, provider: &mut TestProvider) -> GuideMachine {
-    let machine = GuideMachine::new(network, "provider", "docs/provider.md", &[]).unwrap();
+    let machine = GuideMachine::new(network, "provider", "docs/operating/provider.md", &[]).unwrap();
     machine.configure_as(provider).unwrap();
     let [keys, set_up, status, ..] = machine.guide.blocks.as_slice() else {
         panic!("the page has other blocks")
@@ -109,7 +109,7 @@ async fn slark_node(network: &Network, operator: u32) -> GuideMachine {
         ("enter 2", &format!("enter {operator}")),
         ("anchor 2", &format!("anchor {operator}")),
     ];
-    let machine = GuideMachine::new(network, "slark", "docs/slark-node.md", &replaced).unwrap();
+    let machine = GuideMachine::new(network, "slark", "docs/operating/slark-node.md", &replaced).unwrap();
     let edits = format!(
         r#"s/^# listen = .*/listen = "{listen}"/; s/^# private_addresses/private_addresses/; s/^# transfer_mib.*/transfer_mib = 16/"#
     );

@@ -28,7 +28,7 @@ async fn a_contract_gets_prices_and_a_liar_is_unpaid_and_slashed() {
 async fn follow_the_guide(guest: Option<Vec<u8>>) {
     let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
     let (rpc, book) = (net.network.anvil.url(), net.network.book_path.display().to_string());
-    let guide = Guide::open("docs/functions.md", &[(RPC, &rpc), (BOOK, &book)]).unwrap();
+    let guide = Guide::open("docs/guides/functions.md", &[(RPC, &rpc), (BOOK, &book)]).unwrap();
     guide.program("iono", &binary("iono").unwrap()).unwrap();
     std::os::unix::fs::symlink(net.owner.home(), guide.folder().join("home")).unwrap();
     if let Some(guest) = guest {

@@ -37,7 +37,7 @@ pub(crate) async fn follow_guide(page: &'static str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_of_jobs_works_as_written() {
-    follow_guide("docs/jobs.md").await;
+    follow_guide("docs/guides/jobs.md").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

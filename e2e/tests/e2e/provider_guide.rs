@@ -39,7 +39,8 @@ async fn the_providers_guide_works_as_written() {
         ("sweep 3", "sweep 1"),
         ("undelegate 3", "undelegate 1"),
     ];
-    let machine = GuideMachine::new(&network, "provider", "docs/provider.md", &replacements).unwrap();
+    let machine =
+        GuideMachine::new(&network, "provider", "docs/operating/provider.md", &replacements).unwrap();
     machine.configure_as(&provider).unwrap();
     let (guide, etc) = (&machine.guide, machine.root().join("etc/ionosphere").display().to_string());
     std::fs::copy(&network.book_path, guide.folder().join("addresses.json")).unwrap();

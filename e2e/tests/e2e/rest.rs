@@ -9,7 +9,7 @@ use crate::jobs::{follow_guide, in_lease, read};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_of_rest_works_as_written() {
-    follow_guide("docs/rest.md").await;
+    follow_guide("docs/reference/rest.md").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,7 +45,7 @@ async fn stock_clients_work_through_two_servers_and_a_restart() {
     let mut servers =
         [S3Server::start(&storage.owner).await.unwrap(), S3Server::start(&other).await.unwrap()];
     let port = format!("--port {}", servers[0].url.rsplit(':').next().unwrap());
-    let guide = Guide::open("docs/s3.md", &[("--port 7430", &port)]).unwrap();
+    let guide = Guide::open("docs/guides/s3.md", &[("--port 7430", &port)]).unwrap();
     guide.program("iono", &binary("iono").unwrap()).unwrap();
 
     for section in ["Clients", "Files by hash"] {

@@ -152,7 +152,7 @@ impl Sharing {
     }
 
     async fn the_manual_works(&self) {
-        let guide = Guide::open("docs/sharing.md", &[]).unwrap();
+        let guide = Guide::open("docs/guides/sharing.md", &[]).unwrap();
         guide.program("iono", &binary("iono").unwrap()).unwrap();
         let home = self.storage.owner.home().display();
         let commands = format!("export IONO_HOME='{home}' no_proxy='*'\n{}", guide.blocks.join("\n"));

@@ -119,7 +119,7 @@ async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
     let (_, message) = storage.owner.expect_failure(&["storage", "ls"]).await.unwrap();
     assert!(message.contains("iono storage init"), "{message}");
     let guide = Guide::open(
-        "docs/storage.md",
+        "docs/guides/storage.md",
         &[("INDEXER", &format!("{} --max-price {PRICE}", storage.indexer.endpoint))],
     )
     .unwrap();

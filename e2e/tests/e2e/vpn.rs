@@ -53,7 +53,7 @@ async fn four_clients_download_and_pay_what_they_count_and_leave_no_trace() {
 async fn the_guide_works_as_written() {
     let net = VpnNetwork::start(Network::start().await.unwrap(), "0.02").await.unwrap();
     let guide = Guide::open(
-        "docs/vpn.md",
+        "docs/guides/vpn.md",
         &[("buy 3", "buy 1"), ("example.com", SITE_NAME), (" --region eu-west", "")],
     )
     .unwrap();

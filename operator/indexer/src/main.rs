@@ -1,5 +1,5 @@
 //! `indexer`: orders the commits of vaults, chooses their holders, and audits, repairs and pays them. It cannot read
-//! names or content, and its database can be rebuilt from the holders. docs/storage-nodes.md says how to run it.
+//! names or content, and its database can be rebuilt from the holders. docs/operating/storage-nodes.md says how to run it.
 //!
 //! # Where to read what
 //! Begin with [`round`]: it has all of a vault's work in its order.

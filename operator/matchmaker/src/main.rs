@@ -1,6 +1,6 @@
 //! `matchmaker`: a keeper that resolves each order as soon as its seed exists and earns the match fee. With a BLS
 //! key it is also an operator of the quorum, which matches many orders in one transaction. It cannot choose the
-//! winner, which is a pure function of the chain's storage and the seed. See docs/matchmaker.md.
+//! winner, which is a pure function of the chain's storage and the seed. See docs/operating/matchmaker.md.
 
 mod api;
 mod args;

@@ -1,5 +1,5 @@
 //! `storage-node`: a holder. It keeps pieces and journals of vaults, which it cannot read, and redeems their rent for
-//! its provider. docs/storage-nodes.md says how to run it.
+//! its provider. docs/operating/storage-nodes.md says how to run it.
 //!
 //! # Where to read what
 //! A holder answers the requests in [`api`], and does the rest in each [`round`].

@@ -1,4 +1,4 @@
-//! The requests of users. docs/vpn-exit.md lists them.
+//! The requests of users. docs/operating/vpn-exit.md lists them.
 
 mod devices;
 

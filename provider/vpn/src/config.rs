@@ -88,7 +88,7 @@ impl ExitSettings {
     pub(crate) fn require_enabled(&self) -> Result<()> {
         ensure!(
             self.enabled,
-            "the exit is off: read \"What you risk\" in docs/vpn-exit.md, then set exit.enabled"
+            "the exit is off: read \"What you risk\" in docs/operating/vpn-exit.md, then set exit.enabled"
         );
         ensure!(
             !self.outgoing_ipv4.is_unspecified(),

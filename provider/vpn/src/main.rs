@@ -1,5 +1,5 @@
 //! `vpn-node`: an exit. It passes the traffic of users' devices to the internet, and bills it by the byte. See
-//! docs/vpn-exit.md.
+//! docs/operating/vpn-exit.md.
 //!
 //! A user pays with a pass, which is a channel of `UsageBook`. The rules about money do no I/O: [`admission`] decides
 //! which passes the exit takes, [`record`] how much a pass may use and what it owes, and [`claim`] when the exit redeems

@@ -1,6 +1,6 @@
 //! `slark`: checks that providers have the hardware that they registered, and that they are online. Each hour the
 //! operators challenge a part of the providers, count their votes, and report the results to `ChallengeManager`. After
-//! each era they sign its records, from which rewards and tiers follow. See docs/slark-node.md.
+//! each era they sign its records, from which rewards and tiers follow. See docs/operating/slark-node.md.
 
 mod admission;
 mod anchor;

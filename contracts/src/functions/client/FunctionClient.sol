@@ -4,7 +4,7 @@ pragma solidity ^0.8.20;
 import {CallStatus, IFunctionBook} from "../../interfaces/IFunctionBook.sol";
 
 /// @title  FunctionClient: inherit it to call functions from a contract
-/// @notice Call `request`, and implement `onResult`. docs/functions.md has an example.
+/// @notice Call `request`, and implement `onResult`. docs/guides/functions.md has an example.
 abstract contract FunctionClient {
     IFunctionBook public immutable FUNCTION_BOOK;
     /// @notice The account whose budget for this contract pays.

@@ -53,7 +53,7 @@ impl Account for Executor {
 
 /// The error for an operation that no proposal can contain.
 pub fn not_by_vote() -> Error {
-    Error::new(ErrorKind::Usage, "a vote cannot do this").hint("docs/governance.md lists what it can")
+    Error::new(ErrorKind::Usage, "a vote cannot do this").hint("docs/guides/governance.md lists what it can")
 }
 
 /// Fails unless the timelock or the contract of amendments is an administrator.

@@ -11,7 +11,7 @@ use crate::step::Plan;
 /// The result type of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/cli.md lists
+/// The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists
 /// them).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "snake_case")]

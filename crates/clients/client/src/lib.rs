@@ -2,7 +2,7 @@
 //!
 //! A [`Client`] places an order for a [`Manifest`], and gives handles of an [`Order`] or a [`Lease`]. Operations
 //! return typed results or an [`Error`], report progress as [`Event`]s, and can run in `tokio::spawn`. The modules
-//! [`chain`] and [`tx`] reach the contracts directly. `docs/client.md` is the manual.
+//! [`chain`] and [`tx`] reach the contracts directly. `docs/guides/client.md` is the manual.
 //!
 //! ```no_run
 #![doc = include_str!("../examples/rent.rs")]

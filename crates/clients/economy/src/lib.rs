@@ -1,5 +1,5 @@
 //! The optional parts of a market: the exchange, committees with their cases, the council, and locked allocations.
-//! `docs/exchange.md` and `docs/committees.md` are the manual.
+//! `docs/guides/exchange.md` and `docs/guides/committees.md` are the manual.
 //!
 //! All operations are methods of [`Economy`], which acts for the account of an [`iono_client::Client`]. Amounts in
 //! arguments are whole tokens, such as `"12.5"`. Most operations that send transactions return [`Sent`]: their result

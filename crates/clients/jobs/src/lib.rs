@@ -1,4 +1,4 @@
-//! Runs commands on rented machines: one, an array of tasks, or one on each node of a cluster. `docs/jobs.md` is the
+//! Runs commands on rented machines: one, an array of tasks, or one on each node of a cluster. `docs/guides/jobs.md` is the
 //! manual.
 //!
 //! A [`JobSpec`] says what to run, on what, and for how much. A [`JobStore`] saves it as a [`Job`], and [`Job::run`]

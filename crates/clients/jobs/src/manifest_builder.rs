@@ -1,7 +1,7 @@
 //! Builds the manifest of a lease with one service, for jobs and for services from templates.
 //!
 //! The result is the text of a `deploy.yaml`, since that is what the client takes and what the portal lets a tenant
-//! edit. So the rules and messages for a tenant's own file apply to it too. `docs/manifest.md` describes the keys.
+//! edit. So the rules and messages for a tenant's own file apply to it too. `docs/reference/manifest.md` describes the keys.
 
 mod document;
 

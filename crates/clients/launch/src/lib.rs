@@ -1,5 +1,5 @@
 //! Launches a market from a plan, says what one lacks, prepares the verification of its sources, and finds its address book
-//! (docs/deploy.md). The repository's Foundry script decides which transactions are missing; they are sent from here, with
+//! (docs/operating/deploy.md). The repository's Foundry script decides which transactions are missing; they are sent from here, with
 //! the gas that the chain's node estimates.
 
 // Each error says what failed and what to do; its kind is the exit code of `iono`.

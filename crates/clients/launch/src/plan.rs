@@ -134,7 +134,7 @@ impl Plan {
                 ErrorKind::Usage,
                 format!("{} is no plan: {}", path.display(), error.to_string().trim()),
             )
-            .hint("docs/deploy.md has its keys")
+            .hint("docs/operating/deploy.md has its keys")
         })
     }
 }

@@ -35,7 +35,7 @@ pub(crate) async fn check_chain(chain: &Chain) -> Result<()> {
     let refuse = |why: &str| {
         let message = format!("no market can run on chain {}: {why}", chain.book.chain_id);
         Err(Error::new(ErrorKind::Refused, message)
-            .hint("nothing was sent; docs/deploy.md says which chains work"))
+            .hint("nothing was sent; docs/operating/deploy.md says which chains work"))
     };
     let mut lacks = Vec::new();
     let followed = chain.block_number().await?;

@@ -38,7 +38,7 @@ pub struct Guide {
 }
 
 impl Guide {
-    /// Opens a page such as `docs/tenant.md`. `replaced` has pairs of a text in the commands and its replacement.
+    /// Opens a page such as `docs/guides/tenant.md`. `replaced` has pairs of a text in the commands and its replacement.
     ///
     /// # Errors
     /// When the page does not exist or has no commands to run.

@@ -1,5 +1,5 @@
 //! Deploys and calls trusted functions on Ionosphere. `iono fn` and `iono db` are built on it, and
-//! `docs/functions.md` is the manual.
+//! `docs/guides/functions.md` is the manual.
 //!
 //! Several providers, the *nodes*, run a function's code, and a result counts when more than two thirds of them
 //! agree. A *budget* in the contract `FunctionBook` pays for the calls.

@@ -1,4 +1,4 @@
-//! The operations of `POST /v1/functions/{version}/{operation}` at a provider. docs/rounds.md lists them.
+//! The operations of `POST /v1/functions/{version}/{operation}` at a provider. docs/concepts/rounds.md lists them.
 
 use alloy::primitives::{B256, Bytes, U256};
 use iono_rounds::{Account, Call, Domain, NodeSet, Packet, Signature, Status};

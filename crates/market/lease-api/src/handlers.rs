@@ -140,7 +140,7 @@ pub(crate) async fn events(
     Ok(ndjson::respond(events, open))
 }
 
-/// Runs a command over a WebSocket (docs/lease-api.md has the frames).
+/// Runs a command over a WebSocket (docs/reference/lease-api.md has the frames).
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/shell", tag = "lease",
     params(("lease" = u64, Path), ("service" = String, Query), ("replica" = Option<u32>, Query),
         ("cmd" = Vec<String>, Query, description = "once per word"), ("tty" = Option<bool>, Query),

@@ -29,7 +29,7 @@ mod tests {
         info(
             title = "Ionosphere lease API",
             version = "1",
-            description = "A lease's interface at its provider. Callers show a client certificate that a wallet authorised; docs/lease-api.md says how one is made.",
+            description = "A lease's interface at its provider. Callers show a client certificate that a wallet authorised; docs/reference/lease-api.md says how one is made.",
             license(name = "Apache-2.0", identifier = "Apache-2.0")
         ),
         servers(),

@@ -17,7 +17,8 @@ pub(crate) struct ManifestBody;
 
 impl PartialSchema for ManifestBody {
     fn schema() -> RefOr<Schema> {
-        let description = "The canonical manifest (docs/manifest.md), byte for byte as it was hashed";
+        let description =
+            "The canonical manifest (docs/reference/manifest.md), byte for byte as it was hashed";
         ObjectBuilder::new().schema_type(Type::Object).description(Some(description)).into()
     }
 }

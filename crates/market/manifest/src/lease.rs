@@ -1,5 +1,5 @@
 //! The manifest that the tenant sends to the provider: every service with its image, ports, volumes and secrets.
-//! Field names are those of the canonical JSON (`docs/manifest.md`), where only the fields of later
+//! Field names are those of the canonical JSON (`docs/reference/manifest.md`), where only the fields of later
 //! versions are optional.
 
 use std::collections::BTreeMap;

@@ -5,7 +5,7 @@
 //!                              └─ resolve(secrets) ─▶ LeaseManifest (off chain: canonical bytes; on chain: salted hash)
 //! ```
 //!
-//! Files in ICL 1.0 and in Akash's SDL 2.0 and 2.1 work unchanged. `docs/manifest.md` specifies the format, the
+//! Files in ICL 1.0 and in Akash's SDL 2.0 and 2.1 work unchanged. `docs/reference/manifest.md` specifies the format, the
 //! canonical form and the hash.
 //!
 //! ```no_run

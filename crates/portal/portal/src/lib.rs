@@ -1,4 +1,4 @@
-//! The local web server's security: only the page that it serves itself may use it. See `docs/portal.md`.
+//! The local web server's security: only the page that it serves itself may use it. See `docs/guides/portal.md`.
 
 mod assets;
 mod guard;

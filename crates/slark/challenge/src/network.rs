@@ -73,7 +73,7 @@ impl Network {
         }
     }
 
-    /// The version of the rules in an era (docs/compatibility.md).
+    /// The version of the rules in an era (docs/reference/compatibility.md).
     #[must_use]
     pub fn rules(&self, era: u32) -> u32 {
         self.schedule.version(era).max(self.rules_version).max(1)
@@ -86,7 +86,7 @@ impl Network {
         provider.demand.speed.in_era(era).or(required).filter(|_| self.rules(era) >= SPEED_RULES)
     }
 
-    /// Whether the market has the second version of the rules (docs/compatibility.md). Nodes of all versions have to
+    /// Whether the market has the second version of the rules (docs/reference/compatibility.md). Nodes of all versions have to
     /// agree, so in earlier markets the first one stays.
     #[must_use]
     pub fn has_rules_2(&self) -> bool {

@@ -1,5 +1,5 @@
 //! Eras (SP-5 to SP-8, SP-46 to SP-51): their records as a pure function of the contracts' logs, and the arithmetic of
-//! `contracts/src/rewards`. Amounts are in wei of SPON. No I/O. See docs/rewards.md.
+//! `contracts/src/rewards`. Amounts are in wei of SPON. No I/O. See docs/concepts/rewards.md.
 
 mod budget;
 mod capacity;

@@ -1,4 +1,4 @@
-//! Serves a vault on loopback, as S3 and by the hashes of its objects. `docs/s3.md` is the manual.
+//! Serves a vault on loopback, as S3 and by the hashes of its objects. `docs/guides/s3.md` is the manual.
 //!
 //! The library `s3s` parses requests and checks their signatures. The module `operations` lists the operations that
 //! are served, each with the function that answers it.

@@ -1,4 +1,4 @@
-//! The owner's API for links; `docs/sharing.md` describes it. It is here because a link is encrypted on this machine.
+//! The owner's API for links; `docs/guides/sharing.md` describes it. It is here because a link is encrypted on this machine.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-// Downloads and decrypts a link. docs/sharing.md has the requests and the format. The name is only ever set as text.
+// Downloads and decrypts a link. docs/guides/sharing.md has the requests and the format. The name is only ever set as text.
 
 const BLOCK = 65536;
 const SEALED_BLOCK = BLOCK + 16;

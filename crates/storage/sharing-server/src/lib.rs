@@ -1,7 +1,7 @@
 //! The indexer's side of links and sites: their tables, and the public server that visitors reach.
 //!
 //! An indexer creates one [`Sharing`], passes its owners' requests to it, and runs [`Sharing::serve`] and
-//! [`Sharing::sweep`]. The records are those of `iono-sharing`. `docs/sharing.md` is the manual.
+//! [`Sharing::sweep`]. The records are those of `iono-sharing`. `docs/guides/sharing.md` is the manual.
 
 mod columns;
 mod failure;

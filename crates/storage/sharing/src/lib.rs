@@ -1,7 +1,7 @@
 //! Links and sites: the records that owners and indexers exchange, and the download of a link.
 //!
 //! Owners create links and sites with `iono-storage`, and an indexer serves them with `iono-sharing-server`.
-//! `docs/sharing.md` is the manual.
+//! `docs/guides/sharing.md` is the manual.
 
 mod content;
 mod download;

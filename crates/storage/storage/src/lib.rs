@@ -3,7 +3,7 @@
 //! A [`Vault`] has a wallet's objects, each with an [`ObjectName`] of the form `BUCKET/KEY`. Their bytes are encrypted
 //! on this machine, packed into **slices**, and sent to **holders**. Their names are in a **journal** of commits, which
 //! only the wallet's key can read. An **indexer** orders the commits, and chooses, audits and pays the holders from
-//! the vault's fund. The folder on this machine is only a cache. `docs/storage.md` is the manual.
+//! the vault's fund. The folder on this machine is only a cache. `docs/guides/storage.md` is the manual.
 //!
 //! | to | use |
 //! |---|---|

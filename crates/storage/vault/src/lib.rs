@@ -1,5 +1,5 @@
 //! Formats of storage: keys, encrypted objects, pieces with proofs, and the signed journal. No I/O.
-//! `docs/storage.md` is the manual.
+//! `docs/guides/storage.md` is the manual.
 
 mod change;
 mod commit;

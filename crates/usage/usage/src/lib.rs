@@ -1,5 +1,5 @@
 //! Billing by use. An owner puts money into a fund, a channel reserves some of it for one payee, and vouchers say what
-//! the channel owes. `docs/usage.md` is the manual.
+//! the channel owes. `docs/concepts/usage.md` is the manual.
 
 mod book;
 mod closing;

@@ -1,4 +1,4 @@
-//! The user's side of the VPN, and what it has in common with an exit. `docs/vpn.md` is the manual.
+//! The user's side of the VPN, and what it has in common with an exit. `docs/guides/vpn.md` is the manual.
 //!
 //! An [`Exit`] sells its machine's traffic. A user pays one exit by the byte with a [`Pass`], which is a channel of
 //! `UsageBook`. [`Vpn`] buys passes, and keeps their keys in a folder. A pass is used in one of two ways:

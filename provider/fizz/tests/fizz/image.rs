@@ -1,4 +1,4 @@
-//! `fizz` as a container, started by the command of docs/fizz.md beside the tenants' containers: volumes are
+//! `fizz` as a container, started by the command of docs/operating/fizz.md beside the tenants' containers: volumes are
 //! limited, and workloads keep running while it restarts.
 #![allow(clippy::print_stderr)]
 
@@ -48,7 +48,7 @@ impl Drop for Shared<'_> {
 
 /// The documented command with this test's folders and container name.
 fn documented(subnet: &Subnet, name: &str) -> String {
-    let docs = std::fs::read_to_string(repo_root().unwrap().join("docs/fizz.md")).unwrap();
+    let docs = std::fs::read_to_string(repo_root().unwrap().join("docs/operating/fizz.md")).unwrap();
     let start = docs.find("docker run ").unwrap();
     let command = docs[start..].replace("\\\n", " ");
     let image = format!("ionosphere/fizz:{}", env!("CARGO_PKG_VERSION"));

@@ -48,7 +48,9 @@ async fn hot_address(config: &Config, checks: &mut Vec<CheckResult>) -> Option<A
         Err(error) => {
             checks.push(failed(
                 "hot key",
-                format!("{error}; `iono wallet new` makes one, see the first hour in docs/provider.md"),
+                format!(
+                    "{error}; `iono wallet new` makes one, see the first hour in docs/operating/provider.md"
+                ),
             ));
             config.keys().ok().and_then(|keys| keystore::address(&keys.hot_key).ok().flatten())
         }

@@ -79,7 +79,7 @@ fn problems(machine: &Machine, known: &AgentAnswer) -> Vec<String> {
     if report.unlimited_image_volumes {
         problems.push(
             "leases can fill its disk through volumes that images declare: set ignore_image_defined_volumes = true in \
-             containerd's configuration, see docs/kubernetes.md"
+             containerd's configuration, see docs/operating/kubernetes.md"
                 .to_owned(),
         );
     }

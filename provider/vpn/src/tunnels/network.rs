@@ -58,7 +58,11 @@ pub(crate) fn check_machine(settings: &ExitSettings) -> Result<()> {
 fn require_forwarding(outgoing: IpAddr, setting: &str) -> Result<()> {
     UdpSocket::bind((outgoing, 0)).with_context(|| format!("{outgoing} is no address of this machine"))?;
     let value = std::fs::read_to_string(format!("/proc/sys/net/{setting}")).unwrap_or_default();
-    ensure!(value.trim() == "1", "set net.{} to 1; see docs/vpn-exit.md", setting.replace('/', "."));
+    ensure!(
+        value.trim() == "1",
+        "set net.{} to 1; see docs/operating/vpn-exit.md",
+        setting.replace('/', ".")
+    );
     Ok(())
 }
 

@@ -190,7 +190,7 @@ pub(super) fn timelock(error: &ITimelock::ITimelockErrors) -> Option<Message> {
     Some(match error {
         E::AccessControlUnauthorizedAccount(e) => (
             format!("{} lacks a role of the timelock, which only a vote gives", e.account),
-            "docs/committees.md says how the council gets its roles",
+            "docs/guides/committees.md says how the council gets its roles",
         ),
     })
 }

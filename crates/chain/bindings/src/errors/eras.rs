@@ -79,7 +79,7 @@ pub(super) fn rules(error: &IRewardRules::IRewardRulesErrors) -> Option<Message>
     let IRewardRules::IRewardRulesErrors::RewardRules_OutOfBounds(e) = error;
     Some(match e.what.as_str() {
         "fromEra" => ("a step of the schedule is in an era that has begun".to_owned(), "let it begin later"),
-        what => (format!("{what} is out of bounds"), "docs/rewards.md has the limits"),
+        what => (format!("{what} is out of bounds"), "docs/concepts/rewards.md has the limits"),
     })
 }
 

@@ -3,7 +3,7 @@
 /// The most that a transaction may have on chains with EIP-7825.
 const GAS_CAP: u64 = 1 << 24;
 
-/// What a transaction must have left when a guarded call of the contracts fails (docs/contracts.md).
+/// What a transaction must have left when a guarded call of the contracts fails (docs/reference/contracts.md).
 pub(super) const GUARDED_GAS: u64 = 2_900_000;
 
 alloy::sol! {

@@ -1,4 +1,4 @@
-//! The layout that docs/architecture.md describes: which group of crates may use which, and what `cli` leaves to them.
+//! The layout that docs/internals/architecture.md describes: which group of crates may use which, and what `cli` leaves to them.
 
 use std::path::Path;
 
@@ -78,10 +78,10 @@ fn a_crate_uses_only_the_groups_that_its_own_may_use() {
 #[test]
 fn the_page_on_the_architecture_names_every_crate() {
     let root = iono_testkit::repo_root().unwrap();
-    let page = std::fs::read_to_string(root.join("docs/architecture.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("docs/internals/architecture.md")).unwrap();
     for package in packages(&root) {
         let Some(name) = package.strip_prefix("crates/") else { continue };
-        assert!(page.contains(&format!("`{name}`")), "docs/architecture.md lacks `{name}`");
+        assert!(page.contains(&format!("`{name}`")), "docs/internals/architecture.md lacks `{name}`");
     }
 }
 

@@ -13,7 +13,7 @@ use crate::schemas::Failed;
 use crate::types::*;
 use crate::{Action, ndjson, query, shell_socket};
 
-/// Connects to a port of a replica over a WebSocket (docs/lease-api.md has the frames).
+/// Connects to a port of a replica over a WebSocket (docs/reference/lease-api.md has the frames).
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/forward", tag = "lease",
     params(("lease" = u64, Path), ReplicaPort), responses((status = 101, description = "WebSocket"), Failed)))]
 pub(crate) async fn forward(
