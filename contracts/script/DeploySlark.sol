@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
+
 import {IChallengeManager} from "../src/interfaces/IChallengeManager.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
@@ -10,6 +12,7 @@ import {Measurements} from "../src/slark/Measurements.sol";
 import {SlarkLicense} from "../src/slark/SlarkLicense.sol";
 import {SlarkRegistry} from "../src/slark/SlarkRegistry.sol";
 import {Slots} from "../src/slark/Slots.sol";
+import {EraClock} from "../src/staking/EraClock.sol";
 import {Deployer} from "./Deployer.sol";
 import {Parameters} from "./Parameters.sol";
 
@@ -26,6 +29,7 @@ abstract contract DeploySlark is Deployer, Parameters {
         // Operators of a running market need time to upgrade, so governance schedules its next rules.
         _deployRules(authority, manager.code.length == 0 ? RULES_VERSION : 0);
         if (manager.code.length != 0) return;
+        if (requiresSpeed()) _requireSpeed();
         _deployOnce(
             "SlarkLicense",
             type(SlarkLicense).name,
@@ -55,6 +59,14 @@ abstract contract DeploySlark is Deployer, Parameters {
         bytes memory wiring = abi.encode(authority, clock, _addr("ProviderRegistry"), operators, version);
         _deployOnce("ChallengeRules", type(ChallengeRules).name, wiring);
         _deployOnce("Measurements", type(Measurements).name, abi.encode(clock, operators));
+    }
+
+    /// @dev The rule can only begin in a future era. No set of operators checks providers before the next one.
+    function _requireSpeed() private {
+        ChallengeRules rules = ChallengeRules(_addr("ChallengeRules"));
+        if (rules.speedRequiredFrom() != 0) return;
+        uint256 nextEra = EraClock(_addr("EraClock")).current() + 1;
+        rules.requireSpeed(SafeCast.toUint32(nextEra));
     }
 
     function _challengeWiring() private view returns (IChallengeManager.Wiring memory) {

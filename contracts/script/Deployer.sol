@@ -32,6 +32,11 @@ abstract contract Deployer is Script {
     ///        the compiler would assemble each a second time.
     function _deployOnce(string memory name, string memory artifact, bytes memory args) internal {
         if (_addr(name).code.length != 0) return;
-        _factory.deploy(keccak256(bytes(name)), bytes.concat(vm.getCode(artifact), args));
+        bytes memory creation = bytes.concat(vm.getCode(artifact), args);
+        // The factory's own error says neither which contract failed nor why.
+        try _factory.deploy(keccak256(bytes(name)), creation) {}
+        catch {
+            revert(string.concat("the constructor of ", name, " refuses its parameters"));
+        }
     }
 }

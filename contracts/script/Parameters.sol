@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {CommonBase} from "forge-std/Base.sol";
+import {console} from "forge-std/console.sol";
 
 import {NetworkGovernor} from "../src/governance/NetworkGovernor.sol";
 import {IDrandRandomness} from "../src/interfaces/IDrandRandomness.sol";
@@ -17,7 +18,7 @@ abstract contract Parameters is CommonBase {
 
     /// @notice Whether to deploy a test dollar with a faucet, and SPON for the deployer.
     function isDevnet() internal view returns (bool) {
-        return vm.envOr("DEVNET", block.chainid == ANVIL);
+        return _flag("DEVNET", block.chainid == ANVIL);
     }
 
     /// @notice Refuses delays that contradict each other. A devnet's judges and payments need not wait.
@@ -47,58 +48,58 @@ abstract contract Parameters is CommonBase {
     }
 
     function admin(address deployer) internal view returns (address) {
-        return vm.envOr("ADMIN", deployer);
+        return _account("ADMIN", deployer);
     }
 
     /// @notice Account that earns the market's fees and delegates to new providers.
     function foundation(address deployer) internal view returns (address) {
-        return vm.envOr("FOUNDATION", deployer);
+        return _account("FOUNDATION", deployer);
     }
 
     /// @notice Token that most wallets will hold: its free balances need the least gas.
     function homeToken() internal view returns (uint256) {
-        return vm.envOr("HOME_TOKEN", uint256(1));
+        return _number("HOME_TOKEN", 1);
     }
 
     /// @notice Must be longer than a slot of challenges plus the next slot, in which their result is reported.
     function holdback() internal view returns (uint40) {
-        return uint40(vm.envOr("HOLDBACK", isDevnet() ? 1 hours : Math.max(3 hours, 3 * slotLength())));
+        return uint40(_number("HOLDBACK", isDevnet() ? 1 hours : Math.max(3 hours, 3 * slotLength())));
     }
 
     function confirmWindow() internal view returns (uint40) {
-        return uint40(vm.envOr("CONFIRM_WINDOW", uint256(60)));
+        return uint40(_number("CONFIRM_WINDOW", 60));
     }
 
     /// @notice Time after a lease's start in which the provider cannot close it as the tenant's fault.
     function faultDelay() internal view returns (uint40) {
-        return uint40(vm.envOr("FAULT_DELAY", uint256(isDevnet() ? 0 : 5 minutes)));
+        return uint40(_number("FAULT_DELAY", isDevnet() ? 0 : 5 minutes));
     }
 
     /// @notice Seconds between the appointment of a judge and its first possible call; longer than the unbonding time.
     function judgeDelay() internal view returns (uint256) {
-        return vm.envOr("JUDGE_DELAY", isDevnet() ? 0 : Math.max(14 days, 2 * unbonding()));
+        return _number("JUDGE_DELAY", isDevnet() ? 0 : Math.max(14 days, 2 * unbonding()));
     }
 
     /// @notice Part of a provider's stake, in basis points, that judges can take in one unbonding time.
     function slashLimit() internal view returns (uint256) {
-        return vm.envOr("SLASH_LIMIT", uint256(2000));
+        return _number("SLASH_LIMIT", 2000);
     }
 
     function maxPause() internal view returns (uint40) {
-        return uint40(vm.envOr("MAX_PAUSE", uint256(7 days)));
+        return uint40(_number("MAX_PAUSE", 7 days));
     }
 
     /// @notice Paid seconds that a lease needs before it can be rated.
     function ratingSeconds() internal view returns (uint256) {
-        return vm.envOr("RATING_SECONDS", uint256(1 hours));
+        return _number("RATING_SECONDS", 1 hours);
     }
 
     function ratingCents() internal view returns (uint256) {
-        return vm.envOr("RATING_CENTS", uint256(isDevnet() ? 1 : 100));
+        return _number("RATING_CENTS", isDevnet() ? 1 : 100);
     }
 
     function eraLength() internal view returns (uint256) {
-        return vm.envOr("ERA_LENGTH", uint256(1 days));
+        return _number("ERA_LENGTH", 1 days);
     }
 
     /// @notice Seconds of a slot of challenges, the 24th part of an era; leases are refunded for slots of downtime.
@@ -107,12 +108,12 @@ abstract contract Parameters is CommonBase {
     }
 
     function unbonding() internal view returns (uint256) {
-        return vm.envOr("UNBONDING", uint256(7 days));
+        return _number("UNBONDING", 7 days);
     }
 
     /// @notice EigenLayer's DelegationManager, the source of operators' restaked shares; zero to count only SPON.
     function eigenLayer() internal view returns (address) {
-        return vm.envOr("EIGENLAYER", address(0));
+        return _account("EIGENLAYER", address(0));
     }
 
     /// @notice Strategies that count, each with the payment token id of its underlying token.
@@ -120,6 +121,8 @@ abstract contract Parameters is CommonBase {
         address[] memory all = vm.envOr("EIGENLAYER_STRATEGIES", ",", new address[](0));
         uint256[] memory tokens = vm.envOr("EIGENLAYER_TOKENS", ",", new uint256[](0));
         require(all.length == tokens.length, "EIGENLAYER_TOKENS must name a token for each of EIGENLAYER_STRATEGIES");
+        _show("EIGENLAYER_STRATEGIES", vm.envOr("EIGENLAYER_STRATEGIES", string("")));
+        _show("EIGENLAYER_TOKENS", vm.envOr("EIGENLAYER_TOKENS", string("")));
         strategies = new EigenLayerSource.Strategy[](all.length);
         for (uint256 i; i < all.length; ++i) {
             strategies[i] = EigenLayerSource.Strategy(all[i], uint96(tokens[i]));
@@ -128,7 +131,7 @@ abstract contract Parameters is CommonBase {
 
     /// @notice Whether seeds come from a drand network instead of block hashes.
     function isDrand() internal view returns (bool) {
-        return vm.envOr("DRAND", false);
+        return _flag("DRAND", false);
     }
 
     /// @notice The drand network, by default quicknet, and the delay between a block and its round.
@@ -139,185 +142,192 @@ abstract contract Parameters is CommonBase {
             hex"0e5db2b6bfbb01c867749cadffca88b36c24f3012ba09fc4d3022c5c37dce0f977d3adb5d183c7477c442b1f04515273"
             hex"0000000000000000000000000000000001a714f2edb74119a2f2b0d5a7c75ba902d163700a61bc224ededd8e63aef7be"
             hex"1aaf8e93d7a9718b047ccddb3eb5d68b";
+        bytes memory key = vm.envOr("DRAND_KEY", quicknet);
+        _show("DRAND_KEY", vm.toString(key));
         return IDrandRandomness.Network({
-            key: vm.envOr("DRAND_KEY", quicknet),
-            genesis: uint40(vm.envOr("DRAND_GENESIS", uint256(1_692_803_367))),
-            period: uint40(vm.envOr("DRAND_PERIOD", uint256(3))),
-            delay: uint40(vm.envOr("DRAND_DELAY", uint256(15)))
+            key: key,
+            genesis: uint40(_number("DRAND_GENESIS", 1_692_803_367)),
+            period: uint40(_number("DRAND_PERIOD", 3)),
+            delay: uint40(_number("DRAND_DELAY", 15))
         });
     }
 
     /// @notice Number of eras after its own in which an operator set may still match an order.
     function responseEras() internal view returns (uint32) {
-        return uint32(vm.envOr("RESPONSE_ERAS", uint256(2)));
+        return uint32(_number("RESPONSE_ERAS", 2));
     }
 
     function operatorCapacity() internal view returns (uint32) {
-        return uint32(vm.envOr("OPERATOR_CAPACITY", uint256(100)));
+        return uint32(_number("OPERATOR_CAPACITY", 100));
     }
 
     /// @notice Minimum weight of an operator in wei.
     function minOperatorWeight() internal view returns (uint128) {
-        return uint128(vm.envOr("MIN_OPERATOR_WEIGHT", uint256(1000e18)));
+        return uint128(_number("MIN_OPERATOR_WEIGHT", 1000e18));
     }
 
     /// @notice Period in which a quorum's matches are limited to what its signers can lose.
     function challengeWindow() internal view returns (uint40) {
-        return uint40(vm.envOr("CHALLENGE_WINDOW", uint256(1 days)));
+        return uint40(_number("CHALLENGE_WINDOW", 1 days));
     }
 
     /// @notice Maximum number of Slark operators in a set.
     function slarkCapacity() internal view returns (uint32) {
-        return uint32(vm.envOr("SLARK_CAPACITY", uint256(100)));
+        return uint32(_number("SLARK_CAPACITY", 100));
     }
 
     /// @notice Least number of Slark operators whose quorum counts.
     function slarkMinOperators() internal view returns (uint256) {
-        return vm.envOr("SLARK_MIN_OPERATORS", isDevnet() ? 1 : Math.min(5, slarkCapacity()));
+        return _number("SLARK_MIN_OPERATORS", isDevnet() ? 1 : Math.min(5, slarkCapacity()));
     }
 
     /// @notice Their least weight; a license has 10 to 20.
     function slarkMinWeight() internal view returns (uint256) {
-        return vm.envOr("SLARK_MIN_WEIGHT", uint256(isDevnet() ? 10 : 500));
+        return _number("SLARK_MIN_WEIGHT", isDevnet() ? 10 : 500);
     }
 
     /// @notice Seconds after its sale in which a Slark license cannot be transferred.
     function slarkLock() internal view returns (uint256) {
-        return vm.envOr("SLARK_LOCK", uint256(365 days));
+        return _number("SLARK_LOCK", 365 days);
     }
 
     /// @notice Part of its stake, in basis points, that a provider loses in the third failed challenge in a row.
     function slashBp() internal view returns (uint16) {
-        return uint16(vm.envOr("SLASH_BP", uint256(1000)));
+        return uint16(_number("SLASH_BP", 1000));
     }
 
     /// @notice Chance, in basis points, that a provider is challenged again in the same era, for each slot.
     function repeatBp() internal view returns (uint16) {
-        return uint16(vm.envOr("REPEAT_BP", uint256(200)));
+        return uint16(_number("REPEAT_BP", 200));
+    }
+
+    /// @notice Whether providers of a new market need a registered speed. Without one they get easier puzzles.
+    function requiresSpeed() internal view returns (bool) {
+        return _flag("REQUIRE_SPEED", !isDevnet());
     }
 
     /// @notice Utilisation of a provider, in basis points, at which the foundation may reclaim its delegation.
     function foundationThreshold() internal view returns (uint256) {
-        return vm.envOr("FOUNDATION_THRESHOLD", uint256(5000));
+        return _number("FOUNDATION_THRESHOLD", 5000);
     }
 
     /// @notice Seconds after which the foundation may reclaim it at any utilisation.
     function foundationTerm() internal view returns (uint256) {
-        return vm.envOr("FOUNDATION_TERM", uint256(180 days));
+        return _number("FOUNDATION_TERM", 180 days);
     }
 
     /// @notice Votes of subnets: three days to vote, a week to execute; 1% of the shares to propose, 30% as quorum.
     function subnetRules() internal view returns (ISubnetGovernor.Rules memory) {
         return ISubnetGovernor.Rules({
-            votingPeriod: uint40(vm.envOr("SUBNET_VOTING", uint256(3 days))),
-            grace: uint40(vm.envOr("SUBNET_GRACE", uint256(7 days))),
-            threshold: uint16(vm.envOr("SUBNET_THRESHOLD", uint256(100))),
-            quorum: uint16(vm.envOr("SUBNET_QUORUM", uint256(3000)))
+            votingPeriod: uint40(_number("SUBNET_VOTING", 3 days)),
+            grace: uint40(_number("SUBNET_GRACE", 7 days)),
+            threshold: uint16(_number("SUBNET_THRESHOLD", 100)),
+            quorum: uint16(_number("SUBNET_QUORUM", 3000))
         });
     }
 
     /// @notice Wei that may be minted for each era: 60,480 SPON a week (ST-12).
     function emission() internal view returns (uint256) {
-        return vm.envOr("EMISSION", 60_480e18 * eraLength() / 1 weeks);
+        return _number("EMISSION", 60_480e18 * eraLength() / 1 weeks);
     }
 
     /// @notice Votes of the network: a day to read, three to vote, one to object; 10,000 SPON to propose, 2% of all SPON
     ///         as quorum.
     function voting() internal view returns (NetworkGovernor.Settings memory) {
         return NetworkGovernor.Settings({
-            votingDelay: uint32(vm.envOr("VOTING_DELAY", _votingDay())),
-            votingPeriod: uint32(vm.envOr("VOTING_PERIOD", 3 * _votingDay())),
-            quorumBp: uint16(vm.envOr("VOTING_QUORUM", uint256(200))),
-            proposalThreshold: uint96(vm.envOr("PROPOSAL_THRESHOLD", uint256(10_000e18))),
-            objectionPeriod: uint32(vm.envOr("OBJECTION_PERIOD", _votingDay())),
-            grace: uint32(vm.envOr("VOTING_GRACE", uint256(14 days)))
+            votingDelay: uint32(_number("VOTING_DELAY", _votingDay())),
+            votingPeriod: uint32(_number("VOTING_PERIOD", 3 * _votingDay())),
+            quorumBp: uint16(_number("VOTING_QUORUM", 200)),
+            proposalThreshold: uint96(_number("PROPOSAL_THRESHOLD", 10_000e18)),
+            objectionPeriod: uint32(_number("OBJECTION_PERIOD", _votingDay())),
+            grace: uint32(_number("VOTING_GRACE", 14 days))
         });
     }
 
     /// @notice Seconds from the queueing of a proposal to its execution.
     function timelockDelay() internal view returns (uint256) {
-        return vm.envOr("TIMELOCK_DELAY", _votingDay());
+        return _number("TIMELOCK_DELAY", _votingDay());
     }
 
     /// @notice Account that may pause entry into the market.
     function guardian(address deployer) internal view returns (address) {
-        return vm.envOr("GUARDIAN", admin(deployer));
+        return _account("GUARDIAN", admin(deployer));
     }
 
     /// @notice Uniswap V2's router, for the swap reserve, the split of call fees and limit orders; zero for none of them.
     function swapRouter() internal view returns (address) {
-        return vm.envOr("SWAP_ROUTER", address(0));
+        return _account("SWAP_ROUTER", address(0));
     }
 
     /// @notice The dollar of that pool, and the one that STB wraps.
     function stablecoin() internal view returns (address) {
-        return vm.envOr("STABLECOIN", address(0));
+        return _account("STABLECOIN", address(0));
     }
 
     function hasStb() internal view returns (bool) {
-        return vm.envOr("STB", false);
+        return _flag("STB", false);
     }
 
     function hasCommittees() internal view returns (bool) {
-        return vm.envOr("COMMITTEES", false);
+        return _flag("COMMITTEES", false);
     }
 
     /// @notice Wei that filing a case with a committee takes.
     function caseDeposit() internal view returns (uint256) {
-        return vm.envOr("CASE_DEPOSIT", uint256(100e18));
+        return _number("CASE_DEPOSIT", 100e18);
     }
 
     /// @notice Wei that a committee can pay out of its pool in 30 days.
     function poolLimit() internal view returns (uint256) {
-        return vm.envOr("POOL_LIMIT", uint256(100_000e18));
+        return _number("POOL_LIMIT", 100_000e18);
     }
 
     /// @notice Seconds for which a verdict on a complaint or a flag waits. What it takes is then held for longer.
     function verdictDelay() internal view returns (uint32) {
-        return uint32(vm.envOr("VERDICT_DELAY", uint256(1 days)));
+        return uint32(_number("VERDICT_DELAY", 1 days));
     }
 
     /// @notice Seconds for which a committee's payment and a motion of the council wait; longer than a vote of the network.
     function paymentDelay() internal view returns (uint32) {
-        return uint32(vm.envOr("PAYMENT_DELAY", Math.min(Math.max(unbonding(), 7 days), 30 days)));
+        return uint32(_number("PAYMENT_DELAY", Math.min(Math.max(unbonding(), 7 days), 30 days)));
     }
 
     function hasAmendments() internal view returns (bool) {
-        return vm.envOr("AMENDMENTS", false);
+        return _flag("AMENDMENTS", false);
     }
 
     /// @notice Seconds between two steps of an amendment.
     function amendmentPeriod() internal view returns (uint256) {
-        return vm.envOr("AMENDMENT_PERIOD", uint256(90 days));
+        return _number("AMENDMENT_PERIOD", 90 days);
     }
 
     function hasCouncil() internal view returns (bool) {
-        return vm.envOr("COUNCIL", false);
+        return _flag("COUNCIL", false);
     }
 
     function sponPrice() internal view returns (uint256) {
-        return vm.envOr("SPON_PRICE", uint256(1e8));
+        return _number("SPON_PRICE", 1e8);
     }
 
     /// @notice Wei that a devnet's deployer gets.
     function sponSupply() internal view returns (uint256) {
-        return vm.envOr("SPON_SUPPLY", uint256(100_000_000e18));
+        return _number("SPON_SUPPLY", 100_000_000e18);
     }
 
     /// @notice The market's first terms (layout in IPaymentTokens).
     function terms() internal view returns (uint256) {
         return TermsWord.pack(
             TermsWord.Fields({
-                commission: vm.envOr("COMMISSION", uint256(2000)),
-                payerFee: vm.envOr("PAYER_FEE", uint256(200)),
-                receiverFee: vm.envOr("RECEIVER_FEE", uint256(200)),
-                tier1Rebate: vm.envOr("TIER1_REBATE", uint256(2500)),
+                commission: _number("COMMISSION", 2000),
+                payerFee: _number("PAYER_FEE", 200),
+                receiverFee: _number("RECEIVER_FEE", 200),
+                tier1Rebate: _number("TIER1_REBATE", 2500),
                 policy: 1,
-                bidBlocks: vm.envOr("BID_BLOCKS", uint256(2)),
-                bracket: vm.envOr("BRACKET", uint256(1500)),
-                matchFee: vm.envOr("MATCH_FEE", uint256(5)),
-                minDeposit: vm.envOr("MIN_DEPOSIT", uint256(500)),
-                missPenalty: vm.envOr("MISS_PENALTY", uint256(500))
+                bidBlocks: _number("BID_BLOCKS", 2),
+                bracket: _number("BRACKET", 1500),
+                matchFee: _number("MATCH_FEE", 5),
+                minDeposit: _number("MIN_DEPOSIT", 500),
+                missPenalty: _number("MISS_PENALTY", 500)
             })
         );
     }
@@ -327,11 +337,31 @@ abstract contract Parameters is CommonBase {
     function weights() internal view returns (uint256) {
         uint256 standard = 3500 | (1500 << 16) | (1000 << 32) | (500 << 48) | (1000 << 64) | (1000 << 80) | (1000 << 96)
             | (500 << 112) | (100_000 << 128);
-        return vm.envOr("WEIGHTS", standard);
+        return _number("WEIGHTS", standard);
     }
 
     /// @dev A day, or less with a short unbonding time: the default delays of a vote take six.
     function _votingDay() private view returns (uint256) {
         return Math.min(1 days, unbonding() / 7);
+    }
+
+    function _number(string memory name, uint256 standard) private view returns (uint256 value) {
+        value = vm.envOr(name, standard);
+        _show(name, vm.toString(value));
+    }
+
+    function _flag(string memory name, bool standard) private view returns (bool value) {
+        value = vm.envOr(name, standard);
+        _show(name, vm.toString(value));
+    }
+
+    function _account(string memory name, address standard) private view returns (address value) {
+        value = vm.envOr(name, standard);
+        _show(name, vm.toString(value));
+    }
+
+    /// @dev From these lines `iono admin deploy` learns the values that a deployment uses, also the defaults.
+    function _show(string memory name, string memory value) private view {
+        if (vm.envOr("SHOW_PARAMETERS", false)) console.log("parameter", name, value);
     }
 }

@@ -5,10 +5,11 @@ import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessMana
 import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
 import {Test} from "forge-std/Test.sol";
 
+import {IChallengeRules} from "../../src/interfaces/IChallengeRules.sol";
 import {IGuardian} from "../../src/interfaces/IGuardian.sol";
 import {SPON} from "../../src/token/SPON.sol";
 
-/// @title  Deploy: the script refuses contradicting delays, and leaves the deployer without rights
+/// @title  Deploy: the script refuses contradicting delays, requires speeds, and leaves the deployer without rights
 /// @notice All tests share the process's environment, so this is a single one.
 contract DeployTest is Test {
     string private constant BOOK = "target/deploy-test/addresses.json";
@@ -29,6 +30,7 @@ contract DeployTest is Test {
         address deployer = tx.origin;
         _deploy(deployer);
         _assertRoles(deployer, true);
+        assertEq(IChallengeRules(_at(".challengeRules")).speedRequiredFrom(), 2);
         uint256 state = vm.snapshotState();
         _deploy(admin);
         _assertRoles(deployer, false);

@@ -12,10 +12,10 @@ import {Built} from "../Built.sol";
 
 /// @title  Replay: places and resolves bids for random orders and compares the results with the Rust implementation
 /// @notice `crates/market/matching/tests/differential` writes files of records and runs this test on them. Without
-///         files in the environment the test does nothing. A record is 32-byte words: weights, seed, word 0 and word 1 of the
-///         order, number of bids, then per bid its profile, rate << 32 | fizz and its outcome (0 new, 1 replaces, 2
-///         outbid), then the winner's word, its score, and the keccak256 of all stored bids in the order of their
-///         slots. A difference reverts with the order's number.
+///         files in the environment the test does nothing. A record is 32-byte words: weights, seed, word 0 and word 1
+///         of the order, number of bids, then per bid its profile, rate << 32 | fizz and its outcome (0 new, 1
+///         replaces, 2 outbid), then the winner's word, its score, and the keccak256 of all stored bids in the order of
+///         their slots. A difference reverts with the order's number.
 contract ReplayTest is Test {
     function test_ReplaysTheGivenFiles() external {
         string[] memory files = vm.envOr("REPLAY_FILES", ",", new string[](0));
