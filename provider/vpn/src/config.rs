@@ -20,7 +20,9 @@ iono_daemon::daemon_settings! {
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct ExitSettings {
     enabled: bool,
-    /// The unspecified address stands for a missing setting.
+    /// Whether it serves WireGuard and OpenVPN besides Shadowsocks.
+    pub(crate) tunnels: bool,
+    /// The unspecified address stands for a missing setting. Without tunnels, the kernel then chooses the address.
     pub(crate) outgoing_ipv4: Ipv4Addr,
     pub(crate) outgoing_ipv6: Option<Ipv6Addr>,
     pub(crate) abuse_contact: String,
@@ -48,6 +50,7 @@ impl Default for ExitSettings {
     fn default() -> Self {
         Self {
             enabled: false,
+            tunnels: true,
             outgoing_ipv4: Ipv4Addr::UNSPECIFIED,
             outgoing_ipv6: None,
             abuse_contact: String::new(),
@@ -90,8 +93,9 @@ impl ExitSettings {
             self.enabled,
             "the exit is off: read \"What you risk\" in docs/operating/vpn-exit.md, then set exit.enabled"
         );
+        // The firewall of the tunnels has to name the address.
         ensure!(
-            !self.outgoing_ipv4.is_unspecified(),
+            !self.tunnels || !self.outgoing_ipv4.is_unspecified(),
             "set exit.outgoing_ipv4 to the address from which traffic leaves"
         );
         ensure!(

@@ -38,7 +38,7 @@ pub(crate) struct Exit {
     pub(crate) store: Store,
     pub(crate) passes: Mutex<HashMap<B256, Arc<Pass>>>,
     pub(crate) policy: RwLock<Policy>,
-    /// Whether tunnels and firewall are in place.
+    /// Whether the policy is known, and the tunnels with their firewall are in place if the exit has any.
     pub(crate) is_serving: AtomicBool,
     /// How many changes the tunnels were asked to apply.
     pub(crate) wanted_changes: watch::Sender<u64>,
@@ -108,6 +108,9 @@ impl Exit {
 
     /// Waits until the tunnels have the passes as they are now, and their bytes are counted.
     pub(crate) async fn apply_to_tunnels(&self) {
+        if !self.settings.tunnels {
+            return;
+        }
         self.wanted_changes.send_modify(|changes| *changes += 1);
         let wanted = *self.wanted_changes.borrow();
         let mut applied = self.applied_changes.subscribe();

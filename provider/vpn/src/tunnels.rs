@@ -10,6 +10,7 @@ mod changes;
 mod firewall;
 mod namespace;
 mod network;
+mod off;
 mod openvpn;
 mod quotas;
 mod wireguard;
@@ -62,10 +63,14 @@ struct Tunnels {
 pub(crate) async fn run(exit: Arc<Exit>, folder: PathBuf, check: Check, stop: CancellationToken) {
     metrics::counter!("iono_vpn_firewall_restores_total").increment(0);
     while !stop.is_cancelled() {
-        let served = serve(&exit, &folder, &check, &stop).await;
+        let served = if exit.settings.tunnels {
+            serve(&exit, &folder, &check, &stop).await
+        } else {
+            off::keep_policy_current(&exit, &check, &stop).await
+        };
         exit.is_serving.store(false, Relaxed);
         if let Err(error) = served {
-            tracing::warn!("the tunnels are down: {error:#}");
+            tracing::warn!("no traffic passes: {error:#}");
             check.fail(format!("{error:#}"));
             stop.run_until_cancelled(tokio::time::sleep(RESTART_PAUSE)).await;
         }

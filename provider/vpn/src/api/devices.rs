@@ -114,6 +114,9 @@ fn grant_access(
         _ if pass.terms.mode == Mode::Verified => {
             Err(Code::Invalid.because("a verified pass has no tunnels"))
         }
+        _ if !settings.tunnels => Err(Code::Invalid.because(
+            "it serves neither WireGuard nor OpenVPN; use `iono vpn socks`, or add the device with --shadowsocks",
+        )),
         Credential::Wireguard { key } if !keys.is_usable_peer(key) => {
             Err(Code::Invalid.because("that is no key of WireGuard"))
         }

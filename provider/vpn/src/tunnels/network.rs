@@ -13,14 +13,9 @@ use super::namespace::Namespace;
 use super::quotas::MARKED;
 use crate::config::ExitSettings;
 
-/// The programs that the tunnels need, each with its Debian package.
-const PROGRAMS: [(&str, &str); 5] = [
-    ("ip", "iproute2"),
-    ("nft", "nftables"),
-    ("wg", "wireguard-tools"),
-    ("openvpn", "openvpn"),
-    ("setpriv", "util-linux"),
-];
+/// The further programs that the tunnels need, each with its Debian package.
+const TUNNEL_PROGRAMS: [(&str, &str); 4] =
+    [("nft", "nftables"), ("wg", "wireguard-tools"), ("openvpn", "openvpn"), ("setpriv", "util-linux")];
 /// The namespace's number on the link to the host.
 const INSIDE: u16 = 2;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,26 +32,42 @@ struct InterfaceAddress {
     prefixlen: Option<u8>,
 }
 
-/// Fails unless the machine can run the tunnels. It changes no setting of the kernel: forwarding IPv6 can cost a machine its own route.
+/// Fails unless the machine can be an exit with these settings. It changes no setting of the kernel: forwarding IPv6
+/// can cost a machine its own route.
 pub(crate) fn check_machine(settings: &ExitSettings) -> Result<()> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    for (program, package) in PROGRAMS {
-        ensure!(
-            std::env::split_paths(&path).any(|folder| folder.join(program).is_file()),
-            "install {package}, for `{program}`"
-        );
+    require_program("ip", "iproute2")?;
+    require_own_address(settings.outgoing_ipv4.into())?;
+    if let Some(address) = settings.outgoing_ipv6 {
+        require_own_address(address.into())?;
+    }
+    if !settings.tunnels {
+        return Ok(());
+    }
+    for (program, package) in TUNNEL_PROGRAMS {
+        require_program(program, package)?;
     }
     std::fs::File::options().write(true).open("/dev/net/tun").context("cannot open /dev/net/tun")?;
-    require_forwarding(settings.outgoing_ipv4.into(), "ipv4/ip_forward")?;
-    if let Some(address) = settings.outgoing_ipv6 {
-        require_forwarding(address.into(), "ipv6/conf/all/forwarding")?;
+    require_forwarding("ipv4/ip_forward")?;
+    if settings.outgoing_ipv6.is_some() {
+        require_forwarding("ipv6/conf/all/forwarding")?;
     }
     Ok(())
 }
 
-/// Fails unless the machine has the outgoing address, and the kernel's setting for its family is on.
-fn require_forwarding(outgoing: IpAddr, setting: &str) -> Result<()> {
-    UdpSocket::bind((outgoing, 0)).with_context(|| format!("{outgoing} is no address of this machine"))?;
+fn require_program(program: &str, package: &str) -> Result<()> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let is_installed = std::env::split_paths(&path).any(|folder| folder.join(program).is_file());
+    ensure!(is_installed, "install {package}, for `{program}`");
+    Ok(())
+}
+
+fn require_own_address(address: IpAddr) -> Result<()> {
+    UdpSocket::bind((address, 0)).with_context(|| format!("{address} is no address of this machine"))?;
+    Ok(())
+}
+
+/// Fails unless this setting of the kernel is on.
+fn require_forwarding(setting: &str) -> Result<()> {
     let value = std::fs::read_to_string(format!("/proc/sys/net/{setting}")).unwrap_or_default();
     ensure!(
         value.trim() == "1",
