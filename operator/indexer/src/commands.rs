@@ -127,11 +127,9 @@ fn endpoint(config: &Config, key: &PrivateKeySigner) -> Result<Endpoint> {
 
 impl fmt::Display for Initialised {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "Send ether for gas to {}. Owners name this indexer with\n--indexer {}",
-            self.account, self.endpoint
-        )
+        writeln!(f, "Send ether for gas to this indexer's account: {}", self.account)?;
+        writeln!(f, "An owner creates a vault here with this command, and a deposit of their choice:")?;
+        write!(f, "iono storage init --deposit 20 --indexer {}", self.endpoint)
     }
 }
 

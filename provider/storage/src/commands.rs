@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, B256};
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use iono_daemon::Daemon;
 use iono_daemon::check::{Connected, Findings};
 use iono_daemon::settings::Settings as _;
+use iono_metered::ProviderLine;
 use iono_primitives::money::format_decimal;
 use iono_storage_api::{Dialer, Market, STORAGE, server};
 use iono_vault::{Endpoint, Prices, SigningKey};
@@ -68,9 +69,10 @@ async fn check_provider(config: &Config, key: &PrivateKeySigner) -> Result<Endpo
     let own = endpoint(config, key)?;
     let dialer = Dialer::new(&SigningKey::of_daemon(key), true)?;
     let market = Market::for_daemon(config.chain(), &dialer)?;
-    let advice = format!("the provider needs `services.storage = \"{own}\"`");
-    let named = market.find_service(config.storage.provider, STORAGE).await.context(advice.clone())?;
-    ensure!(named == own, advice);
+    let line = ProviderLine { service: STORAGE, endpoint: &own };
+    let named = market.find_service(config.storage.provider, STORAGE).await;
+    let named = named.map_err(|error| anyhow!("{error}. {line}"))?;
+    ensure!(named == own, "the provider names another holder. {line}");
     Ok(own)
 }
 
@@ -129,8 +131,8 @@ fn endpoint(config: &Config, key: &PrivateKeySigner) -> Result<Endpoint> {
 
 impl fmt::Display for Initialised {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "Send ether for gas to {}, and add to the provider's configuration:", self.account)?;
-        write!(f, "[services]\nstorage = \"{}\"", self.endpoint)
+        writeln!(f, "Send ether for gas to this holder's account: {}", self.account)?;
+        write!(f, "{}", ProviderLine { service: STORAGE, endpoint: &self.endpoint })
     }
 }
 

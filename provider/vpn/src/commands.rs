@@ -4,11 +4,11 @@ use std::fmt;
 
 use alloy::primitives::{Address, B256};
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use iono_client::size::format_bytes;
 use iono_daemon::check::{Connected, Findings};
 use iono_daemon::settings::Settings as _;
-use iono_metered::{Dialer, Market};
+use iono_metered::{Dialer, Market, ProviderLine};
 use iono_records::{Endpoint, SigningKey};
 use iono_time::unix_now;
 use iono_vpn::wire::State;
@@ -65,9 +65,10 @@ async fn require_named_by_provider(config: &Config, key: &PrivateKeySigner) -> R
     let own = endpoint(config, key)?;
     let dialer = Dialer::new(&SigningKey::of_daemon(key), true)?;
     let market = Market::for_daemon(config.chain(), &dialer)?;
-    let advice = format!("the provider needs `services.vpn = \"{own}\"`");
-    let named = market.find_service(config.exit.provider, SERVICE).await.context(advice.clone())?;
-    ensure!(named == own, advice);
+    let line = ProviderLine { service: SERVICE, endpoint: &own };
+    let named = market.find_service(config.exit.provider, SERVICE).await;
+    let named = named.map_err(|error| anyhow!("{error}. {line}"))?;
+    ensure!(named == own, "the provider names another exit. {line}");
     Ok(own)
 }
 
@@ -104,8 +105,8 @@ fn endpoint(config: &Config, key: &PrivateKeySigner) -> Result<Endpoint> {
 
 impl fmt::Display for Initialised {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "Send ether for gas to {}, and add to the provider's configuration:", self.account)?;
-        write!(f, "[services]\nvpn = \"{}\"", self.endpoint)
+        writeln!(f, "Send ether for gas to this exit's account: {}", self.account)?;
+        write!(f, "{}", ProviderLine { service: SERVICE, endpoint: &self.endpoint })
     }
 }
 

@@ -7,6 +7,7 @@
 //! | job | part |
 //! |---|---|
 //! | find a provider's daemon, and read funds and channels | [`Market`], [`FundView`] |
+//! | have the provider name that daemon | [`ProviderLine`] |
 //! | call a daemon that is not trusted | [`Dialer`], [`peer`] |
 //! | answer callers that are not trusted | [`server`] |
 //! | say why a request failed | [`Refusal`], [`Code`] |
@@ -22,10 +23,12 @@ mod fund;
 mod market;
 mod pace;
 pub mod peer;
+mod provider_line;
 mod refusal;
 pub mod server;
 
 pub use self::fund::{FundView, cents, is_lasting};
 pub use self::market::Market;
 pub use self::peer::Dialer;
+pub use self::provider_line::ProviderLine;
 pub use self::refusal::{Code, Refusal};
