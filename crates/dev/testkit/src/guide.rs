@@ -1,126 +1,299 @@
-//! Runs the commands in pages of the manual: all blocks that are marked `sh run`, in order, in an empty folder
-//! with a link to the repository's examples.
+//! Follows a page of the manual as a reader would: in an empty folder outside the checkout, in one shell, with the
+//! programs on the `PATH`.
+//!
+//! | block | what happens |
+//! |---|---|
+//! | `console run` | Each `$ command` is run, and what it prints is compared with the lines under it. |
+//! | `sh run` | The commands are run, and the first that fails ends the test. |
+//! | `yaml file=deploy.yaml` | The block is written to that file. Any language will do. |
+//!
+//! A test cannot change a page's commands. It only fills in the reader's own values, which the page writes as
+//! `YOUR_SOMETHING`.
 
-use std::os::unix::fs::{PermissionsExt as _, symlink};
+mod cleanup;
+mod compare;
+mod fixed_ports;
+mod page;
+mod shell;
+mod transcript;
+mod values;
+mod workplace;
+
+use std::ffi::OsStr;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
-use tempfile::TempDir;
+use anyhow::{Context as _, Result, bail, ensure};
 
-use crate::repo_root;
+use self::cleanup::Cleanup;
+use self::fixed_ports::FixedPorts;
+use self::page::{Action, ShownCommand, Step};
+use self::shell::{Finished, Shell};
+use self::transcript::Difference;
+use self::values::Values;
+pub use self::workplace::StandIn;
+use self::workplace::Workplace;
+use crate::{Anvil, eventually, repo_root};
 
-/// The RPC endpoint in the pages' commands.
-pub const RPC: &str = "http://127.0.0.1:8545";
-/// The address book in the pages' commands.
-pub const BOOK: &str = "target/devnet.json";
+/// The port at which the manual expects a local chain.
+const CHAIN_PORT: u16 = 8545;
+/// How long a program in the background may take to print what the page shows.
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The blocks between "```LANGUAGE run" and "```".
-fn blocks(text: &str, language: &str) -> Vec<String> {
-    let (mut found, start) = (Vec::new(), format!("```{language} run"));
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        if line.trim() == start {
-            found.push(lines.by_ref().take_while(|line| line.trim() != "```").collect::<Vec<_>>().join("\n"));
-        }
-    }
-    found
+/// A page of the manual, and the machine of its reader. Dropping it ends all that the page has started.
+pub struct Guide {
+    /// The page's path in the repository.
+    name: String,
+    text: String,
+    steps: Vec<Step>,
+    /// The first lines of the steps that have run.
+    done_lines: Vec<usize>,
+    values: Values,
+    // Fields are dropped in this order. Programs have to end before their ports are released and their folder is removed.
+    session: Option<Session>,
+    fixed_ports: Option<FixedPorts>,
+    workplace: Workplace,
 }
 
-/// A page of the manual, with a folder for its commands and the programs that they call.
-pub struct Guide {
-    page: String,
-    text: String,
-    /// The blocks of commands in the page.
-    pub blocks: Vec<String>,
-    folder: TempDir,
-    replaced: Vec<(String, String)>,
+/// The shell, which starts with the first command.
+struct Session {
+    _cleanup: Cleanup,
+    shell: Shell,
 }
 
 impl Guide {
-    /// Opens a page such as `docs/guides/tenant.md`. `replaced` has pairs of a text in the commands and its replacement.
+    /// Opens a page such as `docs/guides/tenant.md`.
     ///
     /// # Errors
-    /// When the page does not exist or has no commands to run.
-    pub fn open(page: &str, replaced: &[(&str, &str)]) -> Result<Self> {
-        let root = repo_root()?;
-        let text = std::fs::read_to_string(root.join(page)).with_context(|| format!("cannot read {page}"))?;
-        let blocks = blocks(&text, "sh");
-        ensure!(!blocks.is_empty(), "{page} has no block marked `sh run`");
-        let folder = tempfile::tempdir()?;
-        symlink(root.join("examples"), folder.path().join("examples"))?;
-        std::fs::create_dir(folder.path().join("bin"))?;
-        let replaced = replaced.iter().map(|(old, new)| ((*old).to_owned(), (*new).to_owned())).collect();
-        Ok(Self { page: page.to_owned(), text, blocks, folder, replaced })
+    /// When the page does not exist, has a malformed block, or has nothing to run.
+    pub fn open(name: &str) -> Result<Self> {
+        let file = repo_root()?.join(name);
+        let text = std::fs::read_to_string(file).with_context(|| format!("cannot read {name}"))?;
+        Self::from_text(name, text)
     }
 
-    /// The blocks marked `LANGUAGE run` in the section with this heading of the second level, as one text.
+    fn from_text(name: &str, text: String) -> Result<Self> {
+        let steps = page::parse(&text).with_context(|| format!("cannot understand {name}"))?;
+        ensure!(!steps.is_empty(), "{name} has no block marked `console run` or `sh run`");
+        Ok(Self {
+            name: name.to_owned(),
+            text,
+            steps,
+            done_lines: Vec::new(),
+            values: Values::default(),
+            session: None,
+            fixed_ports: None,
+            workplace: Workplace::new()?,
+        })
+    }
+
+    /// Waits until no other test uses fixed ports such as 8545, and keeps them until this is dropped.
     ///
     /// # Errors
-    /// When there are none.
-    pub fn section(&self, heading: &str, language: &str) -> Result<String> {
-        let section = self.text.split("\n## ").find(|section| section.lines().next() == Some(heading));
-        let blocks = blocks(section.unwrap_or_default(), language);
-        ensure!(!blocks.is_empty(), "{} has no block marked `{language} run` under `{heading}`", self.page);
-        Ok(blocks.join("\n"))
+    /// When the lock cannot be taken, or a command has run already.
+    pub async fn hold_fixed_ports(&mut self) -> Result<()> {
+        self.fixed_ports().await.map(drop)
     }
 
-    /// The working directory of the commands.
+    /// Makes a test's chain answer at `127.0.0.1:8545`, where the manual expects it.
+    ///
+    /// # Errors
+    /// As [`Guide::forward`].
+    pub async fn serve_chain(&mut self, anvil: &Anvil) -> Result<()> {
+        self.forward(CHAIN_PORT, anvil.port()).await
+    }
+
+    /// Makes the server at `real_port` answer at the port that the page names.
+    ///
+    /// # Errors
+    /// As [`Guide::hold_fixed_ports`], or when another program listens at that port.
+    pub async fn forward(&mut self, page_port: u16, real_port: u16) -> Result<()> {
+        self.fixed_ports().await?.forward(page_port, real_port).await
+    }
+
+    async fn fixed_ports(&mut self) -> Result<&mut FixedPorts> {
+        let ports = match self.fixed_ports.take() {
+            Some(ports) => ports,
+            None if self.session.is_some() => bail!("take the fixed ports before the first command"),
+            None => FixedPorts::lock().await?,
+        };
+        Ok(self.fixed_ports.insert(ports))
+    }
+
+    /// Gives the reader an `IONO_HOME` that is set up already. Call it before the first command.
+    pub fn use_home(&mut self, home: &Path) {
+        self.workplace.use_home(home);
+    }
+
+    /// Sets a variable that describes the test's machine. Call it before the first command.
+    pub fn env(&mut self, name: &str, value: impl AsRef<OsStr>) {
+        self.workplace.set_variable(name, value.as_ref());
+    }
+
+    /// Puts a further program on the `PATH`, in front of the workspace's, Foundry's and the system's.
+    ///
+    /// # Errors
+    /// When the link cannot be made.
+    pub fn program(&self, name: &str, path: &Path) -> Result<()> {
+        self.workplace.add_program(name, path)
+    }
+
+    /// Has a bash script do what takes a person or a whole machine.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn stand_in(&self, program: StandIn, script: &str) -> Result<()> {
+        self.workplace.add_stand_in(program, script)
+    }
+
+    /// Fills in one of the reader's own values, such as `YOUR_RPC_URL`.
+    ///
+    /// # Errors
+    /// When the name does not begin with `YOUR_`, or the value is more than one plain word.
+    pub fn value(&mut self, name: &str, value: &str) -> Result<()> {
+        self.values.set(name, value)
+    }
+
+    /// The folder in which the shell starts.
     #[must_use]
     pub fn folder(&self) -> &Path {
-        self.folder.path()
+        self.workplace.folder()
     }
 
-    /// Adds a program to the commands' `PATH` under a name.
-    ///
-    /// # Errors
-    /// When it cannot be written.
-    pub fn program(&self, name: &str, path: &Path) -> Result<()> {
-        Ok(symlink(path, self.folder().join("bin").join(name))?)
+    /// The reader's `IONO_HOME`.
+    #[must_use]
+    pub fn home(&self) -> &Path {
+        self.workplace.home()
     }
 
-    /// Adds a bash script to the commands' `PATH` under a name.
-    ///
-    /// # Errors
-    /// When it cannot be written.
-    pub fn script(&self, name: &str, lines: &str) -> Result<()> {
-        let path = self.folder().join("bin").join(name);
-        std::fs::write(&path, format!("#!/usr/bin/env bash\nset -euo pipefail\n{lines}\n"))?;
-        Ok(std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))?)
+    /// Each command of the `console run` blocks, and each whole `sh run` block, in the page's order.
+    #[must_use]
+    pub fn commands(&self) -> Vec<&str> {
+        self.steps.iter().filter_map(|step| step.action.commands()).collect()
     }
 
-    /// Runs commands of the page and returns their output on stdout.
+    /// Runs all blocks that have not run yet, and returns what they printed.
     ///
     /// # Errors
-    /// With the whole output when a command fails.
-    pub fn run(&self, commands: &str) -> Result<String> {
-        let mut script = commands.to_owned();
-        for (old, new) in &self.replaced {
-            script = script.replace(old, new);
+    /// When a command fails, or prints something else than the page shows.
+    pub async fn run_all(&mut self) -> Result<String> {
+        let remaining = self.steps.iter().filter(|step| !self.done_lines.contains(&step.line));
+        let steps: Vec<Step> = remaining.cloned().collect();
+        self.run_steps(&steps).await
+    }
+
+    /// Runs the blocks under a heading of the second level, and returns what they printed.
+    ///
+    /// # Errors
+    /// As [`Guide::run_all`], or when the section has nothing to run.
+    pub async fn run_section(&mut self, heading: &str) -> Result<String> {
+        let steps: Vec<Step> = self.steps.iter().filter(|step| step.section == heading).cloned().collect();
+        ensure!(!steps.is_empty(), "{} has nothing to run under `## {heading}`", self.name);
+        self.run_steps(&steps).await
+    }
+
+    /// Runs commands of the test itself in the reader's shell, and returns what they printed.
+    ///
+    /// # Errors
+    /// With their output, when one of them fails.
+    pub async fn check(&mut self, commands: &str) -> Result<String> {
+        let finished = self.shell_for(commands)?.run_until_failure(commands).await?;
+        let printed = finished.printed()?;
+        ensure!(finished.succeeded, "{printed}");
+        Ok(printed)
+    }
+
+    /// A difference in the output does not stop the run, so that one run shows them all.
+    async fn run_steps(&mut self, steps: &[Step]) -> Result<String> {
+        let mut printed = String::new();
+        let mut differences = Vec::new();
+        for step in steps {
+            self.done_lines.push(step.line);
+            match self.run_step(step, &mut differences).await {
+                Ok(output) => printed.push_str(&output),
+                Err(error) => {
+                    let earlier = transcript::report(&self.name, &self.text, &differences)?;
+                    bail!("{}:{}: {error:#}\n\n{earlier}", self.name, step.line);
+                }
+            }
         }
-        let path = format!("{}:{}", self.folder().join("bin").display(), std::env::var("PATH")?);
-        let output = Command::new("bash")
-            .args(["-euxo", "pipefail", "-c", &script])
-            .current_dir(self.folder())
-            .env("PATH", path)
-            .env("IONO_HOME", self.folder().join("home"))
-            .env_remove("IONO_PASSPHRASE_FILE")
-            .stdin(Stdio::null())
-            .output()?;
-        let (stdout, stderr) =
-            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-        ensure!(output.status.success(), "{}: {}\n{stdout}\n{stderr}", self.page, output.status);
-        Ok(stdout.into_owned())
+        ensure!(differences.is_empty(), transcript::report(&self.name, &self.text, &differences)?);
+        Ok(printed)
+    }
+
+    async fn run_step(&mut self, step: &Step, differences: &mut Vec<Difference>) -> Result<String> {
+        match &step.action {
+            Action::WriteFile { path, content } => {
+                let content = self.values.fill(content)?;
+                self.shell()?.write_file(path, &content).await?;
+                Ok(String::new())
+            }
+            Action::Script(commands) => {
+                let commands = self.values.fill(commands)?;
+                self.check(&commands).await
+            }
+            Action::Command(command) => {
+                let shown = self.values.fill(&command.output)?;
+                let printed = self.run_command(command, &shown).await?;
+                if !self.is_as_shown(&shown, &printed) {
+                    let printed = self.workplace.as_in_manual(&printed);
+                    differences.push(Difference { line: step.line, command: command.clone(), printed });
+                }
+                Ok(printed)
+            }
+        }
+    }
+
+    async fn run_command(&mut self, command: &ShownCommand, shown: &str) -> Result<String> {
+        let text = self.values.fill(&command.text)?;
+        let finished = self.shell_for(&text)?.run(&text).await?;
+        if command.runs_in_background() {
+            self.wait_for_output(&finished, shown).await;
+        }
+        let printed = finished.printed()?;
+        match (finished.succeeded, command.shows_an_error()) {
+            (false, false) => bail!("the command failed:\n$ {text}\n{printed}"),
+            (true, true) => bail!("the page shows an error, but the command succeeded:\n$ {text}\n{printed}"),
+            _ => Ok(printed),
+        }
+    }
+
+    /// Output that never appears is no error here: the caller's comparison reports it, with what appeared instead.
+    async fn wait_for_output(&self, started: &Finished, shown: &str) {
+        let appeared = || {
+            let printed = started.printed().ok();
+            std::future::ready(printed.filter(|printed| self.is_as_shown(shown, printed)))
+        };
+        let _ = eventually("the output", BACKGROUND_TIMEOUT, appeared).await;
+    }
+
+    fn is_as_shown(&self, shown: &str, printed: &str) -> bool {
+        compare::matches(&self.workplace.as_in_manual(shown), &self.workplace.as_in_manual(printed))
+    }
+
+    /// The shell, unless these commands would reach the chain of another test.
+    fn shell_for(&mut self, commands: &str) -> Result<&mut Shell> {
+        let uses_fixed_port =
+            commands.contains("iono devnet") || commands.contains(&format!(":{CHAIN_PORT}"));
+        ensure!(
+            self.fixed_ports.is_some() || !uses_fixed_port,
+            "these commands use port {CHAIN_PORT}, so call `hold_fixed_ports` or `serve_chain` first:\n{commands}"
+        );
+        self.shell()
+    }
+
+    fn shell(&mut self) -> Result<&mut Shell> {
+        let session = match self.session.take() {
+            Some(session) => session,
+            None => {
+                let shell = Shell::start(&self.workplace)?;
+                let cleanup = Cleanup::start(&self.workplace, &shell, self.fixed_ports.as_ref())?;
+                Session { _cleanup: cleanup, shell }
+            }
+        };
+        Ok(&mut self.session.insert(session).shell)
     }
 }
 
-/// Runs all commands of a page in one shell, with this `iono` binary, RPC endpoint and address book.
-///
-/// # Errors
-/// With the whole output when a command fails.
-pub fn follow(page: &str, iono: &Path, rpc: &str, book: &Path) -> Result<()> {
-    let book = book.to_str().context("a path that is not UTF-8")?;
-    let guide = Guide::open(page, &[(RPC, rpc), (BOOK, book)])?;
-    guide.program("iono", iono)?;
-    guide.run(&guide.blocks.join("\n")).map(drop)
-}
+#[cfg(test)]
+mod tests;

@@ -49,6 +49,12 @@ pub fn binary(name: &str) -> Result<PathBuf> {
     found.with_context(|| format!("the binary `{name}` is not built: `cargo build --bins` first"))
 }
 
+/// The folder with the binaries of this workspace. Cargo puts tests into `deps` below it.
+pub(crate) fn binaries_dir() -> Result<PathBuf> {
+    let test = std::env::current_exe()?;
+    test.ancestors().nth(2).map(PathBuf::from).context("the test is not in a folder of cargo")
+}
+
 /// Ports outside the ephemeral range, in which the system could use a port at any time, and outside the NodePorts
 /// of a cluster.
 const PORTS: std::ops::Range<u16> = 10_000..20_000;
