@@ -60,7 +60,7 @@ const FAIL_POINTS: &[&str] =
 
 /// Places, audits, repairs and pays for vaults while their owners are offline.
 #[derive(Debug, Parser)]
-#[command(name = "indexer", version)]
+#[command(name = "indexer", version = iono_version::VERSION)]
 struct Cli {
     #[command(flatten)]
     options: Options<Config>,

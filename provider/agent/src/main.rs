@@ -25,7 +25,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Parser)]
 #[command(
     name = "node-agent",
-    version,
+    version = iono_version::VERSION,
     after_help = "Example:\n  node-agent --listen 0.0.0.0:9105 --scratch /scratch --reach provider.example.org:8443\n  \
                   curl -s localhost:9105/v1/report | jq .measured"
 )]

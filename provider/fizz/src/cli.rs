@@ -9,7 +9,7 @@ use clap_complete::Shell;
 /// Lends a machine's spare capacity out on Ionosphere, from behind any router: runs containers for a provider's gateway,
 /// which pays a share of each lease.
 #[derive(Debug, Parser)]
-#[command(name = "fizz", version, after_help = GETTING_STARTED)]
+#[command(name = "fizz", version = iono_version::VERSION, after_help = GETTING_STARTED)]
 pub struct Cli {
     /// Settings that hold for every command.
     #[command(flatten)]

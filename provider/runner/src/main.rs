@@ -37,7 +37,7 @@ const STACK_BYTES: usize = 128 << 20;
 
 /// Answers the calls of one function.
 #[derive(Parser)]
-#[command(name = "function-runner", version)]
+#[command(name = "function-runner", version = iono_version::VERSION)]
 struct Arguments {
     /// The engine and its limits.
     #[arg(long, value_name = "JSON")]

@@ -50,7 +50,7 @@ const FAIL_POINTS: &[&str] =
 
 /// Stores pieces of vaults for rent.
 #[derive(Debug, Parser)]
-#[command(name = "storage-node", version)]
+#[command(name = "storage-node", version = iono_version::VERSION)]
 struct Cli {
     #[command(flatten)]
     options: Options<Config>,

@@ -34,7 +34,7 @@ use crate::config::Config;
 
 /// Sells traffic to users of the VPN.
 #[derive(Debug, Parser)]
-#[command(name = "vpn-node", version)]
+#[command(name = "vpn-node", version = iono_version::VERSION)]
 struct Cli {
     #[command(flatten)]
     options: Options<Config>,

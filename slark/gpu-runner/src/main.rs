@@ -29,7 +29,7 @@ const NVIDIA_DRIVER: &str = "libnvidia-opencl.so.1";
 #[derive(Debug, Parser)]
 #[command(
     name = "slark-gpu-runner",
-    version,
+    version = iono_version::VERSION,
     after_help = "Example:\n  slark-gpu-runner --listen 127.0.0.1:7401"
 )]
 struct Cli {

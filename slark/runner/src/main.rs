@@ -22,7 +22,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 #[derive(Debug, Parser)]
 #[command(
     name = "slark-runner",
-    version,
+    version = iono_version::VERSION,
     after_help = "Example:\n  slark-runner --disk /scratch\n  \
                   echo '{\"answer\":\"0x…\"}' | nc 172.17.0.2 7400"
 )]
