@@ -1,5 +1,5 @@
 # The main jobs. Each installs what it needs, says what it does and asks nothing.
-.PHONY: help setup build demo devnet package check test test-all soak lint bench bindings mutants image
+.PHONY: help setup build demo devnet package check test test-all soak lint bench bindings mutants image site
 SHELL := /bin/bash
 
 help: ## This list
@@ -34,6 +34,9 @@ lint: ## Formatting, warnings, licences, static analysis
 
 bench: ## Write bench/results.json; PARTS=copy chooses a part
 	@tools/setup test && tools/bench $(PARTS)
+
+site: ## The manual as a searchable site, in target/site
+	@tools/setup site && tools/site
 
 package: ## Debian packages and a tarball of all programs, in target/packages
 	@tools/setup && tools/package
