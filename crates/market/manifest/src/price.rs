@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::yaml::Position;
 
+/// What an ICL price without a token is in. The order converts dollars to the token that pays.
+pub(crate) const DEFAULT_DENOMINATION: &str = "USD";
 /// Seconds that an Akash block is assumed to take.
 const AKASH_BLOCK: u64 = 6;
 /// Tokens that files may write with or without the `u` for millionths, in any letter case.
@@ -25,7 +27,7 @@ const USDC_ON_AKASH: [&str; 3] = [
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Price {
     /// Symbol of the token in the file, without the `u` for millionths: `SPON`, `USDC`, `AKT`, `ACT`. The last two
-    /// exist on Akash only, so the tenant has to choose another token to pay with.
+    /// exist on Akash only, so the tenant has to choose another token to pay with. It is `USD` if the file names none.
     pub denomination: String,
     /// Rate for all services and replicas together, in 1e-18 tokens per second.
     pub rate: Rate,
@@ -67,7 +69,7 @@ impl ReplicaPrice {
     pub(crate) fn per_block(denom: &str, text: &str, amount: U256) -> Result<Self, PriceError> {
         let denomination = match known_symbol(denom) {
             Some(symbol) => symbol.to_owned(),
-            None => parse_symbol(denom.strip_prefix('u').ok_or(PriceError::Token)?)?,
+            None => parse_symbol(denom.strip_prefix('u').unwrap_or(denom))?,
         };
         let rate = amount.div_ceil(U256::from(1_000_000 * AKASH_BLOCK));
         let rate = u128::try_from(rate)
@@ -93,7 +95,9 @@ fn known_symbol(text: &str) -> Option<&'static str> {
 }
 
 fn parse_symbol(text: &str) -> Result<String, PriceError> {
-    let good = !text.is_empty() && text.len() <= 11 && text.bytes().all(|b| b.is_ascii_alphanumeric());
+    // Bridged tokens have a dot in their symbol, as `USDC.e` does.
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.');
+    let good = !text.is_empty() && text.len() <= 11 && is_plain;
     if good { Ok(text.to_ascii_uppercase()) } else { Err(PriceError::Token) }
 }
 
@@ -126,11 +130,13 @@ mod tests {
         assert_eq!(hourly("uspon").unwrap(), "SPON");
         assert_eq!(hourly("UNI").unwrap(), "UNI");
         assert_eq!(hourly("uni").unwrap(), "UNI");
+        assert_eq!(hourly("testusd").unwrap(), "TESTUSD");
+        assert_eq!(hourly("USDC.e").unwrap(), "USDC.E");
         assert_eq!(hourly("uLINK").unwrap(), "LINK");
         assert_eq!(hourly("ibc/170C").unwrap_err(), PriceError::Token);
         assert_eq!(per_block("akt").unwrap(), "AKT");
         assert_eq!(per_block("uatom").unwrap(), "ATOM");
-        assert_eq!(per_block("atom").unwrap_err(), PriceError::Token);
+        assert_eq!(per_block("TestUsd").unwrap(), "TESTUSD");
         assert_eq!(per_block("ibc/170C").unwrap_err(), PriceError::Token);
     }
 

@@ -7,7 +7,7 @@ use iono_primitives::{Attributes, Rate, Region};
 
 use crate::deployment::{Format, Mode};
 use crate::limits::MAX_DURATION;
-use crate::price::{PriceError, ReplicaPrice};
+use crate::price::{DEFAULT_DENOMINATION, PriceError, ReplicaPrice};
 use crate::yaml::{Key, Position, Value, YamlNode};
 
 use super::reader::{Fields, Reader, excerpt};
@@ -217,14 +217,19 @@ fn replica_price(
     reader: &mut Reader,
 ) -> Option<ReplicaPrice> {
     let fields = reader.fields(node, "pricing", &["denom", "token", "amount"]);
-    let denom = fields.get("token").or_else(|| fields.get("denom"));
-    if denom.is_none() {
-        reader.error(fields.position, "pricing: `token` is missing");
+    let token = fields.get("token").or_else(|| fields.get("denom"));
+    // Akash's amounts are millionths of a named token, so only ICL has a default.
+    if token.is_none() && format != Format::Icl10 {
+        reader.error(fields.position, "pricing: `denom` is missing");
+        return None;
     }
     let amount = fields.require("amount", reader)?;
     let text = reader.text(amount, "amount")?.to_owned();
-    let denom_node = denom?;
-    let denom = reader.text(denom_node, "token")?;
+    let denom_position = token.map_or(fields.position, |node| node.position);
+    let denom = match token {
+        Some(node) => reader.text(node, "token")?,
+        None => DEFAULT_DENOMINATION,
+    };
     let price = match format {
         Format::Icl10 => match Rate::from_hourly(&text) {
             Ok(rate) => ReplicaPrice::hourly(denom, rate),
@@ -246,7 +251,7 @@ fn replica_price(
                 let message = format!(
                     "token: `{denom}` is taken as `{unit}`, millionths as everywhere in Akash's files"
                 );
-                reader.warn(denom_node.position, message);
+                reader.warn(denom_position, message);
             }
             price.position = position;
             Some(price)
@@ -257,7 +262,7 @@ fn replica_price(
                 "token: `{}` is no token that is known here; write its symbol, such as {known}",
                 excerpt(denom)
             );
-            reader.error(denom_node.position, message);
+            reader.error(denom_position, message);
             None
         }
         Err(PriceError::TooHigh) => {

@@ -25,6 +25,24 @@ fn with(changes: &[(&str, &str)]) -> Deployment {
     parse(&text).unwrap_or_else(|problems| panic!("{text}\n{problems}"))
 }
 
+/// The minimal manifest in ICL, with these keys as its price.
+fn icl_with_price(keys: &str) -> String {
+    MINIMAL
+        .replace("\"2.0\"", "\"1.0\"")
+        .replace("profiles:\n", "profiles:\n  duration: 1h\n")
+        .replace("denom: uact, amount: 1", keys)
+}
+
+#[test]
+fn a_price_without_a_token_is_in_dollars() {
+    let price = parse(&icl_with_price("amount: 0.5")).unwrap().price;
+    assert_eq!(price.denomination, "USD");
+    assert_eq!(price.rate.hourly(), "0.5");
+
+    let refused = parse(&MINIMAL.replace("denom: uact, ", "")).unwrap_err().to_string();
+    assert!(refused.contains("`denom` is missing"), "{refused}");
+}
+
 #[test]
 fn sizes() {
     for (memory, mebibytes) in
@@ -41,12 +59,11 @@ fn usdc_has_several_spellings() {
     for denom in ["uusdc", "uUSDC", "usdc", "USDC", ibc] {
         let price = with(&[("denom: uact, amount: 1", &format!("denom: {denom}, amount: 100"))]).price;
         assert_eq!((price.denomination.as_str(), price.rate.hourly().as_str()), ("USDC", "0.06"), "{denom}");
-        let icl = HELLO.replace("token: SPON", &format!("token: {denom}"));
+        let icl = icl_with_price(&format!("token: {denom}, amount: 1"));
         assert_eq!(parse(&icl).unwrap().price.denomination, "USDC", "{denom}");
     }
-    let foreign = HELLO.replace(
-        "token: SPON",
-        "token: ibc/0973E5F82D860F674100F65F7FC0EA802CCCDA41908AA02B5062B1ADD185D3D4",
+    let foreign = icl_with_price(
+        "token: ibc/0973E5F82D860F674100F65F7FC0EA802CCCDA41908AA02B5062B1ADD185D3D4, amount: 1",
     );
     let refused = parse(&foreign).unwrap_err().to_string();
     assert!(refused.contains("is no token that is known here; write its symbol"), "{refused}");
