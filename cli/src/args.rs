@@ -3,6 +3,8 @@
 pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod committees;
+#[cfg(feature = "devnet")]
+pub(crate) mod devnet;
 pub(crate) mod fizz;
 #[cfg(feature = "functions")]
 pub(crate) mod function_cases;
@@ -52,17 +54,19 @@ const STYLES: styling::Styles = styling::Styles::styled()
 #[derive(Debug, Parser)]
 #[command(
     name = "iono",
-    version,
+    version = iono_version::VERSION,
     styles = STYLES,
     max_term_width = 100,
     propagate_version = true,
     disable_help_subcommand = true,
     after_help = "\
-Start here:
-  iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json
+Start here, with a network on this machine:
+  iono devnet
+
+Or join a network:
+  iono init --rpc https://rpc.example.org --address-book addresses.json
   iono wallet new
-  iono faucet
-  iono deploy examples/hello.yaml
+  iono deploy deploy.yaml
 
 stdout is the result, stderr the prose; --json makes the result one JSON document.
 Exit codes are stable: `iono explain exit-codes` lists them."
@@ -79,6 +83,8 @@ pub(crate) struct Cli {
 pub(crate) enum Program {
     #[command(flatten)]
     Command(Command),
+    #[cfg(feature = "devnet")]
+    Devnet(devnet::Devnet),
     #[cfg(feature = "portal")]
     Portal(portal::Portal),
     #[cfg(feature = "portal")]
@@ -111,12 +117,18 @@ pub(crate) struct Global {
     /// No prose on stderr but warnings and errors
     #[arg(long, short, global = true)]
     pub(crate) quiet: bool,
+    /// Also show blocks, transactions, single fees and every deposit
+    #[arg(long, global = true)]
+    pub(crate) verbose: bool,
     /// Show what would be sent to the chain, and send nothing
     #[arg(long, global = true)]
     pub(crate) dry_run: bool,
     /// Folder of configuration, keystore and leases [default: ~/.config/iono]
     #[arg(long, global = true, env = "IONO_HOME", value_name = "DIR", hide_env_values = true)]
     pub(crate) home: Option<PathBuf>,
+    /// Use the devnet and its funded key, instead of the configured network
+    #[arg(long, global = true, env = "IONO_DEVNET", hide_env_values = true, value_parser = clap::builder::FalseyValueParser::new())]
+    pub(crate) devnet: bool,
     /// RPC of the chain, instead of the configured ones; may be repeated
     #[arg(long = "rpc", global = true, value_name = "URL")]
     pub(crate) rpc: Vec<Url>,
@@ -146,6 +158,7 @@ const SAFE_SUGGESTIONS: &[&str] = &[
     "bids",
     "check",
     "completions",
+    "devnet",
     "events",
     "exec",
     "explain",
@@ -214,14 +227,14 @@ fn with_safe_suggestions(mut error: clap::Error) -> clap::Error {
 pub(crate) enum Command {
     // Setting up
     Init(setup::Init),
-    #[command(subcommand)]
+    #[command(subcommand, visible_alias = "key")]
     Wallet(setup::Wallet),
     Faucet(setup::Faucet),
     Account(setup::Account),
     // Money
     Deposit(money::Deposit),
     Withdraw(money::Withdraw),
-    #[command(alias = "balance")]
+    #[command(visible_alias = "escrow", alias = "balance")]
     Wallets(money::Wallets),
     Transfer(money::Transfer),
     Send(money::Send),
@@ -414,7 +427,7 @@ mod tests {
 
     #[test]
     fn aliases_are_known() {
-        for words in ["ls", "exec 1 -- true", "balance", "rm 1", "slark ls"] {
+        for words in ["ls", "exec 1 -- true", "balance", "escrow", "key new", "rm 1", "slark ls"] {
             assert!(Cli::try_parse_from(format!("iono {words}").split(' ')).is_ok(), "{words}");
         }
     }

@@ -75,6 +75,11 @@ pub(crate) fn choose(home: &Home, asked: Option<&str>, configured: Option<&Path>
         return Ok(keys.swap_remove(at));
     }
     match keys.as_slice() {
+        // Whoever has no network yet needs one before a key.
+        [] if !home.config_file().exists() => Err(Error::new(ErrorKind::Setup, "there is no key yet").hint(
+            "`iono devnet` starts a network on this machine, with a funded key; for another network run \
+             `iono init` and `iono wallet new`",
+        )),
         [] => Err(none("there is no key yet".to_owned())),
         [_] => Ok(keys.swap_remove(0)),
         several => {

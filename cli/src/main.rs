@@ -4,6 +4,8 @@
 mod args;
 mod commands;
 mod context;
+#[cfg(feature = "devnet")]
+mod devnet;
 mod home;
 mod keys;
 mod output;
@@ -22,8 +24,12 @@ use crate::output::{Output, Report};
 const OWN_FAILURE: u8 = 125;
 
 fn main() -> ExitCode {
+    #[cfg(feature = "devnet")]
+    if let Some(role) = iono_devnet::Role::of_this_process() {
+        return role.run();
+    }
     let cli = Cli::read();
-    let output = Output::new(cli.global.json, cli.global.quiet);
+    let output = Output::new(cli.global.json, cli.global.quiet).with_details(cli.global.verbose);
     let passes_status = cli.program.passes_status();
     tracing_subscriber_to_stderr();
 
@@ -49,13 +55,15 @@ fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli, output: &Output) -> Result<Report> {
-    let context = Context::new(cli.global, output.clone())?;
+    let context = || Context::new(cli.global.clone(), output.clone());
     let result = match cli.program {
-        Program::Command(command) => commands::run(&context, command).await,
+        Program::Command(command) => commands::run(&context()?, command).await,
+        #[cfg(feature = "devnet")]
+        Program::Devnet(args) => devnet::run(&cli.global, output, &args).await,
         #[cfg(feature = "portal")]
-        Program::Portal(args) => portal::serve_page(&context, &args).await,
+        Program::Portal(args) => portal::serve_page(&context()?, &args).await,
         #[cfg(feature = "portal")]
-        Program::Serve(args) => portal::serve_rest(&context, &args).await,
+        Program::Serve(args) => portal::serve_rest(&context()?, &args).await,
     };
     output.end_progress();
     match result {

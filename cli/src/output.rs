@@ -53,6 +53,8 @@ impl Report {
 pub(crate) struct Output {
     pub(crate) json: bool,
     pub(crate) quiet: bool,
+    /// Whether messages and results have the details of `--verbose`.
+    pub(crate) verbose: bool,
     spinner: Arc<Mutex<Option<ProgressBar>>>,
 }
 
@@ -64,7 +66,11 @@ struct ErrorDocument<'a> {
 
 impl Output {
     pub(crate) fn new(json: bool, quiet: bool) -> Self {
-        Self { json, quiet, spinner: Arc::default() }
+        Self { json, quiet, verbose: false, spinner: Arc::default() }
+    }
+
+    pub(crate) fn with_details(self, verbose: bool) -> Self {
+        Self { verbose, ..self }
     }
 
     /// Writes the result. If the reader has closed the pipe (`iono ps | head`), that is not an error.
@@ -128,7 +134,14 @@ impl Output {
 
     /// Shows the progress of the client.
     pub(crate) fn event(&self, event: &Event) {
-        self.show(event.level(), &event.to_string());
+        if let Some(text) = self.sentence(event) {
+            self.show(event.level(), &text);
+        }
+    }
+
+    /// What an event says; `None` if it is a detail that was not asked for.
+    pub(crate) fn sentence(&self, event: &Event) -> Option<String> {
+        if self.verbose { Some(event.to_string()) } else { event.brief() }
     }
 
     pub(crate) fn show(&self, level: Level, text: &str) {

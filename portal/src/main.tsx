@@ -104,7 +104,7 @@ function WalletButtons({ info }: { info: Info }) {
       </button>
     );
   }
-  if (wallets.value.length === 0) return <span class="quiet">No wallet extension found in this browser</span>;
+  if (wallets.value.length === 0) return <span class="quiet">No browser wallet found</span>;
   return wallets.value.map((wallet) => (
     <button
       type="button"

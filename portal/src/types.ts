@@ -102,7 +102,7 @@ export type LastExit = { code: number, reason: string, at_ms: number };
 
 export type LatestEra = { era: number, rewarded_hours: number, liveness: Spon, bonus: Spon, penalty: Spon, uptime_bp: number, completion_bp: number, response_ms: number | null };
 
-export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, limits_hit: Array<LimitHit>, volumes_kept_until: number | null, provider_error: Failure | null };
+export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, match_fee: Amount, cost: Amount | null, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, limits_hit: Array<LimitHit>, volumes_kept_until: number | null, provider_error: Failure | null };
 
 export type LeaseEvent = { sequence: number, at_ms: number, service: string | null, replica: number | null, kind: string, message: string };
 

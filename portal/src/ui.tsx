@@ -139,9 +139,9 @@ export function JobCard({ job, info }: { job: JobView; info: Info }) {
       </ul>
       {job.prompt && (
         <p class="notice">
-          Your wallet asks you to <strong>{job.prompt.purpose}</strong>.{" "}
+          Your browser wallet asks you to <strong>{job.prompt.purpose}</strong>.{" "}
           <button type="button" onClick={() => job.prompt && void passOn(info, job, true)}>
-            The wallet shows nothing: ask again
+            The browser wallet shows nothing: ask again
           </button>
         </p>
       )}

@@ -85,7 +85,7 @@ async function switchChain(wallet: Wallet, info: Info): Promise<void> {
 /** Passes a request of the server to the wallet. Only signatures and transactions are. */
 export async function sign(request: { method: string; params: unknown[] }, info: Info): Promise<string> {
   const wallet = connected.value;
-  if (!wallet) throw { code: -1, message: "no wallet is connected" };
+  if (!wallet) throw { code: -1, message: "no browser wallet is connected" };
   if (!["eth_sendTransaction", "eth_signTypedData_v4"].includes(request.method)) {
     throw { code: -1, message: `${request.method} is not allowed` };
   }

@@ -20,7 +20,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await page.getByRole("link", { name: "price" }).click();
   await table("Nodes").getByText("2 of 2").waitFor();
   for (const name of ["HTTP", "chain"]) await table("Calls").getByRole("cell", { name }).waitFor();
-  await page.getByText("Connect a wallet to fill a budget").waitFor();
+  await page.getByText("Connect a browser wallet to fill a budget").waitFor();
 
   for (const [name, problem] of [
     [`${owner}/other`, "there is no function"],
@@ -44,7 +44,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await page.getByLabel("Amount in").fill("5");
   await portal.click("Fill");
   await portal.finish("fill budget");
-  const budget = table("Budgets").getByRole("row").filter({ hasText: "Your wallet" });
+  const budget = table("Budgets").getByRole("row").filter({ hasText: "Your browser wallet" });
   await budget.getByRole("cell", { name: "5", exact: true }).waitFor();
   await budget.getByRole("cell", { name: "the key of iono" }).waitFor();
   await portal.inspect("function");

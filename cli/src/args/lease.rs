@@ -26,7 +26,7 @@ pub(crate) struct Deploy {
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) price: Price,
-    /// Escrow wallet that pays; yours if left out
+    /// Escrow account that pays; yours if left out
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
     /// Only these providers may bid; may be repeated, at most 8
@@ -249,7 +249,7 @@ pub(crate) struct Extend {
     pub(crate) duration: u32,
 }
 
-/// End a lease; what was not used returns to the wallet
+/// End a lease; what was not used returns to the escrow account
 ///
 /// Its data is deleted, also the volumes that are kept after the paid time has ended.
 #[derive(Debug, Args)]
@@ -272,7 +272,7 @@ pub(crate) struct Rate {
     pub(crate) stars: u8,
 }
 
-/// Let other accounts reach a wallet's leases; they cannot touch money
+/// Let others reach an escrow account's leases; they cannot touch money
 #[derive(Debug, Subcommand)]
 pub(crate) enum Delegate {
     /// Name a delegate
@@ -290,7 +290,7 @@ Examples:
         /// May change things too: shell, copy, manifest, restart
         #[arg(long)]
         write: bool,
-        /// Escrow wallet; yours if left out
+        /// Escrow account; yours if left out
         #[arg(long, value_name = "N")]
         wallet: Option<u64>,
     },
@@ -300,25 +300,25 @@ Examples:
         /// The delegate's account
         #[arg(value_parser = parse_address)]
         account: Address,
-        /// Escrow wallet; yours if left out
+        /// Escrow account; yours if left out
         #[arg(long, value_name = "N")]
         wallet: Option<u64>,
     },
     /// Who has rights, and until when
     #[command(after_help = "Examples:\n  iono delegate list\n  iono delegate list --wallet 7 --json")]
     List {
-        /// Escrow wallet; all of yours if left out
+        /// Escrow account; all of yours if left out
         #[arg(long, value_name = "N")]
         wallet: Option<u64>,
     },
 }
 
-/// Void every client certificate issued for a wallet so far
+/// Void every client certificate issued for an escrow account so far
 ///
 /// For a lost laptop. The next command that reaches a provider makes a new certificate by itself.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono revoke 7")]
 pub(crate) struct Revoke {
-    /// Escrow wallet
+    /// Escrow account
     pub(crate) wallet: u64,
 }

@@ -1,10 +1,10 @@
-//! Arguments for funds: escrow wallets (SP-17), earnings, and tokens outside escrow.
+//! Arguments for funds: escrow accounts (SP-17), earnings, and tokens outside escrow.
 
 use alloy::primitives::Address;
 use clap::Args;
 use iono_primitives::parse_address;
 
-/// Put tokens into an escrow wallet; opens one when you have none
+/// Put tokens into an escrow account; opens one when you have none
 ///
 /// A token with permit (EIP-2612) needs one transaction; others are approved first.
 #[derive(Debug, Args)]
@@ -19,15 +19,15 @@ pub(crate) struct Deposit {
     /// Symbol, number or address; the default token if left out
     #[arg(long)]
     pub(crate) token: Option<String>,
-    /// Escrow wallet, also somebody else's; yours if left out
+    /// Escrow account, also somebody else's; yours if left out
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
-    /// Open another wallet for this deposit
+    /// Open another escrow account for this deposit
     #[arg(long, conflicts_with = "wallet")]
     pub(crate) new_wallet: bool,
 }
 
-/// Take free tokens out of an escrow wallet
+/// Take free tokens out of an escrow account
 ///
 /// Only what no order reserves and no lease locks. `all` takes everything that is free.
 #[derive(Debug, Args)]
@@ -44,12 +44,12 @@ pub(crate) struct Withdraw {
     /// Symbol, number or address; the default token if left out
     #[arg(long)]
     pub(crate) token: Option<String>,
-    /// Escrow wallet; yours if left out
+    /// Escrow account; yours if left out
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
 }
 
-/// Your escrow wallets with what is free and what leases hold
+/// Your escrow accounts with what is free and what leases hold; also `iono escrow`
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono wallets\n  iono wallets --json")]
 pub(crate) struct Wallets {}
@@ -89,13 +89,13 @@ pub(crate) struct CashOut {
     pub(crate) token: Option<String>,
 }
 
-/// Pass an escrow wallet with its funds, orders and leases to another account
+/// Pass an escrow account with its funds, orders and leases to another owner
 ///
 /// The old owner's connections end, and so do the rights of the delegates it named.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono transfer 7 0x70997970C51812dc3A010C7d01b50e0d17dc79C8")]
 pub(crate) struct Transfer {
-    /// Escrow wallet
+    /// Escrow account
     pub(crate) wallet: u64,
     /// New owner
     #[arg(value_parser = parse_address)]

@@ -9,18 +9,19 @@ use clap_complete::Shell;
 ///
 /// Checks that the RPC answers and that the contracts of the address book are there. The chain itself is named by
 /// the global options --rpc (may be repeated: the first that answers is used) and --address-book. Here that may also be
-/// the address that deployed the market, or a URL; the book is then kept in IONO_HOME.
+/// the address that deployed the market, or a URL; the book is then kept in IONO_HOME. The network of `iono devnet`
+/// needs no configuration.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json
+  iono init --rpc https://rpc.example.org --address-book addresses.json
   iono init --rpc https://rpc.example.org --address-book 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
   iono init --rpc https://rpc.example.org --rpc https://spare.example.org --address-book book.json --token DUSD")]
 pub(crate) struct Init {
     /// Payment token used when a command names none: symbol, number or address
     #[arg(long)]
     pub(crate) token: Option<String>,
-    /// Escrow wallet used when a command names none
+    /// Escrow account used when a command names none
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
     /// Keep the address book in this file, such as for a daemon
@@ -28,7 +29,7 @@ pub(crate) struct Init {
     pub(crate) out: Option<PathBuf>,
 }
 
-/// Keys that sign: make, import, list, show
+/// Keys that sign: make, import, list, show; also `iono key`
 #[derive(Debug, Subcommand)]
 pub(crate) enum Wallet {
     /// Make a new key, encrypted with the passphrase
@@ -111,7 +112,7 @@ pub(crate) struct Faucet {
     pub(crate) token: Option<String>,
 }
 
-/// Your key's address, ether and tokens
+/// Your account: the key's address, with its ether and tokens
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono account\n  iono account --key treasury --json")]
 pub(crate) struct Account {}

@@ -42,7 +42,7 @@ pub(crate) enum LinkCommand {
         /// As `iono storage link ls` shows it
         id: Id,
     },
-    /// Download a link; needs no wallet
+    /// Download a link; needs no key
     #[command(after_help = "\
 Examples:
   iono storage link get 'https://links.example/l/5d41402abc4b2a76b9719d91#KEY'

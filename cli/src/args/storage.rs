@@ -117,7 +117,7 @@ Examples:
     /// Health, costs, and how long the money lasts
     #[command(after_help = "Examples:\n  iono storage status")]
     Status,
-    /// Read the vault anew from its holders; needs only the wallet's key
+    /// Read the vault anew from its holders; needs only your key
     #[command(after_help = "Examples:\n  iono storage recover")]
     Recover {
         /// Take what the present holders have, even if this machine has seen more

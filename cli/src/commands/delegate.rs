@@ -14,11 +14,14 @@ pub(crate) async fn run(context: &Context, args: Delegate) -> Result<Report> {
             let wallet = added.grant.wallet;
             let span = time::format_span(length.into());
             let may = if write { "read and change" } else { "read" };
-            Ok(Report::new(&added, format!("{account} may {may} the leases of wallet {wallet} for {span}")))
+            Ok(Report::new(
+                &added,
+                format!("{account} may {may} the leases of escrow account {wallet} for {span}"),
+            ))
         }
         Delegate::Remove { account, wallet } => {
             let removed = client.remove_delegate(wallet, account).await?;
-            let text = format!("{account} has no rights to wallet {} any more", removed.grant.wallet);
+            let text = format!("{account} has no rights to escrow account {} any more", removed.grant.wallet);
             Ok(Report::new(&removed, text))
         }
         Delegate::List { wallet } => {
@@ -36,13 +39,13 @@ pub(crate) async fn run(context: &Context, args: Delegate) -> Result<Report> {
                     time::format_span(grant.until.saturating_sub(now)),
                 ]
             });
-            Ok(Report::new(&grants, table(&["WALLET", "DELEGATE", "MAY", "FOR"], rows)))
+            Ok(Report::new(&grants, table(&["ESCROW ACCOUNT", "DELEGATE", "MAY", "FOR"], rows)))
         }
     }
 }
 
 pub(crate) async fn revoke(context: &Context, args: &Revoke) -> Result<Report> {
     let revoked = context.client().await?.revoke_certificates(args.wallet).await?;
-    let text = format!("every client certificate of wallet {} made so far is void", args.wallet);
+    let text = format!("every client certificate of escrow account {} made so far is void", args.wallet);
     Ok(Report::new(&revoked, text))
 }

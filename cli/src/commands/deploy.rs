@@ -72,6 +72,7 @@ pub(super) fn terms(deployed: &Deployed) -> Vec<(&'static str, String)> {
         ("provider", format!("{} ({}, {})", deployed.provider, deployed.endpoint, deployed.region)),
         ("price", deployed.rate_per_hour.to_string()),
         ("paid for", time::format_span(deployed.duration_seconds.into())),
+        ("cost", format!("{} for that time, with fees", deployed.cost_at_end)),
     ]
 }
 

@@ -26,7 +26,7 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     let rpc = context.rpc();
     let Some(book) = context.address_book().filter(|_| !rpc.is_empty()) else {
         return Err(Error::new(ErrorKind::Usage, "--rpc and --address-book are needed")
-            .hint("iono init --rpc http://127.0.0.1:8545 --address-book target/devnet.json"));
+            .hint("a network's operator publishes both; `iono devnet` starts one on this machine, and needs neither"));
     };
     let found = iono_launch::find_book(rpc, &book.to_string_lossy()).await?;
     let file = args.out.clone().or_else(|| found.as_ref().map(|found| context.home.address_book(found)));

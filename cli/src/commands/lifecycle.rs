@@ -2,6 +2,7 @@
 
 use iono_client::{Result, time};
 
+use super::text::of_which_match_fee;
 use crate::args::lease::{Cancel, Close, Extend, Rate, Resolve, Restart};
 use crate::context::Context;
 use crate::output::Report;
@@ -25,7 +26,7 @@ pub(crate) async fn cancel(context: &Context, args: &Cancel) -> Result<Report> {
 pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
     let extended = context.client().await?.lease(args.lease).extend(args.duration).await?;
     let text = format!(
-        "lease {} runs for {} more; locked {}",
+        "lease {} runs for {} more; the added time costs {} with fees",
         args.lease,
         time::format_span(extended.seconds_left),
         extended.locked
@@ -35,14 +36,17 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
 
 pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     let closed = context.client().await?.lease(args.lease).close().await?;
-    if closed.transactions.is_empty() {
-        let text = format!("lease {} had ended; its kept volumes are deleted", args.lease);
-        return Ok(Report::new(&closed, text));
-    }
-    let text = format!(
-        "lease {} is closed; {} are free in wallet {} again",
-        args.lease, closed.refund, closed.wallet
-    );
+    let lease = args.lease;
+    let cost = match &closed.cost {
+        Some(cost) => format!("it cost {cost}{}", of_which_match_fee(&closed.match_fee)),
+        None => format!("`iono status {lease}` shows what it cost"),
+    };
+    let text = if closed.transactions.is_empty() {
+        format!("lease {lease} had ended; {cost}\nits kept volumes are deleted")
+    } else {
+        let refund = format!("{} are free again in escrow account {}", closed.refund, closed.wallet);
+        format!("lease {lease} is closed; {cost}\n{refund}")
+    };
     Ok(Report::new(&closed, text))
 }
 

@@ -39,7 +39,7 @@ async fn check(context: &Context, file: &Path, strict: bool) -> Result<Report> {
     let manifest = iono_client::Manifest::from_file(file)?.strict(strict);
     let check = manifest.check(async { context.client().await.cloned() }).await;
     let mut text = match &check.summary {
-        Some(summary) => describe(&check, summary),
+        Some(summary) => describe(&check, summary, context.output.verbose),
         None => format_findings(file, &check.errors),
     };
     if strict && !check.warnings.is_empty() {
@@ -49,7 +49,7 @@ async fn check(context: &Context, file: &Path, strict: bool) -> Result<Report> {
     Ok(Report { status, ..Report::new(&check, text) })
 }
 
-fn describe(check: &ManifestCheck, summary: &ManifestSummary) -> String {
+fn describe(check: &ManifestCheck, summary: &ManifestSummary, verbose: bool) -> String {
     let names: Vec<String> =
         summary.services.iter().map(|service| format!("{} × {}", service.count, service.name)).collect();
     let cost = &summary.cost;
@@ -64,7 +64,9 @@ fn describe(check: &ManifestCheck, summary: &ManifestSummary) -> String {
     if !cost.conversion.is_empty() {
         pairs.push(("price", cost.conversion.clone()));
     }
-    pairs.extend(summary.market.as_ref().map(|quote| ("wallet needs", quote.wallet_needs.to_string())));
+    if verbose && let Some(quote) = &summary.market {
+        pairs.push(("escrow needs", quote.wallet_needs.to_string()));
+    }
     pairs.extend(summary.market_unknown.as_ref().map(|why| ("market", format!("not asked: {why}"))));
     let secrets = summary.missing_secrets.as_deref().unwrap_or_default();
     for (key, found) in [

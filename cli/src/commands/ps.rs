@@ -23,13 +23,19 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
         });
         return Ok(Report::new(&leases, ""));
     }
-    let head = ["LEASE", "NAME", "STATE", "READY", "URL", "LEFT", "PRICE", "PROVIDER", "WALLET"];
-    Ok(Report::new(&leases, table(&head, leases.iter().map(row))))
+    let mut head = vec!["LEASE", "NAME", "STATE", "READY", "URL", "LEFT", "PRICE", "PROVIDER"];
+    // The escrow account matters when it tells the leases of others from one's own.
+    let with_escrow = context.output.verbose || leases.iter().any(|entry| entry.access != Access::Owner);
+    if with_escrow {
+        head.push("ESCROW ACCOUNT");
+    }
+    let rows = leases.iter().map(|entry| row(entry, with_escrow));
+    Ok(Report::new(&leases, table(&head, rows)))
 }
 
-fn row(entry: &LeaseSummary) -> Vec<String> {
+fn row(entry: &LeaseSummary, with_escrow: bool) -> Vec<String> {
     let dash = || "–".to_owned();
-    vec![
+    let mut cells = vec![
         entry.order.to_string(),
         entry.name.clone().unwrap_or_else(dash),
         entry.close_reason.map_or_else(|| entry.state.to_owned(), |reason| close_summary(reason, entry)),
@@ -38,12 +44,15 @@ fn row(entry: &LeaseSummary) -> Vec<String> {
         entry.seconds_left.map_or_else(dash, time::format_span),
         entry.rate_per_hour.to_string(),
         entry.provider.map_or_else(dash, |provider| provider.to_string()),
-        match entry.access {
+    ];
+    if with_escrow {
+        cells.push(match entry.access {
             Access::Owner => entry.wallet.to_string(),
             Access::Read => format!("{} (delegate, reads)", entry.wallet),
             Access::Write => format!("{} (delegate)", entry.wallet),
-        },
-    ]
+        });
+    }
+    cells
 }
 
 /// Why a lease is closed, and how its services exited if the provider still knows.

@@ -17,10 +17,10 @@ pub(crate) async fn run(context: &Context, args: &args::market::Quote) -> Result
     let options =
         QuoteOptions { price: args.price.clone().into(), blocks: args.blocks, timeout: Some(args.timeout) };
     let quote = context.client().await?.quote(&manifest, &options).await?;
-    Ok(Report::new(&quote, describe(&quote)))
+    Ok(Report::new(&quote, describe(&quote, context.output.verbose)))
 }
 
-fn describe(quote: &Quote) -> String {
+fn describe(quote: &Quote, verbose: bool) -> String {
     let hours = f64::from(quote.duration_seconds) / 3_600.0;
     let bids = quote.recent_bids.as_ref().map(|bids| describe_range(bids.dollars_per_hour, hours, "bids"));
     let mut pairs = vec![
@@ -29,14 +29,17 @@ fn describe(quote: &Quote) -> String {
         ("recent bids", bids.unwrap_or_else(|| "none for such resources yet".to_owned())),
     ];
     pairs.extend(quote.price_lists.as_ref().map(|lists| ("price lists", describe_lists(lists, hours))));
-    let needs = format!("{} (bracket {}, minimum {})", quote.wallet_needs, quote.bracket, quote.min_deposit);
-    pairs.extend([
-        ("at most", format!("{} → {}", quote.max_rate_per_hour, quote.max_cost)),
-        ("fees", format!("{} payer's fee, {} match fee", quote.payer_fee, quote.match_fee)),
-        ("reserved", format!("{}; what the match saves is free again at once", quote.reserve)),
-        ("wallet needs", needs),
-        ("providers", describe_providers(&quote.providers)),
-    ]);
+    pairs.push(("at most", format!("{}; {} in all, with fees", quote.max_rate_per_hour, quote.reserve)));
+    if verbose {
+        let needs =
+            format!("{} (bracket {}, minimum {})", quote.wallet_needs, quote.bracket, quote.min_deposit);
+        pairs.extend([
+            ("before fees", quote.max_cost.to_string()),
+            ("fees", format!("{} payer's fee, {} match fee", quote.payer_fee, quote.match_fee)),
+            ("escrow needs", needs),
+        ]);
+    }
+    pairs.push(("providers", describe_providers(&quote.providers, verbose)));
     format_pairs(&pairs)
 }
 
@@ -70,12 +73,12 @@ fn describe_range(range: PriceRange, hours: f64, what: &str) -> String {
 }
 
 /// One sentence, such as `2 of 5 registered could take it (tier 7: 2 of 5); others lack: trust_tier 3`.
-fn describe_providers(counts: &Eligibility) -> String {
+fn describe_providers(counts: &Eligibility, with_tiers: bool) -> String {
     let tiers =
         counts.by_tier.iter().map(|of| format!("tier {}: {} of {}", of.tier, of.eligible, of.registered));
     let tiers: Vec<String> = tiers.collect();
     let mut text = format!("{} of {} registered could take it", counts.eligible, counts.registered);
-    if !tiers.is_empty() {
+    if with_tiers && !tiers.is_empty() {
         text.push_str(&format!(" ({})", tiers.join(", ")));
     }
     if !counts.lacking.is_empty() {

@@ -1,38 +1,44 @@
 //! `iono status`: one lease with its funds, services, URLs and ports, or an order that has no lease.
 
 use iono_client::lease::{LeaseDetails, OrderDetails, Status};
-use iono_client::{Amount, Result, time};
+use iono_client::{Result, time};
 use iono_lease_api::PausedReason;
 
+use super::text::of_which_match_fee;
 use crate::args;
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
 
 pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result<Report> {
     let status = context.client().await?.lease(args.lease).status().await?;
+    let verbose = context.output.verbose;
     let text = match &status {
-        Status::Order(order) => format_order(order),
+        Status::Order(order) => format_order(order, verbose),
         Status::Lease(lease) => {
             for warning in lease.warnings() {
                 context.output.warn(&warning);
             }
-            format_lease(lease) + &format_services(lease)
+            format_lease(lease, verbose) + &format_services(lease)
         }
     };
     Ok(Report::new(&status, text))
 }
 
-fn format_order(order: &OrderDetails) -> String {
-    format_pairs(&[
+fn format_order(order: &OrderDetails, verbose: bool) -> String {
+    let mut pairs = vec![
         ("order", order.order.to_string()),
         ("state", order.state.describe().to_owned()),
         ("bids", order.bids.to_string()),
         ("at most", order.max_rate_per_hour.to_string()),
-        ("bidding until", format!("block {}", order.close_block)),
-    ])
+    ];
+    if verbose {
+        pairs.push(("bidding until", format!("block {}", order.close_block)));
+        pairs.push(("escrow account", order.wallet.to_string()));
+    }
+    format_pairs(&pairs)
 }
 
-fn format_lease(lease: &LeaseDetails) -> String {
+fn format_lease(lease: &LeaseDetails, verbose: bool) -> String {
     let state =
         lease.close_reason.map_or_else(|| lease.state.to_owned(), |reason| format!("closed: {reason}"));
     let mut pairs = vec![
@@ -40,18 +46,29 @@ fn format_lease(lease: &LeaseDetails) -> String {
         ("state", state),
         ("provider", format!("{} ({}, {})", lease.provider, lease.endpoint, lease.region)),
         ("price", lease.rate_per_hour.to_string()),
-        ("spent", lease.spent.as_ref().map_or_else(|| "unknown".to_owned(), Amount::to_string)),
-        ("locked", lease.locked.to_string()),
+        ("cost", format_cost(lease)),
     ];
+    if verbose {
+        pairs.push(("locked", lease.locked.to_string()));
+        pairs.push(("escrow account", lease.wallet.to_string()));
+    }
     pairs.extend(lease.seconds_left.map(|left| ("left", time::format_span(left))));
     pairs.extend(lease.volumes_kept_until.map(|until| {
         let until = time::format_timestamp(until.saturating_mul(1_000));
         ("volumes", format!("`iono cp` reads them until {until}; `iono close {}` deletes them", lease.lease))
     }));
+    pairs.extend(lease.urls.iter().map(|url| ("url", url.clone())));
+    pairs.extend(lease.ports.iter().map(|port| ("port", port.to_string())));
     format_pairs(&pairs)
 }
 
-/// Formats services with their replicas, URLs and ports.
+fn format_cost(lease: &LeaseDetails) -> String {
+    let Some(cost) = &lease.cost else { return "unknown".to_owned() };
+    let until = if lease.close_reason.is_some() { "" } else { " so far" };
+    format!("{cost}{until}{}", of_which_match_fee(&lease.match_fee))
+}
+
+/// Formats the reason of a pause, and the services with their replicas.
 fn format_services(status: &LeaseDetails) -> String {
     let mut text = String::new();
     if let Some(reason) = status.paused_reason {
@@ -85,12 +102,6 @@ fn format_services(status: &LeaseDetails) -> String {
     if !services.is_empty() {
         text.push_str("\n\n");
         text.push_str(&table(&["SERVICE", "READY", "RESTARTS", "LAST EXIT"], rows));
-    }
-    for url in &status.urls {
-        text.push_str(&format!("\n{url}"));
-    }
-    for port in &status.ports {
-        text.push_str(&format!("\n{port}"));
     }
     text
 }

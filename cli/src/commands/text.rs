@@ -1,6 +1,7 @@
 //! Small pieces of text that several commands print.
 
 use alloy::primitives::B256;
+use iono_client::Amount;
 use iono_client::time::format_timestamp;
 
 /// Bytes of an id that are enough to name it.
@@ -9,6 +10,11 @@ const SHORT_ID_BYTES: usize = 4;
 /// Formats a time that is given in unix seconds.
 pub(super) fn date(unix_seconds: u64) -> String {
     format_timestamp(unix_seconds.saturating_mul(1_000))
+}
+
+/// The end of a sentence about a lease's cost. In a short lease the match fee is most of it.
+pub(super) fn of_which_match_fee(match_fee: &Amount) -> String {
+    if match_fee.units.is_zero() { String::new() } else { format!(", of which {match_fee} is the match fee") }
 }
 
 /// The first digits of an id.

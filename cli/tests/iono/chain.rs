@@ -32,7 +32,7 @@ async fn wallets_are_funded_emptied_and_transferred() {
     assert_eq!((deposit["wallet"].as_u64(), deposit["free"].as_str()), (Some(1), Some("40")));
     assert_eq!(deposit["transactions"].as_array().unwrap().len(), 2, "opened, then paid in by permit");
     let message = ann.fails(6, &["withdraw", "41"]);
-    assert!(message.contains("wallet 1 has 40 DUSD free"), "{message}");
+    assert!(message.contains("escrow account 1 has 40 DUSD free"), "{message}");
     assert_eq!(ann.json(&["withdraw", "15.5"])["free"], "24.5");
     assert_eq!(ann.json(&["account"])["tokens"][1]["balance"], "75.5");
     ann.fails(2, &["withdraw", "1.0000001"]);
@@ -46,7 +46,10 @@ async fn wallets_are_funded_emptied_and_transferred() {
     let his = bob.json(&["wallets"]);
     assert_eq!(his[0]["balances"][0]["free"], "24.5", "{his}");
     let message = ann.fails(5, &["withdraw", "1", "--wallet", "1"]);
-    assert!(message.contains("does not own wallet 1") && message.contains("Escrow_NotOwner"), "{message}");
+    assert!(
+        message.contains("does not own escrow account 1") && message.contains("Escrow_NotOwner"),
+        "{message}"
+    );
     let message = bob.fails(6, &["withdraw", "all"]);
     assert!(
         message.contains("0 ether") && message.contains("iono faucet"),
@@ -58,7 +61,7 @@ async fn wallets_are_funded_emptied_and_transferred() {
     // With two wallets a command must name one.
     bob.json(&["deposit", "1", "--new-wallet"]);
     let message = bob.fails(2, &["withdraw", "1"]);
-    assert!(message.contains("several escrow wallets: 1, 2"), "{message}");
+    assert!(message.contains("several escrow accounts: 1, 2"), "{message}");
     let escrow = IEscrow::new(devnet.book.escrow, devnet.anvil.provider());
     assert_eq!(escrow.balanceOf(U256::from(2), U256::from(1)).call().await.unwrap(), U256::from(1_000_000));
 }
@@ -184,7 +187,7 @@ async fn an_order_removed_by_a_reorg_costs_nothing() {
     let mut child = child.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     // Remove the block only after the command has seen its order in it.
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    let ordered = lines.by_ref().map_while(Result::ok).any(|line| line.contains("order 1 in block"));
+    let ordered = lines.by_ref().map_while(Result::ok).any(|line| line.contains("order 1 is placed"));
     assert!(ordered, "the command ended without an order");
     let order = undo_last_transaction(&devnet).await;
     let message: Vec<String> = lines.map_while(Result::ok).collect();

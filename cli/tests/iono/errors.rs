@@ -10,13 +10,13 @@ use crate::person::{HELLO, Person};
 fn nothing_is_configured_at_first() {
     let person = Person::unconfigured();
     let message = person.fails(3, &["market"]);
-    assert!(
-        message.contains("no RPC is configured") && message.contains("hint: run `iono init"),
-        "{message}"
-    );
+    assert!(message.contains("no RPC is configured") && message.contains("`iono init"), "{message}");
     let message = person.fails(3, &["ps"]);
     assert!(message.contains("iono wallet new"), "{message}");
-    person.fails(2, &["init"]);
+    for (code, command) in [(3, "market"), (3, "ps"), (3, "account"), (2, "init")] {
+        let message = person.fails(code, &[command]);
+        assert!(message.contains("`iono devnet`"), "{command}: {message}");
+    }
     person.fails(2, &["frobnicate"]);
 }
 

@@ -155,7 +155,7 @@ async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
     let extended = ann.json(&["extend", "1", "30h"]);
     assert!(extended["seconds_left"].as_u64().unwrap() > 31 * 3_600, "{extended}");
     let message = ann.fails(6, &["extend", "1", "300d"]);
-    assert!(message.contains("wallet 1 lacks"), "{message}");
+    assert!(message.contains("escrow account 1 lacks"), "{message}");
 
     assert_eq!(ann.json(&["update", "1", file])["changed"], false);
     let other = ann.write("other.yaml", &HELLO.replace("NONCE=hello-ionosphere", "NONCE=other"));
@@ -203,7 +203,8 @@ async fn only_accounts_with_rights_reach_a_lease() {
 
     let message = bob.fails(5, &["logs", "1"]);
     assert!(
-        message.contains("has no right to the leases of wallet 1") && message.contains("iono delegate add"),
+        message.contains("has no right to the leases of escrow account 1")
+            && message.contains("iono delegate add"),
         "{message}"
     );
     assert_eq!(bob.json(&["ps"]).as_array().unwrap().len(), 0);
@@ -304,7 +305,7 @@ async fn an_update_without_its_deposit_leaves_nothing_to_resume() {
     ann.json(&["send", "85", "--to", "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"]);
     let two = ann.write("two.yaml", &HELLO.replace("count: 1", "count: 2"));
     let message = ann.fails(6, &["update", "1", two.to_str().unwrap()]);
-    assert!(message.contains("wallet 1 lacks"), "{message}");
+    assert!(message.contains("escrow account 1 lacks"), "{message}");
     let kept = std::fs::read_dir(ann.path("leases")).unwrap().count();
     assert_eq!(kept, 1, "only the manifest that the lease has");
 }
@@ -376,6 +377,6 @@ async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
     for command in [["extend", "1", "100d"], ["update", "1", two.to_str().unwrap()]] {
         let message = bob.fails(5, &command);
         assert_eq!(ann.json(&["wallets"])[0]["balances"][0]["free"], before, "{command:?}");
-        assert!(message.contains("does not own wallet 1"), "{message}");
+        assert!(message.contains("does not own escrow account 1"), "{message}");
     }
 }

@@ -34,5 +34,6 @@ mod slark;
 mod speeds;
 mod test_provider;
 mod tokens;
+mod transcripts;
 mod usage;
 mod wallets;

@@ -113,7 +113,7 @@ async fn a_quote_warns_of_a_trust_tier_without_providers() {
     admin.fails(7, &["admin", "provider", "tier", "9", "3"]);
     let raised = admin.json(&["admin", "provider", "tier", "1", "3"]);
     assert_eq!((&raised["before"], &raised["state"]), (&7.into(), &"open".into()));
-    let run = admin.run(&["quote", file]);
+    let run = admin.run(&["quote", file, "--verbose"]);
     assert!(run.stdout.contains("1 of 1 registered could take it (tier 3: 1 of 1)"), "{}", run.stdout);
     // The provider gets the best tier for which its stake is sufficient.
     admin.json(&["admin", "tier-stake", "3", "2000000"]);

@@ -27,7 +27,7 @@ async fn a_missing_image_is_reported_and_an_update_replaces_it() {
     assert_eq!(code, 12, "{stderr}");
     // The message names the cost before payment, the registry's reason, and the next step.
     for part in
-        ["costs at most", "deposits 15 DUSD", "no/such:1", "authentication required", "iono update 1 FILE"]
+        ["costs at most", "moves 15 DUSD", "no/such:1", "authentication required", "iono update 1 FILE"]
     {
         assert!(stderr.contains(part), "no {part:?} in {stderr}");
     }

@@ -93,7 +93,7 @@ export function Deploy({
             run={lease ? update : () => deploy(info, manifest, price, login)}
             disabled={!account.value || !isCurrent || !quote || findings.length > 0}
           />
-          {!account.value && <p class="quiet">Connect a wallet to deploy.</p>}
+          {!account.value && <p class="quiet">Connect a browser wallet to deploy.</p>}
         </section>
       </div>
     </>

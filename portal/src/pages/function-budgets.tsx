@@ -16,7 +16,7 @@ export function Budgets(properties: { details: FunctionDetails; info: Info; onCh
   const { details, info, onChange } = properties;
   const { id, owner, budgets, state, max_price, token } = details.function;
   const rows = [
-    ...budgets.map((budget) => ({ payer: "Your wallet", budget })),
+    ...budgets.map((budget) => ({ payer: "Your browser wallet", budget })),
     ...details.terminal_budgets.map((budget) => ({ payer: "The key of iono", budget })),
   ];
   const payer = account.value;
@@ -51,14 +51,14 @@ export function Budgets(properties: { details: FunctionDetails; info: Info; onCh
       )}
       {paysTerminal && needsNotice && (
         <p>
-          To call at your wallet's cost:{" "}
+          To call at your browser wallet's cost:{" "}
           <Copyable label="the command with the payer" text={`iono fn call ${id} INPUT --payer ${payer}`} />
         </p>
       )}
       {state !== "closed" && payer && <Filling summary={details.function} info={info} onChange={onChange} />}
       {state !== "closed" && !payer && (
         <p>
-          Connect a wallet to fill a budget, or use the terminal:{" "}
+          Connect a browser wallet to fill a budget, or use the terminal:{" "}
           <Copyable label="the command to fill" text={`iono fn budget ${id} 10`} />
         </p>
       )}

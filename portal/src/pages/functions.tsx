@@ -83,6 +83,6 @@ export function isSame(address: string, other: string | null): boolean {
 
 /** An account in words, if it is one of the user's. */
 export function nameOf(address: string, info: Info, otherwise = short(address)): string {
-  if (isSame(address, account.value)) return "your wallet";
+  if (isSame(address, account.value)) return "your browser wallet";
   return isSame(address, info.terminal_account) ? "the key of iono" : otherwise;
 }

@@ -20,7 +20,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
     account.value ? `leases/${lease}` : null,
     10_000,
   );
-  if (!account.value) return <p>Connect the wallet that pays for lease {lease}.</p>;
+  if (!account.value) return <p>Connect the browser wallet that pays for lease {lease}.</p>;
   const found = all?.find((one) => one.order === lease);
   if (!found) return all ? <p>This account has no lease {lease}.</p> : <Problem failure={failure} />;
   const run = (action: string, more: object = {}) =>
@@ -63,7 +63,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
         <dd>
           {amount(found.rate_per_hour)} {found.token} an hour
         </dd>
-        {status?.spent && (
+        {status?.cost && (
           <>
             <dt>Cost so far</dt>
             <dd>
@@ -72,7 +72,11 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
                 max={Number(status.spent_at_end)}
                 aria-label="part of the whole price"
               />{" "}
-              {amount(status.spent)} of {amount(status.spent_at_end ?? "")} {found.token}
+              {amount(status.cost)} {found.token}, of which {amount(status.match_fee)} is the match fee
+            </dd>
+            <dt>Cost until its end</dt>
+            <dd>
+              {amount(status.spent_at_end ?? "")} {found.token} and the match fee
             </dd>
           </>
         )}
@@ -98,7 +102,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
           <a href={`#/leases/${lease}/update`}>Change its manifest</a>
           <ActionButton
             label="Close"
-            confirm={`End lease ${lease}? Its data is deleted. What was not used returns to your escrow wallet.`}
+            confirm={`End lease ${lease}? Its data is deleted. What was not used returns to your escrow account.`}
             run={() => run("close")}
           />
         </div>

@@ -14,7 +14,7 @@ export function Leases({ info }: { info: Info }) {
   const { data, failure } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
   const [search, setSearch] = useState("");
   const [showsEnded, setShowsEnded] = useState(false);
-  if (!account.value) return <p>Connect a wallet to see its leases.</p>;
+  if (!account.value) return <p>Connect a browser wallet to see its leases.</p>;
   const fits = (lease: LeaseSummary) =>
     `${lease.order} ${lease.name} ${lease.urls.join(" ")}`.toLowerCase().includes(search);
   const shown = (data ?? [])

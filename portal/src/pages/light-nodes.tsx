@@ -29,7 +29,7 @@ const FIRST_OFFER: WrittenOffer = {
 
 export function LightNodes({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<LightNode[]>(account.value ? "light-nodes" : null, 15_000);
-  if (!account.value) return <p>Connect a wallet to see its light nodes.</p>;
+  if (!account.value) return <p>Connect a browser wallet to see its light nodes.</p>;
   if (!data) return <Problem failure={failure} />;
   return (
     <>

@@ -13,7 +13,7 @@ const MONTH = 2_592_000;
 export function Money({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<Funds>(account.value ? "account" : null, 10_000);
   const [deposit, setDeposit] = useState("");
-  if (!account.value) return <p>Connect a wallet to see its money.</p>;
+  if (!account.value) return <p>Connect a browser wallet to see its money.</p>;
   if (!data) return <Problem failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, ...more }, reload);
   const terminal = info.terminal_account;
@@ -40,7 +40,7 @@ export function Money({ info }: { info: Info }) {
       {data.wallets.length > 0 && (
         <Table
           label="Escrow"
-          head={["Wallet", "Token", "Free", "Reserved by orders", "Locked by leases", "Action"]}
+          head={["Escrow account", "Token", "Free", "Reserved by orders", "Locked by leases", "Action"]}
         >
           {data.wallets.flatMap(({ wallet, balances }) =>
             balances.map((balance) => (
@@ -71,8 +71,8 @@ export function Money({ info }: { info: Info }) {
         <>
           <h2>Terminal</h2>
           <p class="quiet">
-            The key of iono on this machine, {short(terminal)}, can then reach the leases of this wallet for
-            30 days. It cannot touch money.
+            The key of iono on this machine, {short(terminal)}, can then reach the leases of this escrow
+            account for 30 days. It cannot touch money.
           </p>
           <ActionButton
             label="Let the terminal reach my leases"

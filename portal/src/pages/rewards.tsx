@@ -19,7 +19,7 @@ const MODES = [
 
 export function RewardsPage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<RewardStatement>(account.value ? "rewards" : null, RELOAD);
-  if (!account.value) return <p>Connect a wallet to see its rewards.</p>;
+  if (!account.value) return <p>Connect a browser wallet to see its rewards.</p>;
   if (!data) return <Problem failure={failure} />;
   const run: Run = (action, more = {}) => start(info, { action, ...more }, reload);
   const { pools, licenses, earned } = data;

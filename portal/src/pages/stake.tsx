@@ -11,7 +11,7 @@ export function StakePage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<Stakes>(account.value ? "stakes" : null, 10_000);
   const [provider, setProvider] = useState("");
   const [tokens, setTokens] = useState("");
-  if (!account.value) return <p>Connect a wallet to see its stakes.</p>;
+  if (!account.value) return <p>Connect a browser wallet to see its stakes.</p>;
   if (!data) return <Problem failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, ...more }, reload);
   return (

@@ -17,7 +17,7 @@ export function StoragePage() {
   return (
     <>
       <h1>Storage</h1>
-      <p>Files are encrypted on this machine, and belong to the key of iono, not to the browser's wallet.</p>
+      <p>Files are encrypted on this machine, and belong to the key of iono, not to the browser wallet.</p>
       <Vault key={name} path={`vaults/${encodeURIComponent(name)}`} />
       <h2>Another vault</h2>
       <div class="row">

@@ -140,7 +140,7 @@ export function TemplateForm({ info, template }: { info: Info; template: Templat
             Edit as YAML
           </button>
         </div>
-        {!account.value && <p class="quiet">Connect a wallet to deploy.</p>}
+        {!account.value && <p class="quiet">Connect a browser wallet to deploy.</p>}
       </section>
     </div>
   );

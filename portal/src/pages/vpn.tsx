@@ -94,7 +94,7 @@ function Exits({ info, onBought }: { info: Info; onBought: () => void }) {
               </select>
             </label>
           </div>
-          {!account.value && <p>Connect a wallet to buy a pass.</p>}
+          {!account.value && <p>Connect a browser wallet to buy a pass.</p>}
           <Table
             label="Exits"
             head={["Provider", "Region", "Tier", "A gigabyte", "Least limit", "IPv6", "Pass"]}

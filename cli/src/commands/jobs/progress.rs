@@ -23,6 +23,8 @@ pub(super) struct JobProgress {
     has_ranks: bool,
     /// Whether the command has the terminal, where a spinner would disturb.
     is_hidden: Arc<AtomicBool>,
+    /// Whether the user knows that the job deposits what its leases need.
+    has_told_of_deposit: Arc<AtomicBool>,
     /// Tenths of an array's tasks whose end a log has been told of.
     logged_tenths: Arc<AtomicUsize>,
     /// The ranks and streams whose last output did not end with a line break.
@@ -36,6 +38,7 @@ impl JobProgress {
             is_array: spec.array.is_some(),
             has_ranks: spec.nodes > 1,
             is_hidden: Arc::default(),
+            has_told_of_deposit: Arc::default(),
             logged_tenths: Arc::default(),
             unfinished_lines: Arc::default(),
         }
@@ -48,15 +51,18 @@ impl JobProgress {
     }
 
     fn show_client_event(&self, event: &Event) {
-        if matches!(event, Event::ManifestWarning { .. }) {
-            return;
-        }
-        let concerns_user = matches!(event, Event::Depositing { .. } | Event::OnLightNode { .. });
-        if concerns_user || matches!(event.level(), Level::Warning) {
-            self.output.event(event);
-        } else if matches!(event.level(), Level::Waiting) && !self.is_array {
+        let is_shown = match (event, event.level()) {
+            // The job has written the manifest, so the user can do nothing about its lines.
+            (Event::ManifestWarning { .. }, _) => false,
             // In an array, the spinner shows the bar instead.
-            self.show(Level::Waiting, &event.to_string());
+            (_, Level::Waiting) => !self.is_array,
+            (Event::OnLightNode { .. }, _) | (_, Level::Warning) => true,
+            // An array deposits for many leases, and once is enough to hear of it.
+            (Event::LargeDeposit { .. }, _) => !self.has_told_of_deposit.swap(true, Relaxed),
+            _ => self.output.verbose,
+        };
+        if is_shown && let Some(text) = self.output.sentence(event) {
+            self.show(event.level(), &text);
         }
     }
 

@@ -62,7 +62,7 @@ pub enum IdentityError {
     #[error("TLS does not accept the key: {0}")]
     Tls(#[from] rustls::Error),
     /// The wallet's signer failed.
-    #[error("the wallet did not sign: {0}")]
+    #[error("the account did not sign: {0}")]
     Signer(#[from] alloy::signers::Error),
     /// The keystore's passphrase is wrong, or the file is damaged.
     #[error("{path}: cannot be decrypted: {why}")]

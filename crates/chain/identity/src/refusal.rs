@@ -14,7 +14,7 @@ pub enum Refusal {
     #[error("the client certificate cannot be read: {0}")]
     BadCertificate(&'static str),
     /// The certificate carries no authorisation.
-    #[error("the client certificate carries no wallet's authorisation")]
+    #[error("the client certificate carries no account's authorisation")]
     NoAuthorisation,
     /// The authorisation cannot be read.
     #[error("the certificate's authorisation cannot be read: {0}")]
@@ -69,7 +69,9 @@ pub enum Refusal {
         account: Address,
     },
     /// The wallet's owner revoked it.
-    #[error("the authorisation was revoked: it carries nonce {theirs}, wallet {wallet} is at nonce {ours}")]
+    #[error(
+        "the authorisation was revoked: it carries nonce {theirs}, escrow account {wallet} is at nonce {ours}"
+    )]
     Revoked {
         /// The wallet.
         wallet: WalletId,
@@ -79,7 +81,7 @@ pub enum Refusal {
         ours: u64,
     },
     /// The account is neither owner nor delegate of the wallet.
-    #[error("{account} is neither the owner of wallet {wallet} nor a delegate of it")]
+    #[error("{account} is neither the owner of escrow account {wallet} nor a delegate of it")]
     NotAllowed {
         /// The account that signed.
         account: Address,
@@ -101,7 +103,7 @@ pub enum Refusal {
         asked: LeaseId,
     },
     /// The lease belongs to another wallet.
-    #[error("lease {lease} does not belong to wallet {wallet}")]
+    #[error("lease {lease} does not belong to escrow account {wallet}")]
     ForeignLease {
         /// The lease.
         lease: LeaseId,
@@ -118,7 +120,7 @@ pub enum Refusal {
     #[error("the chain cannot be asked at the moment: {0}")]
     Unreachable(String),
     /// A contract wallet did not answer in time.
-    #[error("the contract wallet {account} did not answer in time whether it signed")]
+    #[error("the contract account {account} did not answer in time whether it signed")]
     SlowWallet {
         /// The contract.
         account: Address,
@@ -158,7 +160,7 @@ impl Refusal {
     pub fn hint(&self) -> &'static str {
         match self {
             Self::NoCertificate => {
-                "show a client certificate that a wallet authorised; `iono` makes one and keeps it as a PEM file"
+                "show a client certificate that your key authorised; `iono` makes one and keeps it as a PEM file"
             }
             Self::BadCertificate(_) | Self::NoAuthorisation | Self::BadAuthorisation(_) => {
                 "make a new client certificate with this version of `iono`"
@@ -172,16 +174,18 @@ impl Refusal {
             Self::NotYetValid { .. } => "set the clocks right: they may differ by two minutes",
             Self::Expired { .. } => "make a new client certificate; if it is new, set the clock right",
             Self::TooLong { .. } => "make a client certificate with a shorter lifetime",
-            Self::BadSignature { .. } => "sign with the wallet's owner or a delegate, for this chain",
-            Self::Revoked { .. } => "make a new client certificate; it takes the wallet's present nonce",
+            Self::BadSignature { .. } => "sign as the escrow account's owner or a delegate, for this chain",
+            Self::Revoked { .. } => {
+                "make a new client certificate; it takes the escrow account's present nonce"
+            }
             Self::NotAllowed { .. } => {
-                "sign with the wallet's present owner, or have the owner make this account a delegate"
+                "sign as the escrow account's present owner, or have the owner make you a delegate"
             }
             Self::ReadOnly { .. } => {
-                "ask the wallet's owner for a delegation with write access, and make a certificate with it"
+                "ask the escrow account's owner for a delegation with write access, and make a certificate with it"
             }
             Self::WrongLease { .. } => "make a client certificate for this lease or for all leases",
-            Self::ForeignLease { .. } => "use the wallet that pays for this lease",
+            Self::ForeignLease { .. } => "use the escrow account that pays for this lease",
             Self::UnknownLease(_) => "check the lease's number and its provider's endpoint with `iono ps`",
             Self::LeaseClosed(_) => "logs and status can still be read; deploy again for a new lease",
             Self::Unreachable(_) | Self::SlowWallet { .. } => "try again in a few seconds",

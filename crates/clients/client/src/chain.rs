@@ -316,7 +316,7 @@ pub trait CallContext<T> {
     {
         self.or_call(&format!("cannot read the {feature}")).map_err(|error| match error.kind {
             ErrorKind::Refused => Error::new(ErrorKind::Setup, format!("this market has no {feature}")).hint(
-                "its contracts are of an earlier release; docs/concepts/security.md says what that means",
+                "its contracts are of an earlier release; docs/reference/compatibility.md says what that means",
             ),
             _ => error,
         })

@@ -43,7 +43,7 @@ struct Settings {
     cache: Option<PathBuf>,
     account: Option<Arc<dyn AccountSource>>,
     store: Box<dyn Store>,
-    on_event: Box<dyn Fn(Event) + Send + Sync>,
+    on_event: Arc<dyn Fn(Event) + Send + Sync>,
     token: Option<String>,
     wallet: Option<u64>,
     receipt_timeout: Duration,
@@ -83,7 +83,7 @@ impl ClientBuilder {
 
     /// Reports progress. The handler runs in the operation's task and must not block.
     pub fn on_event(mut self, handler: impl Fn(Event) + Send + Sync + 'static) -> Self {
-        self.settings.on_event = Box::new(handler);
+        self.settings.on_event = Arc::new(handler);
         self
     }
 
@@ -145,7 +145,7 @@ impl Client {
             cache: None,
             account: None,
             store: Box::<MemoryStore>::default(),
-            on_event: Box::new(drop),
+            on_event: Arc::new(drop),
             token: None,
             wallet: None,
             receipt_timeout: RECEIPT_TIMEOUT,
@@ -182,6 +182,7 @@ impl Client {
             self.account().await?,
             self.is_dry_run(),
             self.receipt_timeout(),
+            Arc::clone(&self.settings.on_event),
         ))
     }
 

@@ -12,7 +12,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::holdings::lock_of;
 use crate::providers;
-use crate::token::{Token, Tokens};
+use crate::token::{DOLLAR, Token, Tokens};
 
 /// Duration of a lease when neither manifest nor options name one: a day.
 pub(crate) const DEFAULT_DURATION: u32 = 86_400;
@@ -20,8 +20,6 @@ pub(crate) const DEFAULT_DURATION: u32 = 86_400;
 pub(crate) const MAX_LISTED_PROVIDERS: usize = 8;
 /// Denominations that count as one dollar when the market does not price them as tokens.
 const DOLLARS: [&str; 6] = ["USD", "USDC", "USDT", "DAI", "ACT", "CST"];
-/// One dollar in units of 1e-8 dollars.
-const DOLLAR: u128 = 100_000_000;
 
 /// Price and duration of an order. What is left out comes from the manifest.
 #[derive(Debug, Clone, Default)]
@@ -281,7 +279,10 @@ fn convert_price(plan: &OrderPlan, tokens: &Tokens, token: &Token, notes: &mut V
                 ErrorKind::Manifest,
                 format!("the manifest's price is in {}, which has no price here", price.denomination),
             )
-            .hint(format!("say what you pay at most with --max-rate, in {} an hour", token.symbol)));
+            .hint(format!(
+                "name {0} in the manifest, or say what you pay at most with --max-rate, in {0} an hour",
+                token.symbol
+            )));
         }
     };
     if token.price == 0 {
@@ -326,7 +327,18 @@ mod tests {
 
     use super::*;
 
-    const MANIFEST: &str = include_str!("../../../../examples/hello.yaml");
+    const MANIFEST: &str = r#"version: "1.0"
+services:
+  web: {image: x}
+profiles:
+  duration: 2h
+  compute:
+    web: {resources: {cpu: {units: 1}, memory: {size: 64Mi}, storage: {size: 64Mi}}}
+  placement:
+    here: {pricing: {web: {token: spon, amount: 0.5}}}
+deployment:
+  web: {here: {profile: web, count: 1}}
+"#;
 
     fn tokens() -> Tokens {
         let token = |id: u16, symbol: &str, price: u128| Token {
@@ -362,6 +374,20 @@ mod tests {
         let made = draft(price(None, None, None), Some("USD"), ProviderFilter::Anyone).unwrap();
         assert_eq!((made.token.id, made.rate.hourly().as_str()), (1, "0.25"));
         assert!(made.notes[0].to_string().contains("0.25 USD"), "{:?}", made.notes);
+    }
+
+    #[test]
+    fn a_price_without_a_token_is_paid_in_any() {
+        let deployment = iono_manifest::parse(&MANIFEST.replace("token: spon, ", "")).unwrap();
+        let mut tokens = tokens();
+        tokens.0[1].symbol = "TESTUSD".into();
+        for (configured, expected) in [(None, "0.5 TESTUSD/h"), (Some("spon"), "1 SPON/h")] {
+            let price = Price::default();
+            let made =
+                OrderDraft::new(&deployment, &tokens, configured, &price, None, ProviderFilter::Anyone)
+                    .unwrap();
+            assert_eq!(made.token.hourly(made.rate).to_string(), expected);
+        }
     }
 
     #[test]

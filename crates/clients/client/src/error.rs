@@ -40,7 +40,7 @@ pub enum ErrorKind {
     NoMatch = 11,
     /// The lease goes on, and its workload does not run as the manifest says.
     Workload = 12,
-    /// The owner of a browser's wallet did not sign.
+    /// The owner of a browser wallet did not sign.
     Declined = 13,
 }
 
@@ -71,13 +71,13 @@ impl ErrorKind {
             ErrorKind::Rpc => "the chain's RPC does not answer",
             ErrorKind::Refused => "a contract refused the transaction",
             ErrorKind::Funds => "not enough tokens or ether",
-            ErrorKind::NotFound => "no such order, lease, wallet or provider",
+            ErrorKind::NotFound => "no such order, lease, escrow account or provider",
             ErrorKind::Provider => "the provider's lease API does not answer or refuses",
             ErrorKind::Timeout => "something did not happen in time; what was sent stays valid",
             ErrorKind::Manifest => "the manifest is not acceptable",
             ErrorKind::NoMatch => "nobody bid, or the order or lease ended before the workload ran",
             ErrorKind::Workload => "the lease goes on, but its workload does not run as the manifest says",
-            ErrorKind::Declined => "the owner of a browser's wallet did not sign",
+            ErrorKind::Declined => "the owner of a browser wallet did not sign",
         }
     }
 }

@@ -1,11 +1,12 @@
 //! Progress of operations.
 
+mod brief;
 mod details;
 
 use std::fmt;
 use std::path::PathBuf;
 
-use alloy::primitives::Address;
+use alloy::primitives::{Address, B256};
 use iono_lease_api::{Problem, ServiceStatus};
 use iono_manifest::Diagnostic;
 use iono_primitives::CloseReason;
@@ -20,7 +21,8 @@ use crate::size::format_bytes;
 use crate::spon::Spon;
 use crate::time;
 
-/// What happens while an operation runs. It is displayed as a sentence for people.
+/// What happens while an operation runs. It is displayed as a sentence with all details; [`Event::brief`] leaves them
+/// out.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "each variant's text covers its fields")]
@@ -45,6 +47,11 @@ pub enum Event {
     OrderPriced { cost: Box<OrderCost>, rate: HourlyRate, seconds: u32 },
     /// The order comes with a deposit; without `wallet` into a new one.
     Depositing { amount: Amount, wallet: Option<u64>, reason: String },
+    /// A deposit that an operation makes by itself is worth a dollar or more. It follows [`Event::Depositing`] or
+    /// [`Event::ToppingUp`].
+    LargeDeposit { amount: Amount },
+    /// A transaction has succeeded.
+    Mined { step: &'static str, hash: B256, block: u64, gas: u64 },
     /// The order is being sent.
     Ordering,
     /// The order is in a block.
@@ -97,7 +104,7 @@ pub enum Event {
     ManifestUnchanged { is_paused: bool },
     /// An update changes the price, and the locked funds by `difference`.
     PriceChanged { old: HourlyRate, new: HourlyRate, difference: Amount, is_refund: bool },
-    /// What a wallet lacks is deposited first.
+    /// What an escrow account lacks is deposited first.
     ToppingUp { wallet: u64, amount: Amount },
     /// The faucet has paid for gas.
     EtherGiven { account: Address },
@@ -238,10 +245,16 @@ impl fmt::Display for Event {
             ),
             Self::Depositing { amount, wallet, reason } => write!(
                 f,
-                "deposits {amount} from your account into {}: {reason}. What is not spent stays yours: \
-                 `iono withdraw all`",
-                wallet.map_or("a new escrow wallet".to_owned(), |wallet| format!("escrow wallet {wallet}"))
+                "deposits {amount} into {}: {reason}",
+                wallet.map_or("a new escrow account".to_owned(), |wallet| format!("escrow account {wallet}"))
             ),
+            Self::LargeDeposit { amount } => write!(
+                f,
+                "moves {amount} from your account into escrow; `iono withdraw all` returns what is not spent"
+            ),
+            Self::Mined { step, hash, block, gas } => {
+                write!(f, "{step}: transaction {hash} is in block {block} and used {gas} gas")
+            }
             Self::Ordering => write!(f, "ordering"),
             Self::Ordered { order, block, reserve } => {
                 write!(f, "order {order} in block {block}: reserves {reserve} at most")
@@ -302,7 +315,7 @@ impl fmt::Display for Event {
                 if *is_refund { "become free" } else { "more are locked" }
             ),
             Self::ToppingUp { wallet, amount } => {
-                write!(f, "wallet {wallet} lacks {amount}: deposited first")
+                write!(f, "escrow account {wallet} lacks {amount}: deposited first")
             }
             Self::EtherGiven { account } => write!(f, "gave {account} one ether for gas"),
             Self::RewardsRemain { provider } => {

@@ -146,14 +146,14 @@ impl Client {
         }
         let owner = self.address().await?;
         match wallets_of(self.chain(), owner).await?.as_slice() {
-            [] => Err(Error::new(ErrorKind::NotFound, format!("{owner} has no escrow wallet"))
+            [] => Err(Error::new(ErrorKind::NotFound, format!("{owner} has no escrow account"))
                 .hint("`iono deposit AMOUNT` opens one")),
             [only] => Ok(*only),
             several => {
                 let list: Vec<String> = several.iter().map(ToString::to_string).collect();
                 Err(Error::new(
                     ErrorKind::Usage,
-                    format!("{owner} has several escrow wallets: {}", list.join(", ")),
+                    format!("{owner} has several escrow accounts: {}", list.join(", ")),
                 )
                 .hint("say which with --wallet N, or set `wallet` in config.toml"))
             }
@@ -166,7 +166,8 @@ pub(crate) async fn wallets_of(chain: &Chain, owner: Address) -> Result<Vec<u64>
     if let Some(owned) = chain.search(|from| walletsOfCall { owner, from }, Matches::Changing).await? {
         return Ok(owned);
     }
-    let count = chain.escrow().walletCount().call().await.or_call("cannot read the number of wallets")?;
+    let count =
+        chain.escrow().walletCount().call().await.or_call("cannot read the number of escrow accounts")?;
     let owners = chain.view_each::<IEscrow::ownerOfCall, 1>(chain.book.escrow, count).await?;
     let owned = (1..).zip(owners).filter(|(_, [holder])| *holder == U256::from_be_slice(owner.as_slice()));
     Ok(owned.map(|(wallet, _)| wallet).collect())
@@ -179,5 +180,5 @@ pub(crate) async fn free_balance(chain: &Chain, wallet: u64, token: &Token) -> R
         .balanceOf(U256::from(wallet), U256::from(token.id))
         .call()
         .await
-        .or_call("cannot read the wallet's balance")
+        .or_call("cannot read the escrow account's balance")
 }

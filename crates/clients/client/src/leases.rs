@@ -87,12 +87,26 @@ pub fn seconds_left(lease: &LeaseWords, now: u64) -> Option<u64> {
         .then(|| lease.end.saturating_sub(now))
 }
 
-/// What a lease costs its tenant, with all fees.
+/// What a lease's time costs its tenant, with the payer's fee. The match fee belongs to its order, and is not in it.
 pub struct Cost {
     /// Until now.
     pub spent: U256,
     /// Until its end.
     pub whole: U256,
+}
+
+impl Cost {
+    /// All that the tenant owes or has paid until now: the time, and the match fee.
+    pub(crate) fn with_match_fee(&self, order: &OrderWords, lease: &LeaseWords) -> U256 {
+        // What a closed lease still holds is the provider's, to the last unit.
+        let rent = if lease.lease_state() == Some(LeaseState::Closed) { self.whole } else { self.spent };
+        rent + U256::from(order.match_fee)
+    }
+}
+
+/// What a lease holds for the time that is not settled.
+pub(crate) async fn locked(chain: &Chain, lease: u64) -> Result<U256> {
+    chain.lease_book().lockedOf(U256::from(lease)).call().await.or_call("cannot read the lease's lock")
 }
 
 /// Adds what is settled, and what the time since then costs. `locked` is the money that the lease holds for the rest.

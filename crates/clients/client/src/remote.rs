@@ -150,15 +150,15 @@ pub(crate) async fn client_identity(
         .access(U256::from(wallet), account)
         .call()
         .await
-        .or_call("cannot read the wallet's rights")?;
+        .or_call("cannot read the rights to the escrow account")?;
     let write = permission == Permission::Write;
     if !access.read || (write && !access.write) {
         let what = if access.read { "may only read" } else { "has no right to" };
         return Err(Error::new(
             ErrorKind::Refused,
-            format!("{account} {what} the leases of wallet {wallet}"),
+            format!("{account} {what} the leases of escrow account {wallet}"),
         )
-        .hint("use the wallet owner's key (--key), or have the owner run `iono delegate add`"));
+        .hint("use its owner's key (--key), or have the owner run `iono delegate add`"));
     }
     // A certificate with write access also allows reading, so one per wallet is enough.
     let request = IdentityRequest {
@@ -181,7 +181,8 @@ pub(crate) async fn client_identity(
     }
     let doing = "cannot make a client certificate";
     let unsigned = UnsignedIdentity::new(&request, account).or_fail(ErrorKind::Setup, doing)?;
-    let purpose = format!("reach the leases of wallet {wallet} for {}", humantime::format_duration(LIFETIME));
+    let purpose =
+        format!("reach the leases of escrow account {wallet} for {}", humantime::format_duration(LIFETIME));
     let signature = signer.sign(&purpose, &unsigned.typed_data()).await?;
     let identity = unsigned.finish(signature).or_fail(ErrorKind::Setup, doing)?;
     client.store().save_certificate(&name, &identity).await?;

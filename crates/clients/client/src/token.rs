@@ -18,6 +18,8 @@ use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// Largest number of a market's tokens.
 const MAX_TOKENS: u64 = 48;
+/// One dollar in the unit of a token's price.
+pub(crate) const DOLLAR: u128 = 100_000_000;
 /// Bits of a token word's flags.
 const ENABLED: u8 = 1;
 const SPON: u8 = 2;
@@ -153,6 +155,12 @@ impl Token {
         self.amount(amount).to_string()
     }
 
+    /// Whether an amount in the smallest unit is worth at least a dollar, by the price that governance set.
+    pub(crate) fn is_worth_a_dollar(&self, units: U256) -> bool {
+        let units_per_token = U256::from(10).saturating_pow(U256::from(self.decimals));
+        units.saturating_mul(U256::from(self.price)) >= units_per_token.saturating_mul(U256::from(DOLLAR))
+    }
+
     /// An account's balance in the smallest unit.
     pub async fn balance(&self, chain: &Chain, account: Address) -> Result<U256> {
         IERC20::new(self.asset, &chain.rpc)
@@ -170,7 +178,7 @@ impl Token {
         }
         let why = format!("{account} holds {}, and {} are needed", self.show(held), self.show(needed));
         Err(Error::new(ErrorKind::Funds, why)
-            .hint("send tokens to this address; on a devnet `iono faucet` mints some"))
+            .hint("send tokens to this address; on a devnet or a testnet `iono faucet` gives some"))
     }
 
     /// Whether a simulated call of `from` succeeds. The return value is ignored: USDT's functions return nothing.
@@ -221,6 +229,24 @@ mod tests {
         assert_eq!(Tokens(vec![token(0, "SPON", true), token(1, "USD", false)]).default().unwrap().id, 0);
         let two = Tokens(vec![token(0, "SPON", true), token(1, "USD", true), token(2, "EUR", true)]);
         assert_eq!(two.default().unwrap_err().kind, ErrorKind::Usage);
+    }
+
+    #[test]
+    fn worth_follows_the_price() {
+        let cases = [
+            (DOLLAR, "0.999999", false),
+            (DOLLAR, "1", true),
+            (DOLLAR / 2, "1.5", false),
+            (3_000 * DOLLAR, "0.005", true),
+        ];
+        for (price, amount, expected) in cases {
+            let token = Token { price, ..token(1, "ANY", true) };
+            assert_eq!(
+                token.is_worth_a_dollar(token.parse(amount).unwrap()),
+                expected,
+                "{amount} at {price}"
+            );
+        }
     }
 
     #[test]

@@ -24,6 +24,7 @@ use ts_rs::TS;
 use crate::account::{Account, SentTransaction};
 use crate::chain::{CONCURRENT_READS, Chain, revert_failure};
 use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
 pub use crate::step::{Plan, PlannedStep, Step};
 
 /// Gas limit in percent of the estimate: the state may change between estimate and block.
@@ -69,11 +70,18 @@ pub struct Sender {
     dry_run: bool,
     timeout: Duration,
     planned: Mutex<Vec<PlannedStep>>,
+    on_event: Arc<dyn Fn(Event) + Send + Sync>,
 }
 
 impl Sender {
-    pub(crate) fn new(chain: Chain, account: Arc<dyn Account>, dry_run: bool, timeout: Duration) -> Self {
-        Self { chain, account, dry_run, timeout, planned: Mutex::default() }
+    pub(crate) fn new(
+        chain: Chain,
+        account: Arc<dyn Account>,
+        dry_run: bool,
+        timeout: Duration,
+        on_event: Arc<dyn Fn(Event) + Send + Sync>,
+    ) -> Self {
+        Self { chain, account, dry_run, timeout, planned: Mutex::default(), on_event }
     }
 
     /// The address that sends.
@@ -180,7 +188,9 @@ impl Sender {
                 if !receipt.status() {
                     return Err(self.explain_reverted(step, hash, block).await);
                 }
-                let (gas, logs) = (receipt.gas_used, receipt.logs().to_vec());
+                let gas = receipt.gas_used;
+                (self.on_event)(Event::Mined { step: step.name, hash, block, gas });
+                let logs = receipt.logs().to_vec();
                 return Ok(StepReceipt { step: step.name, hash, block, gas, logs });
             }
             if tokio::time::Instant::now() >= deadline {
@@ -203,14 +213,16 @@ impl Sender {
         }
     }
 
-    /// The transaction that used a nonce, if there is one. Wallets can replace a transaction by one with higher fees,
+    /// The transaction that used a nonce, if there is one. Browser wallets can replace a transaction by one with higher fees,
     /// or cancel it by an empty one.
     async fn replacement(&self, step: &Step, nonce: u64) -> Result<Option<B256>> {
         match mined_with_nonce(&self.chain, self.address(), nonce).await {
             Some((hash, to, input)) if to == Some(step.to) && input == step.input => Ok(Some(hash)),
             Some(_) => {
-                let message =
-                    format!("cannot {}: your wallet replaced the transaction by another one", step.doing);
+                let message = format!(
+                    "cannot {}: your browser wallet replaced the transaction by another one",
+                    step.doing
+                );
                 Err(Error::new(ErrorKind::Declined, message).hint("nothing was done and nothing is paid"))
             }
             None => Ok(None),

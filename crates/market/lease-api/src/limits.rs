@@ -109,7 +109,7 @@ impl Limiter {
     }
 
     pub(crate) fn check_wallet(&self, wallet: WalletId) -> Result<(), ApiError> {
-        check(&self.wallets, &wallet, NonZeroU32::MIN, "this wallet")
+        check(&self.wallets, &wallet, NonZeroU32::MIN, "this escrow account")
     }
 
     /// Counts a shell or stream until the permit is dropped.
@@ -117,7 +117,7 @@ impl Limiter {
         let limit = self.streams_per_wallet;
         self.streams.acquire(wallet, limit).ok_or_else(|| {
             let message =
-                format!("this wallet has {limit} shells, streams and copies open, the most is that");
+                format!("this escrow account has {limit} shells, streams and copies open, the most is that");
             let hint = "close one of them";
             ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too_many_streams", message, hint)
         })
@@ -127,7 +127,7 @@ impl Limiter {
     pub(crate) fn acquire_forward(&self, wallet: WalletId) -> Result<Permit<WalletId>, ApiError> {
         self.forwards.acquire(wallet, MAX_FORWARDS_PER_WALLET).ok_or_else(|| {
             let message = format!(
-                "this wallet has {MAX_FORWARDS_PER_WALLET} forwarded connections open, the most is that"
+                "this escrow account has {MAX_FORWARDS_PER_WALLET} forwarded connections open, the most is that"
             );
             ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too_many_streams", message, "close one of them")
         })

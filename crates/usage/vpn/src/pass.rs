@@ -80,6 +80,6 @@ impl Pass {
             return Ok(());
         }
         Err(Error::new(ErrorKind::Refused, format!("the pass belongs to {}", self.record.owner))
-            .hint("nothing was sent; use the key or wallet that bought it"))
+            .hint("nothing was sent; use the key or browser wallet that bought it"))
     }
 }

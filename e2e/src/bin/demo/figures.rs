@@ -254,7 +254,7 @@ impl PortalFigures {
     fn checks(&self) -> Vec<Check> {
         vec![
             Check::at_most("seconds from a click to the URL's answer", self.portal_seconds_to_url, 60.0),
-            Check::at_most("requests for the wallet meanwhile", float(self.portal_prompts), 4.0),
+            Check::at_most("requests for the browser wallet meanwhile", float(self.portal_prompts), 4.0),
         ]
     }
 }

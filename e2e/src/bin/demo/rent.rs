@@ -26,7 +26,7 @@ impl Story {
         self.run_command(lease, &nonce).await?;
         self.tenant.json(&["close", &lease.to_string()]).await?;
         let closed = self.closed(lease).await?;
-        self.timeline.step("tenant", "close", Some(closed), "unused money is back in the wallet");
+        self.timeline.step("tenant", "close", Some(closed), "unused money is back in escrow");
         self.until_removed(lease).await?;
 
         let block = |name: &str| number(&deployed, &format!("/blocks/{name}"));

@@ -201,7 +201,7 @@ impl Story {
         let tokens = balances::all(self.network.anvil.provider(), &self.network.book).await?;
         for (token, sums) in tokens.iter().enumerate() {
             print(&format!(
-                "token {token} in the escrow: {} = {} in wallets + {} reserved + {} locked + {} in ledgers + {} fees",
+                "token {token} in the escrow: {} = {} free + {} reserved + {} locked + {} in ledgers + {} fees",
                 sums.escrow, sums.wallets, sums.reserved, sums.locked, sums.ledgers, sums.fees
             ));
             unaccounted += sums.unaccounted().unsigned_abs();

@@ -75,7 +75,7 @@ impl Story {
         self.timeline.step("tenant", "rate with five stars", None, "");
         self.tenant.json(&["close", &lease_arg]).await?;
         let closed = self.closed(lease).await?;
-        self.timeline.step("tenant", "close", Some(closed), "unused money is back in the wallet");
+        self.timeline.step("tenant", "close", Some(closed), "unused money is back in escrow");
         self.until_removed(lease).await
     }
 }

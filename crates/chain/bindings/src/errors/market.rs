@@ -33,12 +33,12 @@ pub(super) fn order_book(error: &IOrderBook::IOrderBookErrors) -> Option<Message
             (format!("payment token {} is not enabled for new orders", e.token), "choose another token")
         }
         E::OrderBook_BelowMinimumDeposit(e) => (
-            format!("the wallet has {} free, and an order needs at least {}", e.free, e.minimum),
+            format!("the escrow account has {} free, and an order needs at least {}", e.free, e.minimum),
             "deposit more",
         ),
         E::OrderBook_BeyondBracket(e) => (
             format!(
-                "resources of this size ask for a wallet worth {}, and it holds {}",
+                "resources of this size need {} in the escrow account, and it holds {}",
                 dollars(e.neededCents),
                 dollars(e.heldCents)
             ),
@@ -83,9 +83,10 @@ pub(super) fn lease_book(error: &ILeaseBook::ILeaseBookErrors) -> Option<Message
     use ILeaseBook::ILeaseBookErrors as E;
     Some(match error {
         E::LeaseBook_WrongState(e) => (format!("lease {} is {}", e.lease, lease_state(e.state)), ""),
-        E::LeaseBook_NotTenant(e) => {
-            (format!("{} does not own the wallet of lease {}", e.caller, e.lease), "use the owner's key")
-        }
+        E::LeaseBook_NotTenant(e) => (
+            format!("{} does not own the escrow account of lease {}", e.caller, e.lease),
+            "use the owner's key",
+        ),
         E::LeaseBook_NotProvider(e) => {
             (format!("{} is not the hot key of lease {}'s provider", e.caller, e.lease), "")
         }
@@ -126,7 +127,7 @@ pub(super) fn lease_book(error: &ILeaseBook::ILeaseBookErrors) -> Option<Message
         E::LeaseBook_NothingToSettle(e) => (format!("nothing of lease {} is due yet", e.lease), ""),
         E::LeaseBook_BeyondBracket(e) => (
             format!(
-                "resources of this size ask for a wallet worth {}, and it holds {}",
+                "resources of this size need {} in the escrow account, and it holds {}",
                 dollars(e.neededCents),
                 dollars(e.heldCents)
             ),
@@ -140,12 +141,12 @@ pub(super) fn escrow(error: &IEscrow::IEscrowErrors) -> Option<Message> {
     use IEscrow::IEscrowErrors as E;
     Some(match error {
         E::Escrow_NotOwner(e) => {
-            (format!("{} does not own wallet {}", e.caller, e.wallet), "use the owner's key")
+            (format!("{} does not own escrow account {}", e.caller, e.wallet), "use the owner's key")
         }
-        E::Escrow_UnknownWallet(e) => (format!("there is no wallet {}", e.wallet), ""),
+        E::Escrow_UnknownWallet(e) => (format!("there is no escrow account {}", e.wallet), ""),
         E::Escrow_Insufficient(e) => (
             format!(
-                "wallet {} has {} of token {} free, and {} are needed",
+                "escrow account {} has {} of token {} free, and {} are needed",
                 e.wallet, e.free, e.token, e.needed
             ),
             "deposit more, or ask for a shorter time or a lower rate",

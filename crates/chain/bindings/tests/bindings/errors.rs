@@ -98,6 +98,6 @@ fn cents_are_shown_as_dollars() {
         IOrderBook::OrderBook_BeyondBracket { neededCents: U256::from(1234), heldCents: U256::from(5) };
     assert_eq!(
         explain(&error.abi_encode()).what,
-        "resources of this size ask for a wallet worth $12.34, and it holds $0.05"
+        "resources of this size need $12.34 in the escrow account, and it holds $0.05"
     );
 }

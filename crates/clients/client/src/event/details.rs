@@ -20,7 +20,7 @@ pub struct OrderCost {
     pub match_fee: Amount,
     /// What the order reserves: bill and fees.
     pub reserve: Amount,
-    /// What the order moves from the account into its wallet.
+    /// What the order moves from the account into escrow.
     pub deposit: Amount,
 }
 
@@ -52,10 +52,10 @@ impl fmt::Display for Unfinished {
                 f,
                 "an order was sent and may still come into a block: `iono deploy --resume` looks for it"
             ),
-            Self::Open { order, close_block } => write!(
+            Self::Open { order, .. } => write!(
                 f,
                 "order {order} is open and holds its reserve: `iono deploy --resume` goes on with it, \
-                 `iono cancel {order}` takes it back while bidding is open (until block {close_block})"
+                 `iono cancel {order}` takes it back while bidding is open"
             ),
             Self::Leased { lease, is_billed } => write!(
                 f,

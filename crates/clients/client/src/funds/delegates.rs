@@ -96,8 +96,10 @@ impl Client {
             write,
         };
         let (name, doing) = match length {
-            Some(_) => ("delegate_add", format!("make {account} a delegate of wallet {wallet}")),
-            None => ("delegate_remove", format!("remove {account} from wallet {wallet}'s delegates")),
+            Some(_) => ("delegate_add", format!("make {account} a delegate of escrow account {wallet}")),
+            None => {
+                ("delegate_remove", format!("remove {account} from the delegates of escrow account {wallet}"))
+            }
         };
         let step = Step::new(name, doing, chain.book.lease_access, &call);
         let transactions = vec![sender.send_last(step).await?];
@@ -124,7 +126,7 @@ impl Client {
         let chain = self.chain();
         let sender = self.sender().await?;
         let call = ILeaseAccess::revokeAuthorisationsCall { wallet: U256::from(wallet) };
-        let doing = format!("revoke the certificates of wallet {wallet}");
+        let doing = format!("revoke the certificates of escrow account {wallet}");
         let sent = sender.send_last(Step::new("revoke", doing, chain.book.lease_access, &call)).await?;
         let nonce: u64 = sent
             .event::<ILeaseAccess::AuthorisationsRevoked>()

@@ -128,13 +128,17 @@ impl Client {
         if amount.is_zero() {
             return Err(Error::new(
                 ErrorKind::Funds,
-                format!("wallet {wallet} has no {} to withdraw", token.symbol),
+                format!("escrow account {wallet} has no {} to withdraw", token.symbol),
             ));
         }
         if amount > free {
             return Err(Error::new(
                 ErrorKind::Funds,
-                format!("wallet {wallet} has {} free, less than {}", token.show(free), token.show(amount)),
+                format!(
+                    "escrow account {wallet} has {} free, less than {}",
+                    token.show(free),
+                    token.show(amount)
+                ),
             )
             .hint("orders and leases hold the rest: `iono wallets` shows how much, `iono close` frees it"));
         }
@@ -161,7 +165,7 @@ impl Client {
         let chain = self.chain();
         let sender = self.sender().await?;
         let call = IEscrow::transferWalletCall { wallet: U256::from(wallet), to };
-        let doing = format!("transfer wallet {wallet}");
+        let doing = format!("transfer escrow account {wallet}");
         let sent = sender.send_last(Step::new("transfer", doing, chain.book.escrow, &call)).await?;
         Ok(Transferred { wallet, from: sender.address(), to, transactions: vec![sent] })
     }
@@ -180,7 +184,7 @@ impl Client {
                 .walletCount()
                 .call()
                 .await
-                .or_call("cannot count the wallets")?
+                .or_call("cannot count the escrow accounts")?
                 .saturating_to();
             return if (1..=known).contains(&wallet) {
                 Ok(Some((wallet, owner_of(chain, wallet).await?)))
@@ -206,46 +210,54 @@ impl Client {
     ) -> Result<()> {
         // Anyone may deposit, but only the owner can spend or withdraw the deposit.
         if owner_of(self.chain(), wallet).await? != sender.address() {
-            let message = format!("{} does not own wallet {wallet}", sender.address());
+            let message = format!("{} does not own escrow account {wallet}", sender.address());
             return Err(Error::new(ErrorKind::Refused, message)
-                .hint("nothing was sent; only the wallet's owner can pay for its leases"));
+                .hint("nothing was sent; only the escrow account's owner can pay for its leases"));
         }
         let held = token.balance(self.chain(), sender.address()).await?;
         if held < missing {
             return Err(Error::new(
                 ErrorKind::Funds,
                 format!(
-                    "wallet {wallet} lacks {}, and {} holds {}",
+                    "escrow account {wallet} lacks {}, and {} holds {}",
                     token.show(missing),
                     sender.address(),
                     token.show(held)
                 ),
             )
-            .hint("send tokens to this address; on a devnet `iono faucet` mints some"));
+            .hint("send tokens to this address; on a devnet or a testnet `iono faucet` gives some"));
         }
         self.emit(Event::ToppingUp { wallet, amount: token.amount(missing) });
+        self.report_large_deposit(token, missing);
         deposit_into(self.chain(), sender, token, (wallet, sender.address()), missing, sent).await
+    }
+
+    /// A tenant who has not asked for a deposit has to learn why the account's balance falls, unless it is by cents.
+    pub(crate) fn report_large_deposit(&self, token: &Token, units: U256) {
+        if token.is_worth_a_dollar(units) {
+            self.emit(Event::LargeDeposit { amount: token.amount(units) });
+        }
     }
 }
 
 async fn owner_of(chain: &Chain, wallet: u64) -> Result<Address> {
-    chain.escrow().ownerOf(U256::from(wallet)).call().await.or_call("cannot read the wallet's owner")
+    chain.escrow().ownerOf(U256::from(wallet)).call().await.or_call("cannot read the escrow account's owner")
 }
 
 fn wallet_not_found(wallet: u64) -> Error {
-    Error::new(ErrorKind::NotFound, format!("there is no escrow wallet {wallet}"))
+    Error::new(ErrorKind::NotFound, format!("there is no escrow account {wallet}"))
         .hint("`iono wallets` lists yours")
 }
 
 /// Opens a wallet for the sender.
 async fn create_wallet(chain: &Chain, sender: &Sender, sent: &mut Vec<StepReceipt>) -> Result<u64> {
     let call = IEscrow::createWalletCall { owner: sender.address() };
-    let step = Step::new("create_wallet", "open a wallet", chain.book.escrow, &call);
+    let step = Step::new("create_wallet", "open an escrow account", chain.book.escrow, &call);
     match sender.send(step).await? {
         Some(done) => {
             let wallet = done
                 .event::<IEscrow::WalletCreated>()
-                .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no new wallet"))?
+                .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no new escrow account"))?
                 .wallet
                 .saturating_to();
             sent.push(done);
@@ -257,7 +269,7 @@ async fn create_wallet(chain: &Chain, sender: &Sender, sent: &mut Vec<StepReceip
             .walletCount()
             .call()
             .await
-            .or_call("cannot count the wallets")?
+            .or_call("cannot count the escrow accounts")?
             .saturating_to::<u64>()
             + 1),
     }

@@ -59,7 +59,7 @@ pub const TERMS: [Term; 9] = [
     Term {
         name: "bracket",
         unit: "cents",
-        what: "in the wallet for each step of resources",
+        what: "in the escrow account for each step of resources",
         get: |terms| terms.bracket,
         set: |terms, value| set_checked(&mut terms.bracket, value),
     },
@@ -73,7 +73,7 @@ pub const TERMS: [Term; 9] = [
     Term {
         name: "min-deposit",
         unit: "cents",
-        what: "in the wallet for any order",
+        what: "in the escrow account for any order",
         get: |terms| terms.min_deposit,
         set: |terms, value| set_checked(&mut terms.min_deposit, value),
     },

@@ -146,13 +146,30 @@ fn size_of(resources: &ServiceResources, percent: u8) -> Result<Size> {
     let cores = Size { cores_tenths: (resources.cpu / 100).max(1), ..Size::default() };
     let memory = share(resources.memory).saturating_sub(cores.overhead_mib());
     if memory < MIN_MEMORY {
-        let needed = (cores.overhead_mib() + MIN_MEMORY) * 100 / u32::from(percent) + 1;
+        let test_mib = cores.overhead_mib() + MIN_MEMORY;
+        let needed = test_mib * 100 / u32::from(percent) + 1;
         let why = format!("the service has {} MiB of memory, and the test needs {needed}", resources.memory);
-        return Err(Error::new(ErrorKind::Usage, why).hint("let it use more: --percent 90"));
+        return Err(Error::new(ErrorKind::Usage, why).hint(memory_advice(
+            resources.memory,
+            test_mib,
+            needed,
+        )));
     }
     // The copied program needs some of it as well.
     let disk = share(resources.ephemeral).saturating_sub(runner::MAX_PROGRAM_MIB).min(MAX_DISK);
     Ok(Size { memory_mib: memory, disk_mib: disk, ..cores }.within(TIME))
+}
+
+/// How a test that takes `test_mib` can run in a service of `service_mib`. At the present share it needs a service of
+/// `needed_mib`.
+fn memory_advice(service_mib: u32, test_mib: u32, needed_mib: u32) -> String {
+    let least_percent = (test_mib * 100).div_ceil(service_mib.max(1));
+    if least_percent <= u32::from(MAX_PERCENT) {
+        return format!("let the test use more of it: --percent {least_percent}");
+    }
+    format!(
+        "the service is too small to be tested: give it {needed_mib}Mi in its manifest, and run `iono update LEASE FILE`"
+    )
 }
 
 async fn prove(runner: &mut Runner, size: Size) -> Result<Proof, RunnerError> {
@@ -196,6 +213,16 @@ mod tests {
     fn a_small_service_is_refused_with_what_it_needs() {
         let failure = size_of(&resources(250, 64, 128), 50).unwrap_err();
         assert_eq!(failure.message, "the service has 64 MiB of memory, and the test needs 163");
+        assert!(failure.hint.unwrap().contains("give it 163Mi"));
         assert!(size_of(&resources(250, 163, 128), 50).is_ok());
+    }
+
+    #[test]
+    fn the_share_that_the_hint_names_is_enough() {
+        let service = resources(250, 128, 128);
+        let failure = size_of(&service, 50).unwrap_err();
+        assert_eq!(failure.hint.unwrap(), "let the test use more of it: --percent 64");
+        assert!(size_of(&service, 64).is_ok());
+        assert!(size_of(&service, 63).is_err());
     }
 }

@@ -1,7 +1,7 @@
 //! Extends, closes and rates a lease.
 
 use alloy::primitives::U256;
-use iono_bindings::{ILeaseBook, IRatings};
+use iono_bindings::{ILeaseBook, IRatings, OrderWords};
 use iono_primitives::{CloseReason, LeaseState};
 use serde::Serialize;
 
@@ -11,7 +11,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
-use crate::leases::existing_lease;
+use crate::leases::{self, existing_lease, order_words};
 use crate::remote::{Permission, RemoteContext as _};
 use crate::tx::{Step, StepReceipt};
 
@@ -44,8 +44,12 @@ pub struct Closed {
     pub wallet: u64,
     /// Whether it had ended before, and the provider has deleted the volumes that it kept.
     pub deleted_kept_volumes: bool,
-    /// What is free in the wallet again.
+    /// What is free in the escrow account again.
     pub refund: Amount,
+    /// What its order paid to be matched.
+    pub match_fee: Amount,
+    /// All that it has cost: its time, and the match fee. `None` if the chain did not tell.
+    pub cost: Option<Amount>,
     /// Symbol of the payment token.
     pub token: String,
     /// The transactions that were sent.
@@ -113,10 +117,13 @@ impl Lease {
         let tokens = self.client.tokens().await?;
         let token = tokens.by_id(words.token)?;
         let sender = self.client.sender().await?;
-        let closed = |refund, transactions, deleted_kept_volumes| Closed {
+        let order = order_words(chain, self.id).await?;
+        let closed = |refund, cost: Option<U256>, transactions, deleted_kept_volumes| Closed {
             lease: self.id,
             wallet: words.wallet,
             refund: token.amount(refund),
+            match_fee: token.amount(U256::from(order.match_fee)),
+            cost: cost.map(|cost| token.amount(cost)),
             token: token.symbol.clone(),
             deleted_kept_volumes,
             transactions,
@@ -124,7 +131,8 @@ impl Lease {
         let may_have_volumes = words.lease_state() == Some(LeaseState::Closed)
             && words.close_reason() != Some(CloseReason::TenantClosed);
         if may_have_volumes && !self.client.is_dry_run() && self.delete_volumes().await {
-            return Ok(closed(U256::ZERO, Vec::new(), true));
+            let cost = self.final_cost(&order).await;
+            return Ok(closed(U256::ZERO, cost, Vec::new(), true));
         }
         let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
         let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
@@ -133,7 +141,22 @@ impl Lease {
         // If the time had run out before, the provider cannot tell from the chain that the data is not wanted.
         let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
         let has_deleted = has_expired && self.delete_volumes().await;
-        Ok(closed(event.map_or(U256::ZERO, |event| event.refund), vec![sent], has_deleted))
+        let refund = event.map_or(U256::ZERO, |event| event.refund);
+        let cost = self.final_cost(&order).await;
+        Ok(closed(refund, cost, vec![sent], has_deleted))
+    }
+
+    /// What the closed lease has cost. A failure gives `None`, since an error would tell the caller that it still runs.
+    async fn final_cost(&self, order: &OrderWords) -> Option<U256> {
+        let chain = self.client.chain();
+        let words = existing_lease(chain, self.id).await.ok()?;
+        // A node that is behind still shows the lease as running.
+        if words.lease_state() != Some(LeaseState::Closed) {
+            return None;
+        }
+        let (locked, head) = tokio::try_join!(leases::locked(chain, self.id), chain.head()).ok()?;
+        let cost = leases::cost(chain, self.id, order, &words, locked, head).await.ok()??;
+        Some(cost.with_match_fee(order, &words))
     }
 
     /// Deletes the volumes that are kept after its end, and tells whether there were any. A failure is reported as an

@@ -12,7 +12,6 @@ use super::problems::service_warning;
 use super::usage::limits_hit;
 use super::{Lease, terms};
 use crate::amount::{Amount, HourlyRate};
-use crate::chain::CallContext;
 use crate::error::{Error, Result};
 use crate::event::Event;
 use crate::leases::{self, lease_words, money_warning, not_found, order_words, seconds_left, state_name};
@@ -77,8 +76,12 @@ pub struct LeaseDetails {
     pub rate_per_hour: HourlyRate,
     /// What it holds for the time that is not settled.
     pub locked: Amount,
-    /// Its cost until now, with fees; exact if its logs take few requests, else but for some of the token's smallest
-    /// units. `None` for a changed lease on a market of an earlier release, without its logs.
+    /// What its order paid to be matched.
+    pub match_fee: Amount,
+    /// All that it has cost until now: its time, and the match fee. `None` when `spent` is.
+    pub cost: Option<Amount>,
+    /// The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of
+    /// the token's smallest units. `None` for a changed lease on a market of an earlier release, without its logs.
     pub spent: Option<Amount>,
     /// The same until its end.
     pub spent_at_end: Option<Amount>,
@@ -141,12 +144,7 @@ impl Lease {
         };
         let (head, now) = chain.head().await?;
         let token = tokens.by_id(words.token)?;
-        let locked = chain
-            .lease_book()
-            .lockedOf(U256::from(self.id))
-            .call()
-            .await
-            .or_call("cannot read the lease's lock")?;
+        let locked = leases::locked(chain, self.id).await?;
         let cost = leases::cost(chain, self.id, &order, &words, locked, (head, now)).await?;
         let provider = Provider::load(chain, words.provider).await?;
         let (workload, limits_hit) = match self.connect(Permission::Read).await {
@@ -168,6 +166,8 @@ impl Lease {
             token: token.symbol.clone(),
             rate_per_hour: token.hourly(words.rate()),
             locked: token.amount(locked),
+            match_fee: token.amount(U256::from(order.match_fee)),
+            cost: cost.as_ref().map(|cost| token.amount(cost.with_match_fee(&order, &words))),
             spent: cost.as_ref().map(|cost| token.amount(cost.spent)),
             spent_at_end: cost.as_ref().map(|cost| token.amount(cost.whole)),
             ends_at: seconds_left(&words, now).map(|_| words.end),

@@ -138,7 +138,7 @@ impl PendingOrder {
         let refund_note = if refund.is_zero() {
             String::new()
         } else {
-            "; what was not used is back in the wallet".to_owned()
+            "; what was not used is back in the escrow account".to_owned()
         };
         Error::new(ErrorKind::NoMatch, format!("lease {lease} is closed: {reason}{refund_note}"))
             .hint(format!("order again; --deny {} keeps this provider out", words.provider))
@@ -149,13 +149,16 @@ fn void_failure(order: u64, words: &OrderWords) -> Error {
     if words.occupancy == 0 {
         Error::new(
             ErrorKind::NoMatch,
-            format!("nobody bid for order {order}; what it reserved is back in the wallet"),
+            format!("nobody bid for order {order}; what it reserved is back in the escrow account"),
         )
         .hint(format!("`iono bids {order}` asks the providers why"))
     } else {
         Error::new(
             ErrorKind::NoMatch,
-            format!("order {order} is void: it was not decided while its seed could be read; the wallet was refunded"),
+            format!(
+                "order {order} is void: it was not decided while its seed could be read; what it reserved is back \
+                 in the escrow account"
+            ),
         )
         .hint("no matchmaker seems to run: order again and let `iono deploy` wait, it resolves by itself")
     }

@@ -1,4 +1,4 @@
-//! Chooses the wallet that pays for an order, and explains what it must hold.
+//! Chooses the escrow account that pays for an order, and explains what it must hold.
 
 use alloy::primitives::{Address, U256};
 
@@ -8,13 +8,13 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::funds::{free_balance, wallets_of};
 use crate::token::Token;
 
-/// Names the rule that decides how much the wallet must have.
+/// Names the rule that decides how much the escrow account must have.
 pub(super) fn explain_needed(cost: &Cost) -> String {
     let needed = cost.needed();
     if needed == cost.reserve {
         "its price for the whole time, and fees".to_owned()
     } else if needed == cost.bracket {
-        format!("resources of this size ask for ${} in the wallet", cost.bracket_cents / 100)
+        format!("resources of this size need ${} in the escrow account", cost.bracket_cents / 100)
     } else {
         "the least that any order needs".to_owned()
     }
@@ -34,10 +34,13 @@ pub(super) async fn paying_wallet(
             .ownerOf(U256::from(wallet))
             .call()
             .await
-            .or_call("cannot read the wallet's owner")?;
+            .or_call("cannot read the escrow account's owner")?;
         if holder != owner {
-            return Err(Error::new(ErrorKind::Refused, format!("{owner} does not own wallet {wallet}"))
-                .hint("`iono wallets` lists yours; --wallet names another one"));
+            return Err(Error::new(
+                ErrorKind::Refused,
+                format!("{owner} does not own escrow account {wallet}"),
+            )
+            .hint("`iono wallets` lists yours; --wallet names another one"));
         }
         return Ok((wallet, free_balance(chain, wallet, token).await?));
     }
@@ -59,15 +62,18 @@ pub(super) fn insufficient_funds(
     owner: Address,
     held: U256,
 ) -> Error {
-    let (needed, why) = (cost.needed(), explain_needed(cost));
-    let place = if wallet == 0 {
-        "there is no wallet yet".to_owned()
-    } else {
-        format!("wallet {wallet} has {}", token.show(free))
-    };
-    Error::new(
-        ErrorKind::Funds,
-        format!("the order needs {} ({why}); {place}, and {owner} holds {}", token.show(needed), token.show(held)),
-    )
-    .hint("send tokens to this address (`iono faucet` on a devnet), or order less with --duration or --max-rate")
+    let needed = token.show(cost.needed());
+    let why = explain_needed(cost);
+    let mut message =
+        format!("the order needs {needed} ({why}); your account {owner} holds {}", token.show(held));
+    if wallet != 0 {
+        message.push_str(&format!(", and escrow account {wallet} has {} free", token.show(free)));
+    }
+    let mut hint =
+        "send tokens to this address; on a devnet or a testnet `iono faucet` gives some".to_owned();
+    // A shorter or cheaper order lowers the reserve, but neither the minimum nor the bracket.
+    if cost.needed() == cost.reserve {
+        hint.push_str(". Or order less with --duration or --max-rate");
+    }
+    Error::new(ErrorKind::Funds, message).hint(hint)
 }

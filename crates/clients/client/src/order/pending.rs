@@ -2,17 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::B256;
+use alloy::primitives::{B256, U256};
 use iono_bindings::LeaseWords;
 use iono_primitives::Region;
 use serde::Serialize;
 
 use super::find::order_of;
-use crate::amount::HourlyRate;
+use crate::amount::{Amount, HourlyRate};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
+use crate::funds::holdings::lock_of;
 use crate::lease::{PublicPort, terms};
+use crate::leases::order_words;
 use crate::remote::Permission;
 use crate::store::DeploymentRecord;
 use crate::tx::StepReceipt;
@@ -74,6 +76,8 @@ pub struct Deployed {
     /// The time that is paid for.
     #[serde(skip)]
     pub duration_seconds: u32,
+    /// What that time costs, with the payer's fee and the match fee.
+    pub cost_at_end: Amount,
     /// End of the paid time in unix seconds.
     pub ends_at: u64,
     /// Salted hash of the manifest.
@@ -154,12 +158,14 @@ impl PendingOrder {
         let order = self.id;
         let (lease_block, confirm_block) = terms::lease_blocks(self.client.chain(), order).await?;
         let (order_block, _) = terms::log_position(&terms::load(self.client.chain(), order).await?.order_log);
+        let match_fee = U256::from(order_words(self.client.chain(), order).await?.match_fee);
         let remote = self.client.lease(order).connect(Permission::Write).await?;
         let endpoints = self.start(&remote, &self.record.salted()?).await?;
         self.record.done = true;
         self.client.store().save_deployment(&self.record).await?;
 
         let token = tokens.by_id(words.token)?;
+        let rent = lock_of(words.rate(), words.duration.into(), words.decimals, words.payer_fee);
         Ok(Deployed {
             order,
             lease: order,
@@ -170,6 +176,7 @@ impl PendingOrder {
             token: token.symbol.clone(),
             rate_per_hour: token.hourly(words.rate()),
             duration_seconds: words.duration,
+            cost_at_end: token.amount(rent + match_fee),
             ends_at: words.end,
             manifest_hash: self.record.hash,
             urls: endpoints.urls,

@@ -265,6 +265,7 @@ impl PendingOrder {
         if !missing.is_zero() {
             let (amount, wallet) = (token.amount(missing), (funds.wallet != 0).then_some(funds.wallet));
             self.client.emit(Event::Depositing { amount, wallet, reason: explain_needed(cost) });
+            self.client.report_large_deposit(token, missing);
         }
         self.client.emit(Event::Ordering);
         let sender = self.client.sender().await?;

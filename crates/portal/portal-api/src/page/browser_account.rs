@@ -40,7 +40,7 @@ impl Account for BrowserAccount {
         let data = serde_json::to_string(data).or_fail(ErrorKind::Failed, doing)?;
         let request = json!({ "method": "eth_signTypedData_v4", "params": [self.address, data] });
         let answer = self.job()?.ask(purpose, request).await?;
-        answer.parse().or_fail(ErrorKind::Declined, "your wallet gave no signature")
+        answer.parse().or_fail(ErrorKind::Declined, "your browser wallet gave no signature")
     }
 
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
@@ -54,7 +54,7 @@ impl Account for BrowserAccount {
         let request = json!({ "method": "eth_sendTransaction", "params": [transaction] });
         let hash = tokio::select! {
             answer = job.ask(&step.doing, request) => {
-                answer?.parse::<B256>().or_fail(ErrorKind::Declined, "your wallet gave no transaction")?
+                answer?.parse::<B256>().or_fail(ErrorKind::Declined, "your browser wallet gave no transaction")?
             }
             // The page may be gone after the wallet has sent.
             hash = self.search(chain, step, next) => {
@@ -70,7 +70,7 @@ impl BrowserAccount {
     fn job(&self) -> Result<&Arc<Job>> {
         self.job
             .as_ref()
-            .ok_or_else(|| Error::new(ErrorKind::Declined, "this needs a signature of your wallet"))
+            .ok_or_else(|| Error::new(ErrorKind::Declined, "this needs a signature of your browser wallet"))
     }
 
     /// Waits until the transaction of a step is in a block.

@@ -158,14 +158,14 @@ impl Job {
             }
             Ok(Ok(Answer::Error { message, .. })) => Err(Error::new(
                 ErrorKind::Declined,
-                format!("your wallet cannot sign to {purpose}: {message}"),
+                format!("your browser wallet cannot sign to {purpose}: {message}"),
             )),
             // The wallet may still send it, so the client has to keep what it stored for it.
             Ok(Err(_)) | Err(_) => Err(Error::new(
                 ErrorKind::Timeout,
-                format!("your wallet did not answer whether to {purpose}"),
+                format!("your browser wallet did not answer whether to {purpose}"),
             )
-            .hint("look into your wallet before you try again")),
+            .hint("look into your browser wallet before you try again")),
         }
     }
 

@@ -48,7 +48,12 @@ impl Portal {
     pub(super) async fn client_for(&self, job: Arc<Job>) -> Result<Client> {
         let account = BrowserAccount { address: job.view().account, job: Some(Arc::clone(&job)) };
         let builder = self.machine.client_builder()?.account(Arc::new(account));
-        builder.on_event(move |event| job.say(event.level(), event.to_string())).connect().await
+        let report = move |event: iono_client::Event| {
+            if let Some(text) = event.brief() {
+                job.say(event.level(), text);
+            }
+        };
+        builder.on_event(report).connect().await
     }
 }
 

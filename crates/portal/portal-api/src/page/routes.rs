@@ -179,8 +179,9 @@ async fn start(
 ) -> Answered<JobView> {
     let name = request["action"].as_str().unwrap_or_default().to_owned();
     let action = Action::parse(&request)?;
-    let address = connected(&headers)
-        .ok_or_else(|| Error::new(ErrorKind::Usage, "no wallet is connected").hint("connect one first"))?;
+    let address = connected(&headers).ok_or_else(|| {
+        Error::new(ErrorKind::Usage, "no browser wallet is connected").hint("connect one first")
+    })?;
     let is_deploying = |job: &JobView| job.running && matches!(job.action.as_str(), "deploy" | "resume");
     if matches!(action, Action::Tenant(TenantAction::Resume {}))
         && portal.jobs.of(address).iter().any(is_deploying)

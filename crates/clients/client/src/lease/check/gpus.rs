@@ -46,13 +46,15 @@ impl LeasedCards<'_> {
         percent: u8,
     ) -> Result<Option<CheckedGpus>> {
         let Some(count) = resources.gpu.as_ref().map(|gpu| gpu.count.min(MAX_CARDS)) else { return Ok(None) };
-        let needed = u32::from(count) * MEMORY_OF_CARD * 100 / u32::from(percent);
+        let test_mib = u32::from(count) * MEMORY_OF_CARD;
+        let needed = test_mib * 100 / u32::from(percent);
         if resources.memory < needed {
             let why = format!(
                 "the service has {} MiB of memory, and the test of its cards needs {needed}",
                 resources.memory
             );
-            return Err(Error::new(ErrorKind::Usage, format!("{why}; let it use more: --percent 90")));
+            let advice = super::memory_advice(resources.memory, test_mib, needed);
+            return Err(Error::new(ErrorKind::Usage, format!("{why}; {advice}")));
         }
         let client = &self.lease.client;
         let model = Provider::load(client.chain(), self.provider).await?.gpu_model();

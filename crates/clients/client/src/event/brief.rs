@@ -1,0 +1,28 @@
+//! What events say in routine output: price, provider, URL and cost, without the workings of the chain.
+
+#[cfg(test)]
+mod tests;
+
+use super::Event;
+use crate::time::format_span;
+
+impl Event {
+    /// The sentence without blocks, hashes, single fees and small deposits; `None` if the event tells nothing else.
+    pub fn brief(&self) -> Option<String> {
+        match self {
+            Self::Depositing { .. } | Self::ToppingUp { .. } | Self::Mined { .. } | Self::ManifestSent => {
+                None
+            }
+            // A price in dollars that is paid in a dollar token stays the same number.
+            Self::PriceConverted { from, to } if from.rate == to.rate => None,
+            Self::OrderPriced { cost, rate, seconds } => {
+                let span = format_span((*seconds).into());
+                Some(format!("costs at most {} with fees ({rate} for {span})", cost.reserve))
+            }
+            Self::Ordered { order, .. } => Some(format!("order {order} is placed")),
+            Self::Bidding { bids, .. } => Some(format!("waiting for bids ({bids} so far)")),
+            Self::Matching { .. } | Self::Resolving => Some("choosing the provider".to_owned()),
+            _ => Some(self.to_string()),
+        }
+    }
+}
