@@ -1,0 +1,81 @@
+//! What `iono devnet --with` adds to the market: [`storage`], [`functions`] and a [`vpn`] exit.
+//!
+//! A service is set up in two steps, at every start of the devnet. [`prepare`] changes the providers' configurations,
+//! and [`start`] runs the service's own daemons once the providers do. Both can be repeated: keys, ports and data that
+//! exist are kept, so vaults, functions and passes outlast a stop.
+
+mod functions;
+mod notes;
+mod own_daemon;
+mod storage;
+mod vpn;
+
+use iono_client::Result;
+
+use crate::folder::Folder;
+use crate::network::Network;
+use crate::programs::Missing;
+use crate::request::{Service, Services};
+
+/// The programs of this project that the services need.
+pub(crate) fn programs(services: &Services) -> Vec<&'static str> {
+    let programs_of = |service: &Service| match service {
+        Service::Storage => storage::PROGRAMS,
+        Service::Functions => functions::PROGRAMS,
+        Service::Vpn => vpn::PROGRAMS,
+    };
+    services.iter().flat_map(programs_of).copied().collect()
+}
+
+/// What else the services need, and this machine lacks.
+pub(crate) fn missing_on_machine(services: &Services) -> Vec<Missing> {
+    if services.contains(&Service::Vpn) { vpn::missing_on_machine() } else { Vec::new() }
+}
+
+/// The least number of providers. The services share them.
+pub(crate) fn provider_count(services: &Services) -> u32 {
+    let providers_of = |service: &Service| match service {
+        Service::Storage => storage::PROVIDERS,
+        Service::Functions => functions::PROVIDERS,
+        Service::Vpn => vpn::PROVIDER_NUMBER,
+    };
+    services.iter().map(providers_of).max().unwrap_or(0)
+}
+
+/// Makes the providers offer the services. The providers are registered, and need not run.
+pub(crate) async fn prepare(network: &mut Network, services: &Services) -> Result<()> {
+    for service in services {
+        match service {
+            Service::Storage => storage::prepare(network).await?,
+            Service::Functions => functions::prepare(network)?,
+            Service::Vpn => vpn::prepare(network).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Starts the services' own daemons, and waits until they are ready.
+pub(crate) async fn start(network: &mut Network, services: &Services) -> Result<()> {
+    for service in services {
+        match service {
+            Service::Storage => storage::start(network).await?,
+            // Providers run the nodes of functions themselves.
+            Service::Functions => {}
+            Service::Vpn => vpn::start(network).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Commands with which a user can try the services, without the leading `iono`.
+pub(crate) fn next_steps(folder: &Folder, services: &Services) -> Result<Vec<String>> {
+    let mut commands = Vec::new();
+    for service in services {
+        commands.extend(match service {
+            Service::Storage => storage::next_steps(folder)?,
+            Service::Functions => functions::next_steps(),
+            Service::Vpn => vpn::next_steps(folder)?,
+        });
+    }
+    Ok(commands)
+}

@@ -1,0 +1,82 @@
+//! Storage: a holder at each of five providers, and an indexer that also serves links and sites.
+
+use iono_client::Result;
+use iono_presets::Program;
+
+use super::notes::Note;
+use super::own_daemon;
+use crate::daemon::Daemon;
+use crate::folder::Folder;
+use crate::network::Network;
+
+pub(super) const PROGRAMS: &[&str] = &["storage-node", "indexer"];
+/// A vault with the default redundancy wants five holders of different owners.
+pub(super) const PROVIDERS: u32 = 5;
+
+const INDEXER: &str = "indexer";
+const INDEXER_ENDPOINT: Note = Note { daemon: INDEXER, file: "endpoint" };
+
+pub(super) async fn prepare(network: &mut Network) -> Result<()> {
+    network.progress(&format!("setting up {PROVIDERS} holders and an indexer"));
+    for number in 1..=PROVIDERS {
+        let holder = configure_holder(network, number)?;
+        let endpoint = own_daemon::initialise(network, &holder_name(number), &holder).await?;
+        network.change_provider(number, &format!("services.storage = '{endpoint}'"));
+    }
+    let indexer = configure_indexer(network)?;
+    let endpoint = own_daemon::initialise(network, INDEXER, &indexer).await?;
+    INDEXER_ENDPOINT.write(network.folder(), &endpoint)
+}
+
+pub(super) async fn start(network: &mut Network) -> Result<()> {
+    network.progress("starting the holders and the indexer");
+    let mut holders = Vec::new();
+    for number in 1..=PROVIDERS {
+        holders.push(configure_holder(network, number)?);
+    }
+    // The indexer audits its vaults as soon as it runs, so their holders have to answer by then.
+    network.run(&holders).await?;
+    let indexer = configure_indexer(network)?;
+    network.run(&[indexer]).await
+}
+
+pub(super) fn next_steps(folder: &Folder) -> Result<Vec<String>> {
+    let indexer = INDEXER_ENDPOINT.read(folder)?;
+    Ok(vec![format!("storage init --deposit 20 --indexer {indexer}")])
+}
+
+fn holder_name(provider_number: u32) -> String {
+    format!("holder-{provider_number}")
+}
+
+fn configure_holder(network: &mut Network, provider_number: u32) -> Result<Daemon> {
+    let name = holder_name(provider_number);
+    let provider = network.provider_id(provider_number)?;
+    let address = own_daemon::listen_address(network, &name)?;
+    let settings = format!(
+        "[storage]
+         provider = {provider}
+         listen = '{address}'
+         endpoint = '{address}'"
+    );
+    network.configure(Program::Holder, &name, &settings)
+}
+
+/// It accepts anyone, so that the user's own keys can have vaults too. Browsers and curl take every name below
+/// `localhost` for this machine, so links and sites need neither DNS nor certificates.
+fn configure_indexer(network: &mut Network) -> Result<Daemon> {
+    let address = own_daemon::listen_address(network, INDEXER)?;
+    let sharing_port = network.port("indexer sharing")?;
+    let settings = format!(
+        "[indexer]
+         listen = '{address}'
+         endpoint = '{address}'
+         accepts_anyone = true
+
+         [sharing]
+         listen = '127.0.0.1:{sharing_port}'
+         links_url = 'http://localhost:{sharing_port}'
+         sites_url = 'http://sites.localhost:{sharing_port}'"
+    );
+    network.configure(Program::Indexer, INDEXER, &settings)
+}
