@@ -19,7 +19,7 @@ fn builder(market: &Market, key: &PrivateKeySigner) -> ClientBuilder {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_rents_a_container_and_closes_it() {
     let (market, key) = (Market::open().await.unwrap(), PrivateKeySigner::random());
-    builder(&market, &key).connect().await.unwrap().faucet("1000", Some("SPON")).await.unwrap();
+    builder(&market, &key).connect().await.unwrap().faucet("100", None).await.unwrap();
     let network = &market.network;
     let key_file = network.dir().join("example.key");
     std::fs::write(&key_file, hex::encode(key.to_bytes())).unwrap();
