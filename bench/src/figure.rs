@@ -46,7 +46,7 @@ pub(crate) struct Figure {
     /// Values of the single runs, if there were several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) runs: Vec<f64>,
-    /// Whether `docs/reference/bench.md` leaves it out, since another row has its value.
+    /// Whether the printed table leaves it out, since another row has its value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_detail: bool,
 }
@@ -118,7 +118,7 @@ impl Report {
     pub(crate) fn table(&self) -> Table {
         let mut table = Table::new();
         table.load_preset(presets::UTF8_BORDERS_ONLY).set_header(["what", "measured", "unit", "bound", ""]);
-        for figure in &self.0 {
+        for figure in self.0.iter().filter(|figure| !figure.is_detail) {
             let (mark, color) = match figure.holds() {
                 Some(true) => ("holds", Color::Green),
                 Some(false) => ("MISSED", Color::Red),
@@ -136,16 +136,24 @@ impl Report {
     }
 }
 
-/// Separates thousands, and shows small fractions with three digits.
+/// Separates thousands, and shows about three digits of a number below 100.
 pub(crate) fn format_number(value: f64) -> String {
-    if value.fract() != 0.0 && value.abs() < 100.0 {
-        return format!("{value:.3}");
-    }
-    let digits = format!("{value:.0}");
+    let decimals = match value.abs() {
+        ..1.0 => 3,
+        ..10.0 => 2,
+        ..100.0 => 1,
+        _ => return with_separators(&format!("{value:.0}")),
+    };
+    let text = format!("{value:.decimals$}");
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+/// Puts a comma between the thousands of a whole number.
+fn with_separators(digits: &str) -> String {
     let mut text = String::new();
     for (place, digit) in digits.chars().enumerate() {
         if place > 0 && (digits.len() - place).is_multiple_of(3) && !text.ends_with('-') {
-            text.push(' ');
+            text.push(',');
         }
         text.push(digit);
     }
@@ -155,6 +163,24 @@ pub(crate) fn format_number(value: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn numbers_are_rounded_and_grouped() {
+        let cases = [
+            (0.0, "0"),
+            (0.8341, "0.834"),
+            (1.2, "1.2"),
+            (-2.053, "-2.05"),
+            (26.361, "26.4"),
+            (60.0, "60"),
+            (99.99, "100"),
+            (-250.4, "-250"),
+            (1_183_113.2, "1,183,113"),
+        ];
+        for (value, text) in cases {
+            assert_eq!(format_number(value), text);
+        }
+    }
 
     #[test]
     fn a_bound_is_met_or_missed() {
@@ -167,7 +193,7 @@ mod tests {
         assert_eq!(report.missed(), ["slow"]);
         let table = report.table().to_string();
         assert!(
-            table.contains("1 000 000") && table.contains("≤ 1.200") && table.contains("MISSED"),
+            table.contains("1,000,000") && table.contains("≤ 1.2") && table.contains("MISSED"),
             "{table}"
         );
     }

@@ -55,11 +55,14 @@ struct Args {
     /// Divides the sizes and numbers of objects of the part `storage`, to try it.
     #[arg(long, default_value_t = 1, requires = "out", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     shrink: u64,
+    /// Measures nothing, and writes `docs/reference/bench.md` and its chart anew from `bench/results.json`.
+    #[arg(long, conflicts_with_all = ["part", "out"])]
+    write_page: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Bids scored per second and core.
+    /// Scoring bids against computing their hashes alone.
     Matching,
     /// Time to refuse manifests that expand without end.
     Refusals,
@@ -123,7 +126,7 @@ impl Part {
 
     async fn measure(self, shrink: u64) -> Result<Vec<figure::Figure>> {
         match self {
-            Self::Matching => matching::measure(),
+            Self::Matching => matching::measure().await,
             Self::Refusals => refusals::measure(),
             Self::Shares => shares::measure().await,
             Self::Gas => gas::measure().await,
@@ -161,8 +164,12 @@ async fn main() -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let args = Args::parse();
-    let parts = if args.part.is_empty() { Part::value_variants().to_vec() } else { args.part };
     let root = iono_testkit::repo_root()?;
+    if args.write_page {
+        page::update(&root)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let parts = if args.part.is_empty() { Part::value_variants().to_vec() } else { args.part };
     let out = args.out.clone().unwrap_or_else(|| root.join(results::FILE));
     let mut results = results::Results::load(&out)?;
     let mut report = figure::Report::default();

@@ -1,5 +1,5 @@
-//! Bids scored per second and core, random part included. CPU time is measured, so that other load does not
-//! matter.
+//! The speed of scoring bids. Every implementation has to compute one Keccak hash for each bid, so the speed of these
+//! hashes alone is the baseline. CPU time is measured, so that other load does not matter.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -10,11 +10,13 @@ use iono_matching::{Bid, ScoringTerms, Weights, select};
 use iono_primitives::{Rate, Region};
 
 use crate::figure::Figure;
-use crate::stats::{median, thread_cpu_time};
+use crate::stats::{median, run_alternating, thread_cpu_time};
 
 /// Bids per run: more than fit into the first-level cache.
 const BIDS: u32 = 100_000;
 const RUNS: usize = 15;
+/// All the rest of a score may take a third of the time that its hash takes.
+const MIN_RATIO: f64 = 0.75;
 /// Weights with which each part of the score counts.
 pub(crate) const WEIGHTS: Weights = Weights {
     price: 3_500,
@@ -29,21 +31,54 @@ pub(crate) const WEIGHTS: Weights = Weights {
 };
 
 /// Measures on the calling thread.
-pub(crate) fn measure() -> Result<Vec<Figure>> {
+pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let terms = ScoringTerms { weights: WEIGHTS, max_rate: Rate(1 << 70), region: Region(0x0503) };
     let bids: Vec<Bid> = (1..=BIDS).map(|id| bid(id, (u128::from(id) << 50) % terms.max_rate.0)).collect();
+    let seed = keccak256("seed");
 
-    let mut rates = Vec::new();
-    for run in 0..RUNS {
-        let seed = keccak256(run.to_be_bytes());
-        let start = thread_cpu_time()?;
-        black_box(select(&terms, black_box(&bids), black_box(&seed)));
-        let spent = thread_cpu_time()?.saturating_sub(start).max(Duration::from_nanos(1));
-        rates.push((f64::from(BIDS) / spent.as_secs_f64()).round());
+    let score = async || {
+        bids_per_second(|| {
+            black_box(select(&terms, black_box(&bids), black_box(&seed)));
+        })
+    };
+    let hash = async || bids_per_second(|| hash_tickets(black_box(&seed)));
+    let (scored, hashed) = run_alternating(RUNS, score, hash).await?;
+
+    // The machine's speed drifts, so each run is divided by the one beside it.
+    let ratios: Vec<f64> = scored.iter().zip(&hashed).map(|(scored, hashed)| scored / hashed).collect();
+    Ok(vec![
+        Figure::new(
+            "matching_ratio",
+            "speed of scoring bids ÷ that of hashing alone",
+            median(&ratios),
+            "times",
+        )
+        .at_least(MIN_RATIO)
+        .runs(&ratios),
+        Figure::new("bids_scored_per_second_and_core", "  scored on one core", median(&scored), "bids/s")
+            .runs(&scored),
+        Figure::new("bids_hashed_per_second_and_core", "  hashed on one core", median(&hashed), "bids/s")
+            .runs(&hashed),
+    ])
+}
+
+/// Hashes as many bytes for each bid as `Score.sol` prescribes. It uses no code of `iono-matching`, so that this side
+/// cannot become slower together with the other.
+fn hash_tickets(seed: &B256) {
+    let mut input = [0; 64];
+    input[..32].copy_from_slice(seed.as_slice());
+    for provider in 1..=BIDS {
+        input[60..].copy_from_slice(&provider.to_be_bytes());
+        black_box(keccak256(black_box(&input)));
     }
-    let what = "bids scored per second and core";
-    let figure = Figure::new("bids_scored_per_second_and_core", what, median(&rates), "bids/s");
-    Ok(vec![figure.at_least(1_000_000.0).runs(&rates)])
+}
+
+/// The speed of `work`, which handles all bids once.
+fn bids_per_second(work: impl FnOnce()) -> Result<f64> {
+    let start = thread_cpu_time()?;
+    work();
+    let spent = thread_cpu_time()?.saturating_sub(start).max(Duration::from_nanos(1));
+    Ok((f64::from(BIDS) / spent.as_secs_f64()).round())
 }
 
 /// A bid with a pseudo-random profile.

@@ -57,6 +57,16 @@ impl Results {
         serde_json::from_slice(&fs::read(path)?).with_context(|| format!("cannot read {}", path.display()))
     }
 
+    /// The figures of all parts.
+    pub(crate) fn figures(&self) -> impl Iterator<Item = &Figure> {
+        self.parts.values().flat_map(|run| &run.figures)
+    }
+
+    pub(crate) fn figure(&self, name: &str) -> Result<&Figure> {
+        let found = self.figures().find(|figure| figure.name == name);
+        found.with_context(|| format!("{FILE} has no figure `{name}`"))
+    }
+
     /// Replaces the run of one part by figures of this machine, and writes the file.
     pub(crate) fn record(&mut self, path: &Path, part: &str, figures: Vec<Figure>) -> Result<()> {
         for Figure { name, value, runs, .. } in &figures {

@@ -22,7 +22,7 @@ pub(crate) async fn measure(dir: &Path) -> Result<Vec<Row>> {
     let row = |name: &str, what: &str| Row::new(name, what, "s", Better::Lower);
     let mut rows = [
         row("reconnect_restart", "until served after the gateway's restart"),
-        row("reconnect_rebind", "until served after the NAT gave another address (at most 20 s are waited)"),
+        row("reconnect_rebind", "until served after the NAT gave another address"),
         row("reconnect_cable", "until served after 12 s without the cable"),
     ];
     let pairs = try_join_all((0..RUNS).map(|run| {

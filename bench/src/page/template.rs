@@ -1,0 +1,90 @@
+//! Puts the results into the page's template, which has these placeholders:
+//!
+//! | placeholder | becomes |
+//! |---|---|
+//! | `{{gas_close}}` | the value of that figure |
+//! | `{{bound gas_close}}` | its bound |
+//! | `{{comparisons}}` | the table of comparisons with other programs |
+//! | `{{machines}}` | the hardware on which the results were measured |
+//! | `{{missed}}` | the figures that miss their bounds |
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result};
+
+use super::comparison::Comparison;
+use crate::figure::{Figure, format_number};
+use crate::results::{Machine, Results};
+
+pub(super) fn fill(template: &str, results: &Results, comparisons: &[Comparison]) -> Result<String> {
+    let mut page = String::new();
+    let mut rest = template;
+    while let Some((before, opened)) = rest.split_once("{{") {
+        let (placeholder, after) = opened.split_once("}}").context("a placeholder lacks its `}}`")?;
+        page += before;
+        page += &expand(placeholder, results, comparisons)?;
+        rest = after;
+    }
+    Ok(page + rest)
+}
+
+fn expand(placeholder: &str, results: &Results, comparisons: &[Comparison]) -> Result<String> {
+    if let Some(name) = placeholder.strip_prefix("bound ") {
+        let bound = results.figure(name)?.bound.with_context(|| format!("`{name}` has no bound"))?;
+        return Ok(bound.describe());
+    }
+    Ok(match placeholder {
+        "comparisons" => comparison_table(comparisons),
+        "machines" => machines(results),
+        "missed" => missed_bounds(results),
+        name => format_number(results.figure(name)?.value),
+    })
+}
+
+fn comparison_table(comparisons: &[Comparison]) -> String {
+    let mut lines = vec!["| task | Ionosphere | relative speed | compared with |".to_owned()];
+    lines.push("|---|--:|--:|---|".to_owned());
+    for Comparison { task, own, peer, relative_speed } in comparisons {
+        lines.push(format!("| {task} | {} | {relative_speed:.2} | {peer} |", with_unit(own)));
+    }
+    lines.join("\n")
+}
+
+/// Names each machine once. If there are several, each is followed by the parts that ran on it.
+fn machines(results: &Results) -> String {
+    let mut parts_by_machine: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (part, run) in &results.parts {
+        let Machine { processor, cores, memory_gib } = &run.machine;
+        let machine = format!("{processor}, {cores} cores, {memory_gib} GiB");
+        parts_by_machine.entry(machine).or_default().push(format!("`{part}`"));
+    }
+    let are_several = parts_by_machine.len() > 1;
+    let mut descriptions = Vec::new();
+    for (machine, parts) in parts_by_machine {
+        descriptions.push(if are_several { format!("{machine} ({})", parts.join(", ")) } else { machine });
+    }
+    descriptions.join("; ")
+}
+
+fn missed_bounds(results: &Results) -> String {
+    let mut lines = Vec::new();
+    for figure in results.figures() {
+        let Some(bound) = figure.bound else { continue };
+        if figure.holds() == Some(false) {
+            lines.push(format!(
+                "- `{}` is {}, and should be {}.",
+                figure.name,
+                with_unit(figure),
+                bound.describe()
+            ));
+        }
+    }
+    if lines.is_empty() {
+        return "Every figure meets its bound.".to_owned();
+    }
+    format!("These figures miss their bounds:\n\n{}", lines.join("\n"))
+}
+
+fn with_unit(figure: &Figure) -> String {
+    format!("{} {}", format_number(figure.value), figure.unit)
+}
