@@ -28,6 +28,17 @@ fn every_released_command_and_option_is_still_there() {
 }
 
 #[test]
+fn every_program_names_its_release_and_its_build() {
+    let runners = ["function-runner", "slark-runner", "slark-gpu-runner"];
+    for program in commands::BINARIES.into_iter().chain(runners) {
+        let path = iono_testkit::binary(program).unwrap();
+        let output = std::process::Command::new(path).arg("--version").output().unwrap();
+        let printed = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(printed, format!("{program} {} (development build)\n", env!("CARGO_PKG_VERSION")));
+    }
+}
+
+#[test]
 fn every_released_setting_is_still_known() {
     assert_all_unbroken("settings.txt", &settings::read().unwrap());
 }

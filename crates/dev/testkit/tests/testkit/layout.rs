@@ -8,20 +8,21 @@ use crate::manifests::sources;
 use crate::modules::packages;
 
 /// The folders in `crates`, each with the groups whose crates it may use beside its own.
-const GROUPS: [(&str, &[&str]); 13] = [
+const GROUPS: [(&str, &[&str]); 14] = [
     ("base", &[]),
     ("chain", &["base"]),
     ("puzzles", &[]),
     ("market", &["base", "chain", "puzzles"]),
     ("slark", &["base", "chain", "puzzles", "market"]),
     ("hosting", &["base", "chain", "market"]),
-    ("daemon", &["base", "chain", "slark"]),
     ("clients", &["base", "chain", "puzzles", "market", "slark"]),
+    ("daemon", &["base", "chain", "slark", "clients"]),
     ("usage", &["base", "chain", "clients"]),
     ("storage", &["base", "clients", "usage"]),
     ("functions", &["base", "chain", "market", "hosting", "clients"]),
     ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions"]),
-    ("dev", &["base", "chain", "market", "slark"]),
+    ("devnet", &["base", "chain", "clients"]),
+    ("dev", &["base", "chain", "market", "slark", "devnet"]),
 ];
 
 fn read_manifest(folder: &Path) -> toml::Table {
@@ -96,4 +97,19 @@ fn the_command_line_calls_no_contract_and_serves_no_http() {
     let sources = sources(&cli.join("src"));
     let calls: Vec<&str> = sources.lines().filter(|line| contract_call.is_match(line)).collect();
     assert!(calls.is_empty(), "move these calls of contracts to a crate:\n{}", calls.join("\n"));
+}
+
+/// A library that used it would be compiled again for every commit, with all that depends on the library.
+#[test]
+fn only_programs_use_the_version() {
+    let root = iono_testkit::repo_root().unwrap();
+    for package in packages(&root) {
+        let is_program = root.join(&package).join("src/main.rs").exists();
+        let dependencies = read_manifest(&root.join(&package)).remove("dependencies");
+        let uses_version = dependencies.is_some_and(|names| names.get("iono-version").is_some());
+        assert!(
+            is_program || !uses_version,
+            "{package} is a library: take the number from CARGO_PKG_VERSION"
+        );
+    }
 }

@@ -9,4 +9,5 @@ mod documentation;
 mod layout;
 mod levels;
 mod manifests;
+mod manual;
 mod modules;
