@@ -16,6 +16,7 @@ mod peers;
 mod reader;
 mod roster;
 mod run;
+mod setup;
 mod stake_sync;
 mod state;
 mod status;
@@ -58,6 +59,12 @@ async fn main() -> ExitCode {
 
 async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
     match command {
+        Command::Setup { args, stake } => {
+            let report =
+                setup::run(&options, &args, stake.as_deref()).await.map_err(iono_setup::with_hint)?;
+            options.print(&report)?;
+            return report.outcome();
+        }
         Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
         Command::Run { .. } => run::run(options.settings()?).await?,
         Command::Status => options.print(&status::read(&options.settings()?).await?)?,

@@ -45,6 +45,7 @@ pub async fn run(node: Arc<HostNode>, source: ConfigSource, checks: ReloadChecks
     };
     let mut seen = modified_at(&source);
     checks.config.ok();
+    log_warnings(&node.config());
     let mut watched = WatchedCertificates::read(&node, &checks.certificates);
     loop {
         let asked = tokio::select! {
@@ -66,6 +67,7 @@ pub async fn run(node: Arc<HostNode>, source: ConfigSource, checks: ReloadChecks
 fn reload_config(node: &HostNode, source: &ConfigSource, check: &Check) {
     match Config::load(source.role, &source.path, &source.overrides) {
         Ok(fresh) => {
+            log_warnings(&fresh);
             node.configure(|old| merge(old, fresh));
             check.ok();
             tracing::info!("prices, shares and rules were read again");
@@ -74,6 +76,12 @@ fn reload_config(node: &HostNode, source: &ConfigSource, check: &Check) {
             tracing::error!(%error, "the changed settings are wrong; the old ones hold");
             check.fail(error.to_string());
         }
+    }
+}
+
+fn log_warnings(config: &Config) {
+    for warning in config.warnings() {
+        tracing::warn!("{warning}");
     }
 }
 

@@ -8,12 +8,13 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use iono_primitives::resources::BadGpuModel;
 use iono_primitives::{GpuModel, parse_address};
+use iono_setup::SetupArgs;
 
 use iono_host::values::{Cores, Dollars, Mebibytes, Seconds};
 
 /// Rents a machine's spare capacity out on Ionosphere: bids, runs containers, is paid by the second.
 #[derive(Debug, Parser)]
-#[command(name = "provider", version, after_help = GETTING_STARTED)]
+#[command(name = "provider", version = iono_version::VERSION, after_help = GETTING_STARTED)]
 pub struct Cli {
     /// Settings that hold for every command.
     #[command(flatten)]
@@ -23,12 +24,10 @@ pub struct Cli {
     pub command: Command,
 }
 
-const GETTING_STARTED: &str = "First hour:
-  provider init                                  write /etc/ionosphere/provider.toml, then edit it
-  provider register --owner-key owner.json       propose this machine to the registry
-  provider stake 50 --owner-key owner.json     stake SPON, so that it may bid
-  provider check                                 what is still missing
-  provider run                                   bid and serve";
+const GETTING_STARTED: &str = "Start here:
+  provider setup    make the key and the configuration, register and stake
+  provider check    see what is still missing
+  provider run      bid and serve";
 
 /// Settings that hold for every command.
 #[derive(Debug, Args)]
@@ -53,6 +52,13 @@ pub struct Common {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Makes the hot key and the configuration, says what to fund, registers and stakes; can be run again at any time.
+    #[command(after_help = "Example:
+  provider setup --rpc https://rpc.example.org --address-book addresses.json --domain apps.example.org \\
+    --owner-key owner.json --owner-passphrase-file owner.passphrase
+
+A new configuration also gets the values of --set. One that is there stays as it is, and the registry is brought up to it.")]
+    Setup(Box<ProviderSetupArgs>),
     /// Writes a commented configuration file.
     #[command(after_help = "Example:\n  provider init --config ./provider.toml")]
     Init {
@@ -148,11 +154,11 @@ pub enum Command {
         lease: u64,
     },
     /// Settles all leases and sends the ledgers to the payout address.
-    #[command(after_help = "Example:\n  provider cash-out\n  provider cash-out --token 1")]
+    #[command(after_help = "Example:\n  provider cash-out\n  provider cash-out --token SPON")]
     CashOut {
-        /// Only this token.
+        /// Only this token: its symbol, number or address.
         #[arg(long)]
-        token: Option<u16>,
+        token: Option<String>,
     },
     /// Makes a new TLS key and announces its pin; the old one stays good until the next rotation.
     #[command(after_help = "Example:\n  provider rotate-pin && systemctl restart provider")]
@@ -181,6 +187,20 @@ pub enum Command {
         /// For which shell.
         shell: Shell,
     },
+}
+
+/// Options of `provider setup`.
+#[derive(Debug, Args)]
+pub struct ProviderSetupArgs {
+    /// The market, the owner and this machine's name.
+    #[command(flatten)]
+    pub common: SetupArgs,
+    /// Domain whose names all lead to this machine; tenants' services get theirs below it. apps.HOST when left out.
+    #[arg(long)]
+    pub domain: Option<String>,
+    /// Stakes until the provider has so many SPON; the least that lets it bid when left out.
+    #[arg(long, value_name = "SPON")]
+    pub stake: Option<Dollars>,
 }
 
 /// The owner's key: it holds the stake and the provider's account, and is needed for a few commands alone.

@@ -143,7 +143,7 @@ async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value>
         Request::Drain(draining) => requests::drain(sender, reader, me, draining).await?,
         Request::CashOut(token) => {
             let leases = requests::open_leases(&node.market());
-            requests::cash_out(sender, reader, me, &config, &leases, token).await?
+            requests::cash_out(sender, reader, me, &leases, token).await?
         }
         Request::Close(lease) => requests::close(sender, reader, lease).await?,
         Request::RotatePin => {

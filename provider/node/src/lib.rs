@@ -30,6 +30,7 @@ pub mod requests;
 pub mod settlement;
 mod speed;
 pub mod stake;
+mod tokens;
 pub mod transactor;
 pub mod version;
 

@@ -6,7 +6,6 @@ use std::path::Path;
 use alloy::primitives::{Address, U256};
 use iono_bindings::{ILeaseBook, IProviderRegistry};
 use iono_chain::{SendError, Sender};
-use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::market::state::MarketState;
 use iono_primitives::{CloseReason, LeaseId, ProviderId, TokenId};
@@ -49,7 +48,7 @@ pub async fn drain(
     Ok(json!({ "draining": draining, "transaction": mined.transaction }))
 }
 
-/// Settles these leases, then cashes out one token or all that are accepted.
+/// Settles these leases, then cashes out one token or all.
 ///
 /// # Errors
 /// [`SettlementError`].
@@ -57,12 +56,13 @@ pub async fn cash_out(
     sender: &Sender,
     reader: &ChainReader,
     me: ProviderId,
-    config: &Config,
     leases: &[LeaseId],
     token: Option<u16>,
 ) -> Result<Value, SettlementError> {
-    let tokens = token.map_or_else(|| config.public.tokens.clone(), |token| vec![token]);
-    let tokens: Vec<TokenId> = tokens.into_iter().map(TokenId).collect();
+    let tokens = match token {
+        Some(token) => vec![TokenId(token)],
+        None => reader.token_ids().await?,
+    };
     Ok(json!(settlement::settle_and_cash_out(sender, reader, me, leases, &tokens).await?))
 }
 

@@ -92,7 +92,8 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
         last_runs.settled = now;
     }
     if now.saturating_sub(last_runs.cashed_out) >= config.money.cash_out_every.0.as_secs() {
-        let tokens: Vec<TokenId> = config.public.tokens.iter().copied().map(TokenId).collect();
+        // A token that is not accepted any more may still have earnings.
+        let tokens = node.reader.token_ids().await?;
         let (minimum, reader) = (config.money.min_cash_out, node.reader.at_or_after(settled_in));
         cash_out(sender, &reader, node.host_id.provider, &tokens, minimum, last_runs.cashed_out).await?;
         last_runs.cashed_out = now;

@@ -1,14 +1,15 @@
 //! The command line of `slark`.
 
-use clap::{Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 use iono_daemon::program::Options;
+use iono_setup::SetupArgs;
 
 use crate::config::Config;
 
 /// Checks that providers have the hardware that they registered, and that they are online.
 #[derive(Debug, Parser)]
-#[command(name = "slark", version)]
+#[command(name = "slark", version = iono_version::VERSION)]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) options: Options<Config>,
@@ -20,6 +21,17 @@ pub(crate) struct Cli {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    /// Makes the keys and the configuration, says what to fund, and registers the operator with its licenses; can be
+    /// run again at any time.
+    #[command(after_help = "Example:
+  slark setup --rpc https://rpc.example.org --address-book addresses.json --licenses 3 \\
+    --owner-key owner.json --owner-passphrase-file owner.passphrase")]
+    Setup {
+        #[command(flatten)]
+        args: Box<SetupArgs>,
+        #[command(flatten)]
+        licenses: LicenseArgs,
+    },
     /// Writes the configuration, and makes the keys that are not there yet.
     Init {
         /// Replaces a configuration that is there; keys always stay.
@@ -41,4 +53,16 @@ pub(crate) enum Command {
         /// Which shell.
         shell: Shell,
     },
+}
+
+/// The licenses that `slark setup` gives the operator.
+#[derive(Debug, Args)]
+pub(crate) struct LicenseArgs {
+    /// Licenses that the operator is to use: the owner's unused ones first, and the rest is bought. Without it nothing
+    /// is bought.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) licenses: Option<u32>,
+    /// Tier of the licenses that are bought.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=6))]
+    pub(crate) tier: u8,
 }

@@ -53,7 +53,7 @@ pub(crate) struct OperatorConfig {
 }
 
 impl OperatorConfig {
-    fn default_listen() -> SocketAddr {
+    pub(crate) fn default_listen() -> SocketAddr {
         SocketAddr::from(([0, 0, 0, 0], 7400))
     }
 }

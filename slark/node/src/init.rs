@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, hex};
 use anyhow::{Context as _, Result, ensure};
-use iono_identity::{Passphrase, PassphraseSource, bls_keystore, keystore};
+use iono_daemon::keys;
+use iono_identity::{Passphrase, bls_keystore, keystore};
 use serde::Serialize;
 
 /// The commented configuration.
@@ -45,34 +46,21 @@ pub(crate) async fn run(config: &Path, force: bool) -> Result<Initialised> {
         bls_keystore::create(&bls_key, &passphrase_beside(&bls_key)?).await?;
     }
     let text = TEMPLATE.replace(FOLDER, &folder.display().to_string());
-    write_private(&config, text.as_bytes())?;
+    iono_files::replace(&config, iono_files::OWNER_ONLY, text.as_bytes())
+        .with_context(|| format!("cannot write {}", config.display()))?;
     let public_key = hex::encode_prefixed(bls_keystore::public_key(&bls_key)?.to_bytes());
     Ok(Initialised { config, hot_key: keystore::address(&hot_key)?, bls_key, public_key })
 }
 
 /// The passphrase in the file beside a keystore; a random one is written if there is none.
 fn passphrase_beside(keystore: &Path) -> Result<Passphrase> {
-    let file = keystore.with_extension("passphrase");
-    if !file.exists() {
-        write_private(&file, format!("{}\n", hex::encode(rand::random::<[u8; 32]>())).as_bytes())?;
-    }
-    Ok(PassphraseSource::File(file).read()?)
-}
-
-fn write_private(path: &Path, content: &[u8]) -> Result<()> {
-    iono_files::replace(path, iono_files::OWNER_ONLY, content)
-        .with_context(|| format!("cannot write {}", path.display()))
+    keys::read_or_create_passphrase(&keystore.with_extension("passphrase"))
 }
 
 impl fmt::Display for Initialised {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let hot_key = self.hot_key.map_or_else(|| "the hot key".to_owned(), |address| address.to_string());
         writeln!(f, "wrote {}; the keys are beside it: keep a copy of them", self.config.display())?;
-        writeln!(f, "next:")?;
-        writeln!(f, "  1. edit chain.rpc, and put the address book where chain.address_book says")?;
-        writeln!(f, "  2. send gas money to {hot_key}")?;
-        writeln!(f, "  3. iono slark register --bls-key {} --endpoint URL", self.bls_key.display())?;
-        write!(f, "  4. slark check")
+        write!(f, "next: `slark setup` completes the configuration and registers the operator")
     }
 }
 

@@ -35,6 +35,7 @@ mod run;
 mod secrets;
 mod seeds;
 mod settlement;
+mod setup;
 mod signatures;
 mod signing;
 mod slot;
@@ -84,6 +85,11 @@ async fn main() -> ExitCode {
 
 async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
     match command {
+        Command::Setup { args, licenses } => {
+            let report = setup::run(&options, &args, &licenses).await.map_err(iono_setup::with_hint)?;
+            options.print(&report)?;
+            return report.outcome();
+        }
         Command::Init { force } => options.print(&init::run(&options.config, force).await?)?,
         Command::Run { list_failpoints: true } => options.print_fail_points(FAIL_POINTS)?,
         Command::Run { .. } => run::run(options.settings()?).await?,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
-use iono_bindings::{IEscrow, IProviderAccount, IProviderRegistry};
+use iono_bindings::{IEscrow, IProviderAccount, IProviderRegistry, ProviderRecord};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::token::Tokens;
 use iono_client::tx::{Step, StepReceipt};
@@ -73,6 +73,38 @@ pub async fn holdings(chain: &Chain, provider: u32) -> Result<Holdings> {
         counted_stake_wei: stake.counted,
         to_cash_out,
     })
+}
+
+/// Proposes a provider, which the client's account will own. Unless governance approves each one, that registers it.
+pub async fn propose(client: &Client, record: ProviderRecord) -> Result<StepReceipt> {
+    let call = IProviderRegistry::proposeCall { record };
+    client
+        .send(Step::new("propose", "propose the provider", client.chain().book.provider_registry, &call))
+        .await
+}
+
+/// The number of an owner's proposal of this hot key that governance has neither approved nor rejected.
+pub async fn open_proposal(chain: &Chain, owner: Address, hot_key: Address) -> Result<Option<u64>> {
+    let registry = chain.book.provider_registry;
+    let of_owner = [None, Some(owner.into_word()), None];
+    let proposals = chain.all_events::<IProviderRegistry::ProviderProposed>(registry, of_owner).await?;
+    let Some((newest, _)) = proposals.iter().rfind(|(event, _)| event.record.hotKey == hot_key) else {
+        return Ok(None);
+    };
+    let of_proposal = [Some(newest.proposal.into()), None, None];
+    if !chain.all_events::<IProviderRegistry::ProposalRejected>(registry, of_proposal).await?.is_empty() {
+        return Ok(None);
+    }
+    let approved = chain.all_events::<IProviderRegistry::ProviderRegistered>(registry, of_owner).await?;
+    let is_approved = approved.iter().any(|(event, _)| event.proposal == newest.proposal);
+    Ok((!is_approved).then(|| newest.proposal.saturating_to()))
+}
+
+/// Replaces a provider's record.
+pub async fn set_record(client: &Client, provider: u32, record: ProviderRecord) -> Result<StepReceipt> {
+    let call = IProviderRegistry::setRecordCall { provider: U256::from(provider), record };
+    let doing = format!("change the record of provider {provider}");
+    client.send(Step::new("set_record", doing, client.chain().book.provider_registry, &call)).await
 }
 
 /// Moves a provider down to a trust tier that asks for less stake.

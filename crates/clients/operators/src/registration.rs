@@ -4,8 +4,8 @@
 mod tests;
 
 use alloy::primitives::{Address, Bytes, U256, keccak256};
-use iono_bindings::IOperatorSets;
-use iono_bls::SecretKey;
+use iono_bindings::{IOperatorRegistry, IOperatorSets};
+use iono_bls::{PublicKey, SecretKey};
 use iono_client::chain::CallContext as _;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Error, ErrorKind, Result};
@@ -58,6 +58,43 @@ fn problem_of(endpoint: &str) -> Option<String> {
         return Some("it has a query or a fragment".to_owned());
     }
     None
+}
+
+/// What the registry says about a BLS key.
+#[derive(Debug, Clone)]
+pub struct Registration {
+    /// The number of its operator.
+    pub operator: u32,
+    /// The account that has registered it.
+    pub owner: Address,
+    /// Where its daemon answers; empty for nowhere.
+    pub endpoint: String,
+    /// Whether it was slashed and ejected.
+    pub is_ejected: bool,
+    /// Whether it is in the set of the next era.
+    pub has_seat: bool,
+}
+
+/// Looks a key up; `None` if it is not registered.
+pub async fn find(sets: &OperatorSets<'_>, key: &PublicKey) -> Result<Option<Registration>> {
+    let number = sets.contract.operatorOf(keccak256(key.to_bytes())).call().await;
+    let number = number.or_call("cannot look the key up")?;
+    if number.is_zero() {
+        return Ok(None);
+    }
+    // The registry of Slark nodes has the same function.
+    let registry = IOperatorRegistry::new(sets.address(), &sets.chain().rpc);
+    let owner = registry.ownerOf(number).call().await.or_call("cannot read the operator's owner")?;
+    let number = number.saturating_to();
+    let membership = sets.membership().await?;
+    let operator = membership.operator(number)?;
+    Ok(Some(Registration {
+        operator: number,
+        owner,
+        endpoint: operator.endpoint.clone(),
+        is_ejected: operator.ejected,
+        has_seat: membership.weights(number).next > 0,
+    }))
 }
 
 /// A new operator.

@@ -23,7 +23,7 @@ pub enum OperatorKind {
 
 impl OperatorKind {
     /// The group of commands for these operators.
-    pub(crate) fn command(self) -> &'static str {
+    pub fn command(self) -> &'static str {
         match self {
             Self::Matching => "iono operator",
             Self::Slark => "iono slark",

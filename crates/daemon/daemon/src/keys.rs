@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result};
 use iono_bls::SecretKey;
-use iono_identity::{PassphraseSource, bls_keystore, keystore};
+use iono_identity::{Passphrase, PassphraseSource, bls_keystore, keystore};
 use serde::Deserialize;
 
 /// Name of the systemd credential with the hot key's passphrase.
@@ -36,12 +36,7 @@ impl KeysConfig {
             return self.open().await;
         }
         let file = self.passphrase_file.as_ref().context("set keys.passphrase_file")?;
-        if !file.exists() {
-            let passphrase = alloy::hex::encode(alloy::primitives::B256::random());
-            iono_files::replace(file, iono_files::OWNER_ONLY, passphrase.as_bytes())
-                .with_context(|| format!("cannot write {}", file.display()))?;
-        }
-        Ok(keystore::create(&self.hot_key, &PassphraseSource::File(file.clone()).read()?).await?)
+        Ok(keystore::create(&self.hot_key, &read_or_create_passphrase(file)?).await?)
     }
 
     /// Opens the hot key.
@@ -72,4 +67,29 @@ pub async fn open_operator_key(file: &Path, passphrase_file: Option<&Path>) -> R
     };
     let passphrase = source.read().context("no passphrase: set operator.passphrase_file")?;
     Ok(bls_keystore::open(file, &passphrase).await?)
+}
+
+/// Opens an operator's BLS key. One that is missing is created first, as in [`KeysConfig::open_or_create`].
+///
+/// # Errors
+/// When no passphrase file is named, or a file cannot be written or opened.
+pub async fn open_or_create_operator_key(file: &Path, passphrase_file: Option<&Path>) -> Result<SecretKey> {
+    if file.exists() {
+        return open_operator_key(file, passphrase_file).await;
+    }
+    let passphrase_file = passphrase_file.context("set operator.passphrase_file")?;
+    Ok(bls_keystore::create(file, &read_or_create_passphrase(passphrase_file)?).await?)
+}
+
+/// The passphrase in a file; a random one is written if the file is missing.
+///
+/// # Errors
+/// When the file cannot be written or read.
+pub fn read_or_create_passphrase(file: &Path) -> Result<Passphrase> {
+    if !file.exists() {
+        let passphrase = alloy::hex::encode(alloy::primitives::B256::random());
+        iono_files::replace(file, iono_files::OWNER_ONLY, passphrase.as_bytes())
+            .with_context(|| format!("cannot write {}", file.display()))?;
+    }
+    Ok(PassphraseSource::File(file.to_owned()).read()?)
 }

@@ -20,7 +20,7 @@ pub struct Options<S: Settings> {
     pub config: PathBuf,
     /// Overrides one setting; may be repeated.
     #[arg(long = "set", global = true, value_name = "SECTION.KEY=VALUE")]
-    set: Vec<String>,
+    pub set: Vec<String>,
     /// Prints the result as JSON on stdout.
     #[arg(long, global = true)]
     json: bool,

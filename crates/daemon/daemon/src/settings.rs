@@ -56,8 +56,20 @@ pub trait Settings: DeserializeOwned + Sync {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(error).with_context(|| format!("cannot read {}", path.display())),
         };
-        let place = path.display().to_string();
-        Ok(iono_settings::parse(&place, &text, Self::VARIABLE_PREFIX, variables, overrides)?)
+        Self::parse(&path.display().to_string(), &text, variables, overrides)
+    }
+
+    /// Like [`Settings::load`], from a text. Errors call it `place`.
+    ///
+    /// # Errors
+    /// When a setting is wrong or missing.
+    fn parse(
+        place: &str,
+        text: &str,
+        variables: impl IntoIterator<Item = (String, String)>,
+        overrides: &[String],
+    ) -> Result<Self> {
+        Ok(iono_settings::parse(place, text, Self::VARIABLE_PREFIX, variables, overrides)?)
     }
 }
 

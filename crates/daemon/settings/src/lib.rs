@@ -37,15 +37,13 @@ pub fn parse<T: DeserializeOwned>(
     for (name, value) in variables {
         if let Some(path) = name.strip_prefix(prefix) {
             let path: Vec<String> = path.split("__").map(str::to_ascii_lowercase).collect();
-            insert(&mut table, &path, &value).ok_or(SettingsError::Override(name))?;
+            insert(&mut table, &path, parse_value(&value)).ok_or(SettingsError::Override(name))?;
         }
     }
     for assignment in assignments {
-        let key = assignment.split('=').next().unwrap_or_default();
-        let wrong = || SettingsError::Override(key.to_owned());
-        let (path, value) = assignment.split_once('=').ok_or_else(wrong)?;
-        let path: Vec<String> = path.trim().split('.').map(str::to_owned).collect();
-        insert(&mut table, &path, value.trim()).ok_or_else(wrong)?;
+        let (key, value) = parse_assignment(assignment)?;
+        let path: Vec<String> = key.split('.').map(str::to_owned).collect();
+        insert(&mut table, &path, value).ok_or(SettingsError::Override(key))?;
     }
     table.try_into().map_err(|cause| match toml::from_str::<T>(text) {
         // Only the file alone has line numbers.
@@ -57,6 +55,16 @@ pub fn parse<T: DeserializeOwned>(
     })
 }
 
+/// Splits the `section.key=value` of `--set` into the dotted key and its value.
+///
+/// # Errors
+/// [`SettingsError::Override`] when there is no `=`.
+pub fn parse_assignment(assignment: &str) -> Result<(String, Value), SettingsError> {
+    let (key, value) =
+        assignment.split_once('=').ok_or_else(|| SettingsError::Override(assignment.to_owned()))?;
+    Ok((key.trim().to_owned(), parse_value(value.trim())))
+}
+
 /// Names the line, but does not show it.
 fn error_in_file(place: &str, text: &str, mut cause: toml::de::Error) -> SettingsError {
     let before = cause.span().and_then(|span| text.as_bytes().get(..span.start)).unwrap_or_default();
@@ -65,7 +73,7 @@ fn error_in_file(place: &str, text: &str, mut cause: toml::de::Error) -> Setting
     SettingsError::Parse { place: format!("{place}, line {line}"), cause: Box::new(cause) }
 }
 
-fn insert(table: &mut Table, path: &[String], value: &str) -> Option<()> {
+fn insert(table: &mut Table, path: &[String], value: Value) -> Option<()> {
     let (key, sections) = path.split_last()?;
     if path.iter().any(String::is_empty) {
         return None;
@@ -74,7 +82,7 @@ fn insert(table: &mut Table, path: &[String], value: &str) -> Option<()> {
     for section in sections {
         parent = parent.entry(section).or_insert_with(|| Value::Table(Table::new())).as_table_mut()?;
     }
-    parent.insert(key.clone(), parse_value(value));
+    parent.insert(key.clone(), value);
     Some(())
 }
 

@@ -6,7 +6,7 @@ mod init;
 use anyhow::Result;
 use clap::CommandFactory as _;
 use iono_host::config::{Config, Role};
-use iono_host::program::output;
+use iono_host::program::{self, output};
 use iono_host::reload::ConfigSource;
 use iono_identity::ServerIdentity;
 use serde_json::json;
@@ -31,7 +31,7 @@ pub async fn run(cli: Cli) -> Result<()> {
         Command::Pin => pin(&common, &load(&common)?),
         Command::Check => check::run(&common, &load(&common)?).await,
         Command::Run => {
-            let config = load(&common)?;
+            let config = Config::load(Role::LightNode, &common.config, &common.set)?;
             let (path, overrides) = (common.config.clone(), common.set.clone());
             daemon::run(config, ConfigSource { role: Role::LightNode, path, overrides }).await
         }
@@ -39,7 +39,7 @@ pub async fn run(cli: Cli) -> Result<()> {
 }
 
 fn load(common: &Common) -> Result<Config> {
-    Ok(Config::load(Role::LightNode, &common.config, &common.set)?)
+    Ok(program::load_settings(Role::LightNode, &common.config, &common.set)?)
 }
 
 fn pin(common: &Common, config: &Config) -> Result<()> {

@@ -107,7 +107,7 @@ fn check_owner_rules(order: &Order, context: &BidContext<'_>) -> Result<(), Reas
     }
     let denied = rules.deny_wallets.contains(&words.wallet);
     if denied || !(rules.allow_wallets.is_empty() || rules.allow_wallets.contains(&words.wallet)) {
-        return Err(Reason::new("owner", format!("wallet {} is not served here", words.wallet)));
+        return Err(Reason::new("owner", format!("escrow account {} is not served here", words.wallet)));
     }
     if context.held >= rules.max_leases as usize {
         return Err(Reason::new("leases", format!("all {} lease places are taken", rules.max_leases)));
@@ -216,8 +216,8 @@ mod tests {
             (decision(&dear, |_| {}), "price: 0.012/h tokens asked here, the order pays at most 0.011/h"),
             (decision(&order(), |v| v.rules.max_duration = Seconds::secs(60)), "duration: 3600 s"),
             (decision(&order(), |v| v.rules.enabled = false), "switched bidding off"),
-            (decision(&order(), |v| v.rules.deny_wallets = vec![1]), "wallet 1"),
-            (decision(&order(), |v| v.rules.allow_wallets = vec![2]), "wallet 1"),
+            (decision(&order(), |v| v.rules.deny_wallets = vec![1]), "escrow account 1"),
+            (decision(&order(), |v| v.rules.allow_wallets = vec![2]), "escrow account 1"),
             (decision(&order(), |v| v.held = 200), "all 200 lease places"),
             (decision(&order(), |v| v.head = 12), "time: too late: bidding closed"),
             (decision(&order(), |v| v.token = None), "not enabled"),

@@ -9,6 +9,8 @@ mod light_node;
 pub mod public;
 mod rules;
 pub mod template;
+mod tokens;
+mod warnings;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -26,6 +28,7 @@ pub use functions::Functions;
 pub use light_node::{Gateway, Pause, Role, Subnet};
 pub use public::{HostCertificate, Public};
 pub use rules::{Bidding, Cap, Leases, Money, Reserve};
+pub use tokens::{AcceptedTokens, MAX_TOKENS, TokenName};
 
 /// All settings of `provider run` and `fizz run`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -246,12 +249,6 @@ impl Config {
     #[must_use]
     pub fn engine_dir(&self) -> PathBuf {
         self.runtime.data_dir.clone().unwrap_or_else(|| self.data_dir.join("engine"))
-    }
-
-    /// Bit mask of the accepted payment tokens.
-    #[must_use]
-    pub fn token_mask(&self) -> u64 {
-        self.public.tokens.iter().fold(0, |mask, id| mask | 1 << id)
     }
 }
 

@@ -9,7 +9,7 @@ use iono_primitives::Region;
 use iono_primitives::attributes::{Compliance, Compute, Connectivity};
 use serde::{Deserialize, Serialize};
 
-use super::ConfigError;
+use super::{AcceptedTokens, ConfigError};
 
 /// What the registry publishes about this provider.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -37,9 +37,9 @@ pub struct Public {
     /// Addresses of this machine that leases can have for themselves.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub addresses: BTreeSet<IpAddr>,
-    /// Ids of the accepted payment tokens.
-    #[serde(default = "default_tokens")]
-    pub tokens: Vec<u16>,
+    /// The accepted payment tokens.
+    #[serde(default)]
+    pub tokens: AcceptedTokens,
     /// Compute tier (SP-5) as the owner says; measured when left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compute: Option<Compute>,
@@ -74,7 +74,7 @@ impl Default for Public {
             certificate: None,
             certificate_key: None,
             region: Region::default(),
-            tokens: default_tokens(),
+            tokens: AcceptedTokens::default(),
             compute: None,
             connectivity: default_connectivity(),
             compliance: BTreeSet::new(),
@@ -82,9 +82,6 @@ impl Default for Public {
     }
 }
 
-fn default_tokens() -> Vec<u16> {
-    vec![0]
-}
 /// The lowest tier, which every connection reaches.
 fn default_connectivity() -> Connectivity {
     Connectivity::Low
@@ -115,8 +112,11 @@ impl Public {
         if self.domain.len() > 180 || !is_dns_name(&self.domain) {
             return wrong("public.domain", "write a lower-case DNS name, such as apps.example.org");
         }
-        if self.tokens.is_empty() || self.tokens.iter().any(|id| *id >= 48) {
-            return wrong("public.tokens", "name at least one token id between 0 and 47");
+        if !self.tokens.is_valid() {
+            return wrong(
+                "public.tokens",
+                "name at least one token, by its symbol, its address or its number below 48",
+            );
         }
         Ok(())
     }

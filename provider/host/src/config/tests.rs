@@ -66,3 +66,35 @@ fn values_that_cannot_work_are_named() {
         assert!(error.contains(key), "{set}: {error}");
     }
 }
+
+#[test]
+fn tokens_are_named_by_symbol_or_number_or_all_at_once() {
+    let tokens = |value: &str| {
+        parse(template::TEMPLATE, &[], &[&format!("public.tokens={value}")])
+            .map(|config| config.public.tokens)
+    };
+    assert_eq!(parse(template::TEMPLATE, &[], &[]).unwrap().public.tokens, AcceptedTokens::All);
+    let named = vec![TokenName::Number(0), TokenName::Text("TESTUSD".to_owned())];
+    assert_eq!(tokens("[0, 'TESTUSD']").unwrap(), AcceptedTokens::Named(named));
+    for wrong in ["[]", "SPON", "[true]", "[-1]"] {
+        let error = tokens(wrong).unwrap_err().to_string();
+        assert!(error.contains("public.tokens"), "{wrong}: {error}");
+    }
+}
+
+#[test]
+fn a_size_without_a_unit_gets_a_warning() {
+    for (set, warned) in [
+        ("offer.memory=8", true),
+        ("offer.storage=500", true),
+        ("reserve.memory='2'", true),
+        ("offer.memory=8Gi", false),
+        ("offer.memory=8589934592", false),
+        ("reserve.storage=0", false),
+    ] {
+        let warnings = parse(template::TEMPLATE, &[], &[set]).unwrap().warnings();
+        let (key, _) = set.split_once('=').unwrap();
+        assert_eq!(warnings.len(), usize::from(warned), "{set}");
+        assert!(warnings.iter().all(|warning| warning.starts_with(key)), "{warnings:?}");
+    }
+}

@@ -7,7 +7,22 @@ pub mod lost_order;
 pub mod output;
 pub mod sources;
 
+use std::path::Path;
 use std::process::ExitCode;
+
+use crate::config::{Config, ConfigError, Role};
+
+/// Loads the settings of a command, and prints their warnings. A daemon logs them instead.
+///
+/// # Errors
+/// As [`Config::load`].
+pub fn load_settings(role: Role, path: &Path, overrides: &[String]) -> Result<Config, ConfigError> {
+    let config = Config::load(role, path, overrides)?;
+    for warning in config.warnings() {
+        output::message(&format!("warning: {warning}"));
+    }
+    Ok(config)
+}
 
 /// The exit code for the outcome of a command. Failed checks are no error to print, since their list was printed.
 ///

@@ -46,12 +46,7 @@ async fn hot_address(config: &Config, checks: &mut Vec<CheckResult>) -> Option<A
             Some(key.address())
         }
         Err(error) => {
-            checks.push(failed(
-                "hot key",
-                format!(
-                    "{error}; `iono wallet new` makes one, see the first hour in docs/operating/provider.md"
-                ),
-            ));
+            checks.push(failed("hot key", format!("{error}; `provider setup` makes one")));
             config.keys().ok().and_then(|keys| keystore::address(&keys.hot_key).ok().flatten())
         }
     }

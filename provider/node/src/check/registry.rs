@@ -10,7 +10,7 @@ use iono_primitives::money::format_decimal;
 use iono_primitives::{Attributes, ProviderId, Region, Resources};
 use iono_time::unix_now;
 
-use crate::pins;
+use crate::{pins, tokens};
 use iono_host::bid_decision::eligible;
 use iono_host::config::Config;
 use iono_host::machine::MachineInspection;
@@ -71,10 +71,8 @@ async fn registration(
     let profile = reader.profile_of(hot).await?;
     let me = ProviderId(profile.id);
     if me.0 == 0 {
-        checks.push(failed(
-            "registration",
-            format!("no provider has the hot key {hot}; run `provider register`"),
-        ));
+        checks
+            .push(failed("registration", format!("no provider has the hot key {hot}; run `provider setup`")));
         return Ok(());
     }
     checks.push(passed("registration", format!("provider {me}, trust tier {}", profile.trust_tier)));
@@ -95,7 +93,10 @@ async fn registration(
     } else {
         failed("stake", format!("{stake}; run `provider stake`"))
     });
-    record(config, &reader.record(me).await?, seen, checks);
+    let registered = reader.record(me).await?;
+    record(config, &registered, seen, checks);
+    let compared = compare_tokens(config, &registered).await;
+    checks.push(compared.unwrap_or_else(|error| failed("record: tokens", format!("{error:#}"))));
     payout(reader, me, checks).await?;
     let (current, next) = reader.pins(me).await?;
     checks.push(match ServerIdentity::load_or_create(&pins::key_path(&config.data_dir)) {
@@ -121,11 +122,6 @@ fn record(
     let public = &config.public;
     checks.push(compare("record: endpoint", &registered.endpoint, &public.endpoint));
     checks.push(compare("record: region", Region(registered.region), public.region));
-    let tokens = |mask: u64| {
-        let ids: Vec<String> = (0..48).filter(|id| mask >> id & 1 != 0).map(|id| id.to_string()).collect();
-        ids.join(", ")
-    };
-    checks.push(compare("record: tokens", tokens(registered.tokens.to()), tokens(config.token_mask())));
     // Hardware that is not fully known cannot be compared; `capacity` says why.
     let Some(seen) = seen.filter(|seen| seen.gpu_support_error.is_none()) else { return };
     let tiers = Attributes::read(registered.attributes.to());
@@ -141,6 +137,16 @@ fn record(
     }
     let here = shown(here.packed());
     checks.push(compare("record: capacity", shown(registered.capacity), here));
+}
+
+async fn compare_tokens(config: &Config, registered: &ProviderRecord) -> Result<CheckResult> {
+    let market = tokens::of_market(config).await?;
+    let here = tokens::mask(&config.public.tokens, &market)?;
+    Ok(compare(
+        "record: tokens",
+        tokens::describe(registered.tokens, &market),
+        tokens::describe(here, &market),
+    ))
 }
 
 /// The free space of a disk changes all the time, so a hundredth more or less is no difference.

@@ -58,7 +58,7 @@ async fn run_without_daemon(config: &Config, request: &Request) -> Result<Value>
             let me = chain.provider().await?;
             let market = sources::leases(&chain.store, HostId::provider(me)).await?;
             let leases = requests::open_leases(&market);
-            requests::cash_out(sender, reader, me, config, &leases, *token).await?
+            requests::cash_out(sender, reader, me, &leases, *token).await?
         }
         Request::Close(lease) => requests::close(sender, reader, *lease).await?,
         Request::RotatePin => {

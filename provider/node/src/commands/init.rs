@@ -19,7 +19,7 @@ pub fn run(common: &Common, force: bool) -> Result<()> {
     let path = &common.config;
     startup::write_template(path, TEMPLATE, force)?;
     output::result(common.json, &json!({ "config": path }), |_| {
-        format!("wrote {}; edit it, then `provider register` and `provider check`", path.display())
+        format!("wrote {}; `provider setup` completes it and registers", path.display())
     })?;
     Ok(())
 }

@@ -11,6 +11,7 @@ pub mod money;
 pub mod owner;
 pub mod price;
 pub mod remove_ended;
+mod setup;
 pub mod trial;
 pub mod uninstall;
 
@@ -20,7 +21,7 @@ use clap::CommandFactory as _;
 use crate::cli::{Cli, Command, Common, OnOff};
 use crate::requests::Request;
 use iono_host::config::{Config, Role};
-use iono_host::program::output;
+use iono_host::program::{self, output};
 use iono_host::reload::ConfigSource;
 
 /// Runs the command of the command line.
@@ -30,6 +31,7 @@ use iono_host::reload::ConfigSource;
 pub async fn run(cli: Cli) -> Result<()> {
     let Cli { common, command } = cli;
     match command {
+        Command::Setup(args) => setup::run(&common, &args).await.map_err(iono_setup::with_hint),
         Command::Init { force } => init::run(&common, force),
         Command::Completions { shell } => {
             let mut text = Vec::new();
@@ -42,7 +44,7 @@ pub async fn run(cli: Cli) -> Result<()> {
             Ok(())
         }
         Command::Run { .. } => {
-            let config = load(&common)?;
+            let config = Config::load(Role::Provider, &common.config, &common.set)?;
             let source = ConfigSource {
                 role: Role::Provider,
                 path: common.config.clone(),
@@ -65,7 +67,7 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::Drain { state } => {
             daemon::run_request(common, config, &Request::Drain(state == OnOff::On)).await
         }
-        Command::CashOut { token } => money::cash_out(common, config, token).await,
+        Command::CashOut { token } => money::cash_out(common, config, token.as_deref()).await,
         Command::Close { lease } => daemon::run_request(common, config, &Request::Close(lease)).await,
         Command::RotatePin => daemon::run_request(common, config, &Request::RotatePin).await,
         Command::Admit { owner } => daemon::run_request(common, config, &Request::Admit(owner)).await,
@@ -77,10 +79,12 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::RemoveEnded => remove_ended::run(common, config).await,
         Command::Uninstall(options) => uninstall::run(common, config, &options).await,
         Command::Leases { all } => bids_and_leases::leases(common, config, all).await,
-        Command::Init { .. } | Command::Run { .. } | Command::Completions { .. } => Ok(()),
+        Command::Setup(_) | Command::Init { .. } | Command::Run { .. } | Command::Completions { .. } => {
+            Ok(())
+        }
     }
 }
 
 fn load(common: &Common) -> Result<Config> {
-    Ok(Config::load(Role::Provider, &common.config, &common.set)?)
+    Ok(program::load_settings(Role::Provider, &common.config, &common.set)?)
 }

@@ -17,6 +17,7 @@ use crate::paid_out::paid_out;
 use crate::registration;
 use crate::requests::Request;
 use crate::settlement::{self, CashedOut};
+use crate::tokens;
 use iono_host::config::Config;
 use iono_host::market::host_id::HostId;
 use iono_host::program::{output, sources};
@@ -66,8 +67,8 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     }
     let mut paid = paid_out(&store, &reader, me, config.chain.finality_depth).await?;
     // Tokens that are not accepted any more may still have earnings.
-    let taken = config.public.tokens.iter();
-    let tokens: BTreeSet<u16> = taken.chain(by_token.keys()).chain(paid.keys()).copied().collect();
+    let mut tokens: BTreeSet<u16> = by_token.keys().chain(paid.keys()).copied().collect();
+    tokens.extend(reader.accepted_tokens(me).await?.iter().map(|token| token.0));
     let mut shown = Vec::new();
     for token in tokens {
         let (unsettled, running_leases) = by_token.remove(&token).unwrap_or_default();
@@ -103,7 +104,11 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
 ///
 /// # Errors
 /// What the daemon or the chain refuses.
-pub async fn cash_out(common: &Common, config: &Config, token: Option<u16>) -> Result<()> {
+pub async fn cash_out(common: &Common, config: &Config, token: Option<&str>) -> Result<()> {
+    let token = match token {
+        Some(name) => Some(tokens::find(&tokens::of_market(config).await?, name)?),
+        None => None,
+    };
     let done = daemon::carry_out(config, &Request::CashOut(token)).await?;
     let paid: Vec<CashedOut> = serde_json::from_value(done)?;
     let holdback = Duration::from_secs(sources::chain(config)?.holdback().await?);

@@ -1,6 +1,6 @@
 //! Commands that need the owner's key: register, update the record, stake.
 
-use alloy::primitives::aliases::{U24, U48};
+use alloy::primitives::aliases::U24;
 use alloy::providers::Provider as _;
 use anyhow::{Context as _, Result, bail, ensure};
 use iono_bindings::{IERC20, IProviderRegistry, IStakingManager, ProviderRecord};
@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::chain_client::ChainClient;
 use crate::cli::{Common, OwnerKeyArgs};
 use crate::transactor::send_again;
-use crate::{hot_key, machine, pins};
+use crate::{hot_key, machine, pins, tokens};
 use iono_host::config::Config;
 use iono_host::machine::MachineInspection;
 use iono_host::program::output;
@@ -153,7 +153,7 @@ pub async fn record(config: &Config) -> Result<ProviderRecord> {
         hotKey: hot_key::address(config)?,
         region: config.public.region.0,
         attributes: U24::from(offer.attributes(&config.public).packed()),
-        tokens: U48::from(config.token_mask()),
+        tokens: tokens::mask(&config.public.tokens, &tokens::of_market(config).await?)?,
         offersOwn: true,
         offersFizz: config.subnet.is_some(),
         capacity: offer

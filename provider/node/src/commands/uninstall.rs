@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::U256;
 use anyhow::{Context as _, Result, bail, ensure};
+use iono_primitives::LeaseState;
 use iono_primitives::money::format_decimal;
-use iono_primitives::{LeaseState, TokenId};
 use serde_json::json;
 
 use super::remove_ended::StoppedProvider;
@@ -99,12 +99,12 @@ async fn blockers(config: &Config, stopped: &StoppedProvider) -> Result<Vec<Stri
             running.join(", ")
         ));
     }
-    for token in &config.public.tokens {
-        let (id, word) = (TokenId(*token), reader.token(TokenId(*token)).await?);
+    for id in reader.token_ids().await? {
+        let word = reader.token(id).await?;
         let ledger = reader.ledger_of(stopped.me, id).await?;
         if ledger > U256::ZERO {
             let (amount, symbol) = (format_decimal(ledger, word.decimals), reader.symbol(id).await);
-            blockers.push(format!("{amount} {symbol} wait for you: `provider cash-out --token {token}`"));
+            blockers.push(format!("{amount} {symbol} wait for you: `provider cash-out --token {id}`"));
         }
     }
     Ok(blockers)

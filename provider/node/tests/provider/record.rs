@@ -70,7 +70,7 @@ async fn the_record_is_compared_updated_and_used_for_bids() {
     for (name, ok, words) in [
         ("record: endpoint", true, market.endpoint.as_str()),
         ("record: region", true, "local"),
-        ("record: tokens", false, "here: 0, 1;"),
+        ("record: tokens", false, "here: SPON, DUSD;"),
         ("record: tiers", false, "registered: none; here: compute general"),
         ("record: capacity", false, "registered: 16 CPU, 65536 MiB memory"),
     ] {

@@ -48,6 +48,15 @@ impl ChainReader {
         Ok(self.registry().record(provider.into()).block(self.block_id()).call().await?)
     }
 
+    /// The payment tokens that a provider's record accepts.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn accepted_tokens(&self, provider: ProviderId) -> Result<Vec<TokenId>, ReadError> {
+        let mask = self.record(provider).await?.tokens;
+        Ok(self.token_ids().await?.into_iter().filter(|token| mask.bit(usize::from(token.0))).collect())
+    }
+
     /// The present and the next TLS pin of a provider.
     ///
     /// # Errors

@@ -6,6 +6,7 @@ use iono_bindings::{IERC20, IPaymentTokens, TermsWord, TokenWord};
 use iono_primitives::TokenId;
 
 use super::{ChainReader, ReadError};
+use crate::config::MAX_TOKENS;
 
 impl ChainReader {
     fn tokens(&self) -> IPaymentTokens::IPaymentTokensInstance<&DynProvider> {
@@ -20,15 +21,23 @@ impl ChainReader {
         Ok(TokenWord::read([self.tokens().tokenWord(token.into()).block(self.block_id()).call().await?]))
     }
 
+    /// The ids of all payment tokens, also of the disabled ones.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn token_ids(&self) -> Result<Vec<TokenId>, ReadError> {
+        let count: u16 = self.tokens().tokenCount().block(self.block_id()).call().await?.saturating_to();
+        Ok((0..count.min(MAX_TOKENS)).map(TokenId).collect())
+    }
+
     /// All payment tokens' words, by id.
     ///
     /// # Errors
     /// [`ReadError`].
     pub async fn all_tokens(&self) -> Result<Vec<TokenWord>, ReadError> {
-        let count: u64 = self.tokens().tokenCount().block(self.block_id()).call().await?.saturating_to();
         let mut words = Vec::new();
-        for id in 0..count.min(48) {
-            words.push(self.token(TokenId(id as u16)).await?);
+        for id in self.token_ids().await? {
+            words.push(self.token(id).await?);
         }
         Ok(words)
     }

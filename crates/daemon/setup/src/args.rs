@@ -1,0 +1,25 @@
+//! The options that every `setup` command has.
+
+use std::path::PathBuf;
+
+use url::Url;
+
+/// Which market a daemon joins, who owns it, and where others reach it.
+#[derive(Debug, Clone, clap::Args)]
+pub struct SetupArgs {
+    /// RPC of the chain; may be repeated. Without it, that of the configuration: at first http://127.0.0.1:8545.
+    #[arg(long, value_name = "URL")]
+    pub rpc: Vec<Url>,
+    /// The market: the address that deployed it, or the URL or file of its address book. Only the first run needs it.
+    #[arg(long, value_name = "ADDRESS|URL|FILE")]
+    pub address_book: Option<String>,
+    /// Keystore of the owner's key, which pays and registers. It is read, and never copied.
+    #[arg(long, env = "IONO_OWNER_KEY", value_name = "FILE")]
+    pub owner_key: Option<PathBuf>,
+    /// File with its passphrase; a systemd credential named `owner-passphrase` when left out.
+    #[arg(long, env = "IONO_OWNER_PASSPHRASE_FILE", value_name = "FILE")]
+    pub owner_passphrase_file: Option<PathBuf>,
+    /// Name or IP address at which others reach this machine; its public address when left out.
+    #[arg(long, value_parser = crate::network::parse_host)]
+    pub host: Option<url::Host>,
+}

@@ -1,0 +1,59 @@
+//! Decides what a setup needs in ether and tokens, and which account lacks how much.
+
+#[cfg(test)]
+mod tests;
+
+use alloy::primitives::U256;
+use iono_client::Amount;
+use iono_client::token::Token;
+
+/// Gas that is counted for each transaction. The dearest ones, the registrations, take about half of it.
+const GAS_PER_TRANSACTION: u64 = 1_000_000;
+/// A hot key is filled to this multiple of the balance below which its daemon warns.
+const HOT_KEY_MULTIPLE: u64 = 2;
+/// Amounts of ether are rounded up to 0.001, so that they are easy to type.
+const ROUNDING_WEI: u64 = 10_u64.pow(15);
+
+/// What the steps that are still missing cost the owner.
+#[derive(Debug, Clone, Default)]
+pub struct Costs {
+    /// The number of transactions.
+    pub transactions: u64,
+    /// The tokens that they take.
+    pub payment: Option<Payment>,
+}
+
+/// Tokens that the owner has to hold.
+#[derive(Debug, Clone)]
+pub struct Payment {
+    /// The token.
+    pub token: Token,
+    /// The amount in its smallest unit.
+    pub units: U256,
+    /// What they are for, such as `the stake`.
+    pub purpose: &'static str,
+}
+
+pub(crate) fn ether(wei: U256) -> Amount {
+    Amount { units: wei, decimals: 18, symbol: "ether".to_owned() }
+}
+
+/// The wei that a hot key has to get. One that is above its daemon's limit gets nothing, so a second run sends nothing.
+pub(crate) fn hot_key_top_up(balance_wei: U256, low_balance_wei: U256) -> U256 {
+    if balance_wei >= low_balance_wei {
+        return U256::ZERO;
+    }
+    round_up(low_balance_wei * U256::from(HOT_KEY_MULTIPLE) - balance_wei)
+}
+
+/// The wei that the owner has to hold for its transactions and for the hot key.
+pub(crate) fn owner_needs(transactions: u64, gas_price_wei: u128, top_up_wei: U256) -> U256 {
+    let transactions = transactions + u64::from(!top_up_wei.is_zero());
+    let gas = U256::from(transactions) * U256::from(GAS_PER_TRANSACTION);
+    gas * U256::from(gas_price_wei) + top_up_wei
+}
+
+pub(crate) fn round_up(wei: U256) -> U256 {
+    let step = U256::from(ROUNDING_WEI);
+    wei.div_ceil(step) * step
+}

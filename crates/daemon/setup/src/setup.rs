@@ -1,0 +1,301 @@
+//! One run of a `setup` command.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use alloy::consensus::constants::GWEI_TO_WEI;
+use alloy::primitives::{Address, U256};
+use alloy::providers::Provider as _;
+use anyhow::{Context as _, Result, ensure};
+use iono_bls::SecretKey;
+use iono_chain::ChainConfig;
+use iono_client::{Client, token};
+use iono_daemon::keys::{self, KeysConfig};
+use iono_telemetry::TelemetryConfig;
+use serde::Deserialize;
+use toml::Value;
+use url::Host;
+
+use crate::args::SetupArgs;
+use crate::config_file::{self, ConfigFile, Program};
+use crate::draft::Draft;
+use crate::funding::{self, Costs, Payment};
+use crate::report::{Report, print_done, print_message};
+use crate::{market, network, owner};
+
+/// The tables that the configurations of all daemons have.
+#[derive(Deserialize)]
+struct CommonSettings {
+    chain: ChainConfig,
+    #[serde(default)]
+    telemetry: TelemetryConfig,
+}
+
+/// A setup that has found its market. No other setup runs in the same folder while it lives.
+pub struct Setup {
+    program: Program,
+    file: ConfigFile,
+    /// `None` when the owner has a configuration, or when the draft was taken.
+    draft: Option<Draft>,
+    client: Client,
+    owner: Option<Address>,
+    named_host: Option<Host>,
+    is_local: bool,
+    /// The balance of the hot key below which its daemon warns.
+    low_balance_wei: U256,
+    /// What the command prints at its end.
+    pub report: Report,
+}
+
+impl Setup {
+    /// Connects to the market. `assignments` are those of `--set`; a new configuration gets them for good.
+    pub async fn begin(
+        program: Program,
+        path: &Path,
+        assignments: &[String],
+        args: &SetupArgs,
+    ) -> Result<Self> {
+        let choices = choices(assignments, args)?;
+        let owner_key = owner::open_key(args).await?;
+        let file = ConfigFile::lock(program, path).await?;
+
+        let mut draft = None;
+        let text = match file.owners_text()? {
+            Some(text) => {
+                for (key, value) in &choices {
+                    if !config_file::has_value(&text, key, value) {
+                        warn_of_ignored(key, file.path());
+                    }
+                }
+                text
+            }
+            None => {
+                let draft = draft.insert(file.draft());
+                for (key, value) in &choices {
+                    draft.choose(key, value);
+                }
+                draft.text()
+            }
+        };
+        let place = file.path().display().to_string();
+        let settings: CommonSettings =
+            iono_settings::parse(&place, &text, program.variable_prefix, std::env::vars(), &[])?;
+        if let Some(draft) = &mut draft
+            && let Some(listen) = settings.telemetry.listen
+        {
+            draft.suggest("telemetry.listen", network::free_loopback(listen.port())?.to_string());
+        }
+
+        let book = market::find(&settings.chain, args.address_book.as_deref()).await?;
+        let owner = owner_key.as_ref().map(|key| key.address());
+        let mut builder = Client::builder(settings.chain.rpc.clone(), book);
+        if let Some(key) = owner_key {
+            builder = builder.signer(key);
+        }
+        let client = builder.connect().await?;
+        if let Some(owner) = owner {
+            owner::wait_for_pending(&client, owner).await?;
+        }
+
+        let mut report = Report::default();
+        report.add_fact("config", place);
+        if let Some(owner) = owner {
+            report.add_fact("owner", owner);
+        }
+        let is_local = network::is_loopback(&client.chain().url) && client.is_devnet().await;
+        let low_balance_wei = U256::from(settings.chain.sender.low_balance_gwei) * U256::from(GWEI_TO_WEI);
+        let named_host = args.host.clone();
+        Ok(Self { program, file, draft, client, owner, named_host, is_local, low_balance_wei, report })
+    }
+
+    /// Reads the market, and signs with the owner's key if that was named.
+    #[must_use]
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// The owner's account, if its key was named.
+    #[must_use]
+    pub fn owner(&self) -> Option<Address> {
+        self.owner
+    }
+
+    /// Whether the chain is an Anvil on this machine. The daemon then has to be reachable from this machine alone.
+    #[must_use]
+    pub fn is_local(&self) -> bool {
+        self.is_local
+    }
+
+    /// The value of `--host`.
+    #[must_use]
+    pub fn named_host(&self) -> Option<&Host> {
+        self.named_host.as_ref()
+    }
+
+    /// The name or address at which others reach this machine.
+    pub fn host(&self) -> Result<Host> {
+        if let Some(host) = &self.named_host {
+            return Ok(host.clone());
+        }
+        let address = if self.is_local { Some(Ipv4Addr::LOCALHOST) } else { network::public_address() };
+        address
+            .map(Host::Ipv4)
+            .context("this machine has no public address; say with --host where others reach it")
+    }
+
+    /// The folder of the configuration.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        self.file.folder()
+    }
+
+    /// The configuration to complete and to write; `None` when the owner has one, which stays as it is.
+    pub fn take_draft(&mut self) -> Option<Draft> {
+        self.draft.take()
+    }
+
+    /// Writes the configuration, which the daemon's own parser should have accepted.
+    pub fn write_configuration(&self, draft: &Draft) -> Result<()> {
+        self.file.write(&draft.text())?;
+        print_done(&format!("wrote {}", self.file.path().display()));
+        Ok(())
+    }
+
+    /// The address of the hot key, which is made if it is missing.
+    pub async fn hot_key(&mut self, keys: &KeysConfig) -> Result<Address> {
+        let is_new = !keys.hot_key.exists();
+        let address = keys.open_or_create().await?.address();
+        if is_new {
+            print_done(&format!("made the hot key {}", keys.hot_key.display()));
+        }
+        ensure!(
+            Some(address) != self.owner,
+            "--owner-key names the daemon's own hot key; the owner needs another one, which `iono wallet new` makes"
+        );
+        self.report.add_fact("hot_key", address);
+        Ok(address)
+    }
+
+    /// An operator's BLS key, which is made if it is missing.
+    pub async fn bls_key(&self, file: &Path, passphrase_file: Option<&Path>) -> Result<SecretKey> {
+        let is_new = !file.exists();
+        let secret = keys::open_or_create_operator_key(file, passphrase_file).await?;
+        if is_new {
+            print_done(&format!("made the BLS key {}", file.display()));
+        }
+        Ok(secret)
+    }
+
+    /// Checks that the owner can pay for all that is missing, and then sends the hot key its gas money. Returns whether
+    /// the setup can go on. If it cannot, nothing was sent, and the report says what is needed.
+    pub async fn fund(&mut self, hot_key: Address, costs: &Costs) -> Result<bool> {
+        let balance = token::ether(self.client.chain(), hot_key).await?;
+        let top_up = funding::hot_key_top_up(balance, self.low_balance_wei);
+        let gas_price = self.client.chain().rpc.get_gas_price().await?;
+        match self.owner {
+            Some(owner) => {
+                let needed = funding::owner_needs(costs.transactions, gas_price, top_up);
+                self.require_ether(owner, needed, top_up).await?;
+            }
+            None => self.ask_without_owner(hot_key, top_up, costs.transactions, gas_price),
+        }
+        if let Some(payment) = &costs.payment {
+            self.require_tokens(payment).await?;
+        }
+        if !self.report.is_complete() {
+            return Ok(false);
+        }
+        if !top_up.is_zero() {
+            owner::send_ether(&self.client, hot_key, top_up).await?;
+            print_done(&format!("sent {} to the hot key, for gas", funding::ether(top_up)));
+        }
+        Ok(true)
+    }
+
+    async fn require_ether(&mut self, owner: Address, needed: U256, top_up: U256) -> Result<()> {
+        let held = token::ether(self.client.chain(), owner).await?;
+        if held < needed {
+            let purpose = if top_up.is_zero() { "gas" } else { "its own gas and the hot key's" };
+            self.report.add_shortfall(
+                Some(owner),
+                &funding::ether(funding::round_up(needed - held)),
+                purpose,
+            );
+        }
+        Ok(())
+    }
+
+    fn ask_without_owner(&mut self, hot_key: Address, top_up: U256, transactions: u64, gas_price: u128) {
+        if !top_up.is_zero() {
+            self.report.add_shortfall(Some(hot_key), &funding::ether(top_up), "the hot key's gas");
+        }
+        if transactions > 0 {
+            let needed = funding::round_up(funding::owner_needs(transactions, gas_price, U256::ZERO));
+            self.report.add_shortfall(None, &funding::ether(needed), "gas");
+            self.report.add_to_do("name the owner's key with --owner-key FILE --owner-passphrase-file FILE");
+        }
+    }
+
+    async fn require_tokens(&mut self, payment: &Payment) -> Result<()> {
+        let held = match self.owner {
+            Some(owner) => payment.token.balance(self.client.chain(), owner).await?,
+            None => U256::ZERO,
+        };
+        if held < payment.units {
+            self.report.add_shortfall(
+                self.owner,
+                &payment.token.amount(payment.units - held),
+                payment.purpose,
+            );
+        }
+        Ok(())
+    }
+
+    /// Says that a step has changed the chain.
+    pub fn done(&self, step: &str) {
+        print_done(step);
+    }
+
+    /// Tells the owner of something that does not stop the setup.
+    pub fn warn(&self, text: &str) {
+        print_message(&format!("warning: {text}"));
+    }
+
+    /// Tells the owner that an option was ignored, because the configuration has another value for this key.
+    pub fn warn_of_ignored(&self, key: &str) {
+        warn_of_ignored(key, self.file.path());
+    }
+
+    /// Completes the report with the commands that start the daemon.
+    #[must_use]
+    pub fn finish(mut self) -> Report {
+        let name = self.program.name;
+        let path = self.file.path().display();
+        let next = if self.file.is_the_services() {
+            vec![format!("{name} check"), format!("systemctl enable --now {name}")]
+        } else {
+            vec![format!("{name} --config {path} check"), format!("{name} --config {path} run")]
+        };
+        self.report.finish(next);
+        self.report
+    }
+}
+
+/// The settings that the command line gives, by their dotted keys.
+fn choices(assignments: &[String], args: &SetupArgs) -> Result<Vec<(String, Value)>> {
+    let mut choices = Vec::new();
+    if !args.rpc.is_empty() {
+        let urls: Vec<String> = args.rpc.iter().map(ToString::to_string).collect();
+        choices.push(("chain.rpc".to_owned(), urls.into()));
+    }
+    for assignment in assignments {
+        choices.push(iono_settings::parse_assignment(assignment)?);
+    }
+    Ok(choices)
+}
+
+/// The daemon will run with the file, so a setup has to register what the file says. The value is not shown, since it
+/// can be a secret.
+fn warn_of_ignored(key: &str, path: &Path) {
+    print_message(&format!("warning: {key} stays as {} has it; edit the file to change it", path.display()));
+}

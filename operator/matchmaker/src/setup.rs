@@ -1,0 +1,98 @@
+//! `matchmaker setup`: the key and the configuration of a keeper, and with `--stake` also an operator of the quorum.
+
+use alloy::primitives::{Address, U256};
+use anyhow::{Context as _, Result};
+use iono_client::staking::StakingPools;
+use iono_daemon::program::Options;
+use iono_daemon::settings::Settings as _;
+use iono_operators::matching;
+use iono_operators::sets::OperatorKind;
+use iono_setup::operator::Operator;
+use iono_setup::{Costs, Draft, Payment, Program, Report, Setup, SetupArgs, network};
+
+use crate::config::{Config, OperatorConfig};
+
+const PROGRAM: Program = Program {
+    name: Config::NAME,
+    template: include_str!("../../../deploy/matchmaker.toml"),
+    variable_prefix: Config::VARIABLE_PREFIX,
+};
+/// The files of the BLS key, beside the configuration. The systemd unit of an operator expects these names.
+const BLS_KEY_FILE: &str = "operator-bls.json";
+const BLS_PASSPHRASE_FILE: &str = "operator-bls.passphrase";
+
+/// Does what is missing. `stake` is in whole SPON.
+pub(crate) async fn run(options: &Options<Config>, args: &SetupArgs, stake: Option<&str>) -> Result<Report> {
+    let mut setup = Setup::begin(PROGRAM, &options.config, &options.set, args).await?;
+    if let Some(mut draft) = setup.take_draft() {
+        if stake.is_some() {
+            suggest_operator(&setup, &mut draft)?;
+        }
+        Config::parse("the new configuration", &draft.text(), std::env::vars(), &[])?;
+        setup.write_configuration(&draft)?;
+    }
+    let config = Config::load(&options.config, std::env::vars(), &[])?;
+    let hot_key = setup.hot_key(config.keys()).await?;
+    match stake {
+        Some(stake) => join_quorum(&mut setup, &config.operator, hot_key, stake).await?,
+        None => _ = setup.fund(hot_key, &Costs::default()).await?,
+    }
+    Ok(setup.finish())
+}
+
+fn suggest_operator(setup: &Setup, draft: &mut Draft) -> Result<()> {
+    let beside = |name: &str| setup.folder().join(name).display().to_string();
+    draft.suggest("operator.key", beside(BLS_KEY_FILE));
+    draft.suggest("operator.passphrase_file", beside(BLS_PASSPHRASE_FILE));
+    if setup.is_local() {
+        let listen = network::free_loopback(OperatorConfig::default().listen.port())?;
+        draft.suggest("operator.listen", listen.to_string());
+    }
+    Ok(())
+}
+
+async fn join_quorum(
+    setup: &mut Setup,
+    config: &OperatorConfig,
+    hot_key: Address,
+    stake: &str,
+) -> Result<()> {
+    let spon = setup.client().tokens().await?.by_id(0)?.clone();
+    let wanted = spon.parse(stake).context("--stake")?;
+    let Some(key_file) = &config.key else {
+        ask_for_key_settings(setup);
+        return Ok(());
+    };
+    let secret = setup.bls_key(key_file, config.passphrase_file.as_deref()).await?;
+    let operator = Operator::find(setup, OperatorKind::Matching, secret, config.listen.port()).await?;
+    let staked = match operator.number() {
+        Some(number) => StakingPools::of_operators(setup.client().chain()).counted(number).await?,
+        None => U256::ZERO,
+    };
+    let missing = wanted.saturating_sub(staked);
+
+    let mut costs = Costs { transactions: operator.missing_transactions(), payment: None };
+    if !missing.is_zero() {
+        costs.transactions += 1;
+        costs.payment = Some(Payment { token: spon.clone(), units: missing, purpose: "the stake" });
+    }
+    if !setup.fund(hot_key, &costs).await? {
+        return Ok(());
+    }
+    let number = operator.register(setup).await?;
+    if !missing.is_zero() {
+        matching::stake(setup.client(), number, &spon.plain(missing)).await?;
+        setup.done(&format!("staked {}", spon.show(missing)));
+    }
+    setup.report.add_fact("stake", spon.show(staked + missing));
+    operator.enter(setup, number).await
+}
+
+/// A keeper becomes an operator. Its configuration is the owner's, so the owner adds the two lines.
+fn ask_for_key_settings(setup: &mut Setup) {
+    let folder = setup.folder().to_owned();
+    for (key, file) in [("key", BLS_KEY_FILE), ("passphrase_file", BLS_PASSPHRASE_FILE)] {
+        let path = folder.join(file);
+        setup.report.add_to_do(format!("set {key} = {path:?} in the table [operator] of the configuration"));
+    }
+}

@@ -1,0 +1,89 @@
+//! `slark setup`: keys and configuration, and an operator that has licenses, a seat and a commitment to its secrets.
+
+mod licenses;
+
+use alloy::primitives::{Address, B256, U256};
+use anyhow::Result;
+use iono_challenge::Anchor;
+use iono_client::Client;
+use iono_daemon::program::Options;
+use iono_daemon::settings::Settings as _;
+use iono_operators::sets::OperatorKind;
+use iono_setup::operator::Operator;
+use iono_setup::{Program, Report, Setup, SetupArgs, network};
+use iono_slots::Deployment;
+
+use self::licenses::LicensePlan;
+use crate::args::LicenseArgs;
+use crate::config::{Config, OperatorConfig};
+use crate::init::TEMPLATE;
+use crate::secrets::Secrets;
+
+const PROGRAM: Program =
+    Program { name: Config::NAME, template: TEMPLATE, variable_prefix: Config::VARIABLE_PREFIX };
+
+/// Does what is missing.
+pub(crate) async fn run(options: &Options<Config>, args: &SetupArgs, wanted: &LicenseArgs) -> Result<Report> {
+    let mut setup = Setup::begin(PROGRAM, &options.config, &options.set, args).await?;
+    if let Some(mut draft) = setup.take_draft() {
+        if setup.is_local() {
+            let listen = network::free_loopback(OperatorConfig::default_listen().port())?;
+            draft.suggest("operator.listen", listen.to_string());
+        }
+        Config::parse("the new configuration", &draft.text(), std::env::vars(), &[])?;
+        setup.write_configuration(&draft)?;
+    }
+    let config = Config::load(&options.config, std::env::vars(), &[])?;
+    let hot_key = setup.hot_key(config.keys()).await?;
+    register(&mut setup, &config, hot_key, wanted).await?;
+    Ok(setup.finish())
+}
+
+async fn register(setup: &mut Setup, config: &Config, hot_key: Address, wanted: &LicenseArgs) -> Result<()> {
+    let OperatorConfig { key, passphrase_file, listen, .. } = &config.operator;
+    let secret = setup.bls_key(key, passphrase_file.as_deref()).await?;
+    let operator = Operator::find(setup, OperatorKind::Slark, secret, listen.port()).await?;
+    let licenses = LicensePlan::read(setup, operator.number(), wanted).await?;
+    let secrets = Secrets::load(config.open_store().await?).await?;
+    let tip = tip_to_commit(setup.client(), operator.number(), &secrets).await?;
+
+    let mut costs = licenses.costs(setup).await?;
+    costs.transactions += operator.missing_transactions() + u64::from(tip.is_some());
+    if !setup.fund(hot_key, &costs).await? {
+        return Ok(());
+    }
+    let number = operator.register(setup).await?;
+    // The commitment comes before the seat, since a member without one cannot check anybody.
+    if let Some(tip) = tip {
+        iono_operators::slark::set_anchor(setup.client(), number, tip).await?;
+        setup.done("committed to the secrets of the next half year");
+    }
+    licenses.carry_out(setup, number, costs.payment.as_ref()).await?;
+    operator.enter(setup, number).await
+}
+
+/// The tip of the secrets to which the owner has to commit; `None` while the registry has the node's newest ones.
+async fn tip_to_commit(client: &Client, operator: Option<u32>, secrets: &Secrets) -> Result<Option<B256>> {
+    let chain = client.chain();
+    let slots = Deployment::read(chain.book.clone(), &chain.rpc).await?.slots;
+    let registry = iono_client::slark::registry(chain)?;
+    let next_era = registry.currentEra().call().await? + U256::ONE;
+
+    let mut anchor = None;
+    if let Some(operator) = operator {
+        let found = registry.anchorAt(U256::from(operator), next_era).call().await?;
+        if !found.tip.is_zero() {
+            anchor = Some(Anchor {
+                tip: found.tip,
+                first_slot: slots.first_of_era(found.fromEra.saturating_to()),
+            });
+        }
+    }
+    let is_known = anchor.is_some_and(|anchor| secrets.end_of(anchor).is_some());
+    if is_known {
+        // The running node makes the next secrets two weeks before the present ones end.
+        return Ok(secrets.unused_tip(anchor));
+    }
+    let first_slot = slots.first_of_era(next_era.saturating_to());
+    Ok(Some(secrets.next_tip(anchor, first_slot).await?))
+}
