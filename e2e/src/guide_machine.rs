@@ -1,17 +1,25 @@
-//! A machine on which a daemon is installed and run by the commands of its page. A folder is its root.
+//! A machine on which a daemon is installed, and then set up and run by the commands of its page. A folder is its root.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result};
-use iono_testkit::guide::Guide;
-use iono_testkit::{SlotClock, binary, repo_root};
+use alloy::primitives::Address;
+use anyhow::{Context as _, Result, ensure};
+use iono_bindings::AddressBook;
+use iono_identity::keystore;
+use iono_testkit::guide::{Guide, StandIn};
+use iono_testkit::{SlotClock, binary, free_port, free_port_range, installed_unit};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::Network;
+use crate::engine::Engine;
+use crate::market::TEST_TIMEOUT;
 use crate::network::path;
-use crate::{Network, TestProvider};
 
+/// The ether that an owner gets, in wei.
+const OWNER_WEI: u128 = 10_u128.pow(19);
 /// Starts and stops the unit's command, which reads its files from the folder of the configuration.
 const SYSTEMCTL: &str = r#"
     case $1 in
@@ -28,50 +36,122 @@ const SYSTEMCTL: &str = r#"
 
 /// The machine; its daemon is killed when this is dropped.
 pub struct GuideMachine {
-    /// The page, with `sudo`, `systemctl`, `iono` and the daemon as its programs.
+    /// The page, whose sections up to `Start` have run.
     pub guide: Guide,
     daemon: &'static str,
+    provider_objects: Option<ProviderObjects>,
     root: TempDir,
 }
 
 impl GuideMachine {
-    /// `replaced` has further pairs of a text in the page's commands and its replacement.
+    /// A matchmaker that runs by docs/operating/matchmaker.md.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn new(
-        network: &Network,
-        daemon: &'static str,
-        page: &str,
-        replaced: &[(&str, &str)],
-    ) -> Result<Self> {
+    /// When a command of the page fails, or prints something else than the page shows.
+    pub async fn matchmaker(network: &Network) -> Result<Self> {
+        let mut machine = Self::install(network, "matchmaker", "docs/operating/matchmaker.md")?;
+        machine.run_section("Set up").await?;
+        let hot_key = address_in(&machine.root().join("etc/ionosphere/matchmaker-key.json"))?;
+        network.anvil.fund(hot_key, OWNER_WEI).await?;
+        machine.run_section("Start").await?;
+        Ok(machine)
+    }
+
+    /// A provider that runs by docs/operating/provider.md, and bids.
+    ///
+    /// # Errors
+    /// As [`GuideMachine::matchmaker`].
+    pub async fn provider(network: &Network) -> Result<Self> {
+        let mut machine = Self::install(network, "provider", "docs/operating/provider.md")?;
+        let first_port = free_port_range()?;
+        machine.set("listen.ports", &format!("{first_port}-{}", first_port + 99));
+        for key in ["listen.lease_api", "listen.http"] {
+            machine.set(key, &free_address()?);
+        }
+        // The tests move the chain's clock by days, and several providers share this machine.
+        machine.set("bidding.max_clock_skew", "60d");
+        machine.set("reserve.cpu", "0.05");
+        machine.set("reserve.storage", "1Gi");
+        machine.set("offer.cpu", "1");
+        machine.set("offer.memory", "2Gi");
+        machine.set("offer.storage", "1Gi");
+        machine.guide.value("YOUR_DOMAIN", "guide.localhost")?;
+
+        machine.make_owner(network).await?;
+        machine.guide.check("iono faucet --token SPON").await?;
+        machine.run_section("Set up").await?;
+        let setup: Value = serde_json::from_str(&machine.guide.check("provider setup --json").await?)?;
+        let number = u32::try_from(crate::cli::number(&setup, "/provider")?)?;
+        machine.guide.value("YOUR_PROVIDER", &number.to_string())?;
+        machine.provider_objects = Some(ProviderObjects::of(&network.book, number, machine.root()));
+        machine.run_section("Start").await?;
+        machine.wait_for("a provider that bids", |status| status["bidding"] == "yes").await?;
+        Ok(machine)
+    }
+
+    /// A Slark node that runs by docs/operating/slark-node.md, with so many licenses that its owner buys.
+    ///
+    /// # Errors
+    /// As [`GuideMachine::matchmaker`].
+    pub async fn slark_node(network: &Network, licenses: u32) -> Result<Self> {
+        let mut machine = Self::install(network, "slark", "docs/operating/slark-node.md")?;
+        machine.set("operator.listen", &free_address()?);
+        machine.set("operator.private_addresses", "true");
+        machine.set("challenges.transfer_mib", "16");
+        machine.guide.value("YOUR_LICENSE_COUNT", &licenses.to_string())?;
+
+        machine.make_owner(network).await?;
+        machine.guide.check("iono faucet").await?;
+        machine.run_section("Set up").await?;
+        machine.run_section("Start").await?;
+        machine.wait_for("secrets", |status| status["operator"]["secrets_until"].is_u64()).await?;
+        Ok(machine)
+    }
+
+    fn install(network: &Network, daemon: &'static str, page: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
-        let (root, installer) = (path(folder.path())?, format!("tools/install-{daemon}"));
-        let install = format!(
-            "{}/{installer} --binary {} --root {root}",
-            repo_root()?.display(),
-            binary(daemon)?.display()
+        let root = path(folder.path())?.to_owned();
+        installed_unit::install(daemon, &binary(daemon)?, folder.path())?;
+
+        let mut guide = Guide::open(page)?;
+        let home = guide.folder().to_owned();
+        guide.env("HOME", home);
+        guide.env(
+            &format!("IONO_{}_CONFIG", daemon.to_uppercase()),
+            format!("{root}/etc/ionosphere/{daemon}.toml"),
         );
-        let (etc, uninstall) =
-            (format!("{root}/etc/ionosphere"), format!("provider uninstall --root {root}"));
-        let own = [
-            (installer.as_str(), install.as_str()),
-            ("/etc/ionosphere", &etc),
-            ("provider uninstall", &uninstall),
-            ("https://rpc.example.org", &network.rpc),
-        ];
-        let guide = Guide::open(page, &[&own, replaced].concat())?;
-        guide.program("iono", &binary("iono")?)?;
-        guide.script("sudo", "exec \"$@\"")?;
-        let clock = network
-            .slot_clock
-            .iter()
-            .map(|file| format!("export {}={}\n", SlotClock::VARIABLE, file.display()));
-        let clock: String = clock.collect();
-        let config = format!("export IONO_{}_CONFIG={etc}/{daemon}.toml", daemon.to_uppercase());
-        guide.script(daemon, &format!("{clock}{config}\nexec {root}/usr/local/bin/{daemon} \"$@\""))?;
-        guide.script("systemctl", &(clock + &SYSTEMCTL.replace("ROOT", root).replace("DAEMON", daemon)))?;
-        Ok(Self { guide, daemon, root: folder })
+        if let Some(file) = &network.slot_clock {
+            guide.env(SlotClock::VARIABLE, file);
+        }
+        guide.stand_in(StandIn::Sudo, "exec \"$@\"")?;
+        guide.stand_in(StandIn::Systemctl, &SYSTEMCTL.replace("ROOT", &root).replace("DAEMON", daemon))?;
+        guide.value("YOUR_RPC_URL", &network.rpc)?;
+        guide.value("YOUR_MARKET", &network.anvil.key(0).address().to_string())?;
+        guide.value("YOUR_HOST", "127.0.0.1")?;
+
+        let mut machine = Self { guide, daemon, provider_objects: None, root: folder };
+        machine.set("data_dir", &format!("{root}/data"));
+        machine.set("telemetry.listen", &free_address()?);
+        Ok(machine)
+    }
+
+    /// Overrides a setting by the environment, as a systemd unit does.
+    fn set(&mut self, key: &str, value: &str) {
+        let name = format!("IONO_{}__{}", self.daemon, key.replace('.', "__"));
+        self.guide.env(&name.to_uppercase(), value);
+    }
+
+    async fn make_owner(&mut self, network: &Network) -> Result<()> {
+        self.run_section("Make the owner's key").await?;
+        network.anvil.fund(self.owner()?, OWNER_WEI).await
+    }
+
+    /// The account of the key that the page has made for the owner.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub fn owner(&self) -> Result<Address> {
+        address_in(&self.guide.home().join("keystore/main.json"))
     }
 
     /// The folder that stands for `/`.
@@ -80,49 +160,26 @@ impl GuideMachine {
         self.root.path()
     }
 
-    /// A file in the working directory of the commands.
-    #[must_use]
-    pub fn file(&self, name: &str) -> PathBuf {
-        self.guide.folder().join(name)
-    }
-
-    /// Has `sudoedit` write a provider's configuration.
+    /// Runs a section of the page, and returns what it printed.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn configure_as(&self, provider: &TestProvider) -> Result<()> {
-        let (old, new) = (provider.dir().join("hot-key"), self.root().join("etc/ionosphere/hot-key"));
-        let (text, edited) = (std::fs::read_to_string(&provider.config)?, self.file("edited.toml"));
-        // An offer that is bounded by the disk's free space would change between `register` and `check`.
-        let text = text.replace(r#"storage = "20Gi""#, r#"storage = "1Gi""#);
-        std::fs::write(&edited, text.replace(path(&old)?, path(&new)?))?;
-        self.guide.script("sudoedit", &format!("cp {} \"$1\"", edited.display()))
-    }
-
-    /// Has `sudoedit` set the RPC, move paths and ports to this machine, and then apply a script of `sed`.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
-    pub fn configure(&self, rpc: &str, edits: &str) -> Result<()> {
-        let (root, metrics) = (path(self.root())?, iono_testkit::free_port()?);
-        let own = format!(
-            r#"s|"/etc/|"{root}/etc/|; s|^data_dir = .*|data_dir = "{root}/data"|; s|^rpc = .*|rpc = ["{rpc}"]|; s|^listen = "127.*|listen = "127.0.0.1:{metrics}"|; s|^# lock_dir.*|lock_dir = "{root}/locks"|"#
-        );
-        self.guide.script("sudoedit", &format!("sed -i '{own}; {edits}' \"$1\""))
-    }
-
-    /// Runs commands of the page; returns their output.
-    ///
-    /// # Errors
-    /// With their output and the daemon's log.
-    pub fn run(&self, commands: &str) -> Result<String> {
-        self.guide.run(commands).with_context(|| self.log())
+    /// With that output and the daemon's log.
+    pub async fn run_section(&mut self, heading: &str) -> Result<String> {
+        self.guide.run_section(heading).await.with_context(|| self.log())
     }
 
     /// The daemon's `status`, once it answers.
-    #[must_use]
-    pub fn status(&self) -> Option<Value> {
-        serde_json::from_str(&self.guide.run(&format!("{} --json status", self.daemon)).ok()?).ok()
+    pub async fn status(&mut self) -> Option<Value> {
+        serde_json::from_str(&self.guide.check(&format!("{} --json status", self.daemon)).await.ok()?).ok()
+    }
+
+    async fn wait_for(&mut self, what: &str, holds: impl Fn(&Value) -> bool) -> Result<()> {
+        let start = Instant::now();
+        while !self.status().await.is_some_and(|status| holds(&status)) {
+            ensure!(start.elapsed() < TEST_TIMEOUT, "waited in vain for {what}\n{}", self.log());
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+        Ok(())
     }
 
     /// The daemon's log so far.
@@ -138,4 +195,34 @@ impl Drop for GuideMachine {
             let _ = Command::new("kill").args(["-9", pid.trim()]).output();
         }
     }
+}
+
+/// The containers, networks and volumes of a provider that a page has started. They are removed when this is dropped,
+/// which has to be after the daemon has ended.
+pub struct ProviderObjects {
+    /// Their label in Docker.
+    pub label: String,
+    folder: PathBuf,
+}
+
+impl ProviderObjects {
+    /// Those of this provider, whose data lie below `folder`.
+    #[must_use]
+    pub fn of(book: &AddressBook, provider: u32, folder: &Path) -> Self {
+        Self { label: Engine::Docker.owner_selector(book, provider), folder: folder.to_owned() }
+    }
+}
+
+impl Drop for ProviderObjects {
+    fn drop(&mut self) {
+        Engine::Docker.clear(&self.label, &self.folder);
+    }
+}
+
+fn free_address() -> Result<String> {
+    Ok(format!("127.0.0.1:{}", free_port()?))
+}
+
+fn address_in(key_file: &Path) -> Result<Address> {
+    keystore::address(key_file)?.with_context(|| format!("{} names no address", key_file.display()))
 }
