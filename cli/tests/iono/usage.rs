@@ -1,30 +1,23 @@
 //! Funds and channels of billing by use.
 
-use std::path::Path;
-
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{B256, U256};
 use iono_bindings::IUsageBook;
-use iono_testkit::guide::{BOOK, Guide, RPC};
-use iono_testkit::paths;
+use iono_testkit::guide::Guide;
 use iono_time::DAY;
 use iono_usage::{ChannelKey, FundSettings, fund_id};
 use serde_json::json;
 
-use crate::person::{IONO, Person, quick_market};
+use crate::person::{Person, quick_market};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_manual_pays_a_voucher_and_gets_the_rest_back() {
+async fn the_payment_works_as_written_and_the_rest_comes_back() {
     let devnet = quick_market().await;
-    let (ann, rpc, book) = (Person::funded(&devnet), devnet.anvil.url(), devnet.book_path());
-    let guide =
-        Guide::open("docs/concepts/usage.md", &[(RPC, &rpc), (BOOK, book.to_str().unwrap())]).unwrap();
-    guide.program("cast", &paths::foundry("cast").unwrap()).unwrap();
-    guide.program("iono", Path::new(IONO)).unwrap();
-    let account = "ETH_KEYSTORE=$(echo $IONO_HOME/keystore/*.json) ETH_PASSWORD=$IONO_HOME/passphrase";
-    let commands = guide.section("A payment", "sh").unwrap();
-    let script = format!("export IONO_HOME='{}'\nexport {account}\n{commands}", ann.home.path().display());
-    let output = tokio::task::spawn_blocking(move || guide.run(&script)).await.unwrap().unwrap();
+    let ann = Person::unconfigured();
+    let mut guide = Guide::open("docs/concepts/usage.md").unwrap();
+    guide.value("YOUR_EMPTY_FOLDER", ann.home.path().to_str().unwrap()).unwrap();
+    guide.serve_chain(&devnet.anvil).await.unwrap();
+    let output = guide.run_all().await.unwrap();
     assert!(output.contains("withdrew 15 DUSD; channels hold 3 DUSD until"), "{output}");
 
     let fund = ann.json(&["usage", "list"])[0].clone();

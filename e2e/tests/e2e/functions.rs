@@ -4,8 +4,8 @@ use std::path::Path;
 
 use iono_e2e::Network;
 use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
-use iono_testkit::guide::{BOOK, Guide, RPC};
-use iono_testkit::{binary, docker};
+use iono_testkit::docker;
+use iono_testkit::guide::Guide;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_contract_gets_prices_and_a_liar_is_unpaid_and_slashed() {
@@ -24,37 +24,23 @@ async fn a_contract_gets_prices_and_a_liar_is_unpaid_and_slashed() {
     );
 }
 
-/// With `guest`, npm is replaced by a script that writes it.
-async fn follow_the_guide(guest: Option<Vec<u8>>) {
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_of_the_guide_calls_repairs_and_closes() {
     let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
-    let (rpc, book) = (net.network.anvil.url(), net.network.book_path.display().to_string());
-    let guide = Guide::open("docs/guides/functions.md", &[(RPC, &rpc), (BOOK, &book)]).unwrap();
-    guide.program("iono", &binary("iono").unwrap()).unwrap();
-    std::os::unix::fs::symlink(net.owner.home(), guide.folder().join("home")).unwrap();
-    if let Some(guest) = guest {
-        let file = guide.folder().join("guest.wasm");
-        std::fs::write(&file, guest).unwrap();
-        guide.script("npm", &format!("cp {} function.wasm", file.display())).unwrap();
-    }
-    assert_eq!(guide.blocks[0].lines().count(), 5, "five commands lead to a result");
-    let printed = tokio::task::block_in_place(|| guide.run(&guide.blocks.join("\n")));
-    let printed = printed.unwrap_or_else(|error| panic!("{}\n{error:#}", net.logs()));
-    for expected in
-        ["all 4 runs agree", "\nHello, Ada!", "Hello, Grace!", "Hello, Linus!", "\n777", " of 4 nodes agree"]
-    {
+    let mut guide = Guide::open("docs/guides/functions.md").unwrap();
+    guide.use_home(net.owner.home());
+
+    // The guide begins where the tutorial ends: `hello` is deployed from the folder of that name.
+    let project = guide.folder().join("hello");
+    std::fs::create_dir(&project).unwrap();
+    std::fs::write(project.join("function.yaml"), "name: hello\ncode: function.wasm\n").unwrap();
+    std::fs::write(project.join("function.wasm"), hello_wasm().unwrap()).unwrap();
+    net.deploy(&project).await.unwrap();
+
+    let printed = guide.run_all().await.unwrap_or_else(|error| panic!("{}\n{error:#}", net.logs()));
+    for expected in ["Hello, Grace!", "Hello, Linus!", "\n777", " of 4 nodes agree"] {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_guide_works_as_written() {
-    follow_the_guide(Some(hello_wasm().unwrap())).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "compiles JavaScript five times; `make soak PARTS=starters` runs it"]
-async fn starters_the_guide_works_with_javascript() {
-    follow_the_guide(None).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,7 +10,8 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::workload::local;
 use iono_e2e::{Iono, Market, Network, ProviderPlan, http};
 use iono_primitives::LeaseState;
-use iono_testkit::{binary, eventually, free_port, guide};
+use iono_testkit::guide::Guide;
+use iono_testkit::{eventually, free_port};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt as _;
 
@@ -28,16 +29,19 @@ pub(crate) async fn in_lease(tenant: &Iono, script: &str) -> Value {
     job
 }
 
-pub(crate) async fn follow_guide(page: &'static str) {
-    let market = Market::open().await.unwrap();
-    let (rpc, book, iono) =
-        (market.network.anvil.url(), market.network.book_path.clone(), binary("iono").unwrap());
-    tokio::task::spawn_blocking(move || guide::follow(page, &iono, &rpc, &book)).await.unwrap().unwrap();
-}
-
 #[tokio::test(flavor = "multi_thread")]
-async fn the_guide_of_jobs_works_as_written() {
-    follow_guide("docs/guides/jobs.md").await;
+async fn a_reader_of_the_guides_runs_jobs_and_a_template() {
+    let market = Market::open().await.unwrap();
+    let mut printed = String::new();
+    for page in ["docs/guides/templates.md", "docs/guides/jobs.md"] {
+        let mut guide = Guide::open(page).unwrap();
+        guide.use_home(market.tenant.home());
+        printed.push_str(&guide.run_all().await.unwrap());
+    }
+    // The comparison with the page lets numbers differ, but these are the jobs' results.
+    for result in ["1000", "36", "1 2 3"] {
+        assert!(printed.lines().any(|line| line == result), "no line {result:?} in\n{printed}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,11 +5,12 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, jobs};
 use serde_json::{Value, json};
 
-use crate::jobs::{follow_guide, in_lease, read};
+use crate::jobs::{in_lease, read};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_of_rest_works_as_written() {
-    follow_guide("docs/reference/rest.md").await;
+    let market = Market::open().await.unwrap();
+    market.follow("docs/reference/rest.md").await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,26 +1,43 @@
 //! S3 with stock clients.
 
+use std::ffi::OsString;
+use std::path::Path;
+
 use iono_e2e::Network;
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
 use iono_testkit::guide::Guide;
 use iono_testkit::{binary, cache_dir, repo_root};
 
-/// Runs shell commands as the owner, in the guide's folder.
-fn run(guide: &Guide, storage: &StorageNetwork, commands: &str) -> String {
-    let (home, boto3) = (storage.owner.home().display(), cache_dir().unwrap().join("boto3"));
-    let start = format!(
-        "unset ${{!AWS_*}} ${{!RCLONE_*}}\n\
-         export IONO_HOME='{home}' PYTHONPATH='{}' XDG_CACHE_HOME=$PWD/cache AWS_EC2_METADATA_DISABLED=true",
-        boto3.display()
-    );
-    tokio::task::block_in_place(|| guide.run(&format!("{start}\n{commands}"))).unwrap()
+/// Keeps the developer's own accounts away from the clients.
+const FORGET_ACCOUNTS: &str = "unset ${!AWS_*} ${!RCLONE_*}; export AWS_EC2_METADATA_DISABLED=true";
+
+/// Where the clients find boto3, and where they keep their caches.
+fn client_variables(folder: &Path) -> [(&'static str, OsString); 2] {
+    [
+        ("PYTHONPATH", cache_dir().unwrap().join("boto3").into()),
+        ("XDG_CACHE_HOME", folder.join("cache").into()),
+    ]
+}
+
+/// Runs shell commands as the owner, in the network's folder. `$IONO` is the program.
+async fn run(storage: &StorageNetwork, commands: &str) -> String {
+    let folder = storage.network.dir();
+    let mut bash = tokio::process::Command::new("bash");
+    bash.args(["-euo", "pipefail", "-c", &format!("{FORGET_ACCOUNTS}\n{commands}")]);
+    bash.current_dir(folder);
+    bash.env("IONO", binary("iono").unwrap());
+    bash.env("IONO_HOME", storage.owner.home());
+    bash.envs(client_variables(folder));
+    let output = bash.output().await.unwrap();
+    assert!(output.status.success(), "{commands}\n{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }
 
 fn boto3(step: &str, servers: &[S3Server; 2]) -> String {
     let script = repo_root().unwrap().join("e2e/tests/e2e/s3.py");
     format!(
-        "settings=$(iono storage serve --port 7430 --settings); eval \"$settings\"\npython3 '{}' {step} {} {}",
+        "settings=$($IONO storage serve --settings); eval \"$settings\"\npython3 '{}' {step} {} {}",
         script.display(),
         servers[0].url,
         servers[1].url
@@ -35,6 +52,21 @@ const SLICES: &str = concat!(
 );
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_guide_works_as_written() {
+    let storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    storage.create_vault().await.unwrap();
+    let mut guide = Guide::open("docs/guides/s3.md").unwrap();
+    guide.use_home(storage.owner.home());
+    for (name, value) in client_variables(storage.network.dir()) {
+        guide.env(name, value);
+    }
+    guide.hold_fixed_ports().await.unwrap();
+    guide.check(FORGET_ACCOUNTS).await.unwrap();
+    let printed = guide.run_all().await.unwrap();
+    assert!(printed.contains("people/ann.json  {") && !printed.contains("people/bo.json  {"), "{printed}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn stock_clients_work_through_two_servers_and_a_restart() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
     storage.create_vault().await.unwrap();
@@ -44,40 +76,32 @@ async fn stock_clients_work_through_two_servers_and_a_restart() {
     assert!(copied.unwrap().success());
     let mut servers =
         [S3Server::start(&storage.owner).await.unwrap(), S3Server::start(&other).await.unwrap()];
-    let port = format!("--port {}", servers[0].url.rsplit(':').next().unwrap());
-    let guide = Guide::open("docs/guides/s3.md", &[("--port 7430", &port)]).unwrap();
-    guide.program("iono", &binary("iono").unwrap()).unwrap();
-
-    for section in ["Clients", "Files by hash"] {
-        run(&guide, &storage, &guide.section(section, "sh").unwrap());
-    }
-    let found = run(&guide, &storage, &guide.section("Queries", "sh").unwrap());
-    assert!(found.contains("people/ann.json  {") && !found.contains("bo.json"), "{found}");
     for path in ["v1/index", "backup/photos/film.mp4"] {
         let status = reqwest::get(format!("{}/{path}", servers[0].url)).await.unwrap().status();
         assert!([401, 403].contains(&status.as_u16()), "{path}: {status}");
     }
 
-    run(&guide, &storage, &boto3("before_restart", &servers));
+    run(&storage, &boto3("before_restart", &servers)).await;
     servers[0].kill().await;
     storage.storage(&["recover"]).await.unwrap();
     servers[0] = S3Server::start(&storage.owner).await.unwrap();
-    run(&guide, &storage, &boto3("after_restart", &servers));
+    run(&storage, &boto3("after_restart", &servers)).await;
 
     // Four files share a slice. Once two are left, they move to a smaller one.
     let put =
         "mkdir -p few/gone; for name in a b gone/c gone/d; do head -c 500000 /dev/urandom > few/$name; done
-        iono storage put few few >&2";
-    let billed = |commands: &str| {
-        run(&guide, &storage, &format!("{commands}\n{SLICES}")).trim().parse::<u64>().unwrap()
+        $IONO storage put few few >&2";
+    let billed = async |commands: &str| {
+        run(&storage, &format!("{commands}\n{SLICES}")).await.trim().parse::<u64>().unwrap()
     };
-    let (before, after) = (billed(put), billed("iono storage rm --recursive few/gone >&2; rm -r few/gone"));
+    let before = billed(put).await;
+    let after = billed("$IONO storage rm --recursive few/gone >&2; rm -r few/gone").await;
     assert!(before - after > 999_000, "{before} {after}");
-    let fetched = guide.folder().join("fetched");
+    let fetched = storage.network.dir().join("fetched");
     other.json(&["storage", "get", "few", fetched.to_str().unwrap()]).await.unwrap();
-    run(&guide, &storage, "diff -r few fetched");
+    run(&storage, "diff -r few fetched").await;
 
     storage.holders[0].kill().await;
-    run(&guide, &storage, &boto3("without_holders", &servers));
+    run(&storage, &boto3("without_holders", &servers)).await;
     assert!(servers[0].terminate().await.unwrap().success());
 }

@@ -152,11 +152,9 @@ impl Sharing {
     }
 
     async fn the_manual_works(&self) {
-        let guide = Guide::open("docs/guides/sharing.md", &[]).unwrap();
-        guide.program("iono", &binary("iono").unwrap()).unwrap();
-        let home = self.storage.owner.home().display();
-        let commands = format!("export IONO_HOME='{home}' no_proxy='*'\n{}", guide.blocks.join("\n"));
-        tokio::task::spawn_blocking(move || guide.run(&commands)).await.unwrap().unwrap();
+        let mut guide = Guide::open("docs/guides/sharing.md").unwrap();
+        guide.use_home(self.storage.owner.home());
+        guide.run_all().await.unwrap();
     }
 
     async fn links_end_without_their_owner(&mut self, stranger: &Iono, to: &Path) {

@@ -118,18 +118,11 @@ async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
     let (dir, anvil) = (storage.network.dir(), &storage.network.anvil);
     let (_, message) = storage.owner.expect_failure(&["storage", "ls"]).await.unwrap();
     assert!(message.contains("iono storage init"), "{message}");
-    let guide = Guide::open(
-        "docs/guides/storage.md",
-        &[("INDEXER", &format!("{} --max-price {PRICE}", storage.indexer.endpoint))],
-    )
-    .unwrap();
-    guide.program("iono", &iono_testkit::binary("iono").unwrap()).unwrap();
-    let commands = format!(
-        "export IONO_HOME='{}'\n{}",
-        storage.owner.home().display(),
-        guide.section("A first vault", "sh").unwrap()
-    );
-    tokio::task::spawn_blocking(move || guide.run(&commands)).await.unwrap().unwrap();
+    let mut guide = Guide::open("docs/guides/storage.md").unwrap();
+    guide.use_home(storage.owner.home());
+    guide.value("YOUR_INDEXER", &storage.indexer.endpoint).unwrap();
+    guide.value("YOUR_MAX_PRICE", PRICE).unwrap();
+    guide.run_all().await.unwrap();
     for daemon in [&storage.holders[0], &storage.indexer] {
         daemon.json("check").await.unwrap();
     }

@@ -7,7 +7,7 @@ use iono_e2e::storage::files_in;
 use iono_e2e::vpn::{EXIT, PRICE, SITE, SITE_NAME, VpnNetwork, scenario};
 use iono_e2e::{Network, cli};
 use iono_testkit::binary;
-use iono_testkit::guide::Guide;
+use iono_testkit::guide::{Guide, StandIn};
 use serde_json::{Value, json};
 
 pub(crate) async fn start() -> VpnNetwork {
@@ -50,21 +50,23 @@ async fn four_clients_download_and_pay_what_they_count_and_leave_no_trace() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_guide_works_as_written() {
+async fn a_reader_of_the_guide_leaves_through_the_exit() {
     let net = VpnNetwork::start(Network::start().await.unwrap(), "0.02").await.unwrap();
-    let guide = Guide::open(
-        "docs/guides/vpn.md",
-        &[("buy 3", "buy 1"), ("example.com", SITE_NAME), (" --region eu-west", "")],
-    )
-    .unwrap();
-    for program in [&binary("iono").unwrap(), Path::new("curl"), Path::new("wg-quick")] {
-        let name = program.file_name().unwrap().to_str().unwrap();
-        let found = if program.is_absolute() { program.to_owned() } else { Path::new("/usr/bin").join(name) };
-        guide.program(name, &net.user_host.launcher(&found).unwrap()).unwrap();
+    let mut guide = Guide::open("docs/guides/vpn.md").unwrap();
+    guide.use_home(net.user.home());
+    guide.value("YOUR_EXIT", &net.provider.id.to_string()).unwrap();
+    guide.value("YOUR_SITE", SITE_NAME).unwrap();
+    // The reader's computer is a host of the test's internet, where the test is root already.
+    let programs = [
+        ("iono", binary("iono").unwrap()),
+        ("curl", "/usr/bin/curl".into()),
+        ("wg-quick", "/usr/bin/wg-quick".into()),
+    ];
+    for (name, path) in programs {
+        guide.program(name, &net.user_host.launcher(&path).unwrap()).unwrap();
     }
-    guide.script("sudo", "\"$@\"").unwrap();
-    std::os::unix::fs::symlink(net.user.home(), guide.folder().join("home")).unwrap();
-    let printed = tokio::task::block_in_place(|| guide.run(&guide.blocks.join("\n")));
+    guide.stand_in(StandIn::Sudo, "exec \"$@\"").unwrap();
+    let printed = guide.run_all().await;
     // `wg-quick` has left its daemon if a later command failed.
     let _ = net.user_host.sh("ip link delete laptop").await;
     let printed = printed.unwrap_or_else(|error| panic!("{}\n{error:#}", net.exit_log()));
