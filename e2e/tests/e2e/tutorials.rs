@@ -1,0 +1,37 @@
+//! The tutorials of a web service and of a training job, from an empty home and with `iono devnet`.
+
+use iono_testkit::guide::Guide;
+
+async fn open(page: &str) -> Guide {
+    let mut guide = Guide::open(page).unwrap();
+    guide.hold_fixed_ports().await.unwrap();
+    guide
+}
+
+/// The rest of the first line that begins with this label.
+fn value_of<'a>(label: &str, printed: &'a str) -> &'a str {
+    let value = printed.lines().find_map(|line| line.strip_prefix(label)?.strip_prefix(' '));
+    value.unwrap_or_else(|| panic!("no line begins with {label:?} in\n{printed}")).trim()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_web_service_is_deployed_changed_and_closed() {
+    let mut guide = open("docs/start/web-service.md").await;
+    guide.run_section("Start a network").await.unwrap();
+    guide.run_section("Describe the service").await.unwrap();
+    let deployed = guide.run_section("Deploy it").await.unwrap();
+    guide.value("YOUR_URL", value_of("url", &deployed)).unwrap();
+    guide.run_all().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_training_job_brings_back_its_model() {
+    let mut guide = open("docs/start/training-job.md").await;
+    guide.run_all().await.unwrap();
+
+    // The comparison with the page lets numbers differ, but these are what the job has learnt.
+    for file in ["model/weights.txt", "sweep/4/weights.txt", "long/weights.txt"] {
+        let weights = std::fs::read_to_string(guide.folder().join("thermometer").join(file)).unwrap();
+        assert_eq!(weights, "fahrenheit = 1.80 * celsius + 32.00\n", "{file}");
+    }
+}
