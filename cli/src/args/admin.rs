@@ -16,6 +16,11 @@ use super::swap::AdminReserve;
 /// Deploy the contracts and govern them
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admin {
+    /// Print a plan for a testnet, to edit and to deploy
+    ///
+    /// Its `chain_id` is that of the RPC, or Sepolia's if there is none. docs/reference/plan.md has all keys.
+    #[command(after_help = "Example:\n  iono admin plan --rpc https://rpc.example.org > network.toml")]
+    Plan,
     Deploy(Deploy),
     /// What the market lacks, and who holds which role
     ///
@@ -307,13 +312,15 @@ fn change(text: &str) -> Result<Change, String> {
 /// Deploy all contracts to a chain and write its address book
 ///
 /// Checks the chain, shows the cost, and sends what is missing, so it can be run again at any point. Addresses depend on
-/// the deployer alone. docs/operating/deploy.md has the plan's keys. Without a plan, parameters come from the environment, under
-/// the same names in capitals.
+/// the deployer alone. It needs Foundry's `forge`. With --dry-run it shows every value that the market would get.
+///
+/// `iono admin plan` prints a plan, and docs/reference/plan.md has all keys. Without a plan, parameters come from the
+/// environment, under the same names in capitals.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  iono admin deploy --rpc http://127.0.0.1:8545 --out target/devnet.json --dev
-  iono admin deploy --rpc https://rpc.example.org --plan network.toml --out book.json --dry-run")]
+  iono admin deploy --rpc http://127.0.0.1:8545 --out addresses.json --dev
+  iono admin deploy --rpc https://rpc.example.org --plan network.toml --out addresses.json --dry-run")]
 pub(crate) struct Deploy {
     /// The network: roles, first balances, tokens, the sale of licenses, delays
     #[arg(long, value_name = "FILE")]
@@ -324,7 +331,7 @@ pub(crate) struct Deploy {
     /// A devnet: a test dollar with a faucet, and SPON for the deployer
     #[arg(long)]
     pub(crate) dev: bool,
-    /// The repository with contracts/ and node_modules/ [default: found upwards from here]
+    /// Compile the contracts of this checkout [default: the built-in ones, or those of a changed checkout around here]
     #[arg(long, value_name = "DIR")]
     pub(crate) repository: Option<PathBuf>,
     /// Hex key file of the deployer, instead of one in the keystore
@@ -334,7 +341,7 @@ pub(crate) struct Deploy {
 
 /// Write the contracts' sources as standard JSON for Sourcify and Etherscan
 ///
-/// Compares the code on the chain with that of the repository. `contracts.json` lists each contract with its address,
+/// Compares the code on the chain with the contracts that are built into iono. `contracts.json` lists each contract with its address,
 /// compiler and the arguments of its constructor.
 #[derive(Debug, Args)]
 #[command(
@@ -347,7 +354,7 @@ pub(crate) struct Verify {
     /// The folder for the files
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// The repository with contracts/ and node_modules/ [default: found upwards from here]
+    /// Compile the contracts of this checkout [default: the built-in ones, or those of a changed checkout around here]
     #[arg(long, value_name = "DIR")]
     pub(crate) repository: Option<PathBuf>,
 }

@@ -27,6 +27,7 @@ use crate::output::Report;
 
 pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
     match args {
+        Admin::Plan => deploy::print_plan(context).await,
         Admin::Deploy(args) => deploy::run(context, &args).await,
         Admin::Check => check::check(context).await,
         Admin::Verify(args) => check::verify(context, &args).await,

@@ -1,6 +1,7 @@
 //! `iono admin deploy` on an empty chain, and the commands around it.
 
 use std::io::{BufRead as _, BufReader};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use alloy::primitives::{Address, U256, address};
@@ -8,7 +9,7 @@ use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{AddressBook, IAccessManager, IERC20};
-use iono_testkit::{Anvil, Devnet, events, forge_environment};
+use iono_testkit::{Anvil, Devnet, events, forge_environment, paths};
 use iono_time::DAY;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -18,12 +19,14 @@ use crate::person::{Person, Run, market, repository, run};
 const SPON: u128 = 10_u128.pow(18);
 const CREATE2_FACTORY: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
 
-/// The command of account 0, which writes `book.json`.
-async fn deploy(anvil: &Anvil, deployer: &Person, more: &[&str]) -> Command {
+/// The command of account 0, which writes `book.json`. It runs outside the checkout, as an installed `iono` does.
+fn deploy(anvil: &Anvil, deployer: &Person, more: &[&str]) -> Command {
     let key = deployer.write("deployer.key", &alloy::hex::encode(anvil.key(0).to_bytes()));
     let mut command = deployer.command(&["admin", "deploy", "--rpc", &anvil.url()]);
     command.args(more).arg("--private-key-file").arg(key).arg("--out").arg(deployer.path("book.json"));
-    command.envs(forge_environment(deployer.home.path()).await.unwrap());
+    let forge = paths::foundry("forge").unwrap();
+    let path = std::env::join_paths([forge.parent().unwrap(), Path::new("/usr/bin"), Path::new("/bin")]);
+    command.current_dir(deployer.home.path()).env("PATH", path.unwrap());
     command
 }
 
@@ -49,18 +52,18 @@ fn interrupt(mut command: Command, transactions: usize) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_devnet_is_deployed_once() {
     let (anvil, admin) = (Anvil::start().await.unwrap(), Person::unconfigured());
-    let deploy = async || {
-        let run = succeeds(deploy(&anvil, &admin, &["--dev"]).await);
+    let deploy = || {
+        let run = succeeds(deploy(&anvil, &admin, &["--dev"]));
         let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
         assert!(run.stderr.contains(&minters), "{}", run.stderr);
         AddressBook::load(admin.path("book.json")).unwrap()
     };
 
-    let (book, chain) = (deploy().await, anvil.provider());
+    let (book, chain) = (deploy(), anvil.provider());
     assert_eq!(book.chain_id, chain.get_chain_id().await.unwrap());
     assert_eq!(book.tokens.len(), 2, "SPON and the test dollar");
     let blocks = chain.get_block_number().await.unwrap();
-    assert_eq!(deploy().await, book);
+    assert_eq!(deploy(), book);
     assert_eq!(chain.get_block_number().await.unwrap(), blocks, "the second run sent a transaction");
 }
 
@@ -73,10 +76,11 @@ async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
          ecosystem = 'deployer'\nteam = '{team}'\ninvestors = 'deployer'\ninvestors_over = '730d'\n\
          liquidity_percent = 10\nscheduling_percent = 35"
     );
-    succeeds(
-        deploy(&anvil, &deployer, &["--plan", &deployer.write("plan.toml", &plan).display().to_string()])
-            .await,
-    );
+    succeeds(deploy(
+        &anvil,
+        &deployer,
+        &["--plan", &deployer.write("plan.toml", &plan).display().to_string()],
+    ));
     let devnet =
         Devnet::with_book(anvil, AddressBook::load(deployer.path("book.json")).unwrap()).await.unwrap();
     let user = Person::unconfigured();
@@ -127,9 +131,9 @@ async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
     let seed = if std::env::var_os("REPLAY_ALL").is_some() { rand::random() } else { 1 };
     let mut random = rand::rngs::StdRng::seed_from_u64(seed);
     for _ in 0..5 {
-        interrupt(deploy(&anvil, &deployer, &["--plan", &plan]).await, random.random_range(3..=13));
+        interrupt(deploy(&anvil, &deployer, &["--plan", &plan]), random.random_range(3..=13));
     }
-    succeeds(deploy(&anvil, &deployer, &["--plan", &plan]).await);
+    succeeds(deploy(&anvil, &deployer, &["--plan", &plan]));
 
     let (book, chain) = (AddressBook::load(deployer.path("book.json")).unwrap(), anvil.provider());
     assert_eq!(book.escrow, market().await.book.escrow, "as in any deployment of this key");
@@ -164,6 +168,8 @@ async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
         ["deployer"]
     ]);
     assert_eq!(json!(roles), expected, "seed {seed}");
+    let speeds = checked["findings"].as_array().unwrap().iter().find(|finding| finding["name"] == "speeds");
+    assert_eq!(speeds.unwrap()["detail"], "providers need one from era 2 on");
 
     user.json(&["wallet", "new"]);
     assert_eq!(user.json(&["faucet", "--amount", "4"])["token"], "TESTUSD");
@@ -178,16 +184,16 @@ async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
 async fn a_plan_that_changes_during_the_launch_leaves_no_rights_behind() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
     let [first, replaced, admin, guardian] = [0, 1, 2, 3].map(|index| anvil.key(index).address());
-    let with_plan = async |text: String| {
-        deploy(&anvil, &deployer, &["--plan", deployer.write("plan.toml", &text).to_str().unwrap()]).await
+    let with_plan = |text: String| {
+        deploy(&anvil, &deployer, &["--plan", deployer.write("plan.toml", &text).to_str().unwrap()])
     };
-    succeeds(with_plan(format!("roles.admin = '{replaced}'\nbalances.deployer = 5")).await);
+    succeeds(with_plan(format!("roles.admin = '{replaced}'\nbalances.deployer = 5")));
     let (book, chain) = (AddressBook::load(deployer.path("book.json")).unwrap(), anvil.provider());
     // The launch is taken back to the last block before the first balances: their contract has its role by then.
     let minted = events::last::<IERC20::Transfer>(chain, book.spon, |_| true).await.unwrap().block;
     anvil.reorg(chain.get_block_number().await.unwrap() + 1 - minted).await.unwrap();
-    succeeds(with_plan("roles.admin = 'deployer'".to_owned()).await);
-    succeeds(with_plan(format!("roles.guardian = '{guardian}'")).await);
+    succeeds(with_plan("roles.admin = 'deployer'".to_owned()));
+    succeeds(with_plan(format!("roles.guardian = '{guardian}'")));
     let book = deployer.path("book.json").display().to_string();
     let checked = || {
         let run = deployer.run(&["admin", "check", "--json", "--rpc", &anvil.url(), "--address-book", &book]);
@@ -207,7 +213,7 @@ async fn a_plan_that_changes_during_the_launch_leaves_no_rights_behind() {
 async fn assert_verifiable(anvil: &Anvil, deployer: &Person) {
     let mut verify = deployer.command(&["admin", "verify", "faucet", "--json", "--rpc", &anvil.url()]);
     verify.arg("--address-book").arg(deployer.path("book.json")).arg("--out").arg(deployer.path("sources"));
-    verify.envs(forge_environment(deployer.home.path()).await.unwrap());
+    verify.current_dir(deployer.home.path()).env("PATH", "");
     let source = serde_json::from_str::<Value>(&succeeds(verify).stdout).unwrap()[0].take();
     // Not `tools/solc`, which adds to the input.
     let mut solc = Command::new("node");
@@ -229,18 +235,90 @@ async fn assert_verifiable(anvil: &Anvil, deployer: &Person) {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_sent_on_a_chain_or_with_a_balance_that_is_not_enough() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
-    let fails = async |code, more: &[&str], why: &str| {
-        let run = run(deploy(&anvil, &deployer, more).await.output().unwrap());
+    let fails = |code, more: &[&str], why: &str| {
+        let run = run(deploy(&anvil, &deployer, more).output().unwrap());
         assert!(run.code == code && run.stderr.contains(why), "{}: {}", run.code, run.stderr);
     };
     anvil.fund(anvil.key(0).address(), SPON / 100).await.unwrap();
-    fails(6, &[], "has 0.010000000000000000 ether, and needs about").await;
-    fails(2, &["--plan", repository("deploy/network.toml").to_str().unwrap()], "but the RPC serves chain")
-        .await;
-    fails(2, &["--plan", deployer.write("plan.toml", "# later").to_str().unwrap()], "is empty").await;
+    fails(6, &[], "has 0.010000000000000000 ether, and needs about");
+    fails(2, &["--plan", repository("deploy/network.toml").to_str().unwrap()], "but the RPC serves chain");
+    fails(2, &["--plan", deployer.write("plan.toml", "# later").to_str().unwrap()], "is empty");
     anvil.provider().anvil_set_code(CREATE2_FACTORY, Default::default()).await.unwrap();
-    fails(5, &[], "it has no CREATE2 factory").await;
+    fails(5, &[], "it has no CREATE2 factory");
     assert_eq!(anvil.provider().get_transaction_count(anvil.key(0).address()).await.unwrap(), 0);
+}
+
+/// A chain whose block time is known, and a deployer with this plan in `plan.toml`.
+async fn planner(plan: &str) -> (Anvil, Person) {
+    let anvil = Anvil::start().await.unwrap();
+    anvil.mine_spaced(20, 2).await.unwrap();
+    let deployer = Person::unconfigured();
+    deployer.write("plan.toml", plan);
+    (anvil, deployer)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_shows_every_value_with_its_unit() {
+    let plan = "balances.deployer = 5000\ndelays.holdback = '4h'\n\
+                parameters = { emission = '100 SPON', commission = 15, pool_limit = '5 SPON' }";
+    let (anvil, deployer) = planner(plan).await;
+
+    let mut command = deploy(&anvil, &deployer, &["--plan", "plan.toml", "--dry-run", "--json"]);
+    // Neither a variable beside a plan nor the user's settings for other projects of Foundry count.
+    command.env("UNBONDING", "1").env("FOUNDRY_SOLC", "/nowhere/solc");
+    let result: Value = serde_json::from_str(&succeeds(command).stdout).unwrap();
+
+    let values = result["values"].as_array().unwrap();
+    for [key, value, unit, text, from] in [
+        ["balances.deployer", "5000000000000000000000", "wei", "5,000 SPON", "plan"],
+        ["delays.holdback", "14400", "seconds", "4 hours", "plan"],
+        ["delays.unbonding", "604800", "seconds", "7 days", "default"],
+        ["parameters.emission", "100000000000000000000", "wei", "100 SPON", "plan"],
+        ["parameters.commission", "15", "basis points", "0.15%", "plan"],
+        ["parameters.match_fee", "5", "cents", "$0.05", "default"],
+        ["parameters.require_speed", "true", "flag", "true", "default"],
+    ] {
+        let expected = json!({ "key": key, "value": value, "unit": unit, "text": text, "from": from });
+        assert!(values.contains(&expected), "{expected} is not in {values:#?}");
+    }
+    let bid_blocks = values.iter().find(|value| value["key"] == "parameters.bid_blocks");
+    assert_eq!(bid_blocks.unwrap()["from"], "block_time");
+    let warnings = result["warnings"].to_string();
+    assert!(warnings.contains("15 is 0.15%"), "{warnings}");
+    assert!(warnings.contains("`parameters.pool_limit` has no effect"), "{warnings}");
+    assert!(!deployer.path("book.json").exists());
+    assert_eq!(anvil.provider().get_transaction_count(anvil.key(0).address()).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_that_the_script_refuses_is_explained_by_its_keys() {
+    let (anvil, deployer) = planner("").await;
+    for (plan, code, why) in [
+        ("parameters.spon_price = 1", 2, "it has to be from $0.00001 to"),
+        ("delays.judge_delay = '1d'", 5, "`delays.unbonding` is 7 days"),
+        ("parameters.slark_min_operators = 101", 5, "`parameters.slark_capacity` is 100 operators"),
+    ] {
+        deployer.write("plan.toml", plan);
+        let run = run(deploy(&anvil, &deployer, &["--plan", "plan.toml"]).output().unwrap());
+        assert!(run.code == code && run.stderr.contains(why), "{plan}: {}: {}", run.code, run.stderr);
+    }
+    assert_eq!(anvil.provider().get_transaction_count(anvil.key(0).address()).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_checkout_plans_what_the_built_in_contracts_plan() {
+    let (anvil, deployer) = planner("balances.deployer = 5").await;
+    let dry_run = || deploy(&anvil, &deployer, &["--plan", "plan.toml", "--dry-run", "--json"]);
+    let mut from_checkout = dry_run();
+    from_checkout.arg("--repository").arg(repository(""));
+    from_checkout.envs(forge_environment(deployer.home.path()).await.unwrap());
+    // The compiler needs Node.js.
+    from_checkout.env("PATH", std::env::var_os("PATH").unwrap());
+
+    let from_checkout = succeeds(from_checkout);
+
+    assert!(from_checkout.stderr.contains("using the contracts in"), "{}", from_checkout.stderr);
+    assert_eq!(from_checkout.stdout, succeeds(dry_run()).stdout);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! `iono admin check` and `verify`: the state of a market, and its sources.
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_launch::{Holder, Repository, Source, State};
+use iono_launch::{Contracts, Holder, Source, State};
 
 use crate::args::admin::Verify;
 use crate::context::Context;
@@ -47,19 +47,22 @@ fn describe_holder(Holder { address, name }: &Holder) -> String {
 
 pub(super) async fn verify(context: &Context, args: &Verify) -> Result<Report> {
     let chain = context.chain().await?;
-    let repository = Repository::find(args.repository.as_deref())?;
+    let contracts = Contracts::find(args.repository.as_deref())?;
+    if let Some(reason) = contracts.reason_to_compile() {
+        context.output.note(reason);
+    }
     let book_file = context.address_book().unwrap_or(&args.out);
     let progress = context.output.progress();
     let show_step = |step: &str| progress.wait(step);
     let sources =
-        iono_launch::write_sources((&chain, book_file), &repository, &args.names, &args.out, show_step)
+        iono_launch::write_sources((&chain, book_file), &contracts, &args.names, &args.out, show_step)
             .await?;
     drop(progress);
 
     let report = Report::new(&sources, table(&["NAME", "ADDRESS", "INPUT"], sources.iter().map(source_row)));
     let differing = sources.iter().filter(|source| source.compiled.is_none());
     let differing: Vec<&str> = differing.map(|source| source.name.as_str()).collect();
-    let why = "run it in the release that deployed them; this one has other code for";
+    let why = "use the `iono` or the repository that deployed them; this one has other code for";
     Ok(fail_if_any(context, report, why, &differing))
 }
 

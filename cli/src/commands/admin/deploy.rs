@@ -1,4 +1,4 @@
-//! `iono admin deploy`: deploys what a market lacks, and writes its address book.
+//! `iono admin plan` and `deploy`: prints a plan, deploys what a market lacks, and writes its address book.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,21 +7,23 @@ use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, U256};
 use iono_client::{AddressBook, Client, Error, ErrorContext, ErrorKind, LocalAccount, Result};
 use iono_identity::keystore;
-use iono_launch::{Cost, Deployment, Options, Plan, book_before_deployment};
+use iono_launch::{Contracts, Cost, Deployment, Options, Origin, Plan, PlannedValue, book_before_deployment};
 use serde::Serialize;
 
 use crate::args::admin::Deploy;
 use crate::context::Context;
 use crate::keys;
-use crate::output::{Report, format_pairs};
+use crate::output::{Output, Report, format_pairs, table};
 
 #[derive(Serialize)]
 struct MarketDeployed<'a> {
-    address_book: PathBuf,
+    address_book: &'a Path,
     deployer: Address,
     dry_run: bool,
     book: &'a AddressBook,
     cost: Cost,
+    values: &'a [PlannedValue],
+    warnings: &'a [String],
 }
 
 pub(super) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
@@ -32,36 +34,54 @@ pub(super) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let client = deployer_client(context, args.private_key_file.as_deref()).await?;
     let deployer = client.address().await?;
 
+    let contracts = Contracts::find(args.repository.as_deref())?;
     let progress = output.progress();
-    progress.wait("checking the chain and compiling the contracts (minutes at first)");
-    let options = Options {
-        plan: plan.as_ref(),
-        is_devnet: args.dev,
-        repository: args.repository.as_deref(),
-        out: &out,
-    };
+    match contracts.reason_to_compile() {
+        Some(reason) => {
+            output.note(reason);
+            progress.wait("checking the chain and compiling the contracts (minutes at first)");
+        }
+        None => progress.wait("checking the chain and the plan"),
+    }
+    let options = Options { plan: plan.as_ref(), is_devnet: args.dev, contracts: &contracts, out: &out };
     let deployment = Deployment::plan(&client, options).await?;
     drop(progress);
     for note in &deployment.notes {
         output.note(note);
     }
-    let cost = deployment.cost;
-    output.note(&describe_cost(cost));
 
-    let book = if dry_run {
-        output.note("dry run: nothing was sent and no address book was written");
-        deployment.book().clone()
-    } else {
-        let book = deployment.send(|step| output.note(step)).await?;
-        output
-            .note(&format!("wrote {}; users join with `iono init --address-book {deployer}`", out.display()));
-        book
+    let book = if dry_run { deployment.book().clone() } else { send(output, &deployment).await? };
+    let text = if dry_run { describe_dry_run(&deployment) } else { describe_market(&book, deployer, &out) };
+    let result = MarketDeployed {
+        address_book: &out,
+        deployer,
+        dry_run,
+        book: &book,
+        cost: deployment.cost,
+        values: &deployment.values,
+        warnings: &deployment.warnings,
     };
-    for role in deployment.roles().iter() {
+    Ok(Report::new(&result, text))
+}
+
+/// `iono admin plan`: prints the example of a plan, for the chain of the RPC if there is one.
+pub(super) async fn print_plan(context: &Context) -> Result<Report> {
+    let rpc = context.rpc();
+    let chain_id = if rpc.is_empty() { None } else { Some(iono_launch::chain_id(rpc).await?) };
+    let plan = Plan::example(chain_id);
+    Ok(Report::new(&serde_json::json!({ "plan": plan }), plan))
+}
+
+async fn send(output: &Output, deployment: &Deployment<'_>) -> Result<AddressBook> {
+    for warning in &deployment.warnings {
+        output.warn(warning);
+    }
+    output.note(&describe_cost(deployment.cost));
+    let book = deployment.send(|step| output.note(step)).await?;
+    for role in deployment.roles() {
         output.note(role);
     }
-    let result = MarketDeployed { address_book: out, deployer, dry_run, book: &book, cost };
-    Ok(Report::new(&result, describe_book(&book, deployer)))
+    Ok(book)
 }
 
 /// Where the address book is written.
@@ -87,14 +107,38 @@ async fn deployer_client(context: &Context, key_file: Option<&Path>) -> Result<C
     builder.receipt_timeout(context.global.receipt_timeout).connect().await
 }
 
-fn describe_book(book: &AddressBook, deployer: Address) -> String {
-    let mut pairs = vec![("chain", book.chain_id.to_string()), ("deployer", deployer.to_string())];
-    for (name, address) in book.contracts() {
-        pairs.push((name, address.to_string()));
+/// The warnings stand last, so that the long table does not push them off the screen.
+fn describe_dry_run(deployment: &Deployment<'_>) -> String {
+    let rows = deployment
+        .values
+        .iter()
+        .map(|value| vec![value.key.clone(), origin_name(value.from).to_owned(), value.text.clone()]);
+    let mut lines = vec![table(&["KEY", "FROM", "VALUE"], rows), String::new()];
+    lines.extend_from_slice(deployment.roles());
+    lines.push(describe_cost(deployment.cost));
+    lines.extend(deployment.warnings.iter().map(|warning| format!("warning: {warning}")));
+    lines.push("dry run: nothing was sent and no address book was written".to_owned());
+    lines.join("\n")
+}
+
+fn origin_name(origin: Origin) -> &'static str {
+    match origin {
+        Origin::Plan => "plan",
+        Origin::Environment => "environment",
+        Origin::BlockTime => "block time",
+        Origin::Default => "default",
     }
+}
+
+fn describe_market(book: &AddressBook, deployer: Address, file: &Path) -> String {
     let symbols: Vec<&str> = book.tokens.keys().map(String::as_str).collect();
-    pairs.push(("tokens", symbols.join(", ")));
-    format_pairs(&pairs)
+    format_pairs(&[
+        ("chain", book.chain_id.to_string()),
+        ("deployer", deployer.to_string()),
+        ("tokens", symbols.join(", ")),
+        ("address book", file.display().to_string()),
+        ("users join with", format!("iono init --rpc URL --address-book {deployer}")),
+    ])
 }
 
 fn describe_cost(Cost { transactions, gas, wei, balance }: Cost) -> String {

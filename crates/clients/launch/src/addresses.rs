@@ -63,12 +63,18 @@ pub(crate) fn address_of(deployer: Address, name: &str) -> Address {
 
 /// The book with all that this account can deploy on the chain of the first RPC that answers, whether it is there or not.
 pub async fn book_before_deployment(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
+    let id = chain_id(rpc).await?;
+    // With 0 a client would look for a start that there may not be yet.
+    Ok(AddressBook { start_block: 1, ..book_with(id, deployer, names_in_book())? })
+}
+
+/// The id of the chain of the first RPC that answers.
+pub async fn chain_id(rpc: &[Url]) -> Result<u64> {
     let mut failure = Error::new(ErrorKind::Usage, "say which chain with --rpc URL");
     for url in rpc {
         let id = async { ProviderBuilder::new().connect(url.as_str()).await?.get_chain_id().await };
         if let Ok(Ok(id)) = tokio::time::timeout(TIMEOUT, id).await {
-            // With 0 a client would look for a start that there may not be yet.
-            return Ok(AddressBook { start_block: 1, ..book_with(id, deployer, names_in_book())? });
+            return Ok(id);
         }
         failure = Error::new(ErrorKind::Rpc, format!("{} does not answer", redacted(url)))
             .hint("is the chain running, and the URL right?");

@@ -4,72 +4,110 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, Bytes};
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
 use serde::Deserialize;
 
-use crate::repository::Repository;
+use crate::standard_json::Metadata;
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+/// A compiled contract.
+#[derive(Clone, PartialEq, Deserialize)]
 pub(crate) struct Artifact {
-    bytecode: Code,
-    deployed_bytecode: Code,
-    pub(crate) raw_metadata: String,
+    /// The code that creates it, without the constructor's arguments.
+    pub(crate) creation: Bytes,
+    /// Where the creation code has the code that stays on the chain.
+    runtime: Place,
+    /// Where the constructor writes immutable values into that code, in ascending order.
+    immutables: Vec<Place>,
+    pub(crate) metadata: Metadata,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Code {
-    object: Bytes,
-    #[serde(default)]
-    immutable_references: BTreeMap<String, Vec<Place>>,
-}
-
-#[derive(Deserialize)]
+/// A range of bytes.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
 struct Place {
     start: usize,
     length: usize,
 }
 
-impl Artifact {
-    /// Reads the contracts that the script can deploy under a name.
-    pub(crate) fn named(repository: &Repository, name: &str) -> Result<Vec<Self>> {
-        let contracts = match name {
-            "Spon" => vec!["SPON"],
-            "Randomness" => vec!["BlockHashRandomness", "DrandRandomness"],
-            "OperatorStaking" => vec!["StakingManager"],
-            "Timelock" => vec!["TimelockController"],
-            "RestakingSource" => vec!["EigenLayerSource"],
-            "Stb" => vec!["STB"],
-            "InsuranceFund" | "SupportFund" => vec!["Fund"],
-            name if name.ends_with("Lock") => vec!["VestingLock"],
-            name => vec![name],
-        };
-        contracts.into_iter().map(|contract| Self::read(repository, contract)).collect()
-    }
+/// The file that forge writes for a contract.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ForgeArtifact {
+    bytecode: ForgeCode,
+    deployed_bytecode: ForgeCode,
+    raw_metadata: String,
+}
 
-    fn read(repository: &Repository, contract: &str) -> Result<Self> {
-        let folder = repository.artifacts().join(format!("{contract}.sol"));
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ForgeCode {
+    object: Bytes,
+    #[serde(default)]
+    immutable_references: BTreeMap<String, Vec<Place>>,
+}
+
+/// The contracts that the script can deploy under a name.
+pub(crate) fn contracts_of(name: &str) -> Vec<&str> {
+    match name {
+        "Spon" => vec!["SPON"],
+        "Randomness" => vec!["BlockHashRandomness", "DrandRandomness"],
+        "OperatorStaking" => vec!["StakingManager"],
+        "Timelock" => vec!["TimelockController"],
+        "RestakingSource" => vec!["EigenLayerSource"],
+        "Stb" => vec!["STB"],
+        "InsuranceFund" | "SupportFund" => vec!["Fund"],
+        name if name.ends_with("Lock") => vec!["VestingLock"],
+        name => vec![name],
+    }
+}
+
+impl Artifact {
+    /// Reads a contract from forge's folder of output.
+    pub(crate) fn read(out: &Path, contract: &str) -> Result<Self> {
+        let folder = out.join(format!("{contract}.sol"));
         let plain = folder.join(format!("{contract}.json"));
         // Forge may add the profile's name to a library's contract that the tests use too.
         let with_profile = folder.join(format!("{contract}.default.json"));
         let path = if with_profile.exists() && !plain.exists() { with_profile } else { plain };
+        Self::read_file(&path)
+    }
+
+    pub(crate) fn read_file(path: &Path) -> Result<Self> {
         let doing = format!("cannot read {}", path.display());
-        let json = std::fs::read(&path).or_fail(ErrorKind::Setup, &doing)?;
-        serde_json::from_slice(&json).or_fail(ErrorKind::Setup, doing)
+        let json = std::fs::read(path).or_fail(ErrorKind::Setup, &doing)?;
+        let file: ForgeArtifact = serde_json::from_slice(&json).or_fail(ErrorKind::Setup, &doing)?;
+
+        let creation = file.bytecode.object;
+        let runtime = file.deployed_bytecode.object;
+        let Some(start) = (0..creation.len()).find(|start| creation[*start..].starts_with(&runtime)) else {
+            return Err(Error::new(ErrorKind::Setup, format!("{doing}: its two codes do not match")));
+        };
+        let mut immutables: Vec<Place> =
+            file.deployed_bytecode.immutable_references.into_values().flatten().collect();
+        immutables.sort_by_key(|place| place.start);
+        Ok(Self {
+            creation,
+            runtime: Place { start, length: runtime.len() },
+            immutables,
+            metadata: Metadata::read(&file.raw_metadata)?,
+        })
+    }
+
+    /// The code that stays on the chain, with zeros for its immutable values.
+    pub(crate) fn runtime_code(&self) -> &[u8] {
+        &self.creation[self.runtime.start..][..self.runtime.length]
     }
 
     /// What follows its code in a creation; `None` if that has other code.
     pub(crate) fn arguments<'a>(&self, creation: &'a [u8]) -> Option<&'a [u8]> {
-        creation.strip_prefix(&self.bytecode.object[..])
+        creation.strip_prefix(&self.creation[..])
     }
 
     /// Whether this is its deployed code, with any immutable values.
     pub(crate) fn has_code(&self, mut code: Vec<u8>) -> bool {
-        for Place { start, length } in self.deployed_bytecode.immutable_references.values().flatten() {
+        for Place { start, length } in &self.immutables {
             code.iter_mut().skip(*start).take(*length).for_each(|byte| *byte = 0);
         }
-        code == self.deployed_bytecode.object
+        code == self.runtime_code()
     }
 }
 

@@ -18,12 +18,13 @@ use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use serde::Serialize;
 
 use crate::addresses::{FACTORY, address_of, deployed, names};
-use crate::artifacts::{Artifact, arguments_file, read_arguments};
+use crate::artifacts::{arguments_file, read_arguments};
 use crate::book_file::{write_book, write_json};
-use crate::parameters::{self, Parameters};
+use crate::contracts::Contracts;
+use crate::parameters::{self, Parameters, Stage};
 use crate::plan::{Plan, wrong};
-use crate::repository::Repository;
 use crate::script::{Simulation, Transaction, simulate};
+use crate::value::{Origin, PlannedValue};
 use crate::{first_state, preflight};
 
 /// The id of Anvil's chain, which counts as a devnet unless there is a plan.
@@ -46,8 +47,8 @@ pub struct Options<'a> {
     pub plan: Option<&'a Plan>,
     /// Adds a test dollar that anybody mints, and has no delays.
     pub is_devnet: bool,
-    /// Where the repository is, if not here.
-    pub repository: Option<&'a Path>,
+    /// The code that is deployed.
+    pub contracts: &'a Contracts,
     /// The address book.
     pub out: &'a Path,
 }
@@ -70,43 +71,53 @@ pub struct Cost {
 /// A deployment that is planned, and not sent yet.
 pub struct Deployment<'a> {
     client: &'a Client,
-    repository: Repository,
+    contracts: &'a Contracts,
     out: PathBuf,
     simulation: Simulation,
     /// What it costs.
     pub cost: Cost,
     /// What was decided from the chain's state.
     pub notes: Vec<String>,
+    /// The values that the market gets, with the defaults.
+    pub values: Vec<PlannedValue>,
+    /// Values that are allowed, but probably not meant.
+    pub warnings: Vec<String>,
 }
 
 impl<'a> Deployment<'a> {
     /// Checks the chain and finds what is missing. The client's account is the deployer, and its book that of
     /// [`book_before_deployment`](crate::book_before_deployment).
-    pub async fn plan(client: &'a Client, options: Options<'_>) -> Result<Self> {
+    pub async fn plan(client: &'a Client, options: Options<'a>) -> Result<Self> {
         let chain = client.chain();
         let deployer = client.address().await?;
-        let mut parameters = parameters_of(&options, chain, deployer).await?;
+        let (mut parameters, first_values) = parameters_of(&options, chain, deployer).await?;
         preflight::check_chain(chain).await?;
-        let repository = Repository::find(options.repository)?;
         wait_for_pending(chain, deployer).await?;
 
-        // A market counts as launched once it has its guardian.
-        let is_launched = !deployed(chain, deployer, std::iter::once("Guardian")).await?.is_empty();
-        let mut notes = Vec::new();
-        if !is_launched {
-            if parameters["DEVNET"] != "true" {
-                let block_time = preflight::block_time(chain).await?;
-                notes.push(follow_block_time(&mut parameters, block_time)?);
-            }
-        } else if options.plan.is_some() {
-            notes.push(
-                "the market is launched: of the plan only `roles.admin`, `roles.guardian` and optional parts that it lacks still count"
-                    .to_owned(),
-            );
+        let stage = stage_of(chain, deployer).await?;
+        let mut notes = Vec::from_iter(note_on_stage(stage, options.plan.is_some()).map(str::to_owned));
+        if stage != Stage::Launched && !parameters.is_devnet() {
+            preflight::wait_for_sample(chain).await?;
+            let block_time = preflight::block_time(chain).await?;
+            notes.push(follow_block_time(&mut parameters, block_time)?);
         }
-        let simulation = simulate(&repository, chain, deployer, &parameters).await?;
+        let simulation = simulate(options.contracts, chain, deployer, &parameters).await?;
         let cost = cost_of(chain, deployer, &simulation.transactions).await?;
-        Ok(Self { client, repository, out: options.out.to_owned(), simulation, cost, notes })
+
+        let mut values = if stage == Stage::Launched { Vec::new() } else { first_values };
+        values.extend(parameters::resulting_values(&parameters, &simulation.used, stage));
+        let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
+        warnings.extend(parameters::consequences(&parameters, &simulation.used, stage));
+        Ok(Self {
+            client,
+            contracts: options.contracts,
+            out: options.out.to_owned(),
+            simulation,
+            cost,
+            notes,
+            values,
+            warnings,
+        })
     }
 
     /// The addresses afterwards, without a sure start block.
@@ -178,7 +189,7 @@ impl<'a> Deployment<'a> {
     fn keep_arguments(&self, deployer: Address) -> Result<()> {
         let mut all = read_arguments(&self.out)?;
         for (name, code) in self.simulation.transactions.iter().filter_map(creation) {
-            let artifacts = Artifact::named(&self.repository, name)?;
+            let artifacts = self.contracts.artifacts(name)?;
             if let Some(arguments) = artifacts.iter().find_map(|artifact| artifact.arguments(&code)) {
                 all.insert(address_of(deployer, name), Bytes::copy_from_slice(arguments));
             }
@@ -197,24 +208,52 @@ fn start_block(in_logs: Option<u64>, simulated: u64, in_earlier_book: Option<u64
     }
 }
 
-async fn parameters_of(options: &Options<'_>, chain: &Chain, deployer: Address) -> Result<Parameters> {
+/// The script's variables, and a description of what a plan lets the market begin with.
+async fn parameters_of(
+    options: &Options<'_>,
+    chain: &Chain,
+    deployer: Address,
+) -> Result<(Parameters, Vec<PlannedValue>)> {
     let id = chain.book.chain_id;
-    let mut parameters = match options.plan {
-        None => parameters::from_environment(),
-        Some(Plan { chain_id: Some(planned), .. }) if *planned != id => {
-            return Err(wrong("chain_id", format!("it is {planned}, but the RPC serves chain {id}")));
-        }
-        Some(plan) => {
-            let mut parameters = parameters::from_plan(plan, deployer)?;
-            let launch = first_state::encode(plan, chain, deployer).await?;
-            parameters.insert("LAUNCH".to_owned(), launch.to_string());
-            parameters
-        }
+    let Some(plan) = options.plan else {
+        let mut parameters = Parameters::from_environment();
+        let asked = parameters.get("DEVNET").and_then(|value| value.to_lowercase().parse().ok());
+        parameters.set_devnet(options.is_devnet || asked.unwrap_or(id == ANVIL));
+        return Ok((parameters, Vec::new()));
     };
-    let asked = parameters.get("DEVNET").and_then(|value| value.to_lowercase().parse().ok());
-    let is_devnet = options.is_devnet || asked.unwrap_or(id == ANVIL && options.plan.is_none());
-    parameters.insert("DEVNET".to_owned(), is_devnet.to_string());
-    Ok(parameters)
+    if let Some(planned) = plan.chain_id.filter(|planned| *planned != id) {
+        return Err(wrong("chain_id", format!("it is {planned}, but the RPC serves chain {id}")));
+    }
+    let mut parameters = Parameters::from_plan(plan, deployer)?;
+    let first_state = first_state::read(plan, chain, deployer).await?;
+    parameters.set("LAUNCH", first_state.encoded, Origin::Plan);
+    parameters.set_devnet(options.is_devnet);
+    Ok((parameters, first_state.values))
+}
+
+/// `AccessManager` is a market's first contract, and `Guardian` the last that every market has.
+async fn stage_of(chain: &Chain, deployer: Address) -> Result<Stage> {
+    let present = deployed(chain, deployer, ["AccessManager", "Guardian"].into_iter()).await?;
+    Ok(if present.contains(&"Guardian") {
+        Stage::Launched
+    } else if present.is_empty() {
+        Stage::New
+    } else {
+        Stage::Begun
+    })
+}
+
+/// Says which values come too late.
+fn note_on_stage(stage: Stage, has_plan: bool) -> Option<&'static str> {
+    match stage {
+        Stage::Begun => {
+            Some("an earlier run has deployed some contracts, and they keep the values of that run")
+        }
+        Stage::Launched if has_plan => Some(
+            "the market is launched: of the plan only `roles.admin`, `roles.guardian` and optional parts that it lacks still count",
+        ),
+        Stage::New | Stage::Launched => None,
+    }
 }
 
 /// Sets the windows that are not given, and says how.
@@ -227,15 +266,14 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
     };
     let least = (time * MIN_CONFIRM_BLOCKS).as_secs();
     let default_window = least.max(DEFAULT_CONFIRM_WINDOW_SECONDS);
-    let window = parameters.entry("CONFIRM_WINDOW".to_owned()).or_insert_with(|| default_window.to_string());
+    let window = parameters.set_unless_given("CONFIRM_WINDOW", default_window, Origin::BlockTime);
     if window.parse().is_ok_and(|window: u64| window < least) {
         let message =
             format!("a block takes {time:?}, so no provider could confirm a lease within {window} seconds");
         return Err(Error::new(ErrorKind::Refused, message)
             .hint(format!("set the confirm window to {least} or more")));
     }
-    let blocks =
-        parameters.entry("BID_BLOCKS".to_owned()).or_insert_with(|| preflight::bid_blocks(time).to_string());
+    let blocks = parameters.set_unless_given("BID_BLOCKS", preflight::bid_blocks(time), Origin::BlockTime);
     Ok(format!("a block takes {time:?}; orders take bids for {blocks} blocks"))
 }
 

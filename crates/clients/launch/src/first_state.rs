@@ -1,5 +1,6 @@
 //! What a new market begins with, as `contracts/script/DeployLaunch.sol` reads it.
 
+mod describe;
 mod supply;
 
 use std::collections::BTreeSet;
@@ -15,12 +16,11 @@ use iono_client::spon::Spon;
 
 use crate::addresses::address_of;
 use crate::plan::{self, Faucet, LICENSE_TIERS, Plan, account, address, wrong};
+use crate::units::{CAP, SPON_DECIMALS};
+use crate::value::PlannedValue;
 
 /// The most first balances, since one transaction mints them all.
 const MAX_BALANCES: usize = 50;
-/// The cap of SPON, in wei.
-const CAP: u128 = 10_u128.pow(27);
-const SPON_DECIMALS: u8 = 18;
 const DOLLAR_DECIMALS: u8 = 6;
 
 alloy::sol! {
@@ -64,8 +64,15 @@ alloy::sol! {
     }
 }
 
-/// The value of `LAUNCH`.
-pub(crate) async fn encode(plan: &Plan, chain: &Chain, deployer: Address) -> Result<Bytes> {
+/// A plan's balances, faucet, tokens, licenses and supply.
+pub(crate) struct FirstState {
+    /// The value of `LAUNCH`.
+    pub(crate) encoded: Bytes,
+    /// The same for people.
+    pub(crate) values: Vec<PlannedValue>,
+}
+
+pub(crate) async fn read(plan: &Plan, chain: &Chain, deployer: Address) -> Result<FirstState> {
     let mut launch = balances(plan, deployer)?;
     supply::add(plan, deployer, &mut launch)?;
     for token in &plan.tokens {
@@ -78,7 +85,7 @@ pub(crate) async fn encode(plan: &Plan, chain: &Chain, deployer: Address) -> Res
     for sale in &plan.licenses {
         add_sale(sale, chain, deployer, &mut launch).await?;
     }
-    Ok(launch.abi_encode().into())
+    Ok(FirstState { encoded: launch.abi_encode().into(), values: describe::values(plan, &launch) })
 }
 
 async fn add_sale(sale: &plan::Sale, chain: &Chain, deployer: Address, launch: &mut Launch) -> Result<()> {

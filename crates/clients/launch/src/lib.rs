@@ -1,6 +1,6 @@
 //! Launches a market from a plan, says what one lacks, prepares the verification of its sources, and finds its address book
-//! (docs/operating/deploy.md). The repository's Foundry script decides which transactions are missing; they are sent from here, with
-//! the gas that the chain's node estimates.
+//! (docs/operating/deploy.md). The Foundry script `Deploy.s.sol` decides which transactions are missing; they are sent from
+//! here, with the gas that the chain's node estimates. The compiled script is built in, so forge runs it without a compiler.
 
 // Each error says what failed and what to do; its kind is the exit code of `iono`.
 #![allow(clippy::missing_errors_doc)]
@@ -8,23 +8,29 @@
 mod addresses;
 mod artifacts;
 mod book_file;
+mod built_in;
 mod check;
+mod contracts;
 mod deployment;
 mod first_state;
+mod forge;
 mod parameters;
 mod plan;
 mod preflight;
-mod repository;
+mod replay;
 mod roles;
 mod script;
 mod standard_json;
+mod units;
+mod value;
 mod verify;
 
-pub use addresses::{book_before_deployment, find_book};
+pub use addresses::{book_before_deployment, chain_id, find_book};
 pub use book_file::{set_start_block, write_book};
 pub use check::{Finding, MarketCheck, State, check};
+pub use contracts::Contracts;
 pub use deployment::{Cost, Deployment, Options};
 pub use plan::Plan;
-pub use repository::Repository;
 pub use roles::{Holder, Role};
+pub use value::{Origin, PlannedValue};
 pub use verify::{Compiled, Source, write_sources};

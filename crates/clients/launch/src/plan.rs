@@ -11,6 +11,7 @@ use iono_primitives::money::parse_decimal;
 use iono_primitives::parse_address;
 use serde::Deserialize;
 
+const EXAMPLE: &str = include_str!("../../../../deploy/network.toml");
 /// The tiers that licenses can have.
 pub(crate) const LICENSE_TIERS: RangeInclusive<u8> = 1..=6;
 
@@ -113,15 +114,34 @@ impl Default for Amount {
 impl Amount {
     /// The amount in the token's smallest unit. `key` names it in the plan.
     pub(crate) fn units(&self, decimals: u8, key: &str) -> Result<U256> {
-        let text = match self {
-            Self::Whole(whole) => &whole.to_string(),
-            Self::Decimal(text) => text,
-        };
-        parse_decimal(text.trim(), decimals).map_err(|error| wrong(key, error))
+        parse_decimal(&self.to_string(), decimals).map_err(|error| wrong(key, error))
+    }
+}
+
+impl fmt::Display for Amount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Whole(whole) => write!(f, "{whole}"),
+            Self::Decimal(text) => f.write_str(text.trim()),
+        }
     }
 }
 
 impl Plan {
+    /// The text of a plan for a testnet. With an id it is for that chain, else for Sepolia.
+    #[must_use]
+    pub fn example(chain_id: Option<u64>) -> String {
+        let mut text = String::new();
+        for line in EXAMPLE.lines() {
+            match chain_id {
+                Some(id) if line.starts_with("chain_id = ") => text.push_str(&format!("chain_id = {id}")),
+                _ => text.push_str(line),
+            }
+            text.push('\n');
+        }
+        text
+    }
+
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self> {
         let text = files::read_text(path, ErrorKind::Usage)?;
@@ -134,7 +154,7 @@ impl Plan {
                 ErrorKind::Usage,
                 format!("{} is no plan: {}", path.display(), error.to_string().trim()),
             )
-            .hint("docs/operating/deploy.md has its keys")
+            .hint("`iono admin plan` prints an example, and docs/reference/plan.md has all keys")
         })
     }
 }
@@ -152,4 +172,16 @@ pub(crate) fn address(text: &str, key: &str) -> Result<Address> {
 /// The error for a value of the plan.
 pub(crate) fn wrong(key: &str, why: impl fmt::Display) -> Error {
     Error::new(ErrorKind::Usage, format!("`{key}` of the plan: {why}")).hint("nothing was sent")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_example_is_a_plan_for_the_chain_that_is_asked_for() {
+        let chain_of = |asked| toml::from_str::<Plan>(&Plan::example(asked)).unwrap().chain_id;
+        assert_eq!(chain_of(None), Some(11_155_111));
+        assert_eq!(chain_of(Some(31_337)), Some(31_337));
+    }
 }

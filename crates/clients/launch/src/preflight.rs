@@ -8,6 +8,9 @@ use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use iono_client::chain::Chain;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use tokio::time::Instant;
+
+use crate::parameters::MAX_BID_BLOCKS;
 
 const CREATE2_FACTORY: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
 /// Largest accepted difference between the two block numbers, which are read one after the other.
@@ -19,7 +22,9 @@ const MAX_SAMPLE_BLOCKS: u64 = 100;
 /// In this time a provider with a slow RPC sees an order and gets its bid into a block.
 const BID_TIME: Duration = Duration::from_secs(10);
 const MIN_BID_BLOCKS: u64 = 2;
-const MAX_BID_BLOCKS: u64 = 200;
+/// With blocks that take longer, the shortest bid window is enough, so their exact time is not worth waiting for.
+const SLOW_BLOCK: Duration = Duration::from_secs(BID_TIME.as_secs() / MIN_BID_BLOCKS);
+const BLOCK_POLL: Duration = Duration::from_millis(250);
 /// Code that returns the block number by way of transient storage: number, push 0, tstore, push 0, tload, push 0,
 /// mstore, push 32, push 0, return.
 const BLOCK_NUMBER_PROBE: &[u8] = &hex!("435f5d5f5c5f5260205ff3");
@@ -70,6 +75,21 @@ async fn call(chain: &Chain, request: TransactionRequest) -> Result<Option<Bytes
     }
 }
 
+/// Waits until a chain that has just started has enough blocks to show their time. It gives up when a block is slow.
+pub(crate) async fn wait_for_sample(chain: &Chain) -> Result<()> {
+    let mut head = chain.block_number().await?;
+    let mut last_growth = Instant::now();
+    while head <= MIN_SAMPLE_BLOCKS && last_growth.elapsed() < SLOW_BLOCK {
+        tokio::time::sleep(BLOCK_POLL).await;
+        let newest = chain.block_number().await?;
+        if newest > head {
+            head = newest;
+            last_growth = Instant::now();
+        }
+    }
+    Ok(())
+}
+
 /// The average time of the latest blocks; `None` if there are too few.
 pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
     let (head, time) = chain.head().await?;
@@ -85,7 +105,7 @@ pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
 /// Blocks of bidding that providers need.
 pub(crate) fn bid_blocks(block_time: Duration) -> u64 {
     let blocks = BID_TIME.as_millis().div_ceil(block_time.as_millis().max(1)) as u64;
-    blocks.clamp(MIN_BID_BLOCKS, MAX_BID_BLOCKS)
+    blocks.clamp(MIN_BID_BLOCKS, MAX_BID_BLOCKS.into())
 }
 
 /// What the chain charges for new contracts, in percent of what forge expects; 100 at least.
@@ -106,6 +126,6 @@ mod tests {
     #[test]
     fn bidding_takes_ten_seconds_and_two_blocks_at_least() {
         let blocks = [12_000, 2_000, 1_000, 250, 0].map(|ms| bid_blocks(Duration::from_millis(ms)));
-        assert_eq!(blocks, [2, 5, 10, 40, 200]);
+        assert_eq!(blocks, [2, 5, 10, 40, 64]);
     }
 }

@@ -3,13 +3,14 @@
 use alloy::primitives::{Address, Bytes, U64};
 use iono_bindings::AddressBook;
 use iono_client::chain::{Chain, load_book, redacted};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::Deserialize;
 
-use crate::parameters::{self, Parameters};
-use crate::repository::{Repository, SCRIPT, run};
+use crate::contracts::Contracts;
+use crate::forge::{self, SCRIPT};
+use crate::parameters::{self, Parameters, UsedValues};
 
-/// The only folder in the repository to which Foundry lets scripts write.
+/// The only folder of a project to which Foundry lets scripts write.
 const WRITABLE_FOLDER: &str = "target";
 
 /// The market as it will be, and the way there.
@@ -18,6 +19,7 @@ pub(crate) struct Simulation {
     pub(crate) transactions: Vec<Transaction>,
     /// A line for each role.
     pub(crate) roles: Vec<String>,
+    pub(crate) used: UsedValues,
 }
 
 #[derive(Deserialize)]
@@ -39,31 +41,37 @@ struct Entry {
     transaction: Transaction,
 }
 
-/// Compiles the contracts if they have changed, which takes minutes.
+/// The contracts of a checkout are compiled first if they have changed, which takes minutes.
 pub(crate) async fn simulate(
-    repository: &Repository,
+    contracts: &Contracts,
     chain: &Chain,
     deployer: Address,
     parameters: &Parameters,
 ) -> Result<Simulation> {
-    let writable = repository.root.join(WRITABLE_FOLDER);
+    let project = contracts.project().await?;
+    let writable = project.root.join(WRITABLE_FOLDER);
     let folder = std::fs::create_dir_all(&writable).and_then(|()| tempfile::tempdir_in(&writable));
     let folder = folder.or_fail(ErrorKind::Setup, format_args!("cannot write to {}", writable.display()))?;
     let book = folder.path().join("book.json");
-    let mut forge = repository.forge();
+    let mut forge = project.forge();
     for name in parameters::names() {
         forge.env_remove(name);
     }
     // The URL may have a key, and arguments are visible to all.
-    forge.envs(parameters).env("FOUNDRY_ETH_RPC_URL", chain.url.as_str());
+    forge.env("FOUNDRY_ETH_RPC_URL", chain.url.as_str());
+    forge.envs(parameters.variables()).env("SHOW_PARAMETERS", "true");
     forge.env("ADDRESS_BOOK", &book).env("FOUNDRY_BROADCAST", folder.path());
-    forge.args(["script", SCRIPT, "--no-storage-caching", "--gas-estimate-multiplier", "100"]);
+    forge.args(["script", &format!("{SCRIPT}:Deploy")]);
+    forge.args(["--no-storage-caching", "--gas-estimate-multiplier", "100"]);
     forge.args(["--sender", &deployer.to_string()]);
-    let printed = run(&mut forge, "plan the deployment").await.map_err(|mut failure| {
-        failure.message = failure.message.replace(chain.url.as_str(), &redacted(&chain.url));
-        failure.hint.get_or_insert_with(|| "nothing was sent".to_owned());
-        failure
-    })?;
+    let output = forge::run(&mut forge).await?;
+    let used = used_values(&output.printed);
+    if let Some(reason) = output.failure {
+        let reason = reason.replace(chain.url.as_str(), &redacted(&chain.url));
+        let reason = parameters::explain_refusal(parameters, &used, &reason);
+        let message = format!("cannot plan the deployment: {reason}");
+        return Err(Error::new(ErrorKind::Refused, message).hint("nothing was sent"));
+    }
 
     let file = folder.path().join(format!("Deploy.s.sol/{}/dry-run/run-latest.json", chain.book.chain_id));
     let entries = match std::fs::read(file) {
@@ -75,10 +83,18 @@ pub(crate) async fn simulate(
             serde_json::from_slice::<Run>(&text).or_fail(ErrorKind::Setup, doing)?.transactions
         }
     };
-    let roles = printed.lines().map(str::trim).filter(|line| line.starts_with("role "));
+    let roles = output.printed.lines().map(str::trim).filter(|line| line.starts_with("role "));
     Ok(Simulation {
         book: load_book(book)?,
         transactions: entries.into_iter().map(|entry| entry.transaction).collect(),
         roles: roles.map(str::to_owned).collect(),
+        used,
     })
+}
+
+/// Reads the lines `parameter NAME VALUE` that the script prints, also before it fails.
+fn used_values(printed: &str) -> UsedValues {
+    let lines = printed.lines().filter_map(|line| line.trim().strip_prefix("parameter "));
+    let pairs = lines.filter_map(|line| line.split_once(' '));
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }

@@ -1,9 +1,10 @@
 //! The compiler's input for one contract, from the metadata of its artifact.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
 /// The name of a source that `tools/solc` compiles first, and says why. The code would differ without it.
@@ -14,14 +15,15 @@ const PAD_START: &str = "// SPDX-License-Identifier: Apache-2.0\npragma solidity
 const PAD_PARAMETERS: usize = 50_000;
 
 /// What the compiler says about a contract's compilation.
-#[derive(Deserialize)]
+#[derive(Clone, PartialEq, Deserialize)]
 pub(crate) struct Metadata {
     compiler: Compiler,
     settings: Map<String, Value>,
-    sources: Map<String, Value>,
+    /// Only the paths are needed.
+    sources: BTreeMap<String, IgnoredAny>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, PartialEq, Deserialize)]
 struct Compiler {
     version: String,
 }
@@ -42,13 +44,18 @@ impl Metadata {
         Some(format!("{path}:{}", name.as_str()?))
     }
 
-    /// The compiler's input, with the sources below `root`.
-    pub(crate) fn standard_json(&self, root: &Path) -> Result<Value> {
+    /// The rules of the EVM for which the contract is compiled, such as `osaka`.
+    pub(crate) fn evm_version(&self) -> &str {
+        self.settings.get("evmVersion").and_then(Value::as_str).unwrap_or_default()
+    }
+
+    /// The compiler's input. `source` returns the text of a path.
+    pub(crate) fn standard_json(&self, source: impl Fn(&str) -> Result<String>) -> Result<Value> {
         let pad = format!("{PAD_START}{});", ",uint".repeat(PAD_PARAMETERS));
         let mut sources = Map::new();
         sources.insert(PAD_PATH.to_owned(), json!({ "content": pad }));
         for path in self.sources.keys() {
-            let content = files::read_text(&root.join(path), ErrorKind::Setup)?;
+            let content = source(path)?;
             sources.insert(path.clone(), json!({ "content": content }));
         }
         let mut settings = self.settings.clone();

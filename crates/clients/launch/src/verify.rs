@@ -9,12 +9,11 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::Serialize;
 
 use crate::addresses::{address_of, deployed, key_of, names};
-use crate::artifacts::{Artifact, read_arguments};
+use crate::artifacts::read_arguments;
 use crate::book_file::write_json;
+use crate::contracts::Contracts;
 use crate::parameters::Parameters;
-use crate::repository::Repository;
 use crate::script::simulate;
-use crate::standard_json::Metadata;
 
 /// A deployed contract, and how it is compiled.
 #[derive(Debug, Serialize)]
@@ -23,7 +22,7 @@ pub struct Source {
     pub name: String,
     /// Its address on the chain.
     pub address: Address,
-    /// `None` if the repository compiles to other code, as that of another release does.
+    /// `None` if the chain has other code than these sources give, as after a deployment by another release.
     #[serde(flatten)]
     pub compiled: Option<Compiled>,
 }
@@ -45,7 +44,7 @@ pub struct Compiled {
 /// chain's address book.
 pub async fn write_sources(
     (chain, book): (&Chain, &Path),
-    repository: &Repository,
+    contracts: &Contracts,
     wanted: &[String],
     folder: &Path,
     progress: impl Fn(&str),
@@ -56,10 +55,13 @@ pub async fn write_sources(
     })?;
     let present = deployed(chain, deployer, names()).await?;
     let chosen = choose(present, wanted)?;
-    progress("compiling the contracts");
-    // Forge compiles for a script in another way than for a build, so this has the code that a deployment sends.
-    let parameters = Parameters::from([("DEVNET".to_owned(), "false".to_owned())]);
-    simulate(repository, chain, deployer, &parameters).await?;
+    if contracts.reason_to_compile().is_some() {
+        progress("compiling the contracts");
+        // Forge compiles for a script in another way than for a build, so this has the code that a deployment sends.
+        let mut parameters = Parameters::default();
+        parameters.set_devnet(false);
+        simulate(contracts, chain, deployer, &parameters).await?;
+    }
 
     let mut arguments = read_arguments(book)?;
     let mut sources = Vec::new();
@@ -68,12 +70,12 @@ pub async fn write_sources(
         let address = address_of(deployer, name);
         let code = chain.rpc.get_code_at(address).await;
         let code = code.or_fail(ErrorKind::Rpc, format_args!("cannot read {name}"))?;
-        let artifacts = Artifact::named(repository, name)?;
+        let artifacts = contracts.artifacts(name)?;
         let mut compiled = None;
         if let Some(artifact) = artifacts.iter().find(|artifact| artifact.has_code(code.to_vec())) {
-            let metadata = Metadata::read(&artifact.raw_metadata)?;
+            let metadata = &artifact.metadata;
             let input = folder.join(format!("{}.json", key_of(name)));
-            write_json(&input, &metadata.standard_json(&repository.root)?)?;
+            write_json(&input, &metadata.standard_json(|path| contracts.source(path))?)?;
             compiled = Some(Compiled {
                 contract: metadata.identifier().unwrap_or_default(),
                 compiler: metadata.compiler().to_owned(),

@@ -24,7 +24,7 @@ pub(super) async fn licenses(chain: &Chain) -> Result<Finding> {
             let for_weight = smallest.weight.saturating_to::<u64>().div_ceil(MAX_LICENSE_WEIGHT);
             for_weight.max(smallest.size.saturating_to())
         }
-        // Markets of `6f3f8b0` lack the function, and need one operator.
+        // Markets of 0.2.0 lack the function, and need one operator.
         Err(_) => 1,
     };
     let present = format!("{issued} are issued and {for_sale} for sale");
@@ -71,7 +71,7 @@ pub(super) async fn speeds(chain: &Chain) -> Result<Option<Finding>> {
         finding(
             "speeds",
             State::Later,
-            "providers may keep the easier puzzles: `iono admin challenge-rules require-speed`",
+            "providers may keep the easier puzzles: `iono admin challenge-rules require-speed --from-era ERA`",
         )
     } else {
         finding("speeds", State::Ok, format!("providers need one from era {from} on"))

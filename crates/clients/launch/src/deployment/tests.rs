@@ -2,10 +2,12 @@ use super::*;
 
 /// The values of `BID_BLOCKS` and `CONFIRM_WINDOW` on a chain with this block time.
 fn windows(block_seconds: u64, given: &[(&str, &str)]) -> Result<Vec<String>> {
-    let mut parameters =
-        given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    let mut parameters = Parameters::default();
+    for (name, value) in given {
+        parameters.set(name, value, Origin::Plan);
+    }
     follow_block_time(&mut parameters, Some(Duration::from_secs(block_seconds)))?;
-    Ok(parameters.into_values().collect())
+    Ok(parameters.variables().map(|(_, value)| value.to_owned()).collect())
 }
 
 #[test]

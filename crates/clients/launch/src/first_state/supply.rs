@@ -5,10 +5,10 @@ use iono_client::Result;
 use iono_rewards::emission::Preset;
 use iono_time::{DAY, YEAR};
 
-use super::{CAP, Emission, Launch, Lock, Split};
+use super::{Emission, Launch, Lock, Split};
 use crate::addresses::address_of;
-use crate::parameters::seconds;
 use crate::plan::{Allocations, Plan, Supply, account, wrong};
+use crate::units::{CAP, seconds};
 
 /// The script's default for the length of an era, in seconds.
 const DEFAULT_ERA_LENGTH: u64 = DAY;

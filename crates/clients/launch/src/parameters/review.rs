@@ -1,0 +1,175 @@
+//! Reviews the values that the script has used, which include its defaults. No I/O.
+
+use std::collections::BTreeMap;
+
+use alloy::primitives::U256;
+
+use super::Parameters;
+use super::table::{self, Parameter};
+use crate::units::{SPON_DECIMALS, Unit};
+use crate::value::{Origin, PlannedValue};
+
+/// An era has so many slots of challenges.
+const SLOTS_PER_ERA: u64 = 24;
+/// `PaymentTokens` stores the match fee and the least deposit of a token in so many bits.
+const FEE_BITS: usize = 80;
+/// A cent in the unit of prices.
+const CENT: u64 = 1_000_000;
+/// The most strategies that `EigenLayerSource` accepts.
+const MAX_STRATEGIES: usize = 16;
+/// How the script's message ends when a constructor has reverted.
+const CONSTRUCTOR_REFUSED: &str = "refuses its parameters";
+
+/// The values that the script has read, by the names of their variables.
+pub(crate) type UsedValues = BTreeMap<String, String>;
+
+/// How much of a market exists before a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stage {
+    New,
+    Begun,
+    Launched,
+}
+
+/// The values that the market gets from this run.
+pub(crate) fn resulting_values(
+    parameters: &Parameters,
+    used: &UsedValues,
+    stage: Stage,
+) -> Vec<PlannedValue> {
+    let counts = |parameter: &Parameter| stage != Stage::Launched || parameter.counts_after_launch();
+    let describe = |parameter: Parameter| {
+        let value = used.get(&parameter.variable())?;
+        Some(PlannedValue {
+            key: parameters.name_of(&parameter),
+            value: value.clone(),
+            unit: parameter.kind.unit_name().to_owned(),
+            text: parameter.kind.show(value),
+            from: parameters.origin_of(&parameter),
+        })
+    };
+    table::all().filter(counts).filter_map(describe).collect()
+}
+
+/// Warnings about what the values do to a new market.
+pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, stage: Stage) -> Vec<String> {
+    let mut warnings = Vec::new();
+    // The script of a checkout may be one that prints no values.
+    if stage != Stage::New || used.is_empty() {
+        return warnings;
+    }
+    let review = Review { parameters, used };
+    let has_no_slots = |seconds: U256| !(seconds % U256::from(SLOTS_PER_ERA)).is_zero();
+    if review.number("ERA_LENGTH").is_some_and(has_no_slots) {
+        warnings.push(format!(
+            "{}, which is no multiple of {SLOTS_PER_ERA} seconds: the market will have no challenges and no rewards",
+            review.state("ERA_LENGTH")
+        ));
+    }
+    for parameter in table::all() {
+        let is_in_plan = parameters.origin_of(&parameter) == Origin::Plan;
+        if is_in_plan && !used.contains_key(&parameter.variable()) {
+            warnings.push(format!("`{}` has no effect: no part of this market uses it", parameter.key()));
+        }
+    }
+    warnings
+}
+
+/// Turns the script's reason for a failure into one that names the user's keys, their values and the bound.
+pub(crate) fn explain_refusal(parameters: &Parameters, used: &UsedValues, reason: &str) -> String {
+    let review = Review { parameters, used };
+    if reason.contains(CONSTRUCTOR_REFUSED)
+        && let Some(cause) = review.cause_of_refusal()
+    {
+        return cause;
+    }
+    let mut explained = String::new();
+    let mut states = Vec::new();
+    let is_outside_name = |letter: char| !letter.is_ascii_alphanumeric() && letter != '_';
+    for piece in reason.split_inclusive(is_outside_name) {
+        let word = piece.trim_end_matches(is_outside_name);
+        let Some(parameter) = by_variable(word) else {
+            explained.push_str(piece);
+            continue;
+        };
+        explained.push_str(&piece.replace(word, &format!("`{}`", parameters.name_of(&parameter))));
+        if used.contains_key(word) {
+            states.push(review.state(word));
+        }
+    }
+    for state in states {
+        explained.push_str(&format!("\n  {state}"));
+    }
+    explained
+}
+
+fn by_variable(variable: &str) -> Option<Parameter> {
+    table::all().find(|parameter| parameter.variable() == variable)
+}
+
+struct Review<'a> {
+    parameters: &'a Parameters,
+    used: &'a UsedValues,
+}
+
+impl Review<'_> {
+    fn number(&self, variable: &str) -> Option<U256> {
+        self.used.get(variable)?.parse().ok()
+    }
+
+    /// Such as "`delays.unbonding` is 7 days".
+    fn state(&self, variable: &str) -> String {
+        let Some(parameter) = by_variable(variable) else { return variable.to_owned() };
+        let value = self.used.get(variable).map_or("not set".to_owned(), |value| parameter.kind.show(value));
+        format!("`{}` is {value}", self.parameters.name_of(&parameter))
+    }
+
+    /// Finds the rule of a constructor that the values break. Its own error does not pass the factory of addresses.
+    fn cause_of_refusal(&self) -> Option<String> {
+        self.value_out_of_bounds()
+            .or_else(|| self.too_few_slark_seats())
+            .or_else(|| self.too_low_price("MIN_DEPOSIT"))
+            .or_else(|| self.too_low_price("MATCH_FEE"))
+            .or_else(|| self.wrong_number_of_strategies())
+    }
+
+    /// Values of the environment are not checked before the script runs, since forge reads more forms than a plan has.
+    fn value_out_of_bounds(&self) -> Option<String> {
+        table::all().find_map(|parameter| {
+            let variable = parameter.variable();
+            let bounds = parameter.kind.broken_bounds(self.number(&variable)?)?;
+            Some(format!("{}, but it has to be {bounds}", self.state(&variable)))
+        })
+    }
+
+    fn too_few_slark_seats(&self) -> Option<String> {
+        let is_broken = self.number("SLARK_MIN_OPERATORS")? > self.number("SLARK_CAPACITY")?;
+        let needed = self.state("SLARK_MIN_OPERATORS");
+        is_broken
+            .then(|| format!("{needed}, but a set cannot have so many: {}", self.state("SLARK_CAPACITY")))
+    }
+
+    /// The lower the price of SPON, the more wei a fee is.
+    fn too_low_price(&self, fee: &str) -> Option<String> {
+        let wei_per_spon = U256::from(10_u128.pow(SPON_DECIMALS.into()));
+        let max_wei = (U256::ONE << FEE_BITS) - U256::ONE;
+        let min_price = (self.number(fee)? * U256::from(CENT) * wei_per_spon).div_ceil(max_wei);
+        if self.number("SPON_PRICE")? >= min_price {
+            return None;
+        }
+        let price = self.state("SPON_PRICE");
+        Some(format!(
+            "{price}, but it has to be at least {} while {}",
+            Unit::Price.show(min_price),
+            self.state(fee)
+        ))
+    }
+
+    fn wrong_number_of_strategies(&self) -> Option<String> {
+        let has_eigenlayer = !self.number("EIGENLAYER")?.is_zero();
+        let count = self.used.get("EIGENLAYER_STRATEGIES").map_or(0, |list| list.split(',').count());
+        let is_broken = has_eigenlayer && !(1..=MAX_STRATEGIES).contains(&count);
+        let strategies = self.state("EIGENLAYER_STRATEGIES");
+        is_broken.then(|| format!("{strategies}, but EigenLayer needs from 1 to {MAX_STRATEGIES} of them"))
+    }
+}
