@@ -1,57 +1,66 @@
 //! Follows docs/guides/any-wallet.md as written, with `cast` and with viem at the same time and without `iono`.
 
+use std::path::Path;
 use std::process::Command;
 
-use iono_e2e::Market;
+use iono_e2e::{Market, Network};
 use iono_primitives::LeaseState;
-use iono_testkit::guide::{BOOK, Guide, RPC};
-use iono_testkit::{paths, repo_root};
+use iono_testkit::guide::Guide;
+use iono_testkit::repo_root;
 
-/// What the page asks its reader to bring: an account with ether and test dollars, here in both forms of a key.
+const PAGE: &str = "docs/guides/any-wallet.md";
+
+/// What the page asks its reader to bring: an account with ether, here in both forms of a key.
 const ACCOUNT: &str = r#"
 printf secret > passphrase.txt
 CAST_PASSWORD=secret cast wallet new . keystore.json
 CAST_UNSAFE_PASSWORD=secret cast wallet decrypt-keystore --keystore-dir . keystore.json | grep -o '0x.*' > key.txt
-export ETH_RPC_URL=http://127.0.0.1:8545 ETH_KEYSTORE=keystore.json ETH_PASSWORD=passphrase.txt
-cast rpc anvil_setBalance "$(cast wallet address)" 0xde0b6b3a7640000
-cast send "$(jq -r .tokens.DUSD target/devnet.json)" 'faucet()'
+account=$(cast wallet address --keystore keystore.json --password-file passphrase.txt)
+cast rpc anvil_setBalance "$account" 0xde0b6b3a7640000
 "#;
 
-/// The page with the programs that it uses. Its `npm` links the packages of e2e/package.json, if asked for that version.
-fn page(market: &Market, abis: &str) -> Guide {
-    let (rpc, book) = (market.network.anvil.url(), market.network.book_path.to_str().unwrap());
-    let replaced = [(RPC, rpc.as_str()), (BOOK, book), ("/usr/share/ionosphere/abi", abis)];
-    let guide = Guide::open("docs/guides/any-wallet.md", &replaced).unwrap();
-    guide.program("cast", &paths::foundry("cast").unwrap()).unwrap();
-    let modules = repo_root().unwrap().join("e2e/node_modules");
-    assert!(modules.is_dir(), "{} is missing: run `tools/setup test`", modules.display());
-    let version = "$(jq -r .version node_modules/viem/package.json)";
-    let npm = format!("ln -s '{}' .\n[ \"$*\" = \"install viem@{version}\" ]", modules.display());
-    guide.script("npm", &npm).unwrap();
-    guide
+/// Gives the reader's folder the viem of e2e/package.json, which has to be the version that the page installs.
+fn install_viem(folder: &Path) {
+    let root = repo_root().unwrap();
+    let modules = root.join("e2e/node_modules");
+    let package = std::fs::read(modules.join("viem/package.json")).expect("run `tools/setup test`");
+    let package: serde_json::Value = serde_json::from_slice(&package).unwrap();
+    let command = format!("npm install viem@{}", package["version"].as_str().unwrap());
+    assert!(std::fs::read_to_string(root.join(PAGE)).unwrap().contains(&command), "{PAGE} lacks `{command}`");
+    std::os::unix::fs::symlink(modules, folder.join("node_modules")).unwrap();
 }
 
-/// Runs the common blocks and those of one section, and gives their output.
-async fn follow(guide: Guide, heading: &str) -> String {
-    let commands = ["Prepare", heading].map(|heading| guide.section(heading, "sh").unwrap()).join("\n");
-    let run = move || guide.run(ACCOUNT).and_then(|_| guide.run(&commands));
-    tokio::task::spawn_blocking(run).await.unwrap().unwrap()
+/// Runs the common blocks and those under one heading.
+async fn rent(network: &Network, symbol: &str, abis: &Path, heading: &str) {
+    let mut guide = Guide::open(PAGE).unwrap();
+    guide.value("YOUR_RPC_URL", &network.anvil.url()).unwrap();
+    guide.value("YOUR_ADDRESS_BOOK", network.book_path.to_str().unwrap()).unwrap();
+    guide.value("YOUR_ABI_FOLDER", abis.to_str().unwrap()).unwrap();
+    guide.value("YOUR_DOLLAR", symbol).unwrap();
+    install_viem(guide.folder());
+    guide.run_section("Prepare").await.unwrap();
+    guide.check(ACCOUNT).await.unwrap();
+    let printed = guide.run_section(heading).await.unwrap();
+    assert!(printed.contains("nonce any-wallet"), "the container did not answer:\n{printed}");
+}
+
+/// Makes and closes two leases, which are paid in the market's test dollar `symbol`.
+pub(crate) async fn rent_with_cast_and_viem(network: &Network, symbol: &str) {
+    let abis = tempfile::tempdir().unwrap();
+    let written = Command::new(repo_root().unwrap().join("tools/abi")).arg(abis.path()).status();
+    assert!(written.unwrap().success());
+    tokio::join!(
+        rent(network, symbol, abis.path(), "With cast"),
+        rent(network, symbol, abis.path(), "With viem")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cast_and_viem_rent_a_container_as_the_page_says() {
-    let abis = tempfile::tempdir().unwrap();
-    let abis = abis.path().to_str().unwrap();
-    assert!(Command::new(repo_root().unwrap().join("tools/abi")).arg(abis).status().unwrap().success());
     let market = Market::open().await.unwrap();
-    let (cast, viem) = (page(&market, abis), page(&market, abis));
-    std::fs::write(viem.folder().join("rent.mjs"), viem.section("With viem", "js").unwrap()).unwrap();
 
-    let outputs = tokio::join!(follow(cast, "With cast"), follow(viem, "With viem"));
+    rent_with_cast_and_viem(&market.network, "DUSD").await;
 
-    for output in [outputs.0, outputs.1] {
-        assert!(output.contains("nonce any-wallet"), "the container did not answer:\n{output}");
-    }
     for lease in [1, 2] {
         market.until_state(lease, LeaseState::Closed).await.unwrap();
         market.until_removed(lease).await.unwrap();
