@@ -25,7 +25,7 @@ async fn a_contract_gets_prices_and_a_liar_is_unpaid_and_slashed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_of_the_guide_calls_repairs_and_closes() {
+async fn the_guide_works_as_written() {
     let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
     let mut guide = Guide::open("docs/guides/functions.md").unwrap();
     guide.use_home(net.owner.home());
@@ -37,6 +37,7 @@ async fn a_reader_of_the_guide_calls_repairs_and_closes() {
     std::fs::write(project.join("function.wasm"), hello_wasm().unwrap()).unwrap();
     net.deploy(&project).await.unwrap();
 
+    guide.hold_fixed_ports().await.unwrap();
     let printed = guide.run_all().await.unwrap_or_else(|error| panic!("{}\n{error:#}", net.logs()));
     for expected in ["Hello, Grace!", "Hello, Linus!", "\n777", " of 4 nodes agree"] {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
