@@ -44,6 +44,7 @@ async fn a_provider_joins_the_devnet_and_earns_as_written() {
     let earnings: Vec<serde_json::Value> = serde_json::from_str(&earnings).unwrap();
     assert!(earnings.iter().any(|token| token["symbol"] == "DUSD" && token["net"] != "0"), "{earnings:?}");
     guide.run_all().await.unwrap();
+    guide.check(UNINSTALL).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -274,6 +274,7 @@ async fn wrong_input_writes_no_configuration_and_sends_nothing() {
     for (daemon, options, expected) in [
         ("provider", ["--set", "public.tokens=['USDC']"], "SPON, DUSD"),
         ("provider", ["--set", "offer.memroy=1Gi"], "memroy"),
+        ("provider", ["--set", "runtime.docker=/nowhere/docker.sock"], "cannot ask Docker"),
         ("provider", ["--domain", "No Name"], "public.domain"),
         ("matchmaker", ["--set", "keeper.jitter_ms=soon"], "jitter_ms"),
         ("slark", ["--set", "nonsense"], "section.key=value"),

@@ -3,9 +3,11 @@
 #[cfg(test)]
 mod tests;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use iono_client::token::Tokens;
 use iono_host::config::{Config, Engine, Role};
+use iono_host::engine;
+use iono_runtime::Runtime as _;
 use iono_setup::{Draft, Setup, network};
 use url::Host;
 
@@ -34,7 +36,8 @@ pub(super) async fn complete(setup: &Setup, draft: &mut Draft) -> Result<()> {
 
     // A cluster grows and shrinks, so its offer is left to the daemon.
     if config.runtime.engine == Engine::Docker {
-        suggest_offer(setup, &config, draft).await?;
+        suggest_storage_path(&config, draft).await?;
+        suggest_offer(setup, &parse(draft)?, draft).await?;
     }
     parse(draft).map(drop)
 }
@@ -96,6 +99,20 @@ fn enabled_tokens(market: &Tokens) -> Vec<String> {
             },
         )
         .collect()
+}
+
+/// Docker's data need not be at the usual place. Without Docker's answer the offer would be wrong, so the setup ends.
+async fn suggest_storage_path(config: &Config, draft: &mut Draft) -> Result<()> {
+    let disks = engine::docker_for_inspection(config)?.disks().await;
+    let disks =
+        disks.context("cannot ask Docker; start it, or name its socket with --set runtime.docker=FILE")?;
+    let Some(of_images) = disks.first() else { return Ok(()) };
+    // Only root may look into Docker's own folders.
+    let visible = of_images.path.ancestors().find(|folder| folder.exists());
+    if let Some(folder) = visible.filter(|folder| !folder.starts_with(&config.runtime.storage_path)) {
+        draft.suggest("runtime.storage_path", folder.display().to_string());
+    }
+    Ok(())
 }
 
 /// Writes down what the machine has beyond the reserve, so that the owner sees it and the record does not change with
