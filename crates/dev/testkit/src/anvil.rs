@@ -14,10 +14,10 @@ use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::signers::local::PrivateKeySigner;
 use alloy::transports::http::reqwest::Url;
 use anyhow::{Result, ensure};
+pub use iono_presets::BASE_FEE;
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
-pub use self::base_fee::BASE_FEE;
 use self::base_fee::BaseFeeKeeper;
 use crate::{Daemon, eventually, hardhat, http, paths};
 

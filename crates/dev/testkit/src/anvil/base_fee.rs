@@ -7,12 +7,11 @@ use alloy::providers::ProviderBuilder;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::transports::http::reqwest::Url;
 use anyhow::Result;
+use iono_presets::BASE_FEE;
 use tokio::sync::oneshot;
 
 use crate::http;
 
-/// The base fee of local chains, in wei.
-pub const BASE_FEE: u128 = 1_000_000_000;
 /// Blocks that may be mined before the fee is set again. Senders offer twice the last block's fee, and after more than five
 /// empty blocks that would be less than the next block asks for.
 pub(super) const BLOCKS_AT_ONCE: u64 = 3;

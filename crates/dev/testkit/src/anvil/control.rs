@@ -8,9 +8,10 @@ use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::anvil::ReorgOptions;
 use anyhow::{Context as _, Result, ensure};
+use iono_presets::BASE_FEE;
 use serde_json::{Value, json};
 
-use super::base_fee::{BASE_FEE, BLOCKS_AT_ONCE, BaseFeeKeeper};
+use super::base_fee::{BLOCKS_AT_ONCE, BaseFeeKeeper};
 use super::{Anvil, Process};
 
 /// The most gas that a transaction may have (EIP-7825).
@@ -57,8 +58,7 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn with_fewer_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
-        let interval: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
-        if interval != Some(1) {
+        if self.mining_interval().await? != Some(1) {
             return Ok(work.await);
         }
         self.mine_every(0).await?;
@@ -164,6 +164,26 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer.
     pub async fn reorg(&self, depth: u64) -> Result<()> {
+        let Some(interval) = self.mining_interval().await? else {
+            return self.replace_blocks(depth).await;
+        };
+        // If Anvil mines during a re-org, it loses the states of the new blocks for good.
+        let head_before = self.provider.get_block_number().await?;
+        self.mine_every(0).await?;
+        // Anvil mines one block at a time, so after this one no other is under way.
+        self.mine(1).await?;
+        let added_blocks = self.provider.get_block_number().await? - head_before;
+        self.replace_blocks(depth + added_blocks).await?;
+        self.mine_every(interval).await
+    }
+
+    /// Seconds between blocks, if Anvil mines in intervals of whole seconds.
+    async fn mining_interval(&self) -> Result<Option<u64>> {
+        let seconds: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
+        Ok(seconds.filter(|seconds| *seconds > 0))
+    }
+
+    async fn replace_blocks(&self, depth: u64) -> Result<()> {
         self.provider.anvil_reorg(ReorgOptions { depth, tx_block_pairs: Vec::new() }).await?;
         if self.holds_base_fee() && depth > BLOCKS_AT_ONCE {
             self.hold_base_fee().await?;

@@ -1,65 +1,35 @@
-//! The committed transactions of a default deployment, from which a devnet starts without a Solidity compiler.
-//! `make bindings` records them from the script. Unlike a saved state they can be replayed at any time, so that
-//! every devnet begins in its first era.
+//! Replays the recorded deployment on a test's chain. The test of this file also writes the record.
 
-use std::fs::File;
-
-use alloy::primitives::Address;
 use anyhow::{Context as _, Result};
-use flate2::read::GzDecoder;
 use iono_bindings::AddressBook;
-use serde::{Deserialize, Serialize};
+use iono_presets::deployment::{self, DEPLOYER};
 
-use crate::{Anvil, paths};
-
-/// Relative to the repository's root.
-const FILE: &str = "crates/dev/testkit/deployment.json.gz";
-/// Unix time of the recording, and so the start of its first era.
-const RECORDED_AT: u64 = 1_800_000_000;
-/// The first era starts with the slot of the deployment.
-const SLOT_SECONDS: u64 = 3_600;
-
-#[derive(PartialEq, Serialize, Deserialize)]
-struct Record {
-    book: AddressBook,
-    transactions: Vec<Transaction>,
-}
-
-#[derive(PartialEq, Serialize, Deserialize)]
-struct Transaction {
-    to: Address,
-    /// In hex, as the chain takes it.
-    input: String,
-}
+use crate::Anvil;
 
 /// Deploys the market on a new chain that mines a block for every transaction.
 pub(crate) async fn replay(anvil: &Anvil) -> Result<AddressBook> {
-    let record = load().with_context(|| format!("cannot read {FILE}: `make bindings` writes it"))?;
-    let (from, now) = (anvil.key(0).address(), anvil.now().await?);
-    let [recorded, genesis] = [RECORDED_AT, now - now % SLOT_SECONDS].map(|time| format!("{time:064x}"));
-    for (index, Transaction { to, input }) in record.transactions.into_iter().enumerate() {
-        let input = input.replace(&recorded, &genesis);
-        let sent = anvil.send_unsigned(from, to, alloy::hex::decode(input)?).await;
-        sent.with_context(|| format!("transaction {index} of {FILE} failed: run `make bindings`"))?;
-    }
-    Ok(record.book)
-}
-
-fn load() -> Result<Record> {
-    let file = File::open(paths::repo_root()?.join(FILE))?;
-    Ok(serde_json::from_str(&std::io::read_to_string(GzDecoder::new(file))?)?)
+    let now = anvil.now().await?;
+    let replayed = deployment::replay(now, |to, input| anvil.send_unsigned(DEPLOYER, to, input)).await;
+    replayed.context("cannot deploy the market; if the contracts have changed, run `make bindings`")
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs::File;
+
     use alloy::consensus::Transaction as _;
     use alloy::providers::Provider as _;
     use anyhow::ensure;
     use flate2::Compression;
     use flate2::write::GzEncoder;
+    use iono_presets::deployment::{RECORDED_AT, Record, SLOT_SECONDS, Transaction};
 
     use super::*;
     use crate::deployment::script;
+    use crate::paths;
+
+    /// Relative to the repository's root.
+    const FILE: &str = "crates/devnet/presets/deployment.json.gz";
 
     /// All transactions of a chain. Its random id is left out.
     async fn read_chain(anvil: &Anvil, book: AddressBook) -> Result<Record> {
@@ -87,6 +57,8 @@ mod tests {
             let mut file = GzEncoder::new(File::create(paths::repo_root()?.join(FILE))?, Compression::best());
             serde_json::to_writer_pretty(&mut file, &record)?;
             file.finish()?;
+            // This program contains the former record, so only the next build can replay the new one.
+            return Ok(());
         }
         // On another day, and in the middle of a slot.
         let time = RECORDED_AT + 1_001 * SLOT_SECONDS + 1_900;

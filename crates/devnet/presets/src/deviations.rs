@@ -8,13 +8,13 @@ use crate::program::{Program, Setup};
 
 /// Seconds between two blocks.
 pub const BLOCK_SECONDS: u64 = 1;
-/// Blocks in which providers can bid for an order in tests.
+/// Blocks in which providers can bid for an order, on the devnet and in tests.
 pub const BID_BLOCKS: u8 = 5;
 /// The same if a provider runs on the test cluster.
 pub const CLUSTER_BID_BLOCKS: u8 = 15;
 /// Dollars that a holder asks for a terabyte and 30 days.
 pub const STORAGE_PRICE: &str = "40000";
-/// Seconds between the devnet's audits and rounds of rent, and after which it replaces a silent holder.
+/// Seconds between the devnet's audits, and between its rounds of rent.
 pub const DEVNET_STORAGE_SECONDS: u64 = 60;
 /// How long a gateway waits for a light node before it pauses its leases, in the tests of `fizz`.
 pub const LIGHT_NODE_PAUSE_AFTER: &str = "3s";
@@ -54,9 +54,12 @@ pub enum Subject {
 #[must_use]
 #[expect(clippy::too_many_lines, reason = "the list is meant to stand in one place")]
 pub fn all() -> Vec<Deviation> {
-    use Program::{Fizz, Holder, Indexer, Matchmaker, Provider, Slark};
+    use Program::{Exit, Fizz, Holder, Indexer, Matchmaker, Provider, Slark};
     const HOSTS: &[Program] = &[Provider, Fizz];
-    const EVERYWHERE: &[Setup] = &[Setup::Network, Setup::SingleDaemon];
+    const EVERYWHERE: &[Setup] = &[Setup::Devnet, Setup::Network, Setup::SingleDaemon];
+    const WITH_DEVNET: &[Setup] = &[Setup::Devnet, Setup::Network];
+    const ON_DEVNET: &[Setup] = &[Setup::Devnet];
+    const IN_TESTS: &[Setup] = &[Setup::Network, Setup::SingleDaemon];
     const IN_NETWORKS: &[Setup] = &[Setup::Network];
     const ALONE: &[Setup] = &[Setup::SingleDaemon];
 
@@ -75,17 +78,23 @@ pub fn all() -> Vec<Deviation> {
         value: value.to_string(),
         reason,
     };
+    let storage_seconds = DEVNET_STORAGE_SECONDS.to_string();
     vec![
         other("seconds between blocks", &BLOCK_SECONDS, SHORTER_TIME),
+        other(
+            "seconds between blocks of a devnet that nobody uses",
+            &"5 to 15",
+            "Anvil keeps every block in memory, and each save writes them all",
+        ),
         other(
             "base fee of a chain that mines a block for each transaction",
             &"falls from 1 gwei",
             "Anvil lowers it with each block, faster than it can be set again; such a chain serves tests of single rules",
         ),
         other(
-            "blocks for bids in tests",
+            "blocks for bids on the devnet and in tests",
             &BID_BLOCKS,
-            "beside other tests a provider can miss two blocks of a second",
+            "on a busy machine a provider can miss two blocks of a second",
         ),
         other(
             "blocks for bids on Kubernetes",
@@ -100,23 +109,17 @@ pub fn all() -> Vec<Deviation> {
             "these tests mine each block when they need it",
         ),
         setting(&[Matchmaker], ALONE, "chain.finality_depth", "6", SHORTER_TIME),
-        setting(HOSTS, IN_NETWORKS, "bidding.max_clock_skew", "'30d'", "the chain's clock is moved by days"),
+        setting(HOSTS, WITH_DEVNET, "bidding.max_clock_skew", "'30d'", "the chain's clock is moved by days"),
         setting(&[Provider], ALONE, "leases.reconcile_every", "'1s'", SHORTER_TIME),
         setting(&[Fizz], EVERYWHERE, "leases.reconcile_every", "'1s'", SHORTER_TIME),
-        setting(HOSTS, IN_NETWORKS, "reserve.cpu", "'0.05'", SHARED_MACHINE),
+        setting(HOSTS, WITH_DEVNET, "reserve.cpu", "'0.05'", SHARED_MACHINE),
         setting(HOSTS, ALONE, "reserve.cpu", "'0'", SHARED_MACHINE),
         setting(HOSTS, EVERYWHERE, "reserve.memory", "'256Mi'", SHARED_MACHINE),
         setting(HOSTS, EVERYWHERE, "reserve.storage", "'1Gi'", SHARED_MACHINE),
-        setting(
-            HOSTS,
-            EVERYWHERE,
-            "prices.storage",
-            "{ hdd = 0.0001, ssd = 0.0001, nvme = 0.0001 }",
-            ANY_DISK,
-        ),
+        setting(HOSTS, IN_TESTS, "prices.storage", "{ hdd = 0.0001, ssd = 0.0001, nvme = 0.0001 }", ANY_DISK),
         setting(
             &[Provider],
-            IN_NETWORKS,
+            WITH_DEVNET,
             "public.compute",
             "'basic'",
             "measuring it takes seconds of a core at each start",
@@ -131,9 +134,9 @@ pub fn all() -> Vec<Deviation> {
         ),
         setting(&[Indexer], IN_NETWORKS, "indexer.heartbeat_seconds", "1", SHORTER_TIME),
         setting(&[Indexer], IN_NETWORKS, "indexer.audit_seconds", "3", SHORTER_TIME),
-        setting(&[Indexer], IN_NETWORKS, "indexer.private_addresses", "true", LOOPBACK),
+        setting(&[Indexer], WITH_DEVNET, "indexer.private_addresses", "true", LOOPBACK),
         setting(&[Holder], IN_NETWORKS, "storage.round_seconds", "3", SHORTER_TIME),
-        setting(&[Holder], IN_NETWORKS, "storage.private_addresses", "true", LOOPBACK),
+        setting(&[Holder], WITH_DEVNET, "storage.private_addresses", "true", LOOPBACK),
         setting(&[Holder], IN_NETWORKS, "storage.reserve_mib", "16", "tests give holders small file systems"),
         setting(
             &[Holder],
@@ -142,10 +145,14 @@ pub fn all() -> Vec<Deviation> {
             STORAGE_PRICE,
             "megabytes have to cost what terabytes do",
         ),
-        other(
-            "seconds between audits in the devnet, whose holders ask the shipped price",
-            &DEVNET_STORAGE_SECONDS,
-            SHORTER_TIME,
+        setting(&[Indexer], ON_DEVNET, "indexer.audit_seconds", &storage_seconds, SHORTER_TIME),
+        setting(&[Holder], ON_DEVNET, "storage.round_seconds", &storage_seconds, SHORTER_TIME),
+        setting(
+            &[Exit],
+            ON_DEVNET,
+            "exit.tunnels",
+            "false",
+            "WireGuard and OpenVPN need root and a second machine",
         ),
         other("`subnet.pause_after` in the tests of light nodes", &LIGHT_NODE_PAUSE_AFTER, SHORTER_TIME),
         other(

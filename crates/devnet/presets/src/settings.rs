@@ -1,4 +1,4 @@
-//! The configuration of a daemon under test: the shipped file, the listed [deviations], and what the caller sets.
+//! The configuration of a daemon on a local network: the shipped file, the listed [deviations], and what the caller sets.
 
 use std::path::Path;
 
@@ -50,12 +50,20 @@ impl Settings {
         Ok(self)
     }
 
+    /// The content of the file.
+    ///
+    /// # Errors
+    /// When a value cannot be written in TOML.
+    pub fn to_toml(&self) -> Result<String> {
+        Ok(toml::to_string(&self.0)?)
+    }
+
     /// Writes the file.
     ///
     /// # Errors
     /// When it cannot be written.
     pub fn write(&self, file: &Path) -> Result<()> {
-        let text = toml::to_string(&self.0)?;
+        let text = self.to_toml()?;
         std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))
     }
 }
@@ -70,7 +78,6 @@ fn merge(into: &mut Table, from: Table) {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
 

@@ -1,4 +1,4 @@
-//! The daemons that tests start, and their shipped configuration files.
+//! The daemons of local networks, and their shipped configuration files.
 
 /// A daemon that is shipped with a configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,7 +22,9 @@ pub enum Program {
 /// What a daemon is started for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Setup {
-    /// A whole network: the devnet, the demo, or an end-to-end test.
+    /// `iono devnet`.
+    Devnet,
+    /// A whole network in the demo or in an end-to-end test.
     Network,
     /// A test of this daemon, which plays the other parties itself.
     SingleDaemon,

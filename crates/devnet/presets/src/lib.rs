@@ -1,0 +1,13 @@
+//! What every local network starts from, be it `iono devnet`, the demo or a test: the recorded deployment of the
+//! contracts, the shipped configuration files, and the list of [`deviations`] from those files.
+
+pub mod deployment;
+pub mod deviations;
+mod program;
+mod settings;
+
+pub use program::{Program, Setup};
+pub use settings::Settings;
+
+/// The base fee of local chains, in wei.
+pub const BASE_FEE: u128 = 1_000_000_000;
