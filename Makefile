@@ -14,7 +14,7 @@ build: setup ## Build contracts and binaries
 demo: ## Rent containers on this machine; STAGES=rent chooses a stage, KEEP=1 leaves the network running
 	@tools/demo
 
-devnet: ## Start a chain, a matchmaker, a provider and a tenant, and print how to use them; SERVICES=storage, functions, vpn or economy adds that
+devnet: ## Build iono and its daemons, and run `iono devnet`; SERVICES=storage,functions,vpn adds any of these
 	@tools/devnet
 
 check: ## Linters, and the tests of changed crates and their dependants; BASE=COMMIT says since when

@@ -31,8 +31,7 @@ profiles:
     anywhere:
       pricing:
         hello:
-          token: SPON
-          amount: 0.5 # whole tokens per hour and replica, at most
+          amount: 0.5 # dollars per hour and replica, at most
 
 deployment:
   hello:

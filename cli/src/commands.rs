@@ -51,7 +51,7 @@ mod usage;
 mod vpn;
 mod wallet;
 
-#[cfg(feature = "portal")]
+#[cfg(any(feature = "devnet", feature = "portal"))]
 pub(crate) use self::deploy::wait_for_signal;
 use crate::args::Command;
 use crate::context::Context;

@@ -13,7 +13,7 @@ use tokio::sync::OnceCell;
 use url::Url;
 
 use crate::args::Global;
-use crate::home::{Config, Home};
+use crate::home::{Config, Home, NetworkChoice};
 use crate::keys::{self, KeyFile};
 use crate::output::Output;
 
@@ -49,13 +49,15 @@ impl Context {
     }
 
     fn load(global: Global, account: Option<Arc<dyn Account>>, output: Output) -> Result<Self> {
-        let home = Home::find(global.home.as_deref())?;
+        let home = Home::find(global.home.as_deref())?.for_network(network_choice(&global)?)?;
         let config = home.config()?;
+        // The key of the devnet's tenant has a passphrase of its own, whichever the user has for other keys.
+        let devnet_passphrase = home.devnet_passphrase().filter(|_| global.key.is_none());
         let key = Arc::new(ChosenKey {
             home: home.clone(),
             name: global.key.clone(),
             configured: config.keystore.clone(),
-            passphrase_file: global.passphrase_file.clone(),
+            passphrase_file: devnet_passphrase.or_else(|| global.passphrase_file.clone()),
             max_tip_gwei: global.max_tip_gwei,
             unlocked: OnceCell::new(),
             account: OnceCell::new_with(account),
@@ -75,11 +77,19 @@ impl Context {
 
     /// A client's builder as options and configuration say, without an account.
     pub(crate) fn builder(&self) -> Result<ClientBuilder> {
+        #[cfg(feature = "devnet")]
+        if self.home.is_on_devnet() && !self.home.devnet().is_running() {
+            return Err(
+                Error::new(ErrorKind::Rpc, "the devnet is not running").hint("`iono devnet` starts it again")
+            );
+        }
         let urls = self.rpc();
         let Some(book) = self.address_book().filter(|_| !urls.is_empty()) else {
             let missing = if urls.is_empty() { "no RPC" } else { "no address book" };
             return Err(Error::new(ErrorKind::Setup, format!("{missing} is configured"))
-                .hint("run `iono init --rpc URL --address-book FILE` first"));
+                .hint(
+                "`iono devnet` starts a network on this machine; `iono init --rpc URL --address-book FILE` joins another one",
+            ));
         };
         let mut builder = Client::builder(urls.to_vec(), load_book(book)?)
             .store(self.home.store())
@@ -165,6 +175,17 @@ impl Context {
     /// The address of the account; needs the passphrase only when the key file does not contain the address.
     pub(crate) async fn address(&self) -> Result<Address> {
         self.key.address().await
+    }
+}
+
+fn network_choice(global: &Global) -> Result<NetworkChoice> {
+    let names_network = !global.rpc.is_empty() || global.address_book.is_some();
+    match (global.devnet, names_network) {
+        (true, true) => Err(Error::new(ErrorKind::Usage, "--devnet has its own RPC and address book")
+            .hint("leave out either --devnet (and IONO_DEVNET), or --rpc and --address-book")),
+        (true, false) => Ok(NetworkChoice::Devnet),
+        (false, true) => Ok(NetworkChoice::Named),
+        (false, false) => Ok(NetworkChoice::None),
     }
 }
 

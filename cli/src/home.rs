@@ -1,5 +1,7 @@
-//! IONO_HOME: configuration, keystore, client certificates, manifests of leases. Only the keys cannot be
-//! recovered: everything else can be read again from the chain and the providers.
+//! IONO_HOME: configuration, keystore, client certificates, and the records of leases, jobs, vaults and passes.
+//!
+//! On a devnet, the configuration and all records are those of its tenant, which are deleted with the devnet. The
+//! keystore is always the user's own, so that no key of theirs goes with it.
 
 use std::path::{Path, PathBuf};
 
@@ -32,7 +34,29 @@ pub(crate) struct Config {
 /// The folder and the paths of the files in it.
 #[derive(Debug, Clone)]
 pub(crate) struct Home {
+    /// The folder of the configuration and the records: the user's own, or that of the devnet's tenant.
     root: PathBuf,
+    /// The folder that the user has named, or the default one.
+    own_root: PathBuf,
+}
+
+/// What a command's options say about the network to use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NetworkChoice {
+    /// `--devnet`.
+    Devnet,
+    /// `--rpc` or `--address-book`.
+    Named,
+    None,
+}
+
+/// A devnet never takes over from a configuration unless it is asked for.
+fn uses_devnet(choice: NetworkChoice, has_configuration: bool, has_devnet: bool) -> bool {
+    match choice {
+        NetworkChoice::Devnet => true,
+        NetworkChoice::Named => false,
+        NetworkChoice::None => has_devnet && !has_configuration,
+    }
 }
 
 impl Home {
@@ -51,10 +75,52 @@ impl Home {
                 .join("iono")
             }
         };
-        Ok(Self { root: std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")? })
+        let root = std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")?;
+        Ok(Self { own_root: root.clone(), root })
     }
 
-    #[cfg(any(feature = "portal", feature = "ssh", feature = "storage", feature = "vpn"))]
+    /// Turns to the devnet's tenant if the command is meant for the devnet.
+    pub(crate) fn for_network(self, choice: NetworkChoice) -> Result<Self> {
+        let tenant_home = self.devnet_tenant();
+        if !uses_devnet(choice, self.config_file().exists(), tenant_home.is_some()) {
+            return Ok(self);
+        }
+        let Some(root) = tenant_home else {
+            return Err(
+                Error::new(ErrorKind::Setup, "there is no devnet yet").hint("`iono devnet` starts one")
+            );
+        };
+        Ok(Self { root, ..self })
+    }
+
+    #[cfg(feature = "devnet")]
+    pub(crate) fn devnet(&self) -> iono_devnet::Devnet {
+        iono_devnet::Devnet::in_home(&self.own_root)
+    }
+
+    fn devnet_tenant(&self) -> Option<PathBuf> {
+        cfg_select! {
+            feature = "devnet" => self.devnet().tenant_home(),
+            _ => None,
+        }
+    }
+
+    /// Whether the configuration and the records are those of the devnet's tenant.
+    pub(crate) fn is_on_devnet(&self) -> bool {
+        self.root != self.own_root
+    }
+
+    /// The file with the passphrase of the key that the devnet has made for its tenant.
+    pub(crate) fn devnet_passphrase(&self) -> Option<PathBuf> {
+        self.is_on_devnet().then(|| self.root.join("passphrase"))
+    }
+
+    #[cfg(feature = "ssh")]
+    pub(crate) fn own_root(&self) -> &Path {
+        &self.own_root
+    }
+
+    #[cfg(any(feature = "portal", feature = "storage", feature = "vpn"))]
     pub(crate) fn root(&self) -> &Path {
         &self.root
     }
@@ -74,11 +140,11 @@ impl Home {
     }
 
     pub(crate) fn keystore(&self) -> PathBuf {
-        self.root.join("keystore")
+        self.own_root.join("keystore")
     }
 
     pub(crate) fn passphrase(&self) -> PathBuf {
-        self.root.join("passphrase")
+        self.own_root.join("passphrase")
     }
 
     /// Client certificates and manifests of leases.
@@ -144,6 +210,21 @@ mod tests {
         };
         home.save(&config).unwrap();
         assert_eq!(home.config().unwrap(), config);
+    }
+
+    #[test]
+    fn the_devnet_is_used_when_it_is_asked_for_or_nothing_else_is_known() {
+        // The choice, whether there is a configuration, whether there is a devnet, and whether it is used.
+        let cases = [
+            (NetworkChoice::None, false, true, true),
+            (NetworkChoice::None, true, true, false),
+            (NetworkChoice::None, false, false, false),
+            (NetworkChoice::Named, false, true, false),
+            (NetworkChoice::Devnet, true, true, true),
+        ];
+        for (choice, has_configuration, has_devnet, expected) in cases {
+            assert_eq!(uses_devnet(choice, has_configuration, has_devnet), expected, "{choice:?}");
+        }
     }
 
     #[test]

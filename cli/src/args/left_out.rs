@@ -10,7 +10,8 @@ struct Optional {
     network: &'static str,
 }
 
-const OPTIONAL: [Optional; 4] = [
+const OPTIONAL: [Optional; 5] = [
+    Optional { commands: &["devnet"], network: "make devnet" },
     Optional { commands: &["run", "jobs", "template", "portal", "serve", "ssh"], network: "make devnet" },
     Optional { commands: &["storage"], network: "make devnet SERVICES=storage" },
     Optional { commands: &["fn", "db"], network: "make devnet SERVICES=functions" },

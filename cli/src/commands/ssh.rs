@@ -68,7 +68,7 @@ fn host(context: &Context, args: &Ssh, service: &str) -> Result<Host> {
     let options = [
         ("service", Some(service.to_owned())),
         ("replica", replica.clone()),
-        ("home", Some(text(context.home.root()))),
+        ("home", Some(text(context.home.own_root()))),
         ("address-book", global.address_book.as_deref().map(text)),
         ("key", global.key.clone()),
         ("passphrase-file", global.passphrase_file.as_deref().map(text)),
@@ -77,6 +77,9 @@ fn host(context: &Context, args: &Ssh, service: &str) -> Result<Host> {
     let mut proxy_command =
         vec![text(&program), "ssh".into(), args.lease.to_string(), "--stdio".into(), "-q".into()];
     proxy_command.extend(options.filter_map(|(name, value)| Some(format!("--{name}={}", value?))));
+    if context.home.is_on_devnet() {
+        proxy_command.push("--devnet".into());
+    }
     let parts = [Some(format!("iono-{}", args.lease)), args.place.service.clone(), replica];
     let name = parts.into_iter().flatten().collect::<Vec<_>>().join("-");
     Ok(Host { name, user: args.user.clone(), proxy_command })

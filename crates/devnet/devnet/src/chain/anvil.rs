@@ -1,0 +1,85 @@
+//! Anvil's process.
+
+use std::time::{Duration, Instant};
+
+use alloy::providers::Provider as _;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_time::Periodic;
+use tokio::process::Child;
+
+use super::rpc::Rpc;
+use crate::folder::Folder;
+use crate::ports::CHAIN_PORT;
+use crate::process::Process;
+use crate::state::State;
+use crate::status::StatusFile;
+use crate::{logs, programs};
+
+const NAME: &str = "anvil";
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const PROBE_PAUSE: Duration = Duration::from_millis(50);
+/// Like a public endpoint, Anvil answers for the state of recent blocks only. Otherwise it writes gigabytes of older
+/// states to the disk.
+const BLOCKS_WITH_STATE: u32 = 256;
+
+/// It is killed when this is dropped.
+pub(crate) struct Anvil {
+    child: Child,
+    folder: Folder,
+    pub(crate) rpc: Rpc,
+}
+
+impl Anvil {
+    /// Starts an empty chain that mines a block for each transaction.
+    pub(crate) async fn start(folder: &Folder, state: &State, status: &StatusFile) -> Result<Self> {
+        let mut command = programs::command(NAME)?;
+        command
+            .args(["--host", "127.0.0.1"])
+            .args(["--port", &CHAIN_PORT.to_string()])
+            .args(["--chain-id", &state.chain_id.to_string()])
+            .args(["--timestamp", &state.genesis_time.to_string()])
+            .args(["--prune-history", &BLOCKS_WITH_STATE.to_string()])
+            // The saved chain is loaded by one large request.
+            .arg("--no-request-size-limit")
+            // It would log every request of every daemon.
+            .arg("--quiet")
+            .stdout(logs::append_to(folder, NAME)?)
+            .stderr(logs::append_to(folder, NAME)?);
+        let child = command.spawn().or_fail(ErrorKind::Setup, "cannot start Anvil")?;
+        status.update(|status| status.anvil = child.id().and_then(Process::find));
+
+        let mut anvil = Self { child, folder: folder.clone(), rpc: Rpc::new()? };
+        anvil.wait_until_it_answers(state.chain_id).await?;
+        Ok(anvil)
+    }
+
+    /// Another program may have taken the port a moment ago. Only the chain id shows that the answer is this Anvil's.
+    async fn wait_until_it_answers(&mut self, chain_id: u64) -> Result<()> {
+        let start = Instant::now();
+        let mut probes = Periodic::starting_now(PROBE_PAUSE);
+        while probes.next().await {
+            let answer = tokio::time::timeout(START_TIMEOUT, self.rpc.anvil.get_chain_id()).await;
+            if matches!(answer, Ok(Ok(answered_id)) if answered_id == chain_id) {
+                break;
+            }
+            let has_ended = !matches!(self.child.try_wait(), Ok(None));
+            if has_ended || start.elapsed() > START_TIMEOUT {
+                return Err(logs::error_with_log(&self.folder, NAME, "Anvil does not start:")
+                    .hint("the devnet needs the Anvil of Foundry 1.7 or later; `foundryup` updates it"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns when Anvil has ended by itself.
+    pub(crate) async fn ended(&mut self) -> Error {
+        let _ = self.child.wait().await;
+        logs::error_with_log(&self.folder, NAME, "Anvil has ended")
+            .hint("`iono devnet` goes on from the saved chain")
+    }
+
+    /// Returns when its port is free.
+    pub(crate) async fn kill(mut self) {
+        let _ = self.child.kill().await;
+    }
+}

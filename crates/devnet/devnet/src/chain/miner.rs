@@ -1,0 +1,107 @@
+//! Makes the chain's blocks, and saves and restores the chain.
+//!
+//! Anvil can do both by itself, but then its base fee falls with every empty block, and a kill in the middle of a save
+//! destroys the only copy.
+
+use std::convert::Infallible;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use alloy::providers::Provider as _;
+use alloy::providers::ext::AnvilApi as _;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_presets::BASE_FEE;
+use iono_presets::deviations::BLOCK_SECONDS;
+use serde_json::Value;
+use tokio::time::MissedTickBehavior;
+
+use super::rpc::{Rpc, answered};
+use super::schedule::{MAX_UNSAVED_BLOCKS, Schedule};
+use crate::status::log;
+
+pub(crate) struct Miner {
+    rpc: Rpc,
+    file: PathBuf,
+}
+
+impl Miner {
+    pub(crate) fn new(rpc: Rpc, file: PathBuf) -> Self {
+        Self { rpc, file }
+    }
+
+    /// Loads the saved chain into a new Anvil, and moves its clock to the present.
+    pub(crate) async fn restore(&self) -> Result<()> {
+        let saved = std::fs::read(&self.file);
+        let saved = saved.or_fail(ErrorKind::Setup, format_args!("cannot read {}", self.file.display()))?;
+        if !matches!(self.rpc.anvil.anvil_load_state(saved.into()).await, Ok(true)) {
+            let message = format!(
+                "Anvil cannot load {}: it is damaged, or another version saved it",
+                self.file.display()
+            );
+            return Err(Error::new(ErrorKind::Setup, message)
+                .hint("`iono devnet --fresh` replaces this devnet by a new one"));
+        }
+        // The user may have moved the chain's clock into the future, and it cannot go back.
+        let next_time = iono_time::unix_now().max(self.rpc.now().await? + 1);
+        answered(self.rpc.anvil.anvil_set_next_block_timestamp(next_time).await)?;
+
+        // After a kill, daemons have seen blocks that were not saved. They take a shorter chain for a node that is
+        // late, and notice the loss only when the chain has grown past what they saw.
+        for _ in 0..=MAX_UNSAVED_BLOCKS {
+            self.mine_block().await?;
+        }
+        Ok(())
+    }
+
+    /// Takes over from Anvil, which until now has mined a block for each transaction.
+    pub(crate) async fn take_over(&self) -> Result<()> {
+        answered(self.rpc.anvil.anvil_set_auto_mine(false).await)?;
+        // Senders take their offer from the last block, so that one must have the right base fee too.
+        self.mine_block().await?;
+        self.save().await
+    }
+
+    /// Mines until a request to Anvil fails.
+    pub(crate) async fn mine(&self) -> Result<Infallible> {
+        let mut schedule = Schedule::default();
+        // An interval keeps the time between blocks the same, however long the work on one takes.
+        let mut seconds = tokio::time::interval(Duration::from_secs(BLOCK_SECONDS));
+        seconds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            seconds.tick().await;
+            if !schedule.next_second(self.has_waiting_transaction().await?) {
+                continue;
+            }
+            self.mine_block().await?;
+            schedule.note_block(self.last_block_has_transaction().await?);
+            if schedule.is_save_due() {
+                match self.save().await {
+                    Ok(()) => schedule.note_save(),
+                    // The chain lives on in memory, and may be saved once the disk has room again.
+                    Err(error) => log(&error.message),
+                }
+            }
+        }
+    }
+
+    pub(crate) async fn save(&self) -> Result<()> {
+        let compressed = answered(self.rpc.anvil.anvil_dump_state().await)?;
+        let written = iono_files::replace(&self.file, iono_files::OWNER_ONLY, &compressed);
+        written.or_fail(ErrorKind::Setup, format_args!("cannot save the chain in {}", self.file.display()))
+    }
+
+    async fn mine_block(&self) -> Result<()> {
+        answered(self.rpc.anvil.anvil_set_next_block_base_fee_per_gas(BASE_FEE).await)?;
+        answered(self.rpc.anvil.evm_mine(None).await).map(drop)
+    }
+
+    async fn has_waiting_transaction(&self) -> Result<bool> {
+        let pool: Value = answered(self.rpc.anvil.raw_request("txpool_status".into(), ()).await)?;
+        Ok(pool["pending"] != "0x0")
+    }
+
+    async fn last_block_has_transaction(&self) -> Result<bool> {
+        let block = answered(self.rpc.anvil.get_block(alloy::eips::BlockId::latest()).await)?;
+        Ok(block.is_some_and(|block| !block.transactions.is_empty()))
+    }
+}

@@ -1,0 +1,68 @@
+//! A daemon whose configuration file is written.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_presets::Program;
+use serde_json::Value;
+use tokio::process::Command;
+
+use crate::programs;
+
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Daemon {
+    pub(crate) program: Program,
+    /// The name of its folder and its log, such as `provider-1`.
+    pub(crate) name: String,
+    pub(crate) config_file: PathBuf,
+    /// The content of that file. A running daemon is restarted when it changes.
+    pub(crate) config: String,
+    pub(crate) telemetry_port: u16,
+}
+
+impl Daemon {
+    /// Runs one of its commands, and returns the JSON that it prints.
+    pub(crate) async fn command(&self, arguments: &[&str]) -> Result<Value> {
+        let description = format!("{} {}", self.program.name(), arguments.first().unwrap_or(&""));
+        let printed = programs::output(self.prepare(arguments)?.arg("--json"), &description).await?;
+        serde_json::from_str(&printed).or_hint(
+            ErrorKind::Setup,
+            format_args!("`{description}` has printed no JSON"),
+            "install the same release of it as of `iono`",
+        )
+    }
+
+    pub(crate) fn prepare(&self, arguments: &[&str]) -> Result<Command> {
+        let mut command = programs::command(self.program.name())?;
+        command.arg("--config").arg(&self.config_file).args(arguments);
+        Ok(command)
+    }
+
+    pub(crate) fn ready_url(&self) -> String {
+        format!("http://127.0.0.1:{}/readyz", self.telemetry_port)
+    }
+}
+
+/// A client for plain HTTP on this machine. It ignores the user's proxy, and does not read the system's certificates.
+pub(crate) fn local_client() -> Result<reqwest::Client> {
+    let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build();
+    client.or_fail(ErrorKind::Failed, "cannot prepare a client for HTTP")
+}
+
+/// Asks a daemon whether it is ready. The error says why it is not.
+pub(crate) async fn probe(client: &reqwest::Client, ready_url: &str) -> Result<(), String> {
+    let Ok(response) = client.get(ready_url).timeout(PROBE_TIMEOUT).send().await else {
+        return Err("it does not answer".to_owned());
+    };
+    if response.status().is_success() {
+        return Ok(());
+    }
+    let report: Value = response.json().await.unwrap_or_default();
+    let checks = report["checks"].as_object().into_iter().flatten();
+    let reasons: Vec<String> =
+        checks.filter_map(|(name, check)| Some(format!("{name}: {}", check["reason"].as_str()?))).collect();
+    Err(reasons.join("; "))
+}

@@ -1,0 +1,270 @@
+//! What the commands do: start, stop, delete and describe the devnet of a home.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use futures::future::join_all;
+use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_time::Periodic;
+
+use crate::containers::Containers;
+use crate::folder::{self, Folder};
+use crate::image::IMAGE;
+use crate::logs::{self, Logs};
+use crate::request::{Request, Services};
+use crate::role::SUPERVISOR_NAME;
+use crate::running_daemons::STOP_PATIENCE;
+use crate::state::State;
+use crate::status::Status;
+use crate::summary::Summary;
+use crate::{json_file, machine, ports, services, tenant};
+
+const POLL_PAUSE: Duration = Duration::from_millis(100);
+/// The supervisor has to save a chain that may be long, and to stop the daemons.
+const SUPERVISOR_STOP_PATIENCE: Duration = Duration::from_secs(180);
+
+/// What a user who waits for a command should know.
+#[derive(Debug, Clone, Copy)]
+pub enum Progress<'a> {
+    /// This step has begun.
+    Step(&'a str),
+    /// This will work less well than on a real network.
+    Warning(&'a str),
+}
+
+/// The devnet of one home of `iono`. It need not exist.
+#[derive(Debug, Clone)]
+pub struct Devnet {
+    home: PathBuf,
+    folder: Folder,
+}
+
+impl Devnet {
+    /// The devnet that has, or would have, its folder in this home. The path must be absolute.
+    #[must_use]
+    pub fn in_home(home: &Path) -> Self {
+        Self { home: home.to_owned(), folder: Folder::new(home.join("devnet")) }
+    }
+
+    /// The home of `iono` with the configuration and the key of the funded tenant, if the devnet exists.
+    #[must_use]
+    pub fn tenant_home(&self) -> Option<PathBuf> {
+        tenant::exists(&self.folder).then(|| self.folder.tenant())
+    }
+
+    /// Whether its supervisor runs.
+    #[must_use]
+    pub fn is_running(&self) -> bool {
+        self.folder.is_locked()
+    }
+
+    /// Starts the devnet unless it runs, adds these services to those that it has, and waits until all works.
+    ///
+    /// # Errors
+    /// When the machine lacks something, a port is in use, or a part does not start.
+    pub async fn start(&self, added: &Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let _turn = self.wait_for_turn(progress).await?;
+        let mut services = State::read(&self.folder)?.map(|state| state.services).unwrap_or_default();
+        services.extend(added);
+        check_machine(&services, progress).await?;
+
+        if self.is_running() {
+            let request_id = self.write_request(services)?;
+            return self.wait_for_answer(request_id, progress).await;
+        }
+        self.end_processes().await;
+        if self.folder.state().exists() && !self.folder.saved_chain().exists() {
+            progress(Progress::Step("deleting the rest of a devnet that has no chain"));
+            self.delete_stopped().await?;
+        }
+        self.start_stopped(services, progress).await
+    }
+
+    /// Deletes the devnet, and starts a new one with these services.
+    ///
+    /// # Errors
+    /// As [`Devnet::start`]. If the machine lacks something or the chain's port is in use, nothing is deleted.
+    pub async fn start_fresh(&self, services: &Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let _turn = self.wait_for_turn(progress).await?;
+        check_machine(services, progress).await?;
+        self.end_processes().await;
+        ports::require_free(&BTreeMap::new(), ports::is_free)?;
+        if self.folder.state().exists() {
+            progress(Progress::Step("deleting the former devnet"));
+            self.delete_stopped().await?;
+        }
+        self.start_stopped(services.clone(), progress).await
+    }
+
+    /// Ends its processes and stops the containers of its leases. All its data stays.
+    ///
+    /// # Errors
+    /// When the chain could not be saved, or Docker fails.
+    pub async fn stop(&self, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let _turn = self.wait_for_turn(progress).await?;
+        let was_running = self.is_running();
+        self.end_processes().await;
+        Containers::of(&self.folder).stop().await?;
+        match Status::read(&self.folder).failure {
+            Some(failure) if was_running => Err(failure.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Stops the devnet, and deletes its chain, keys, containers and volumes.
+    ///
+    /// # Errors
+    /// When something cannot be removed. A second call goes on with the rest.
+    pub async fn delete(&self, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let _turn = self.wait_for_turn(progress).await?;
+        self.end_processes().await;
+        self.delete_stopped().await
+    }
+
+    /// Returns when the supervisor has ended.
+    pub async fn ended(&self) {
+        let mut polls = Periodic::starting_now(POLL_PAUSE);
+        while self.is_running() && polls.next().await {}
+    }
+
+    /// Describes the devnet, and asks its daemons whether they are ready.
+    ///
+    /// # Errors
+    /// When there is no devnet.
+    pub async fn summary(&self) -> Result<Summary> {
+        Summary::of(&self.folder).await
+    }
+
+    /// Commands that use the devnet with these services, without the leading `iono`. They expect
+    /// [`manifest`](crate::manifest) in the file `hello.yaml`.
+    ///
+    /// # Errors
+    /// When the services have not been started.
+    pub fn next_steps(&self, services: &Services) -> Result<Vec<String>> {
+        let mut commands = vec!["deploy hello.yaml".to_owned(), format!("run {IMAGE} -- echo hello")];
+        commands.extend(services::next_steps(&self.folder, services)?);
+        Ok(commands)
+    }
+
+    /// Opens the log with this name, or all logs.
+    ///
+    /// # Errors
+    /// When there is no such log.
+    pub fn logs(&self, name: Option<&str>) -> Result<Logs> {
+        Logs::open(&self.folder, name)
+    }
+
+    /// Commands that change the devnet take turns. They lock the home, since the devnet's folder may be deleted.
+    async fn wait_for_turn(&self, progress: &impl Fn(Progress<'_>)) -> Result<File> {
+        files::private_dir(&self.home)?;
+        let cannot_lock = format!("cannot lock {}", self.home.display());
+        let home = File::open(&self.home).or_fail(ErrorKind::Setup, &cannot_lock)?;
+        let turn = if home.try_lock().is_ok() {
+            home
+        } else {
+            progress(Progress::Step("waiting for another `iono devnet` to finish"));
+            let locked = tokio::task::spawn_blocking(move || home.lock().map(|()| home)).await;
+            locked.unwrap_or_else(|panic| Err(panic.into())).or_fail(ErrorKind::Setup, &cannot_lock)?
+        };
+        self.folder.require_own()?;
+        Ok(turn)
+    }
+
+    async fn start_stopped(&self, services: Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let state = State::read(&self.folder)?.unwrap_or_else(State::for_new_devnet);
+        ports::require_free(&state.ports, ports::is_free)?;
+        files::private_dir(self.folder.root())?;
+        state.write(&self.folder)?;
+        folder::remove(&self.folder.status())?;
+        let request_id = self.write_request(services)?;
+        self.spawn_supervisor()?;
+
+        let outcome = self.wait_for_answer(request_id, progress).await;
+        if outcome.is_err() {
+            self.end_processes().await;
+            // The user needs the reason why the start has failed, whatever happens here.
+            let _ = Containers::of(&self.folder).stop().await;
+        }
+        outcome
+    }
+
+    fn write_request(&self, services: Services) -> Result<u64> {
+        let request = Request { id: rand::random(), services };
+        json_file::write(&self.folder.request(), &request)?;
+        Ok(request.id)
+    }
+
+    fn spawn_supervisor(&self) -> Result<()> {
+        let program = std::env::current_exe().or_fail(ErrorKind::Setup, "cannot find this program's path")?;
+        let mut command = tokio::process::Command::new(program);
+        command
+            .arg0(SUPERVISOR_NAME)
+            .current_dir(self.folder.root())
+            // In a group of its own it gets neither this terminal's Ctrl-C nor its hangup.
+            .process_group(0)
+            // It inherits the folder's lock as its input. So there is no moment at which it exists without the lock.
+            .stdin(self.folder.lock()?)
+            .stdout(Stdio::null())
+            .stderr(logs::append_to(&self.folder, logs::SUPERVISOR)?);
+        command.spawn().or_fail(ErrorKind::Setup, "cannot start the devnet's supervisor")?;
+        Ok(())
+    }
+
+    async fn wait_for_answer(&self, request_id: u64, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+        let mut shown_steps = 0;
+        let mut polls = Periodic::starting_now(POLL_PAUSE);
+        while polls.next().await {
+            // This is read first, so that the status of a supervisor that has ended is its last.
+            let is_running = self.is_running();
+            let status = Status::read(&self.folder);
+            if status.answer.request == Some(request_id) {
+                for step in status.answer.steps.iter().skip(shown_steps) {
+                    progress(Progress::Step(step));
+                    shown_steps += 1;
+                }
+                if let Some(outcome) = status.answer.outcome {
+                    return Ok(outcome?);
+                }
+            }
+            if let Some(failure) = status.failure {
+                return Err(failure.into());
+            }
+            if !is_running {
+                break;
+            }
+        }
+        Err(logs::error_with_log(&self.folder, logs::SUPERVISOR, "the devnet was stopped while it started:"))
+    }
+
+    /// Ends the supervisor, and then what it has left behind if it was killed.
+    async fn end_processes(&self) {
+        // A supervisor that has just started holds the lock, but has not named itself yet.
+        let mut polls = Periodic::starting_now(POLL_PAUSE);
+        while self.is_running() && polls.next().await {
+            if let Some(supervisor) = Status::read(&self.folder).supervisor {
+                supervisor.end(SUPERVISOR_STOP_PATIENCE).await;
+            }
+        }
+        let status = Status::read(&self.folder);
+        let daemons = status.daemons.into_values().filter_map(|daemon| daemon.process);
+        let left_behind: Vec<_> = daemons.chain(status.anvil).collect();
+        join_all(left_behind.iter().map(|process| process.end(STOP_PATIENCE))).await;
+    }
+
+    async fn delete_stopped(&self) -> Result<()> {
+        // Without the saved chain the next start finishes an interrupted deletion.
+        folder::remove(&self.folder.saved_chain())?;
+        Containers::of(&self.folder).remove().await?;
+        self.folder.delete()
+    }
+}
+
+async fn check_machine(services: &Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+    for warning in machine::check(services).await? {
+        progress(Progress::Warning(&warning));
+    }
+    Ok(())
+}

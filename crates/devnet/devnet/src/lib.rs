@@ -1,0 +1,42 @@
+//! `iono devnet`: a whole network on one machine, from installed programs. It has a chain, a matchmaker, providers, a
+//! tenant with test money and a small image, and on request storage, functions and a VPN exit.
+//!
+//! Two processes share the work. The command, through [`Devnet`], checks the machine, starts a *supervisor* in the
+//! background, and waits until that reports success. The supervisor runs Anvil and the daemons, mines the blocks, and
+//! saves the chain. It is the same executable under another name: see [`Role`].
+//!
+//! The two talk through files in the devnet's folder. The command writes a request, and the supervisor its status.
+
+mod chain;
+mod containers;
+mod daemon;
+mod devnet;
+mod docker;
+mod folder;
+mod hello_server;
+mod image;
+mod json_file;
+mod keys;
+mod logs;
+mod machine;
+mod network;
+mod ports;
+mod process;
+mod programs;
+mod providers;
+mod request;
+mod role;
+mod running_daemons;
+mod services;
+mod state;
+mod status;
+mod summary;
+mod supervisor;
+mod tenant;
+
+pub use devnet::{Devnet, Progress};
+pub use image::{IMAGE, manifest};
+pub use logs::{LogLine, Logs};
+pub use request::{Service, Services};
+pub use role::Role;
+pub use summary::{DaemonHealth, Health, Summary};

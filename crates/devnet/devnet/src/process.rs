@@ -1,0 +1,69 @@
+//! Names a process so that a later command can find it again, and ends it.
+
+use std::time::{Duration, Instant};
+
+use iono_time::Periodic;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
+
+#[cfg(test)]
+mod tests;
+
+const POLL_PAUSE: Duration = Duration::from_millis(50);
+/// A killed process may still have to finish a write to a slow disk.
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The position of the start time in `/proc/PID/stat`, counted from the state (proc_pid_stat(5): fields 22 and 3).
+const START_TIME_FIELD: usize = 22 - 3;
+
+/// The system gives a process id out again. With the boot and the start time, no signal reaches another process.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Process {
+    pid: u32,
+    boot_id: String,
+    start_ticks: u64,
+}
+
+impl Process {
+    /// Returns `None` if no process with this id runs.
+    pub(crate) fn find(pid: u32) -> Option<Self> {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+        Some(Self { pid, boot_id: boot_id.trim().to_owned(), start_ticks: start_ticks_if_running(&stat)? })
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        Self::find(self.pid).as_ref() == Some(self)
+    }
+
+    /// Asks the process to end, and kills it if it has not after `patience`.
+    pub(crate) async fn end(&self, patience: Duration) {
+        self.signal_and_wait(Signal::SIGTERM, patience).await;
+        self.signal_and_wait(Signal::SIGKILL, KILL_TIMEOUT).await;
+    }
+
+    async fn signal_and_wait(&self, signal: Signal, timeout: Duration) {
+        if !self.is_running() || kill(Pid::from_raw(self.pid.cast_signed()), signal).is_err() {
+            return;
+        }
+        let start = Instant::now();
+        let mut polls = Periodic::starting_now(POLL_PAUSE);
+        while polls.next().await {
+            if !self.is_running() || start.elapsed() > timeout {
+                return;
+            }
+        }
+    }
+}
+
+/// Reads a line of `/proc/PID/stat`. A process that has ended keeps that file until its parent waits for it.
+fn start_ticks_if_running(stat: &str) -> Option<u64> {
+    // The program's name stands in brackets, and may contain any character.
+    let (_, after_name) = stat.rsplit_once(')')?;
+    let fields: Vec<&str> = after_name.split_whitespace().collect();
+    let has_ended = matches!(*fields.first()?, "Z" | "X");
+    if has_ended {
+        return None;
+    }
+    fields.get(START_TIME_FIELD)?.parse().ok()
+}

@@ -1,0 +1,129 @@
+//! The devnet's providers. Each is registered and staked with its own commands, as an owner would do it.
+
+use alloy::primitives::utils::Unit;
+use alloy::primitives::{Address, U256};
+use alloy::sol_types::SolCall as _;
+use iono_bindings::{IERC20, IProviderRegistry, ProfileWord};
+use iono_client::Result;
+use iono_presets::Program;
+use iono_primitives::ProviderId;
+
+use crate::daemon::Daemon;
+use crate::docker::Engine;
+use crate::network::{Network, quoted};
+use crate::{keys, ports};
+
+/// With two providers an order gets competing bids.
+pub(crate) const LEAST_COUNT: u32 = 2;
+const STAKE_SPON: u64 = 1_000;
+/// The second byte of the leases' addresses is one of these many, from [`FIRST_NETWORK`] on. It depends on the chain id,
+/// since Docker keeps the networks of a stopped devnet in another home.
+const NETWORKS: u64 = 28;
+const FIRST_NETWORK: u64 = 100;
+/// Each provider has a /20, which takes this many values of the third byte.
+const SUBNET_STEP: u32 = 16;
+
+pub(crate) fn name(number: u32) -> String {
+    format!("provider-{number}")
+}
+
+/// Registers and stakes those of the first `count` providers that the chain does not have yet.
+pub(crate) async fn register(network: &mut Network, engine: &Engine, count: u32) -> Result<()> {
+    for number in 1..=count {
+        let hot_key = keys::ensure(&network.folder().daemon(&name(number)), "hot-key").await?;
+        network.fund(hot_key).await?;
+        let mut profile = profile_of(network, hot_key).await?;
+        if profile.stake == 0 {
+            network.progress(&format!("registering provider {number}"));
+            let daemon = configure(network, engine, number)?;
+            register_and_stake(network, &daemon, &profile).await?;
+            profile = profile_of(network, hot_key).await?;
+        }
+        network.keep_provider_id(number, ProviderId(profile.id))?;
+    }
+    Ok(())
+}
+
+/// Starts the first `count` providers with what the services have changed.
+pub(crate) async fn run(network: &mut Network, engine: &Engine, count: u32) -> Result<()> {
+    let mut daemons = Vec::new();
+    for number in 1..=count {
+        daemons.push(configure(network, engine, number)?);
+    }
+    network.run(&daemons).await
+}
+
+/// The profile of a key that is not registered has the id 0.
+async fn profile_of(network: &Network, hot_key: Address) -> Result<ProfileWord> {
+    let call = IProviderRegistry::profileOfCall { hotKey: hot_key };
+    let word = network.rpc().read(network.book().provider_registry, call).await?;
+    Ok(ProfileWord::read([word]))
+}
+
+async fn register_and_stake(network: &Network, daemon: &Daemon, profile: &ProfileWord) -> Result<()> {
+    let folder = network.folder().daemon(&daemon.name);
+    let owner = keys::ensure(&folder, "owner").await?;
+    network.fund(owner).await?;
+    let owner_key = format!("--owner-key={}", folder.join("owner.json").display());
+    let owner_passphrase = format!("--owner-passphrase-file={}", folder.join("owner.passphrase").display());
+    if profile.id == 0 {
+        daemon.command(&["register", &owner_key, &owner_passphrase]).await?;
+    }
+    // SPON has as many decimals as ether.
+    let stake = U256::from(STAKE_SPON) * Unit::ETHER.wei();
+    let transfer = IERC20::transferCall::new((owner, stake));
+    network.rpc().send_as_deployer(network.book().spon, transfer.abi_encode()).await?;
+    daemon.command(&["stake", &STAKE_SPON.to_string(), &owner_key, &owner_passphrase]).await?;
+    Ok(())
+}
+
+fn configure(network: &mut Network, engine: &Engine, number: u32) -> Result<Daemon> {
+    let name = name(number);
+    let http_port = network.port(&format!("{name} http"))?;
+    let https_port = network.port(&format!("{name} https"))?;
+    let api_port = network.port(&format!("{name} lease API"))?;
+    let own_settings = format!(
+        "[listen]
+         lease_api = '127.0.0.1:{api_port}'
+         http = '127.0.0.1:{http_port}'
+         https = '127.0.0.1:{https_port}'
+         ports = '{lease_ports}'
+
+         [public]
+         endpoint = '127.0.0.1:{api_port}'
+         domain = '{name}.localhost'
+         http_port = {http_port}
+         https_port = {https_port}
+         tokens = [0, 1]
+
+         [offer]
+         cpu = '2'
+         memory = '6Gi'
+         storage = '20Gi'
+
+         [runtime]
+         docker = {socket}
+         storage_path = {storage_path}
+         addresses = '{addresses}'
+         egress = '{egress}'
+         private_registries = ['127.0.0.1', 'localhost']
+
+         [functions]
+         enabled = false",
+        lease_ports = ports::for_leases(number),
+        socket = quoted(&engine.socket),
+        storage_path = quoted(&engine.storage_path),
+        addresses = lease_addresses(network.book().chain_id, number),
+        egress = if engine.can_guard { "guard" } else { "external" },
+    );
+    let mut layers = vec![own_settings];
+    layers.extend(network.take_provider_changes(number));
+    network.configure_in_layers(Program::Provider, &name, &layers)
+}
+
+/// They lie below the shipped range, which a user's own provider on this machine may have.
+fn lease_addresses(chain_id: u64, provider_number: u32) -> String {
+    let second_byte = FIRST_NETWORK + chain_id % NETWORKS;
+    let third_byte = (provider_number - 1) * SUBNET_STEP;
+    format!("10.{second_byte}.{third_byte}.0/20")
+}

@@ -1,0 +1,49 @@
+//! What stays the same from one start of a devnet to the next.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use iono_client::Result;
+use iono_primitives::ProviderId;
+use serde::{Deserialize, Serialize};
+
+use crate::folder::Folder;
+use crate::json_file;
+use crate::request::Services;
+
+/// Each devnet draws a chain id of its own. Providers label their containers with it, so the devnets of two homes never
+/// take each other's. The chains of tests have higher ids.
+const CHAIN_IDS: Range<u64> = 900_000_000..1_000_000_000;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct State {
+    pub(crate) chain_id: u64,
+    /// The Unix time of block 0. With the same time Anvil makes the same block at each start.
+    pub(crate) genesis_time: u64,
+    /// The services that have run. They are started again without being asked for.
+    pub(crate) services: Services,
+    /// The daemons' ports by their purpose. The chain's records name some of them, so they cannot change.
+    pub(crate) ports: BTreeMap<String, u16>,
+    /// The ids in the registry, by the number in a provider's name.
+    pub(crate) providers: BTreeMap<u32, ProviderId>,
+}
+
+impl State {
+    pub(crate) fn for_new_devnet() -> Self {
+        Self {
+            chain_id: rand::random_range(CHAIN_IDS),
+            genesis_time: iono_time::unix_now(),
+            services: Services::new(),
+            ports: BTreeMap::new(),
+            providers: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn read(folder: &Folder) -> Result<Option<Self>> {
+        json_file::read(&folder.state())
+    }
+
+    pub(crate) fn write(&self, folder: &Folder) -> Result<()> {
+        json_file::write(&folder.state(), self)
+    }
+}

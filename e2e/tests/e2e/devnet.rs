@@ -1,0 +1,123 @@
+//! `iono devnet`, used from a folder outside the checkout.
+
+use iono_e2e::Iono;
+use iono_testkit::guide::Guide;
+use serde_json::Value;
+
+const PAGE: &str = "docs/guides/devnet.md";
+
+/// A web server with a persistent volume.
+const MANIFEST: &str = r#"version: "1.0"
+services:
+  web:
+    image: ionosphere/devnet:local
+    expose: [{port: 8080, as: 80, to: [{global: true}]}]
+    params: {storage: {data: {mount: /data}}}
+profiles:
+  duration: 2h
+  compute:
+    web:
+      resources:
+        cpu: {units: 0.25}
+        memory: {size: 64Mi}
+        storage: [{size: 64Mi}, {name: data, size: 64Mi, attributes: {persistent: true}}]
+  placement: {anywhere: {pricing: {web: {amount: 0.5}}}}
+deployment: {web: {anywhere: {profile: web, count: 1}}}
+"#;
+/// The configuration of a user who works on another network.
+const OWN_CONFIGURATION: &str = "rpc = [\"http://127.0.0.1:1\"]\n";
+
+/// A user's shell, with the ports that a devnet needs. The devnet is deleted when it is dropped.
+async fn shell() -> Guide {
+    let mut guide = Guide::open(PAGE).unwrap();
+    guide.hold_fixed_ports().await.unwrap();
+    guide
+}
+
+async fn json(shell: &mut Guide, command: &str) -> Value {
+    let printed = shell.check(&format!("{command} --json --quiet")).await.unwrap();
+    serde_json::from_str(&printed).unwrap_or_else(|_| panic!("`{command}` has printed no JSON:\n{printed}"))
+}
+
+/// Waits until the URL answers, and checks that lease 1 has its file.
+async fn assert_lease_serves_with_its_data(shell: &mut Guide, url: &str) {
+    let fetch =
+        format!("curl --silent --show-error --fail --retry 120 --retry-delay 1 --retry-all-errors {url}");
+    assert!(shell.check(&fetch).await.unwrap().contains("hello from"));
+    assert_eq!(shell.check("iono --devnet shell 1 -- cat /data/note").await.unwrap().trim(), "kept");
+}
+
+/// The lines of `docker ps` for the containers of a devnet.
+async fn containers(shell: &mut Guide, devnet: &Value, options: &str) -> Vec<String> {
+    let list = format!(r#"docker ps {options} --format '{{{{.Label "network.ionosphere.owner"}}}}'"#);
+    let owners = shell.check(&list).await.unwrap();
+    let prefix = format!("{}.", devnet["chain_id"]);
+    owners.lines().filter(|owner| owner.starts_with(&prefix)).map(str::to_owned).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_guide_of_the_devnet_works_as_written() {
+    shell().await.run_all().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_and_its_data_outlast_a_stop_and_a_kill() {
+    let mut shell = shell().await;
+    std::fs::write(shell.folder().join("web.yaml"), MANIFEST).unwrap();
+
+    // Of two commands at once, one starts the devnet and the other finds it running.
+    shell.check("iono devnet & other=$!; iono devnet; wait $other").await.unwrap();
+    let devnet = json(&mut shell, "iono devnet status").await;
+    let deployed = json(&mut shell, "iono deploy web.yaml").await;
+    let url = deployed["urls"][0].as_str().unwrap();
+    shell.check("iono shell 1 -- sh -c 'echo kept > /data/note'").await.unwrap();
+    assert_lease_serves_with_its_data(&mut shell, url).await;
+    let job =
+        shell.check("iono run ionosphere/devnet:local -- awk 'BEGIN { print \"answer\", 6 * 7 }'").await;
+    assert!(job.unwrap().contains("answer 42"));
+    assert_eq!(shell.check("cast base-fee").await.unwrap().trim(), "1000000000");
+
+    // From here on the user has a key and a configuration, which the devnet must leave alone.
+    let own_key = json(&mut shell, "iono wallet new").await;
+    let config_file = shell.home().join("config.toml");
+    std::fs::write(&config_file, OWN_CONFIGURATION).unwrap();
+    assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
+
+    shell.check("iono devnet stop").await.unwrap();
+    assert_eq!(containers(&mut shell, &devnet, "").await, Vec::<String>::new());
+    assert!(shell.check("iono --devnet ps || true").await.unwrap().contains("the devnet is not running"));
+    assert!(shell.check("iono devnet").await.unwrap().contains("iono --devnet deploy hello.yaml"));
+    assert_lease_serves_with_its_data(&mut shell, url).await;
+
+    // The supervisor leaves Anvil and the daemons behind, and the last blocks are not saved.
+    shell.check(r#"kill -KILL "$(jq .supervisor.pid "$IONO_HOME/devnet/status.json")""#).await.unwrap();
+    shell.check("while iono devnet status >/dev/null; do sleep 1; done; iono devnet").await.unwrap();
+    assert_lease_serves_with_its_data(&mut shell, url).await;
+    assert_eq!(json(&mut shell, "iono --devnet deploy web.yaml").await["urls"].as_array().unwrap().len(), 1);
+
+    let fresh = json(&mut shell, "iono devnet --fresh").await;
+    assert_ne!(fresh["account"], devnet["account"]);
+    assert_eq!(containers(&mut shell, &devnet, "--all").await, Vec::<String>::new());
+    assert_eq!(std::fs::read_to_string(&config_file).unwrap(), OWN_CONFIGURATION);
+    assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_missing_programs_are_named_at_once() {
+    // A hard link needs the same file system, and a symbolic one would lead to the folder with the other programs.
+    let built = iono_testkit::binary("iono").unwrap();
+    let folder = tempfile::tempdir_in(built.parent().unwrap()).unwrap();
+    let alone = folder.path().join("iono");
+    std::fs::hard_link(&built, &alone).unwrap();
+    let iono = Iono::new(folder.path().join("home")).unwrap().with_binary(alone);
+
+    let mut start = iono.command(&["devnet", "--with", "storage"]);
+    let output = start.env("PATH", folder.path()).output().await.unwrap();
+
+    let refusal = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(3), "{refusal}");
+    for program in ["provider", "matchmaker", "storage-node", "indexer", "anvil", "docker"] {
+        assert!(refusal.contains(&format!("  `{program}`: ")), "{refusal}");
+    }
+    assert!(!iono.home().join("devnet").exists());
+}
