@@ -1,4 +1,5 @@
 //! IONO_HOME: configuration, keystore, client certificates, and the records of leases, jobs, vaults and passes.
+//! docs/reference/cli.md says under "State" which of them cannot be restored.
 //!
 //! On a devnet, the configuration and all records are those of its tenant, which are deleted with the devnet. The
 //! keystore is always the user's own, so that no key of theirs goes with it.
