@@ -35,3 +35,11 @@ async fn a_training_job_brings_back_its_model() {
         assert_eq!(weights, "fahrenheit = 1.80 * celsius + 32.00\n", "{file}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_readme_leads_to_a_url() {
+    let mut guide = open("README.md").await;
+    let printed = guide.run_all().await.unwrap();
+    let answer = guide.check(&format!("curl -fsS {}", value_of("url", &printed))).await.unwrap();
+    assert!(answer.starts_with("hello from"), "{answer}");
+}
