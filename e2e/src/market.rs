@@ -7,7 +7,6 @@ use alloy::primitives::U256;
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::{ILeaseBook, LeaseWords};
 use iono_primitives::LeaseState;
-use iono_testkit::guide::Guide;
 use iono_testkit::{balances, eventually};
 
 use crate::cli::{number, text};
@@ -57,16 +56,6 @@ impl Market {
         let manifest = hello::manifest(self.network.dir(), nonce, 1)?;
         let deployed = self.tenant.json(&["deploy", &manifest, "--token", "1"]).await?;
         Ok((number(&deployed, "/lease")?, text(&deployed, "/urls/0")?))
-    }
-
-    /// Follows a page of the manual as a new user who finds this market at port 8545. Returns what it printed.
-    ///
-    /// # Errors
-    /// As [`Guide::run_all`].
-    pub async fn follow(&self, page: &str) -> Result<String> {
-        let mut guide = Guide::open(page)?;
-        guide.serve_chain(&self.network.anvil).await?;
-        guide.run_all().await
     }
 
     /// A lease's terms and state on chain.

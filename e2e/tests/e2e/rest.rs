@@ -3,14 +3,16 @@
 use iono_e2e::cli::text;
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, jobs};
+use iono_testkit::guide::Guide;
 use serde_json::{Value, json};
 
 use crate::jobs::{in_lease, read};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_of_rest_works_as_written() {
-    let market = Market::open().await.unwrap();
-    market.follow("docs/reference/rest.md").await.unwrap();
+    let mut guide = Guide::open("docs/reference/rest.md").unwrap();
+    guide.hold_fixed_ports().await.unwrap();
+    guide.run_all().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
