@@ -61,5 +61,5 @@ async fn the_line_of_an_indexer_is_a_whole_command() {
     words.push("--json");
     let output = Iono::new(home.path()).unwrap().output(&words).await.unwrap();
     let document: Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert_eq!(document["error"]["kind"], json!("setup"), "{document}");
+    assert_eq!(document["error"]["code"], json!("setup"), "{document}");
 }
