@@ -4,9 +4,6 @@ use iono_e2e::functions::hello_wasm;
 use iono_testkit::cache_dir;
 use iono_testkit::guide::Guide;
 
-/// Variables by which `make soak` names a runner that is built with optimisation, and so compiles faster.
-const RUNNER_VARIABLES: [&str; 2] = ["IONO_FUNCTION_RUNNER", "IONO_PROVIDER__FUNCTIONS__RUNNER"];
-
 async fn open(page: &str) -> Guide {
     let mut guide = Guide::open(page).unwrap();
     guide.hold_fixed_ports().await.unwrap();
@@ -40,11 +37,6 @@ async fn the_tutorial_of_a_function_works_as_written() {
     let go = cache_dir().unwrap().join("go/bin/go");
     if go.exists() {
         guide.program("go", &go).unwrap();
-    }
-    for name in RUNNER_VARIABLES {
-        if let Ok(runner) = std::env::var(name) {
-            guide.env(name, &runner);
-        }
     }
 
     let printed = guide.run_all().await.unwrap();
