@@ -1,7 +1,9 @@
 //! `matchmaker setup`: the key and the configuration of a keeper, and with `--stake` also an operator of the quorum.
 
+use std::path::Path;
+
 use alloy::primitives::{Address, U256};
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use iono_client::staking::StakingPools;
 use iono_daemon::program::Options;
 use iono_daemon::settings::Settings as _;
@@ -20,6 +22,8 @@ const PROGRAM: Program = Program {
 /// The files of the BLS key, beside the configuration. The systemd unit of an operator expects these names.
 const BLS_KEY_FILE: &str = "operator-bls.json";
 const BLS_PASSPHRASE_FILE: &str = "operator-bls.passphrase";
+/// The folder in which systemd looks for additions to the unit.
+const DROP_IN_FOLDER: &str = "/etc/systemd/system/matchmaker.service.d";
 
 /// Does what is missing. `stake` is in whole SPON.
 pub(crate) async fn run(options: &Options<Config>, args: &SetupArgs, stake: Option<&str>) -> Result<Report> {
@@ -59,11 +63,16 @@ async fn join_quorum(
 ) -> Result<()> {
     let spon = setup.client().tokens().await?.by_id(0)?.clone();
     let wanted = spon.parse(stake).context("--stake")?;
+    let least = matching::least_weight(setup.client().chain()).await?;
+    ensure!(wanted >= least, "--stake is too low: an operator needs {}", spon.show(least));
     let Some(key_file) = &config.key else {
         ask_for_key_settings(setup);
         return Ok(());
     };
     let secret = setup.bls_key(key_file, config.passphrase_file.as_deref()).await?;
+    if setup.is_for_the_service() {
+        write_drop_in(setup)?;
+    }
     let operator = Operator::find(setup, OperatorKind::Matching, secret, config.listen.port()).await?;
     let staked = match operator.number() {
         Some(number) => StakingPools::of_operators(setup.client().chain()).counted(number).await?,
@@ -86,6 +95,23 @@ async fn join_quorum(
     }
     setup.report.add_fact("stake", spon.show(staked + missing));
     operator.enter(setup, number).await
+}
+
+/// The service's user cannot read the BLS key unless systemd passes it on. A drop-in that is there stays.
+fn write_drop_in(setup: &Setup) -> Result<()> {
+    let file = Path::new(DROP_IN_FOLDER).join("operator.conf");
+    if file.exists() {
+        return Ok(());
+    }
+    let text = include_str!("../../../deploy/systemd/matchmaker-operator.conf");
+    std::fs::create_dir_all(DROP_IN_FOLDER)
+        .and_then(|()| iono_files::create_new(&file, 0o644, text.as_bytes()))
+        .with_context(|| format!("cannot write {}", file.display()))?;
+    setup.done(&format!(
+        "wrote {}; after `systemctl daemon-reload` it gives the service the BLS key",
+        file.display()
+    ));
+    Ok(())
 }
 
 /// A keeper becomes an operator. Its configuration is the owner's, so the owner adds the two lines.

@@ -313,7 +313,11 @@ fn lease_api(
 async fn router(config: &Config) -> Result<Router> {
     let https = certificates::any_configured(config).then_some(config.listen.https);
     let http = Some(config.listen.http);
-    let router = Router::start(RouterConfig { http, https, ..RouterConfig::default() }).await?;
+    let mut settings = RouterConfig { http, https, ..RouterConfig::default() };
+    if config.is_for_this_machine_alone() {
+        settings.ports_address = config.listen.lease_api.ip();
+    }
+    let router = Router::start(settings).await?;
     certificates::load(config, router.certificates());
     Ok(router)
 }

@@ -145,6 +145,13 @@ pub async fn only_operator_of(chain: &Chain, owner: Address) -> Result<u32> {
     }
 }
 
+/// The weight that an operator needs for a seat, in wei of SPON.
+pub async fn least_weight(chain: &Chain) -> Result<U256> {
+    let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
+    let wiring = registry.wiring().call().await.or_call("cannot read the least weight of an operator")?;
+    Ok(U256::from(wiring.minWeight))
+}
+
 /// Stakes whole SPON for an operator of the client's account.
 pub async fn stake(client: &Client, operator: u32, amount: &str) -> Result<Staked> {
     // The staking contract checks the owner too, but its error would mention a provider.

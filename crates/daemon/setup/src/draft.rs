@@ -54,7 +54,7 @@ impl Draft {
             return;
         };
         let assignment = format!("{name} = ");
-        let mut body = self.lines[start..].iter().take_while(|line| !uncommented(line).starts_with('['));
+        let mut body = self.lines[start..].iter().take_while(|line| !is_header(line));
         match body.position(|line| uncommented(line).starts_with(&assignment)) {
             Some(offset) => self.lines[start + offset] = setting,
             None => self.lines.insert(start, setting),
@@ -73,4 +73,9 @@ impl Draft {
 
 fn uncommented(line: &str) -> &str {
     line.strip_prefix("# ").unwrap_or(line)
+}
+
+/// Whether a line begins a table, which may be a commented example. A comment can also begin with a table's name.
+fn is_header(line: &str) -> bool {
+    uncommented(line).starts_with('[') && line.ends_with(']')
 }

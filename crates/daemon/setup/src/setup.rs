@@ -266,6 +266,12 @@ impl Setup {
         warn_of_ignored(key, self.file.path());
     }
 
+    /// Whether the systemd unit reads this configuration.
+    #[must_use]
+    pub fn is_for_the_service(&self) -> bool {
+        self.file.is_the_services()
+    }
+
     /// Completes the report with the commands that start the daemon.
     #[must_use]
     pub fn finish(mut self) -> Report {

@@ -283,5 +283,7 @@ async fn wrong_input_writes_no_configuration_and_sends_nothing() {
         assert!(run.messages.contains(expected), "{options:?}: {}", run.messages);
         assert!(!market.config(daemon).exists(), "{options:?}");
     }
+    let run = Run::of(market.setup("matchmaker", &["--stake", "10"])).await;
+    assert!(run.messages.contains("needs 1000 SPON"), "{}", run.messages);
     assert_eq!(market.sent().await, sent_before);
 }

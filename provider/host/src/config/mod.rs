@@ -12,7 +12,7 @@ pub mod template;
 mod tokens;
 mod warnings;
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use iono_chain::ChainConfig;
@@ -243,6 +243,15 @@ impl Config {
             Some(announced) if self.pricing.announced => self.prices.raised_to(announced),
             _ => self.prices.clone(),
         }
+    }
+
+    /// Whether only tenants on this machine can use the provider, as on a devnet. The ports of their services must
+    /// not be open to others then. A provider behind a proxy also listens on the loopback, but has a public endpoint.
+    #[must_use]
+    pub fn is_for_this_machine_alone(&self) -> bool {
+        let is_endpoint_local =
+            self.public.endpoint_host().parse().is_ok_and(|host: IpAddr| host.is_loopback());
+        is_endpoint_local && self.listen.lease_api.ip().is_loopback()
     }
 
     /// Directory of volumes and stored logs of leases.

@@ -98,3 +98,17 @@ fn a_size_without_a_unit_gets_a_warning() {
         assert!(warnings.iter().all(|warning| warning.starts_with(key)), "{warnings:?}");
     }
 }
+
+#[test]
+fn a_provider_is_for_this_machine_alone_if_it_listens_and_is_announced_on_the_loopback() {
+    for (listen, endpoint, expected) in [
+        ("127.0.0.1:8443", "127.0.0.1:8443", true),
+        ("127.0.0.1:8443", "provider.example.org:8443", false),
+        ("0.0.0.0:8443", "127.0.0.1:8443", false),
+    ] {
+        let listen = format!("listen.lease_api={listen}");
+        let endpoint = format!("public.endpoint={endpoint}");
+        let config = parse(template::TEMPLATE, &[], &[&listen, &endpoint]).unwrap();
+        assert_eq!(config.is_for_this_machine_alone(), expected, "{listen} {endpoint}");
+    }
+}

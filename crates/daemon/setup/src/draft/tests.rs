@@ -4,7 +4,7 @@ const TEMPLATE: &str = "\
 data_dir = \"/d\"
 
 [public]
-# The name.
+# [listen] has the port, and this is the name.
 domain = \"example\"
 # compute = \"general\"
 
