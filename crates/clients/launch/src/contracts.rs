@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
@@ -11,6 +12,9 @@ use crate::artifacts::{Artifact, contracts_of};
 use crate::built_in::BuiltIn;
 use crate::forge::{Project, SCRIPT, find_program};
 use crate::replay;
+
+/// A file that only this repository has. Other projects of Foundry have a script with the same path.
+const LANDMARK: &str = "crates/clients/launch/Cargo.toml";
 
 /// The script and the contracts that it deploys.
 pub struct Contracts {
@@ -30,17 +34,20 @@ enum Location {
 
 impl Contracts {
     /// The contracts of the named checkout. Without one they are the built-in ones, unless the current folder is in a
-    /// checkout whose contracts differ: whoever has changed them there means to deploy the change.
+    /// checkout of the user's whose contracts differ: whoever has changed them there means to deploy the change.
     pub fn find(named: Option<&Path>) -> Result<Self> {
         match named {
             Some(folder) => Self::in_checkout(folder),
-            None => Self::seen_from(&std::env::current_dir().unwrap_or_default()),
+            None => {
+                let here = std::env::current_dir().unwrap_or_default();
+                Self::seen_from(&here, nix::unistd::geteuid().as_raw())
+            }
         }
     }
 
     fn in_checkout(folder: &Path) -> Result<Self> {
         let root = std::path::absolute(folder).or_fail(ErrorKind::Setup, "cannot find the repository")?;
-        if !is_checkout(&root) {
+        if !root.join(SCRIPT).is_file() {
             let message = format!("{} is not the repository: {SCRIPT} is missing", root.display());
             return Err(Error::new(ErrorKind::Setup, message)
                 .hint("without --repository, iono uses the contracts that are built into it"));
@@ -50,9 +57,9 @@ impl Contracts {
         Ok(Self { location: Location::Checkout { root, reason }, forge })
     }
 
-    fn seen_from(folder: &Path) -> Result<Self> {
+    fn seen_from(folder: &Path, user: u32) -> Result<Self> {
         let built_in = BuiltIn::unpack()?;
-        let checkout = folder.ancestors().find(|folder| is_checkout(folder));
+        let checkout = folder.ancestors().find(|folder| is_checkout_of(folder, user));
         let forge = find_program(checkout);
         if let Some(root) = checkout
             && let Some(changed) = built_in.first_changed_source(root)
@@ -110,6 +117,9 @@ impl Contracts {
     }
 }
 
-fn is_checkout(folder: &Path) -> bool {
-    folder.join(SCRIPT).is_file()
+/// A checkout brings its own forge, and decides what the deployer signs. So one that is found without being named has to
+/// belong to the user: anybody could put one into a shared folder such as /tmp.
+fn is_checkout_of(folder: &Path, user: u32) -> bool {
+    let is_owned = |path: &Path| path.symlink_metadata().is_ok_and(|metadata| metadata.uid() == user);
+    is_owned(folder) && is_owned(&folder.join(SCRIPT)) && is_owned(&folder.join(LANDMARK))
 }

@@ -3,7 +3,9 @@
 //! Forge runs only what it has compiled, and the format of its cache changes between versions. The command line of solc does
 //! not. So the project has an empty source, and a stand-in for solc that answers with the recorded code.
 
+use std::fs::Permissions;
 use std::io;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use alloy::primitives::hex;
@@ -17,7 +19,8 @@ use crate::forge::{Project, SCRIPT};
 
 const SOLC: &str = include_str!("replay/solc");
 const SETTINGS: &str = include_str!("replay/foundry.toml");
-const EXECUTABLE: u32 = 0o700;
+/// Forge saves the RPC's URL in the project, and a URL may have a key in it.
+const OWNER_ONLY: u32 = 0o700;
 const TEMPORARY_HINT: &str = "name another folder for temporary files in the variable TMPDIR";
 
 /// Writes the project. `forge` is the program that will run in it.
@@ -26,7 +29,10 @@ pub(crate) async fn project(code: &Code, forge: &Path) -> Result<Project> {
     let doing = format!("cannot unpack the contracts in {}", parent.display());
     // Forge compares paths as text when it decides where a script may write.
     let parent = parent.canonicalize().or_hint(ErrorKind::Setup, &doing, TEMPORARY_HINT)?;
-    let folder = tempfile::Builder::new().prefix("iono-contracts-").tempdir_in(&parent);
+    let folder = tempfile::Builder::new()
+        .prefix("iono-contracts-")
+        .permissions(Permissions::from_mode(OWNER_ONLY))
+        .tempdir_in(&parent);
     let folder = folder.or_hint(ErrorKind::Setup, &doing, TEMPORARY_HINT)?;
     write_files(code, folder.path()).or_hint(ErrorKind::Setup, &doing, TEMPORARY_HINT)?;
 
@@ -39,7 +45,7 @@ pub(crate) async fn project(code: &Code, forge: &Path) -> Result<Project> {
 
 fn write_files(code: &Code, root: &Path) -> io::Result<()> {
     let metadata = &code.script.metadata;
-    iono_files::replace(&root.join("solc"), EXECUTABLE, SOLC.as_bytes())?;
+    iono_files::replace(&root.join("solc"), OWNER_ONLY, SOLC.as_bytes())?;
     std::fs::write(root.join("version"), format!("Version: {}\n", metadata.compiler()))?;
     std::fs::write(root.join("output.json"), compiler_output(code).to_string())?;
     let settings = format!("{SETTINGS}evm_version = \"{}\"\n", metadata.evm_version());
@@ -67,4 +73,19 @@ fn contract_output(artifact: &Artifact, abi: &Value) -> Value {
             "deployedBytecode": { "object": hex::encode(artifact.runtime_code()) },
         },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::built_in::BuiltIn;
+
+    #[tokio::test]
+    async fn the_project_is_private_and_leaves_nothing_behind() {
+        let project = project(&BuiltIn::unpack().unwrap().code, Path::new("forge")).await.unwrap();
+        let root = project.root.clone();
+        assert_eq!(root.metadata().unwrap().permissions().mode() & 0o777, OWNER_ONLY);
+        drop(project);
+        assert!(!root.exists());
+    }
 }
