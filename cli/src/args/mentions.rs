@@ -56,7 +56,12 @@ fn quoted_commands(text: &str) -> impl Iterator<Item = &str> {
 
 /// Lines of a text that are a command.
 fn command_lines(text: &str) -> impl Iterator<Item = &str> {
-    text.lines().map(str::trim).filter(|line| line.starts_with("iono ") && !line.contains('`'))
+    text.lines().map(str::trim).filter(|line| {
+        let Some(rest) = line.strip_prefix("iono ") else { return false };
+        // The output of `--version` begins with the program's name too.
+        let is_version = rest.starts_with(|first: char| first.is_ascii_digit());
+        !is_version && !line.contains('`')
+    })
 }
 
 /// Replaces placeholders such as `ADDRESS` with a valid value.
@@ -64,6 +69,8 @@ fn sample_value(word: &str) -> String {
     match word {
         "ADDRESS" => format!("{:#x}", alloy::primitives::Address::ZERO),
         "\"$id\"" => "0".repeat(24),
+        "LANGUAGE" => "js".to_owned(),
+        "YOUR_PIN" => "sha256//OS22D2qmIsWPV20w+R2dxauA8Ez77586kniuqu0ayw0=".to_owned(),
         "TIP" => alloy::primitives::B256::ZERO.to_string(),
         _ if word.starts_with('{') || word.bytes().all(|b| b.is_ascii_uppercase()) => "1".to_owned(),
         _ => word.trim_matches('\'').to_owned(),
