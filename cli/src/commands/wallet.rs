@@ -128,11 +128,7 @@ fn list(context: &Context) -> Result<Report> {
 }
 
 fn show(context: &Context, name: Option<&str>) -> Result<Report> {
-    let key = keys::choose(
-        &context.home,
-        name.or(context.global.key.as_deref()),
-        context.config.keystore.as_deref(),
-    )?;
+    let key = key_to_show(context, name.or(context.global.key.as_deref()))?;
     let address = keys::address(&key)?;
     let shown = address.map_or_else(|| "unknown".to_owned(), |address| address.to_string());
     let text = format_pairs(&[
@@ -141,6 +137,23 @@ fn show(context: &Context, name: Option<&str>) -> Result<Report> {
         ("file", key.path.display().to_string()),
     ]);
     Ok(Report::new(&KeyEntry::new(&key, address), text))
+}
+
+/// People send real money to the address that `show` prints. So it never prints that of the devnet's key, which is
+/// deleted with the devnet, in place of the user's own.
+fn key_to_show(context: &Context, name: Option<&str>) -> Result<KeyFile> {
+    let home = &context.home;
+    if home.is_on_devnet() && name.is_none() {
+        let has_own_key = !keys::list(home)?.is_empty();
+        if has_own_key && !context.global.devnet {
+            context
+                .output
+                .note("commands on the devnet sign with the devnet's key, unless --key names another");
+            return keys::choose(home, None, None);
+        }
+        context.output.warn("this key is deleted with the devnet, so never send real money to it");
+    }
+    keys::choose(home, name, context.config.keystore.as_deref())
 }
 
 pub(crate) async fn account(context: &Context) -> Result<Report> {

@@ -79,9 +79,10 @@ async fn a_lease_and_its_data_outlast_a_stop_and_a_kill() {
 
     // From here on the user has a key and a configuration, which the devnet must leave alone.
     let own_key = json(&mut shell, "iono wallet new").await;
+    assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
+    assert!(shell.check("iono --devnet wallet show").await.unwrap().contains("never send real money"));
     let config_file = shell.home().join("config.toml");
     std::fs::write(&config_file, OWN_CONFIGURATION).unwrap();
-    assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
 
     shell.check("iono devnet stop").await.unwrap();
     assert_eq!(containers(&mut shell, &devnet, "").await, Vec::<String>::new());

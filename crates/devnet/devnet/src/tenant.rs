@@ -19,7 +19,7 @@ const UNITS_PER_DOLLAR: u64 = 1_000_000;
 const FIRST_DOLLARS: u64 = 1_000;
 
 fn key_file(folder: &Folder) -> PathBuf {
-    folder.tenant().join("keystore/main.json")
+    folder.tenant().join("keystore/devnet.json")
 }
 
 fn config_file(folder: &Folder) -> PathBuf {
