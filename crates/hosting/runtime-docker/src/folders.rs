@@ -33,6 +33,10 @@ impl MemoryFolder {
     /// The folder of this owner, which need not exist yet.
     pub(crate) fn own(&self) -> Result<PathBuf, RuntimeError> {
         let shared = self.shared().map_err(|why| RuntimeError::Refused(why.to_owned()))?;
+        // A provider that runs without root cannot enter the folder once one with root has made it.
+        if fs::read_dir(shared).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
+            return Err(RuntimeError::Refused(format!("{} belongs to another user", shared.display())));
+        }
         Ok(shared.join(&self.owner_hash))
     }
 }
