@@ -15,8 +15,8 @@ use crate::stats::{median, run_alternating, thread_cpu_time};
 /// Bids per run: more than fit into the first-level cache.
 const BIDS: u32 = 100_000;
 const RUNS: usize = 15;
-/// All the rest of a score may take a third of the time that its hash takes.
-const MIN_RATIO: f64 = 0.75;
+/// All the rest of a score may take a quarter of the time that its hash takes.
+const MIN_RATIO: f64 = 0.8;
 /// Weights with which each part of the score counts.
 pub(crate) const WEIGHTS: Weights = Weights {
     price: 3_500,
