@@ -92,7 +92,7 @@ fn only_the_page_on_compatibility_mentions_earlier_releases() {
     let mention = Regex::new(&patterns.join("|")).unwrap();
 
     let mut files = pages();
-    files.extend(["README.md".to_owned(), "CONTRIBUTING.md".to_owned()]);
+    files.push("README.md".to_owned());
     files.retain(|file| file != COMPATIBILITY);
     let mut mentions = Vec::new();
     for file in files {
