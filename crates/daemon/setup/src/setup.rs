@@ -103,6 +103,10 @@ impl Setup {
             report.add_fact("owner", owner);
         }
         let is_local = network::is_loopback(&client.chain().url) && client.is_devnet().await;
+        if let Some(draft) = draft.as_mut().filter(|_| is_local) {
+            // The machine's common folder of locks may belong to root, and a local daemon often runs without root.
+            draft.suggest("chain.sender.lock_dir", file.folder().join("locks").display().to_string());
+        }
         let low_balance_wei = U256::from(settings.chain.sender.low_balance_gwei) * U256::from(GWEI_TO_WEI);
         let named_host = args.host.clone();
         Ok(Self { program, file, draft, client, owner, named_host, is_local, low_balance_wei, report })

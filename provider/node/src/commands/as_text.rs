@@ -1,19 +1,22 @@
 //! Results as text: tables and indented lines.
 
 use comfy_table::Table;
-use comfy_table::presets::UTF8_BORDERS_ONLY;
+use comfy_table::presets::NOTHING;
 
-/// A table with a heading.
+/// A table with a heading, and without borders, like those of `iono`.
 pub(super) fn table<const N: usize>(
     heading: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
     let mut table = Table::new();
-    table.load_preset(UTF8_BORDERS_ONLY).set_header(heading);
+    table.load_preset(NOTHING).set_header(heading);
     for row in rows {
         table.add_row(row);
     }
-    table.to_string()
+    for column in table.column_iter_mut() {
+        column.set_padding((0, 2));
+    }
+    table.trim_fmt()
 }
 
 /// A JSON value as indented lines of `key: value`. Each object of a list begins with a dash.
