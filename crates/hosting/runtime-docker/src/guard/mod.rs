@@ -141,9 +141,23 @@ impl Guard {
             return Ok(());
         }
         self.set_shared_rules().await?;
+        if self.write_lease_rules(lease, new.clone(), fresh).await.is_ok() {
+            return Ok(());
+        }
+        // A lease's rules are called from the shared chains. Another daemon on this machine, such as one of a
+        // devnet, removes these when it is uninstalled while no lease exists.
+        self.restore(HashMap::new()).await?;
+        // The failed attempt may have written some tables, so the lease no longer counts as fresh.
+        self.write_lease_rules(lease, new, false).await
+    }
+
+    async fn write_lease_rules(&self, lease: LeaseId, new: Members, fresh: bool) -> Result<(), RuntimeError> {
         let bridge = self.engine.names.bridge(lease);
         let mut leases = self.leases.lock().await;
-        let known = leases.get(&bridge).filter(|_| !fresh);
+        if fresh {
+            leases.remove(&bridge);
+        }
+        let known = leases.get(&bridge);
         if known.is_some_and(|known| new.iter().all(|(address, member)| known.get(address) == Some(member))) {
             return Ok(());
         }

@@ -172,6 +172,12 @@ async fn child() {
         output("iptables", &["-D", "DOCKER-USER", "-i", "iono+", "-j", "IONO-EGRESS"]);
         let another = Workload { lease: LeaseId(2), ..desired() };
         runtime.apply(&another, &NoEndpointUpdater).await.unwrap();
+        // Once it has removed the chain too, a new lease's rules cannot even be written.
+        output("iptables", &["-D", "DOCKER-USER", "-i", "iono+", "-j", "IONO-EGRESS"]);
+        output("iptables", &["-F", "IONO-EGRESS"]);
+        output("iptables", &["-X", "IONO-EGRESS"]);
+        let third = Workload { lease: LeaseId(3), ..desired() };
+        runtime.apply(&third, &NoEndpointUpdater).await.unwrap();
         return;
     }
     // The runtime checks the rules by itself when it starts; those of the lease come last.
