@@ -31,8 +31,10 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
     }
     if config.operator.key.is_some() {
         let secret = config.open_operator_key().await;
-        let describe =
-            |secret: &Option<SecretKey>| format!("{:?}", secret.as_ref().map(SecretKey::public_key));
+        let describe = |secret: &Option<SecretKey>| match secret {
+            Some(secret) => format!("{:?}", secret.public_key()),
+            None => "none".to_owned(),
+        };
         if let Some(Some(secret)) = findings.record("operator key", secret, describe) {
             let operator = check_operator(&secret, &rpc, book.operator_registry).await;
             findings.record("operator", operator, Clone::clone);
