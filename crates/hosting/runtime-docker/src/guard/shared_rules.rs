@@ -55,13 +55,14 @@ pub(super) async fn first_missing(dns: &[Ipv4Addr]) -> Result<Option<String>, Ru
     if bridges_bypass_iptables() {
         return Ok(Some("net.bridge.bridge-nf-call-iptables = 1 (sysctl)".to_owned()));
     }
+    // The chains' own rules come first, since iptables fails when it is asked for a jump into a missing chain.
     for (chain, rule) in [
-        (USER_CHAIN, vec!["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN]),
-        ("FORWARD", vec!["-j", USER_CHAIN]),
-        ("INPUT", vec!["-i", BRIDGE_PATTERN, "-j", HOST_CHAIN]),
         (HOST_CHAIN, vec!["-j", "DROP"]),
         (EGRESS_CHAIN, vec!["-d", "10.0.0.0/8", "-j", "DROP"]),
         (EGRESS_CHAIN, vec!["-d", "169.254.0.0/16", "-j", "DROP"]),
+        (USER_CHAIN, vec!["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN]),
+        ("FORWARD", vec!["-j", USER_CHAIN]),
+        ("INPUT", vec!["-i", BRIDGE_PATTERN, "-j", HOST_CHAIN]),
     ] {
         let mut exists = has_rule(chain, &rule).await?;
         if !exists && chain == "FORWARD" {
@@ -85,7 +86,8 @@ pub(super) async fn first_missing(dns: &[Ipv4Addr]) -> Result<Option<String>, Ru
 
 /// Whether packets of leases reach the rules.
 pub(super) async fn are_called() -> Result<bool, RuntimeError> {
-    has_rule(USER_CHAIN, &["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN]).await
+    let has_chain = has_rule(EGRESS_CHAIN, &["-d", "10.0.0.0/8", "-j", "DROP"]).await?;
+    Ok(has_chain && has_rule(USER_CHAIN, &["-i", BRIDGE_PATTERN, "-j", EGRESS_CHAIN]).await?)
 }
 
 /// Writes the chains in one transaction, so that there is no moment without rules, and adds the jumps to them.
@@ -143,6 +145,8 @@ pub(super) async fn uninstall(dns: &[Ipv4Addr]) -> Result<(), RuntimeError> {
     }
     for (from, chain) in [(USER_CHAIN, EGRESS_CHAIN), ("INPUT", HOST_CHAIN)] {
         let jump = ["-i", BRIDGE_PATTERN, "-j", chain];
+        // Another daemon may have removed the chain, and then iptables cannot be asked for the jump.
+        make_chain(chain).await?;
         // A crash during the setup may have left a duplicate.
         while has_rule(from, &jump).await? {
             delete_rule(from, &jump).await?;
