@@ -107,8 +107,14 @@ esac"#,
     assert!(why.ends_with("and was ended; it said: waiting for the oracle"), "{why}");
     let process = std::fs::read_to_string(&hanging).unwrap();
     assert!(!std::path::Path::new(&format!("/proc/{}", process.trim())).exists());
-    let (done, bids, error) = market.command(&["bids", "--order", &hung.lease.to_string()]).await;
-    assert!(done && bids[0]["reason"] == why.as_str(), "{bids} {error}");
+    // The command reads the store, to which the daemon writes a decision after it has told the tenant.
+    eventually("the reason among the stored bids", TEST_TIMEOUT, || async {
+        let (done, bids, error) = market.command(&["bids", "--order", &hung.lease.to_string()]).await;
+        assert!(done, "{error}");
+        (bids[0]["reason"] == why.as_str()).then_some(())
+    })
+    .await
+    .unwrap();
     assert_eq!(reserved().await, 1, "the bid alone");
     let metrics =
         iono_testkit::http::get(format!("{}/metrics", market.health)).await.unwrap().text().await.unwrap();
