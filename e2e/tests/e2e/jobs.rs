@@ -163,8 +163,15 @@ async fn nodes_find_their_leader(engine: Engine) {
         Market::open_on(Network::on(engine).await.unwrap(), ProviderPlan::new("fair")).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("input"), "$(HOME)").unwrap();
-    let script = r#"if [ $IONO_RANK = 0 ]; then nc -l -p 29500 > out/received < input
-        else until echo "$IONO_RANK of $IONO_NODES" | nc $IONO_LEADER 29500 > out/answer; do sleep 0.5; done; echo sent; fi"#;
+    // BusyBox's `nc` ends when the other side has sent everything. A pipe may still be empty then, so both read files.
+    let script = r#"
+        if [ $IONO_RANK = 0 ]; then
+            nc -l -p 29500 < input > out/received
+        else
+            echo "$IONO_RANK of $IONO_NODES" > greeting
+            until nc $IONO_LEADER 29500 < greeting > out/answer; do sleep 0.5; done
+            echo sent
+        fi"#;
     let (code, stdout, stderr) =
         ended(run(&market.tenant, dir.path(), "--nodes 2 --in input --out out", script)).await.unwrap();
     assert_eq!((code, stdout.as_str()), (0, "[1] sent\n"), "{stderr}");
