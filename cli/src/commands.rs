@@ -51,6 +51,8 @@ mod usage;
 mod vpn;
 mod wallet;
 
+#[cfg(feature = "devnet")]
+pub(crate) use self::deploy::INTERRUPTED_STATUS;
 #[cfg(any(feature = "devnet", feature = "portal"))]
 pub(crate) use self::deploy::wait_for_signal;
 use crate::args::Command;

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::args::Global;
 use crate::args::devnet::{Devnet as Args, DevnetCommand};
-use crate::commands::wait_for_signal;
+use crate::commands::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::home::Home;
 use crate::output::{Output, Report, format_pairs, table};
 
@@ -22,7 +22,7 @@ pub(crate) async fn run(global: &Global, output: &Output, args: &Args) -> Result
     let devnet = home.devnet();
     match &args.command {
         None if args.foreground => run_in_foreground(&home, output, args).await,
-        None => start(&home, output, args).await,
+        None => start_in_background(&home, output, args).await,
         Some(DevnetCommand::Status) => status(&devnet).await,
         Some(DevnetCommand::Stop { delete: false }) => stop(&devnet, output).await,
         Some(DevnetCommand::Stop { delete: true }) => delete(&devnet, output).await,
@@ -76,6 +76,21 @@ async fn start(home: &Home, output: &Output, args: &Args) -> Result<Report> {
     Ok(Report::new(&summary, text))
 }
 
+async fn start_in_background(home: &Home, output: &Output, args: &Args) -> Result<Report> {
+    tokio::select! {
+        outcome = start(home, output, args) => return outcome,
+        () = wait_for_signal() => {}
+    }
+    let is_running = home.devnet().is_running();
+    output.note(if is_running {
+        "the devnet goes on in the background; `iono devnet` waits for it, and `iono devnet stop` stops it"
+    } else {
+        "the devnet was not started"
+    });
+    let interrupted = json!({ "interrupted": true, "running": is_running });
+    Ok(Report { status: INTERRUPTED_STATUS, ..Report::new(&interrupted, "") })
+}
+
 async fn run_in_foreground(home: &Home, output: &Output, args: &Args) -> Result<Report> {
     let devnet = home.devnet();
     let run_to_its_end = async {
@@ -99,6 +114,7 @@ async fn run_in_foreground(home: &Home, output: &Output, args: &Args) -> Result<
 async fn status(devnet: &Devnet) -> Result<Report> {
     let summary = devnet.summary().await?;
     let headline = match (&summary.failure, summary.running) {
+        _ if summary.starting => "The devnet is starting. `iono devnet` waits until it works.".to_owned(),
         (_, true) => "The devnet is running.".to_owned(),
         (None, false) => "The devnet is not running. `iono devnet` starts it.".to_owned(),
         (Some(failure), false) => format!("The devnet is not running: {failure}"),

@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::output::{Report, format_pairs};
 
 /// Exit status of an interrupted process, as in shells.
-pub(super) const INTERRUPTED_STATUS: u8 = 130;
+pub(crate) const INTERRUPTED_STATUS: u8 = 130;
 /// Time limit for reading the state of an order after an interrupt.
 const CHAIN_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -61,6 +61,13 @@ impl Devnet {
         self.folder.is_locked()
     }
 
+    /// The id of its chain, if the devnet exists. Each devnet has another.
+    #[must_use]
+    pub fn chain_id(&self) -> Option<u64> {
+        let state = State::read(&self.folder).ok()??;
+        Some(state.chain_id)
+    }
+
     /// Starts the devnet unless it runs, adds these services to those that it has, and waits until all works.
     ///
     /// # Errors

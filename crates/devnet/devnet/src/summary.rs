@@ -22,6 +22,8 @@ use crate::{daemon, tenant};
 pub struct Summary {
     /// Whether its supervisor runs.
     pub running: bool,
+    /// Whether the supervisor still starts the chain, the daemons or a service.
+    pub starting: bool,
     /// Why it has stopped by itself, if it has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
@@ -73,18 +75,17 @@ pub enum Health {
 
 impl Summary {
     pub(crate) async fn of(folder: &Folder) -> Result<Self> {
-        let Some(state) = State::read(folder)?.filter(|_| tenant::exists(folder)) else {
-            return Err(
-                Error::new(ErrorKind::NotFound, "there is no devnet yet").hint("`iono devnet` starts one")
-            );
-        };
         let running = folder.is_locked();
+        let Some(state) = State::read(folder)?.filter(|_| tenant::exists(folder)) else {
+            return Err(nothing_to_describe(running));
+        };
         let status = Status::read(folder);
         let client = daemon::local_client()?;
         let daemons = status.daemons.into_iter().filter(|_| running);
         let daemons = join_all(daemons.map(|(name, daemon)| health_of(&client, name, daemon))).await;
         Ok(Self {
             running,
+            starting: running && status.answer.outcome.is_none(),
             failure: status.failure.map(|failure| failure.message),
             rpc: rpc_url(),
             chain_id: state.chain_id,
@@ -99,11 +100,21 @@ impl Summary {
         })
     }
 
-    /// Whether it runs and all its daemons are ready.
+    /// Whether it has started and all its daemons are ready.
     #[must_use]
     pub fn works(&self) -> bool {
         let has_daemons = !self.daemons.is_empty();
-        has_daemons && self.daemons.iter().all(|daemon| daemon.health == Health::Ready)
+        let are_all_ready = self.daemons.iter().all(|daemon| daemon.health == Health::Ready);
+        !self.starting && has_daemons && are_all_ready
+    }
+}
+
+/// A new devnet has no tenant until its contracts are deployed.
+fn nothing_to_describe(is_supervisor_running: bool) -> Error {
+    if is_supervisor_running {
+        Error::new(ErrorKind::Failed, "the devnet is starting").hint("`iono devnet` waits until it works")
+    } else {
+        Error::new(ErrorKind::NotFound, "there is no devnet yet").hint("`iono devnet` starts one")
     }
 }
 
