@@ -8,7 +8,7 @@ use alloy::signers::local::PrivateKeySigner;
 use async_trait::async_trait;
 use iono_client::account::{Account, AccountSource};
 use iono_client::chain::{Chain, load_book};
-use iono_client::{Client, ClientBuilder, Error, ErrorKind, Event, LocalAccount, Result};
+use iono_client::{AddressBook, Client, ClientBuilder, Error, ErrorKind, Event, LocalAccount, Result};
 use tokio::sync::OnceCell;
 use url::Url;
 
@@ -77,12 +77,6 @@ impl Context {
 
     /// A client's builder as options and configuration say, without an account.
     pub(crate) fn builder(&self) -> Result<ClientBuilder> {
-        #[cfg(feature = "devnet")]
-        if self.home.is_on_devnet() && !self.home.devnet().is_running() {
-            return Err(
-                Error::new(ErrorKind::Rpc, "the devnet is not running").hint("`iono devnet` starts it again")
-            );
-        }
         let urls = self.rpc();
         let Some(book) = self.address_book().filter(|_| !urls.is_empty()) else {
             let missing = if urls.is_empty() { "no RPC" } else { "no address book" };
@@ -91,7 +85,11 @@ impl Context {
                 "`iono devnet` starts a network on this machine; `iono init --rpc URL --address-book FILE` joins another one",
             ));
         };
-        let mut builder = Client::builder(urls.to_vec(), load_book(book)?)
+        let book = load_book(book)?;
+        #[cfg(feature = "devnet")]
+        self.refuse_stopped_devnet(book.chain_id)?;
+        let configured_wallet = self.configured_wallet(&book);
+        let mut builder = Client::builder(urls.to_vec(), book)
             .store(self.home.store())
             .cache(self.home.cache())
             .receipt_timeout(self.global.receipt_timeout)
@@ -99,10 +97,28 @@ impl Context {
         if let Some(token) = &self.config.token {
             builder = builder.token(token);
         }
-        if let Some(wallet) = self.config.wallet {
+        if let Some(wallet) = configured_wallet {
             builder = builder.wallet(wallet);
         }
         Ok(builder)
+    }
+
+    /// The configured escrow account, if it is one of this market. On another market its number is a stranger's.
+    pub(crate) fn configured_wallet(&self, market: &AddressBook) -> Option<u64> {
+        let wallet = self.config.wallet?;
+        let Some(path) = &self.config.address_book else { return Some(wallet) };
+        let configured_market = load_book(path).ok()?;
+        configured_market.is_same_market(market).then_some(wallet)
+    }
+
+    /// The chain's id also reveals a devnet that the user has joined with `iono init`.
+    #[cfg(feature = "devnet")]
+    fn refuse_stopped_devnet(&self, chain_id: u64) -> Result<()> {
+        let devnet = self.home.devnet();
+        if devnet.chain_id() != Some(chain_id) || devnet.is_running() {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Rpc, "the devnet is not running").hint("`iono devnet` starts it again"))
     }
 
     /// The client, which connects at its first use.

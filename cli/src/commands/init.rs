@@ -34,27 +34,34 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     chain.require_contracts().await?;
     let book = std::path::absolute(file.as_deref().unwrap_or(book));
     let book = book.or_fail(ErrorKind::Setup, "cannot find the address book")?;
+    // This reads the former address book, which may be replaced below.
+    let wallet = args.wallet.or_else(|| context.configured_wallet(&chain.book));
     let is_corrected = chain.verify_start_block().await;
+    let tokens = Tokens::load(&chain).await?;
+    if let Some(token) = &args.token {
+        tokens.find(token)?;
+    }
     if file.is_some() {
         iono_launch::write_book(&book, &chain.book)?;
         context.output.note(&format!("wrote {}", book.display()));
     } else if is_corrected {
         context.keep_start_block(&book, chain.book.start_block);
     }
-    let tokens = Tokens::load(&chain).await?;
-    if let Some(token) = &args.token {
-        tokens.find(token)?;
-    }
     let config = Config {
         rpc: rpc.to_vec(),
         address_book: Some(book.clone()),
         keystore: context.config.keystore.clone(),
-        wallet: args.wallet.or(context.config.wallet),
+        wallet,
         token: args.token.clone().or_else(|| context.config.token.clone()),
     };
     context.home.save(&config)?;
     let path = context.home.config_file();
     context.output.note(&format!("wrote {}", path.display()));
+    if let Some(former) = context.config.wallet.filter(|_| wallet.is_none()) {
+        context.output.note(&format!(
+            "escrow account {former} is no longer the default: it was set for another market"
+        ));
+    }
     if context.key().is_err() {
         context.output.note("next: `iono wallet new` makes a key");
     }

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, U256};
 use iono_bindings::{IERC20, ILeaseBook};
 
-use crate::person::{HELLO, Person, quick_market};
+use crate::person::{HELLO, Person, market, quick_market};
 use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -80,4 +80,28 @@ async fn anyone_may_pay_out_earnings() {
     assert_eq!(ann.run(&["admin", "collect-fees"]).stdout, "no fees wait in DUSD\n");
     let earned = ann.json(&["provider", "cash-out", "1"]);
     assert!(earned["amount"].as_str().unwrap().starts_with("0.01"), "{earned}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_configured_escrow_account_counts_only_on_its_own_market() {
+    let first = market().await;
+    let ann = Person::funded(&first);
+    assert_eq!(ann.json(&["deposit", "5"])["wallet"], 1);
+    ann.json(&["deposit", "5", "--new-wallet"]);
+    ann.json(&["init", "--wallet", "1"]);
+    ann.json(&["init"]);
+    assert_eq!(ann.json(&["deposit", "5"])["wallet"], 1);
+
+    let second = market().await;
+    let stranger = Person::funded(&second);
+    assert_eq!(stranger.json(&["deposit", "5"])["wallet"], 1);
+    let rpc = second.anvil.url();
+    let book = second.book_path().display().to_string();
+    let on_second =
+        |command: &[&str]| ann.json(&[command, &["--rpc", &rpc, "--address-book", &book]].concat());
+
+    on_second(&["faucet"]);
+    assert_eq!(on_second(&["deposit", "5"])["wallet"], 2);
+    on_second(&["init"]);
+    assert_eq!(ann.json(&["deposit", "5"])["wallet"], 2);
 }

@@ -26,6 +26,14 @@ deployment: {web: {anywhere: {profile: web, count: 1}}}
 "#;
 /// The configuration of a user who works on another network.
 const OWN_CONFIGURATION: &str = "rpc = [\"http://127.0.0.1:1\"]\n";
+/// Stands first on the PATH, and starts the real Anvil only when the file `held` beside it is removed.
+const HELD_ANVIL: &str = r#"#!/bin/sh
+held=${0%/*}/held
+touch "$held"
+while [ -e "$held" ]; do sleep 0.1; done
+PATH=${PATH#*:}
+exec anvil "$@"
+"#;
 
 /// A user's shell, with the ports that a devnet needs. The devnet is deleted when it is dropped.
 async fn shell() -> Guide {
@@ -87,6 +95,9 @@ async fn a_lease_and_its_data_outlast_a_stop_and_a_kill() {
     shell.check("iono devnet stop").await.unwrap();
     assert_eq!(containers(&mut shell, &devnet, "").await, Vec::<String>::new());
     assert!(shell.check("iono --devnet ps || true").await.unwrap().contains("the devnet is not running"));
+    let by_its_address =
+        format!("iono ps --rpc {} --address-book {} || true", devnet["rpc"], devnet["address_book"]);
+    assert!(shell.check(&by_its_address).await.unwrap().contains("the devnet is not running"));
     assert!(shell.check("iono devnet").await.unwrap().contains("iono --devnet deploy hello.yaml"));
     assert_lease_serves_with_its_data(&mut shell, url).await;
 
@@ -101,6 +112,31 @@ async fn a_lease_and_its_data_outlast_a_stop_and_a_kill() {
     assert_eq!(containers(&mut shell, &devnet, "--all").await, Vec::<String>::new());
     assert_eq!(std::fs::read_to_string(&config_file).unwrap(), OWN_CONFIGURATION);
     assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_start_goes_on_and_says_so() {
+    let mut shell = shell().await;
+    shell.check("iono devnet; iono devnet stop").await.unwrap();
+    std::fs::write(shell.folder().join("anvil"), HELD_ANVIL).unwrap();
+
+    let interrupt = r#"
+        chmod +x anvil
+        PATH=$PWD:$PATH iono devnet & start=$!
+        until [ -e held ]; do sleep 0.1; done
+        kill $start
+        wait $start || echo "exit code $?"
+    "#;
+    let printed = shell.check(interrupt).await.unwrap();
+    assert!(printed.contains("the devnet goes on in the background"), "{printed}");
+    assert!(printed.contains("exit code 130"), "{printed}");
+
+    let status = shell.check(r#"iono devnet status || echo "exit code $?""#).await.unwrap();
+    assert!(status.contains("The devnet is starting."), "{status}");
+    assert!(status.contains("exit code 1"), "{status}");
+
+    shell.check("rm held; iono devnet").await.unwrap();
+    assert_eq!(json(&mut shell, "iono devnet status").await["starting"], false);
 }
 
 #[tokio::test(flavor = "multi_thread")]

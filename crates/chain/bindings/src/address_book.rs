@@ -221,6 +221,12 @@ pub enum AddressBookError {
 }
 
 impl AddressBook {
+    /// Whether both books describe one market. One of them may lack contracts that were added later.
+    #[must_use]
+    pub fn is_same_market(&self, other: &Self) -> bool {
+        self.chain_id == other.chain_id && self.escrow == other.escrow
+    }
+
     /// Whether the deployment has a `MarketLens`, which the contracts of the first release do not. With it,
     /// `placeBidOn` also checks the order's first word and `depositTo` the wallet's owner, so that after a re-org
     /// neither call reaches another order or wallet with the same number.
