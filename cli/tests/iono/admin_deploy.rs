@@ -36,6 +36,12 @@ fn succeeds(mut command: Command) -> Run {
     run
 }
 
+#[track_caller]
+fn assert_refused(mut command: Command, why: &str) {
+    let run = run(command.output().unwrap());
+    assert!(run.code != 0 && run.stderr.contains(why), "{}: {}", run.code, run.stderr);
+}
+
 /// Kills the command when it has begun to send so many transactions.
 fn interrupt(mut command: Command, transactions: usize) {
     let mut child = command.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
@@ -113,6 +119,41 @@ async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
     );
     let paid = IERC20::new(devnet.book.spon, devnet.anvil.provider()).balanceOf(team).call().await.unwrap();
     assert_eq!(paid.to::<u128>() / SPON / 1_000_000, 12);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_later_run_cannot_spoil_a_planned_market() {
+    let plan = "[supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\necosystem = 'deployer'\n\
+                team = 'deployer'\ninvestors = 'deployer'\ninvestors_over = '730d'\n\
+                liquidity_percent = 10\nscheduling_percent = 35";
+    let (anvil, deployer) = planner(plan).await;
+    let with_plan = || deploy(&anvil, &deployer, &["--plan", "plan.toml"]);
+
+    interrupt(with_plan(), 5);
+    assert_refused(deploy(&anvil, &deployer, &[]), "has begun with a plan");
+
+    succeeds(with_plan());
+    assert!(!deployer.path("book.unfinished.json").exists());
+    assert_refused(deploy(&anvil, &deployer, &["--dev"]), "this market is no devnet");
+
+    // The launch is taken back to the last block before the locks are filled.
+    let book = AddressBook::load(deployer.path("book.json")).unwrap();
+    let chain = anvil.provider();
+    let minted = events::last::<IERC20::Transfer>(chain, book.spon, |_| true).await.unwrap().block;
+    anvil.reorg(chain.get_block_number().await.unwrap() + 1 - minted).await.unwrap();
+    deployer.write("plan.toml", &plan.replace("730d", "1000d"));
+    assert_refused(with_plan(), "an earlier run has made InvestorsLock");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_configured_address_book_is_not_replaced_by_another_markets() {
+    let configured = market().await;
+    let user = Person::funded(&configured);
+    let book = std::fs::read(configured.book_path()).unwrap();
+
+    assert_refused(user.command(&["admin", "deploy", "--dev"]), "the address book of another market");
+
+    assert_eq!(std::fs::read(configured.book_path()).unwrap(), book);
 }
 
 #[tokio::test(flavor = "multi_thread")]

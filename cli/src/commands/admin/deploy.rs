@@ -33,6 +33,10 @@ pub(super) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let out = book_file(context, args)?;
     let client = deployer_client(context, args.private_key_file.as_deref()).await?;
     let deployer = client.address().await?;
+    let has_named_file = args.out.is_some() || context.global.address_book.is_some();
+    if !has_named_file {
+        refuse_book_of_other_market(&out, &client.chain().book)?;
+    }
 
     let contracts = Contracts::find(args.repository.as_deref())?;
     let progress = output.progress();
@@ -90,6 +94,17 @@ fn book_file(context: &Context, args: &Deploy) -> Result<PathBuf> {
         return Err(Error::new(ErrorKind::Usage, "say where the address book is written with --out FILE"));
     };
     std::path::absolute(file).or_fail(ErrorKind::Setup, "cannot find the address book's folder")
+}
+
+/// All later commands use the configured address book, so another market replaces it only if the user names the file.
+fn refuse_book_of_other_market(file: &Path, market: &AddressBook) -> Result<()> {
+    if AddressBook::load(file).is_ok_and(|configured| !configured.is_same_market(market)) {
+        let message = format!("the configured {} is the address book of another market", file.display());
+        return Err(
+            Error::new(ErrorKind::Usage, message).hint("nothing was sent; name a new file with --out FILE")
+        );
+    }
+    Ok(())
 }
 
 /// A client that signs as the deployer, for a market whose contracts may not exist yet.

@@ -21,9 +21,11 @@ use crate::addresses::{FACTORY, address_of, deployed, names};
 use crate::artifacts::{arguments_file, read_arguments};
 use crate::book_file::{write_book, write_json};
 use crate::contracts::Contracts;
+use crate::first_state::FirstState;
 use crate::parameters::{self, Parameters, Stage};
 use crate::plan::{Plan, wrong};
 use crate::script::{Simulation, Transaction, simulate};
+use crate::unfinished::UnfinishedLaunch;
 use crate::value::{Origin, PlannedValue};
 use crate::{first_state, preflight};
 
@@ -74,6 +76,7 @@ pub struct Deployment<'a> {
     contracts: &'a Contracts,
     out: PathBuf,
     simulation: Simulation,
+    has_plan: bool,
     /// What it costs.
     pub cost: Cost,
     /// What was decided from the chain's state.
@@ -90,11 +93,17 @@ impl<'a> Deployment<'a> {
     pub async fn plan(client: &'a Client, options: Options<'a>) -> Result<Self> {
         let chain = client.chain();
         let deployer = client.address().await?;
-        let (mut parameters, first_values) = parameters_of(&options, chain, deployer).await?;
+        let (mut parameters, first_state) = parameters_of(&options, chain, deployer).await?;
         preflight::check_chain(chain).await?;
         wait_for_pending(chain, deployer).await?;
 
         let stage = stage_of(chain, deployer).await?;
+        if stage == Stage::Begun && options.plan.is_none() {
+            UnfinishedLaunch::beside(options.out).refuse_run_without_plan(&chain.book)?;
+        }
+        if stage == Stage::Launched && parameters.is_devnet() {
+            require_devnet(chain, deployer).await?;
+        }
         let mut notes = Vec::from_iter(note_on_stage(stage, options.plan.is_some()).map(str::to_owned));
         if stage != Stage::Launched && !parameters.is_devnet() {
             preflight::wait_for_sample(chain).await?;
@@ -104,15 +113,17 @@ impl<'a> Deployment<'a> {
         let simulation = simulate(options.contracts, chain, deployer, &parameters).await?;
         let cost = cost_of(chain, deployer, &simulation.transactions).await?;
 
-        let mut values = if stage == Stage::Launched { Vec::new() } else { first_values };
+        let mut values = if stage == Stage::Launched { Vec::new() } else { first_state.values };
         values.extend(parameters::resulting_values(&parameters, &simulation.used, stage));
         let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
+        warnings.extend(first_state.warnings);
         warnings.extend(parameters::consequences(&parameters, &simulation.used, stage));
         Ok(Self {
             client,
             contracts: options.contracts,
             out: options.out.to_owned(),
             simulation,
+            has_plan: options.plan.is_some(),
             cost,
             notes,
             values,
@@ -146,6 +157,10 @@ impl<'a> Deployment<'a> {
             );
         }
         self.keep_arguments(sender.address())?;
+        let unfinished = UnfinishedLaunch::beside(&self.out);
+        if self.has_plan {
+            unfinished.record(self.book())?;
+        }
         for (done, transaction) in self.simulation.transactions.iter().enumerate() {
             let step = self.step(transaction);
             progress(&format!("{} of {transactions}: {}", done + 1, step.doing));
@@ -161,6 +176,7 @@ impl<'a> Deployment<'a> {
         }
         let book = self.book_with_start_block().await;
         write_book(&self.out, &book)?;
+        unfinished.remove();
         Ok(book)
     }
 
@@ -168,9 +184,7 @@ impl<'a> Deployment<'a> {
         let chain = self.client.chain();
         let mut book = self.book().clone();
         let in_logs = iono_slots::find_start_block(&chain.rpc, &chain.logs, &book).await.ok().flatten();
-        let is_same_market =
-            |other: &AddressBook| other.chain_id == book.chain_id && other.escrow == book.escrow;
-        let earlier_book = AddressBook::load(&self.out).ok().filter(is_same_market);
+        let earlier_book = AddressBook::load(&self.out).ok().filter(|other| other.is_same_market(&book));
         book.start_block = start_block(in_logs, book.start_block, earlier_book.map(|book| book.start_block));
         book
     }
@@ -208,27 +222,27 @@ fn start_block(in_logs: Option<u64>, simulated: u64, in_earlier_book: Option<u64
     }
 }
 
-/// The script's variables, and a description of what a plan lets the market begin with.
+/// The script's variables, and what a plan lets the market begin with.
 async fn parameters_of(
     options: &Options<'_>,
     chain: &Chain,
     deployer: Address,
-) -> Result<(Parameters, Vec<PlannedValue>)> {
+) -> Result<(Parameters, FirstState)> {
     let id = chain.book.chain_id;
     let Some(plan) = options.plan else {
         let mut parameters = Parameters::from_environment();
         let asked = parameters.get("DEVNET").and_then(|value| value.to_lowercase().parse().ok());
         parameters.set_devnet(options.is_devnet || asked.unwrap_or(id == ANVIL));
-        return Ok((parameters, Vec::new()));
+        return Ok((parameters, FirstState::default()));
     };
     if let Some(planned) = plan.chain_id.filter(|planned| *planned != id) {
         return Err(wrong("chain_id", format!("it is {planned}, but the RPC serves chain {id}")));
     }
     let mut parameters = Parameters::from_plan(plan, deployer)?;
     let first_state = first_state::read(plan, chain, deployer).await?;
-    parameters.set("LAUNCH", first_state.encoded, Origin::Plan);
+    parameters.set("LAUNCH", &first_state.encoded, Origin::Plan);
     parameters.set_devnet(options.is_devnet);
-    Ok((parameters, first_state.values))
+    Ok((parameters, first_state))
 }
 
 /// `AccessManager` is a market's first contract, and `Guardian` the last that every market has.
@@ -241,6 +255,17 @@ async fn stage_of(chain: &Chain, deployer: Address) -> Result<Stage> {
     } else {
         Stage::Begun
     })
+}
+
+/// A devnet's dollar, which anybody can mint, must not be added to a market on which providers work for real money.
+async fn require_devnet(chain: &Chain, deployer: Address) -> Result<()> {
+    let test_dollar = deployed(chain, deployer, std::iter::once("DevDollar")).await?;
+    if chain.book.chain_id == ANVIL || !test_dollar.is_empty() {
+        return Ok(());
+    }
+    let message = "this market is no devnet, and would get a dollar that anybody can mint";
+    Err(Error::new(ErrorKind::Refused, message)
+        .hint("nothing was sent; leave out --dev and DEVNET, or name another chain with --rpc"))
 }
 
 /// Says which values come too late.

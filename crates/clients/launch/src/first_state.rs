@@ -1,6 +1,7 @@
 //! What a new market begins with, as `contracts/script/DeployLaunch.sol` reads it.
 
 mod describe;
+mod earlier_locks;
 mod supply;
 
 use std::collections::BTreeSet;
@@ -65,11 +66,14 @@ alloy::sol! {
 }
 
 /// A plan's balances, faucet, tokens, licenses and supply.
+#[derive(Default)]
 pub(crate) struct FirstState {
     /// The value of `LAUNCH`.
     pub(crate) encoded: Bytes,
     /// The same for people.
     pub(crate) values: Vec<PlannedValue>,
+    /// What is allowed, but probably not meant.
+    pub(crate) warnings: Vec<String>,
 }
 
 pub(crate) async fn read(plan: &Plan, chain: &Chain, deployer: Address) -> Result<FirstState> {
@@ -85,7 +89,26 @@ pub(crate) async fn read(plan: &Plan, chain: &Chain, deployer: Address) -> Resul
     for sale in &plan.licenses {
         add_sale(sale, chain, deployer, &mut launch).await?;
     }
-    Ok(FirstState { encoded: launch.abi_encode().into(), values: describe::values(plan, &launch) })
+    earlier_locks::require_same_durations(chain, deployer, &launch.locks).await?;
+    let own_tokens = [chain.book.spon, address_of(deployer, "TestDollar")];
+    Ok(FirstState {
+        encoded: launch.abi_encode().into(),
+        values: describe::values(plan, &launch),
+        warnings: warnings_about_sales(&launch, &own_tokens),
+    })
+}
+
+/// The contract sells licenses for any token, but the programs know only the market's payment tokens.
+fn warnings_about_sales(launch: &Launch, own_tokens: &[Address]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for Sale { asset, .. } in &launch.sales {
+        if !own_tokens.contains(asset) && !launch.tokens.contains(asset) {
+            warnings.push(format!(
+                "`licenses.token`: {asset} is not in [[tokens]], so `iono` cannot buy licenses with it"
+            ));
+        }
+    }
+    warnings
 }
 
 async fn add_sale(sale: &plan::Sale, chain: &Chain, deployer: Address, launch: &mut Launch) -> Result<()> {
@@ -191,6 +214,18 @@ mod tests {
         let launch = launch.unwrap();
         assert_eq!(launch.balances, [5 * 10_u128.pow(17), 210 * 10_u128.pow(18)].map(U256::from));
         assert_eq!(launch.testDollars, U256::from(140_000_000));
+    }
+
+    #[test]
+    fn a_sale_for_a_token_that_the_market_lacks_gets_a_warning() {
+        let [own, listed, unlisted] = [1, 2, 3].map(Address::repeat_byte);
+        let sales = [own, listed, unlisted].map(|asset| Sale { asset, price: U96::from(1), left: 1 });
+        let launch = Launch { tokens: vec![listed], sales: sales.into(), ..Launch::default() };
+
+        let warnings = warnings_about_sales(&launch, &[own]);
+
+        assert_eq!(warnings.len(), 1, "{warnings:?}");
+        assert!(warnings[0].contains(&unlisted.to_string()), "{warnings:?}");
     }
 
     #[test]

@@ -1,6 +1,26 @@
 //! Launches a market from a plan, says what one lacks, prepares the verification of its sources, and finds its address book
 //! (docs/operating/deploy.md). The Foundry script `Deploy.s.sol` decides which transactions are missing; they are sent from
 //! here, with the gas that the chain's node estimates. The compiled script is built in, so forge runs it without a compiler.
+//!
+//! The client signs as the deployer, and has the address book of [`book_before_deployment`]:
+//!
+//! ```no_run
+//! use std::path::Path;
+//!
+//! use iono_launch::{Contracts, Deployment, Options, Plan};
+//!
+//! # async fn launch(client: &iono_client::Client) -> iono_client::Result<()> {
+//! let plan = Plan::read(Path::new("network.toml"))?;
+//! let contracts = Contracts::find(None)?;
+//! let out = Path::new("addresses.json");
+//! let options = Options { plan: Some(&plan), is_devnet: false, contracts: &contracts, out };
+//!
+//! let deployment = Deployment::plan(client, options).await?;
+//! println!("{} transactions are missing", deployment.cost.transactions);
+//! let book = deployment.send(|step| println!("{step}")).await?;
+//! println!("the escrow is at {}", book.escrow);
+//! # Ok(()) }
+//! ```
 
 // Each error says what failed and what to do; its kind is the exit code of `iono`.
 #![allow(clippy::missing_errors_doc)]
@@ -21,6 +41,7 @@ mod replay;
 mod roles;
 mod script;
 mod standard_json;
+mod unfinished;
 mod units;
 mod value;
 mod verify;

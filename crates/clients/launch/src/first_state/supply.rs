@@ -72,12 +72,10 @@ fn allocate(all: &Allocations, deployer: Address, launch: &mut Launch) -> Result
     if all.scheduling_percent > MAX_SCHEDULING_PERCENT {
         return Err(wrong("supply.scheduling_percent", format!("it is at most {MAX_SCHEDULING_PERCENT}")));
     }
-    let Some(investors_over) = seconds(&all.investors_over) else {
-        return Err(wrong("supply.investors_over", "it is a time such as \"730d\""));
-    };
+    let investors_over = release_seconds(&all.investors_over)?;
     launch.accounts.push(account(&all.liquidity, deployer, "supply.liquidity")?);
     launch.balances.push(share_of_cap(all.liquidity_percent));
-    for LockedShare { name, owner, percent, cliff, duration } in locked_shares(all, investors_over.into()) {
+    for LockedShare { name, owner, percent, cliff, duration } in locked_shares(all, investors_over) {
         let beneficiary = account(owner, deployer, &format!("supply.{}", name.to_lowercase()))?;
         let name = format!("{name}Lock");
         launch.accounts.push(address_of(deployer, &name));
@@ -86,6 +84,19 @@ fn allocate(all: &Allocations, deployer: Address, launch: &mut Launch) -> Result
     }
     launch.splits = vec![Split { fromEra: 0, split: emission_split(all.scheduling_percent.into()) }];
     Ok(())
+}
+
+/// Less than a day is a mistake of the unit: `730` are seconds, and `"24m"` are minutes.
+fn release_seconds(value: &toml::Value) -> Result<u64> {
+    let key = "supply.investors_over";
+    match seconds(value).map(u64::from) {
+        None => Err(wrong(key, "it is a time such as \"730d\"")),
+        Some(time @ 1..DAY) => Err(wrong(
+            key,
+            format!("it is {time} seconds, and has to be 0 or at least a day, such as \"730d\""),
+        )),
+        Some(time) => Ok(time),
+    }
 }
 
 fn locked_shares(all: &Allocations, investors_over: u64) -> [LockedShare<'_>; 4] {
@@ -154,6 +165,14 @@ mod tests {
             let [liveness, bonus, licenses, foundation] = spacebook(scheduling, "").unwrap().splits[0].split;
             assert_eq!([liveness + bonus, licenses, foundation], expected);
         }
+    }
+
+    #[test]
+    fn a_release_within_less_than_a_day_is_a_mistake_of_the_unit() {
+        assert_eq!(release_seconds(&0.into()).unwrap(), 0);
+        assert_eq!(release_seconds(&"1d".into()).unwrap(), DAY);
+        assert!(release_seconds(&730.into()).unwrap_err().message.contains("730 seconds"));
+        assert!(release_seconds(&"24m".into()).unwrap_err().message.contains("1440 seconds"));
     }
 
     #[test]
