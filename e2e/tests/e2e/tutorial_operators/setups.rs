@@ -287,3 +287,36 @@ async fn wrong_input_writes_no_configuration_and_sends_nothing() {
     assert!(run.messages.contains("needs 1000 SPON"), "{}", run.messages);
     assert_eq!(market.sent().await, sent_before);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_setup_stakes_again_for_an_owner_who_leaves_only_on_request() {
+    let market = Market::with_rich_owner().await;
+    Run::of(market.setup("provider", PROVIDER_OPTIONS)).await.assert_ready();
+    market.owner.json(&["stake", "undelegate", "1", "all"]).await.unwrap();
+    let sent_before = market.sent().await;
+
+    let run = Run::of(market.setup("provider", &[])).await;
+    assert!(run.report["to_do"].to_string().contains("--stake 50"), "{} {}", run.report, run.messages);
+    assert_eq!(market.sent().await, sent_before);
+
+    Run::of(market.setup("provider", &["--stake", "50"])).await.assert_ready();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_setup_after_the_loss_of_its_keys_buys_no_licenses_again() {
+    let market = Market::with_rich_owner().await;
+    let setup = || Run::of(market.setup("slark", &["--licenses", "2"]));
+    let first = setup().await;
+    first.assert_ready();
+    std::fs::remove_dir_all(market.folder("slark")).unwrap();
+    let sent_before = market.sent().await;
+
+    let refused = setup().await;
+    assert!(refused.messages.contains("`iono slark release`"), "{}", refused.messages);
+    assert_eq!(market.sent().await, sent_before);
+
+    market.owner.json(&["slark", "release", "1", "2"]).await.unwrap();
+    let second = setup().await;
+    second.assert_ready();
+    assert_eq!(second.report["licenses"], first.report["licenses"]);
+}

@@ -32,16 +32,28 @@ impl LicensePlan {
     pub(super) async fn read(setup: &Setup, operator: Option<u32>, wanted: &LicenseArgs) -> Result<Self> {
         let mut used = BTreeSet::new();
         let mut unused = BTreeSet::new();
+        let mut used_elsewhere = BTreeSet::new();
         for license in License::all(setup.client().chain()).await? {
-            // One that is offered to another operator is meant for that one.
-            let is_free = license.operator.is_none() && license.offered_to.is_none() && !license.banned;
+            let can_use = Some(license.owner) == setup.owner() && !license.banned;
             if operator.is_some() && license.operator == operator {
                 used.insert(license.license);
-            } else if is_free && Some(license.owner) == setup.owner() {
+            } else if can_use && license.operator.is_some() {
+                used_elsewhere.insert(license.license);
+            } else if can_use && license.offered_to.is_none() {
+                // One that is offered to another operator is meant for that one.
                 unused.insert(license.license);
             }
         }
-        Ok(Self::decide(used, &unused, wanted))
+        let plan = Self::decide(used, &unused, wanted);
+        // After the loss of a BLS key, the same command makes a new operator and would pay for all licenses again.
+        if operator.is_none() && plan.to_buy > 0 && !used_elsewhere.is_empty() {
+            bail!(
+                "another operator uses the owner's {}, so none is bought. If this node replaces that operator, run \
+                 `iono slark release` first. If it is a further node, buy its licenses with `iono slark buy`",
+                name_licenses(&used_elsewhere)
+            );
+        }
+        Ok(plan)
     }
 
     /// `--licenses` is a total, so a second run neither binds nor buys more. Without it, the operator gets all unused

@@ -30,6 +30,8 @@ enum Standing {
 struct Stake {
     counted: U256,
     missing: U256,
+    /// What stakers have begun to take back.
+    unbonding: U256,
 }
 
 /// Sends what is missing, if the owner can pay for all of it.
@@ -59,7 +61,15 @@ pub(super) async fn complete(
             record != registered
         }
     };
-    let stake = read_stake(&reader, hot_key, wanted_stake).await?;
+    let mut stake = read_stake(&reader, hot_key, wanted_stake).await?;
+    // An owner who leaves may run the setup for gas money, and must not find new SPON locked afterwards.
+    if wanted_stake.is_none() && !stake.missing.is_zero() && !stake.unbonding.is_zero() {
+        let total = spon.plain(stake.counted + stake.missing);
+        setup
+            .report
+            .add_to_do(format!("to bid again, replace the stake that was taken back: --stake {total}"));
+        stake.missing = U256::ZERO;
+    }
     let mut costs = Costs { transactions: u64::from(must_send_record), payment: None };
     if !stake.missing.is_zero() {
         costs.transactions += 1;
@@ -116,16 +126,18 @@ async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) ->
 async fn read_stake(reader: &ChainReader, hot_key: Address, wanted: Option<Dollars>) -> Result<Stake> {
     let profile = reader.profile_of(hot_key).await?;
     let mut counted = U256::ZERO;
+    let mut unbonding = U256::ZERO;
     let mut tier = NEWCOMER_TIER;
     let staking = IStakingManager::new(reader.address_book().staking_manager, reader.provider());
     if profile.id != 0 {
         counted = staking.stakeOf(U256::from(profile.id)).call().await?.counted;
+        unbonding = staking.poolOf(U256::from(profile.id)).call().await?.thawing;
         tier = profile.trust_tier;
     }
     let required = staking.tierStake(U256::from(tier)).call().await?;
     let total = wanted.map_or(required, |wanted| wanted.0);
     ensure!(total >= required, "--stake is too low: the provider needs {} SPON to bid", Dollars(required));
-    Ok(Stake { counted, missing: total.saturating_sub(counted) })
+    Ok(Stake { counted, missing: total.saturating_sub(counted), unbonding })
 }
 
 /// Proposes the provider. Returns its number, unless governance has to approve it first.
