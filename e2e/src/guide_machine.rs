@@ -8,6 +8,7 @@ use alloy::primitives::Address;
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::AddressBook;
 use iono_identity::keystore;
+use iono_testkit::deviations::GUIDE_CLOCK_SKEW;
 use iono_testkit::guide::{Guide, StandIn};
 use iono_testkit::{SlotClock, binary, free_port, free_port_range, installed_unit};
 use serde_json::Value;
@@ -69,7 +70,7 @@ impl GuideMachine {
             machine.set(key, &free_address()?);
         }
         // The tests move the chain's clock by days, and several providers share this machine.
-        machine.set("bidding.max_clock_skew", "60d");
+        machine.set("bidding.max_clock_skew", GUIDE_CLOCK_SKEW);
         machine.set("reserve.cpu", "0.05");
         machine.set("reserve.storage", "1Gi");
         machine.set("offer.cpu", "1");

@@ -12,6 +12,8 @@ pub const BLOCK_SECONDS: u64 = 1;
 pub const BID_BLOCKS: u8 = 5;
 /// The same if a provider runs on the test cluster.
 pub const CLUSTER_BID_BLOCKS: u8 = 15;
+/// How far the chain's clock may be from that of a provider which a test sets up by its page.
+pub const GUIDE_CLOCK_SKEW: &str = "60d";
 /// Dollars that a holder asks for a terabyte and 30 days.
 pub const STORAGE_PRICE: &str = "40000";
 /// Seconds between the devnet's audits, and between its rounds of rent.
@@ -154,6 +156,12 @@ pub fn all() -> Vec<Deviation> {
             "false",
             "WireGuard and OpenVPN need root and a second machine",
         ),
+        other(
+            "`bidding.max_clock_skew` in the tests of operators' pages",
+            &GUIDE_CLOCK_SKEW,
+            "the chain's clock is moved past a testnet's delays",
+        ),
+        other("`operator.private_addresses` where several operators run", &true, LOOPBACK),
         other("`subnet.pause_after` in the tests of light nodes", &LIGHT_NODE_PAUSE_AFTER, SHORTER_TIME),
         other(
             "slots and eras where Slark nodes run",

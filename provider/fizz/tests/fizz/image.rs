@@ -51,15 +51,14 @@ fn documented(subnet: &Subnet, name: &str) -> String {
     let docs = std::fs::read_to_string(repo_root().unwrap().join("docs/operating/fizz.md")).unwrap();
     let start = docs.find("docker run ").unwrap();
     let command = docs[start..].replace("\\\n", " ");
-    let image = format!("ionosphere/fizz:{}", env!("CARGO_PKG_VERSION"));
-    let settings = format!("{}:/etc/ionosphere:", subnet.folder().display());
+    let settings = subnet.folder().display().to_string();
     let data = subnet.devnet.dir().display().to_string();
     let mut command = command.lines().next().unwrap().to_owned();
     for (theirs, ours) in [
-        ("--name fizz ", format!("--name {name} ").as_str()),
-        ("/etc/ionosphere:/etc/ionosphere:", &settings),
-        ("/var/lib/ionosphere", &data),
-        (&image, TAG),
+        ("YOUR_NAME", name),
+        ("YOUR_CONFIG_FOLDER", &settings),
+        ("YOUR_DATA_FOLDER", &data),
+        ("YOUR_IMAGE", TAG),
     ] {
         assert!(command.contains(theirs), "no {theirs} in {command}");
         command = command.replace(theirs, ours);
