@@ -88,7 +88,7 @@ contract_enum! {
         ManifestMissing = 7, "no manifest was sent in time";
         ProviderLost = 8, "the provider was proven down";
         PolicyViolation = 9, "the manifest breaks the provider's rules";
-        WrongMatch = 10, "its match was proven wrong, and the wallet could not pay for the right one";
+        WrongMatch = 10, "its match was proven wrong, and the escrow account could not pay for the right one";
         Completed = 11, "its workload has ended";
     }
 }

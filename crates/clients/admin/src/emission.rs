@@ -57,7 +57,7 @@ pub struct ScheduledSplit {
 pub struct Emission<'a> {
     client: &'a Client,
     eras: Eras,
-    /// The splits on the chain; `None` if the contract is of 6f3f8b0, which has none.
+    /// The splits on the chain; `None` if the contract is of release 0.2.0, which has none.
     known_splits: Option<Vec<SplitStep>>,
 }
 

@@ -29,7 +29,7 @@ mod tests {
         info(
             title = "Ionosphere lease API",
             version = "1",
-            description = "A lease's interface at its provider. Callers show a client certificate that a wallet authorised; docs/reference/lease-api.md says how one is made.",
+            description = "A lease's interface at its provider. Callers show a client certificate that their key has authorised; docs/reference/lease-api.md says how one is made.",
             license(name = "Apache-2.0", identifier = "Apache-2.0")
         ),
         servers(),
@@ -47,7 +47,7 @@ mod tests {
         ),
         tags(
             (name = "public", description = "For everybody"),
-            (name = "lease", description = "For the wallet's owner and delegates"),
+            (name = "lease", description = "For the escrow account's owner and delegates"),
             (name = "challenge", description = "For Slark operators, which prove by their secrets who they are")
         )
     )]

@@ -107,7 +107,7 @@ pub(super) fn governor(error: &INetworkGovernor::INetworkGovernorErrors) -> Opti
         }
         E::GovernorUnableToCancel(e) => (
             format!("{} cannot cancel this proposal", e.account),
-            "its proposer can before the vote, and an administrator can unless the governor is of release 6f3f8b0",
+            "its proposer can before the vote, and an administrator can unless the governor is of release 0.2.0",
         ),
         E::GovernorUnexpectedProposalState(e) if e.expected.is_zero() => {
             ("the same proposal was made before".to_owned(), "give it another title")
