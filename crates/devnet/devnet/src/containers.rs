@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use iono_bindings::AddressBook;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_presets::Program;
-use nix::mount::{MntFlags, umount2};
+use nix::mount::MntFlags;
 
 use crate::folder::Folder;
 use crate::state::State;
@@ -91,7 +91,10 @@ impl<'a> Containers<'a> {
         let mounts =
             std::fs::read("/proc/self/mounts").or_fail(ErrorKind::Failed, "cannot list the mounts")?;
         for mount_point in mount_points_below(&daemons, &String::from_utf8_lossy(&mounts)) {
-            let unmounted = umount2(&mount_point, MntFlags::MNT_DETACH);
+            let unmounted = cfg_select! {
+                target_os = "linux" => nix::mount::umount2(&mount_point, MntFlags::MNT_DETACH),
+                _ => nix::mount::unmount(&mount_point, MntFlags::MNT_FORCE),
+            };
             unmounted.or_fail(ErrorKind::Setup, format_args!("cannot unmount {}", mount_point.display()))?;
         }
         Ok(())
