@@ -15,8 +15,8 @@ use crate::stats::{median, run_alternating, seconds};
 
 const CALLS: usize = 200;
 const REQUESTS: usize = 10;
-/// Calls in all, and at once.
-const LOAD: (usize, usize) = (2_000, 16);
+const CALLS_UNDER_LOAD: usize = 2_000;
+const CALLS_AT_ONCE: usize = 16;
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let rows = [
@@ -60,8 +60,13 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     };
     let (ours, theirs) = run_alternating(CALLS, &call, alone).await?;
     let start = Instant::now();
-    stream::iter(0..LOAD.0).map(|_| call()).buffer_unordered(LOAD.1).try_collect::<Vec<f64>>().await?;
-    let (rate, latest) = (LOAD.0 as f64 / seconds(start), blocks.iter().copied().fold(0.0, f64::max));
+    stream::iter(0..CALLS_UNDER_LOAD)
+        .map(|_| call())
+        .buffer_unordered(CALLS_AT_ONCE)
+        .try_collect::<Vec<f64>>()
+        .await?;
+    let (rate, latest) =
+        (CALLS_UNDER_LOAD as f64 / seconds(start), blocks.iter().copied().fold(0.0, f64::max));
     figures.extend([
         Figure::new(
             "function_callback_blocks",

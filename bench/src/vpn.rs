@@ -15,8 +15,8 @@ use crate::stats::{median, run_alternating};
 const PROTOCOLS: [(&str, u64); 3] =
     [("wireguard", 100_000_000), ("openvpn", 100_000_000), ("shadowsocks", 500_000_000)];
 const RUNS: usize = 9;
-/// Users, and the idle passes of each.
-const IDLE: (usize, usize) = (25, 40);
+const IDLE_USERS: usize = 25;
+const PASSES_PER_USER: usize = 40;
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let net = VpnNetwork::start(Network::start().await?, "0.02").await?;
@@ -70,7 +70,7 @@ async fn speed(device: &Connected, bytes: u64) -> Result<f64> {
 /// Each has a device of each protocol.
 async fn add_idle_passes(net: &VpnNetwork) -> Result<()> {
     let (runtime, mut users) = (net.user_host.namespace.runtime()?, Vec::new());
-    for user in 0..IDLE.0 {
+    for user in 0..IDLE_USERS {
         let (key, provider) = (PrivateKeySigner::random(), net.provider.id);
         net.network.anvil.fund(key.address(), 10_u128.pow(20)).await?;
         let client = Client::builder([net.network.rpc.parse()?], net.network.book.clone()).signer(key);
@@ -81,7 +81,7 @@ async fn add_idle_passes(net: &VpnNetwork) -> Result<()> {
             let purchase =
                 Purchase { provider, limit: "1", token: None, mode: Mode::Metered, max_price: "1" };
             let vpn = Vpn::new(&client, folder);
-            for _ in 0..IDLE.1 {
+            for _ in 0..PASSES_PER_USER {
                 let pass = vpn.find(Some(&vpn.buy(&purchase).await?.status.pass.to_string()))?;
                 for protocol in [Protocol::Wireguard, Protocol::Openvpn, Protocol::Shadowsocks] {
                     pass.add_device(&format!("{protocol:?}"), protocol).await?;
@@ -94,7 +94,7 @@ async fn add_idle_passes(net: &VpnNetwork) -> Result<()> {
     runtime.shutdown_background();
     added?.into_iter().collect::<Result<()>>()?;
     let passes = net.exit.json("status").await?["passes"].as_array().map_or(0, Vec::len);
-    ensure!(passes > IDLE.0 * IDLE.1, "the exit has {passes} passes");
+    ensure!(passes > IDLE_USERS * PASSES_PER_USER, "the exit has {passes} passes");
     Ok(())
 }
 

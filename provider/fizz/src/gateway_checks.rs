@@ -43,10 +43,8 @@ impl GatewayChecks {
     pub(crate) async fn run(self, node: Arc<HostNode>, token: CancellationToken) {
         let serve = async {
             loop {
-                match self.listener.accept().await {
-                    Ok((gateway, _)) => gateway_check::serve(&node, &self.engine, gateway).await,
-                    Err(error) => tracing::warn!(%error, "the gateway cannot check this machine"),
-                }
+                let (gateway, _) = iono_net::accept(&self.listener).await;
+                gateway_check::serve(&node, &self.engine, gateway).await;
             }
         };
         token.run_until_cancelled(serve).await;

@@ -12,7 +12,7 @@ use crate::config::Config;
 
 /// Remaining validity in seconds below which the health check fails: automatic renewal should have happened by
 /// then.
-const EXPIRY_WARNING_SECONDS: u64 = 2 * 24 * 3_600;
+const EXPIRY_WARNING_SECONDS: u64 = 2 * iono_time::DAY;
 
 /// The files of one certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::stored_events::until_pause;
 
 /// How long records are kept.
-pub const RETENTION: Duration = Duration::from_secs(7 * 24 * 3_600);
+pub const RETENTION: Duration = Duration::from_secs(7 * iono_time::DAY);
 /// Maximum size of the log lines of one lease.
 const MAX_LOG_BYTES: usize = 1 << 20;
 /// Time limit for reading everything from the engine, so that removing a lease is not delayed.

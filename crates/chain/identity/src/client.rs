@@ -22,7 +22,7 @@ use crate::private_file::{self, Existing};
 use crate::{Authorisation, Domain, IdentityError, Pin};
 
 /// Default lifetime of an authorisation, and the maximum that providers accept by default.
-pub const LIFETIME: Duration = Duration::from_secs(24 * 3_600);
+pub const LIFETIME: Duration = Duration::from_secs(iono_time::DAY);
 
 /// Parameters of an authorisation to be signed.
 #[derive(Debug, Clone, Copy)]

@@ -15,7 +15,7 @@ use crate::providers;
 use crate::token::{DOLLAR, Token, Tokens};
 
 /// Duration of a lease when neither manifest nor options name one: a day.
-pub(crate) const DEFAULT_DURATION: u32 = 86_400;
+pub(crate) const DEFAULT_DURATION: u32 = iono_time::DAY as u32;
 /// Largest number of providers that an order can allow or deny.
 pub(crate) const MAX_LISTED_PROVIDERS: usize = 8;
 /// Denominations that count as one dollar when the market does not price them as tokens.

@@ -1,8 +1,10 @@
 //! Formats durations and times.
 
+use iono_time::{DAY, HOUR, MINUTE};
+
 /// Formats seconds with the two largest units: `3d 4h`, `5m 20s`.
 pub fn format_span(seconds: u64) -> String {
-    let units = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)];
+    let units = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", 1)];
     let mut left = seconds;
     let mut parts = Vec::new();
     for (name, size) in units {

@@ -308,7 +308,7 @@ impl Scheduler {
             Consequence::AvoidProvider(_) => true,
             Consequence::DissolveGroup(_) => false,
             // An array may go on with its other leases. Any other job ends, and shows this error then.
-            Consequence::StopOrdering | Consequence::StopAsking => {
+            Consequence::StopOrdering | Consequence::WaitForRoom => {
                 self.context.spec().array.is_some() && !is_dry_run
             }
         };

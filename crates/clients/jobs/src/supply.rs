@@ -66,7 +66,7 @@ pub(crate) enum Consequence {
     /// Nobody in this group took the order. The job orders again from another group, and at last from everybody.
     DissolveGroup(usize),
     /// Nobody at all took the order: [`NoOrder::NobodyBids`] for these tasks.
-    StopAsking,
+    WaitForRoom,
 }
 
 /// Why tasks got no lease, as the tenant is told.
@@ -151,7 +151,7 @@ impl Supply {
             Consequence::StopOrdering => self.give_up(Obstacle::Failure(error)),
             Consequence::AvoidProvider(provider) => self.provider_failed(provider, error),
             Consequence::DissolveGroup(group) => self.groups.dissolve(group),
-            Consequence::StopAsking => {
+            Consequence::WaitForRoom => {
                 self.without_bids.insert(plan.avoided);
                 self.latest_obstacle = Obstacle::Failure(error);
             }
@@ -174,7 +174,7 @@ impl Supply {
         }
         match plan.bidders.group {
             Some(group) => Consequence::DissolveGroup(group),
-            None => Consequence::StopAsking,
+            None => Consequence::WaitForRoom,
         }
     }
 
@@ -202,7 +202,8 @@ impl Supply {
     /// Notes that the job has closed a lease. Its provider has room again, so the job asks again for the tasks that
     /// avoid nobody.
     pub(crate) fn lease_closed(&mut self) {
-        self.without_bids.remove(&Vec::new());
+        let no_avoided_providers = Vec::new();
+        self.without_bids.remove(&no_avoided_providers);
     }
 
     /// Why tasks are left without a lease: the reason for giving up, or else the latest one.

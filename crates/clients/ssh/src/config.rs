@@ -142,7 +142,8 @@ mod tests {
     #[test]
     fn openssh_reads_the_entry_and_the_users_own_hosts() {
         let dir = tempfile::tempdir().unwrap();
-        let (folder, config) = (SshFolder::new(dir.path().join("it's my ssh")), dir.path().join("config"));
+        let folder = SshFolder::new(dir.path().join("it's my ssh"));
+        let config = dir.path().join("config");
         std::fs::write(dir.path().join("settings"), "Host mine\n  Port 2222\n").unwrap();
         std::os::unix::fs::symlink("settings", &config).unwrap();
         let host = Host {

@@ -54,7 +54,8 @@ impl Handler for Connection {
         reply: ChannelOpenHandle,
         _: &mut Session,
     ) -> Handled {
-        let (replica, user) = (self.replica.clone(), self.user.clone());
+        let replica = self.replica.clone();
+        let user = self.user.clone();
         tokio::spawn(async move {
             reply.accept().await;
             session::run(&replica, user.as_deref(), channel).await;
@@ -73,7 +74,8 @@ impl Handler for Connection {
         _: &mut Session,
     ) -> Handled {
         let is_local = ["localhost", "127.0.0.1", "::1"].contains(&host.to_ascii_lowercase().as_str());
-        let (replica, port) = (self.replica.clone(), u16::try_from(port).ok().filter(|_| is_local));
+        let replica = self.replica.clone();
+        let port = u16::try_from(port).ok().filter(|_| is_local);
         tokio::spawn(async move {
             let Some(port) = port else {
                 return reply.reject(ChannelOpenFailure::AdministrativelyProhibited).await;

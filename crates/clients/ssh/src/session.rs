@@ -54,7 +54,8 @@ pub(crate) async fn run(replica: &Replica, user: Option<&str>, channel: Channel<
 
 /// `None` if the client closes the channel first.
 async fn read_command(requests: &mut ChannelReadHalf) -> Result<Option<(Vec<String>, Option<TtySize>)>> {
-    let (mut terminal, mut tty) = (String::new(), None);
+    let mut terminal = String::new();
+    let mut tty = None;
     let script = |script: &str, arguments: &[&str]| {
         ["/bin/sh", "-c", script, "sh"].iter().chain(arguments).map(|word| (*word).to_owned()).collect()
     };

@@ -12,7 +12,7 @@ pub const KEPT_LINES: u32 = 1_000;
 /// Bytes saved of a service's removed containers.
 const MAX_SERVICE_BYTES: usize = 512 * 1024;
 /// Milliseconds after which saved lines expire.
-const MAX_AGE_MILLIS: u64 = 7 * 24 * 3_600 * 1_000;
+const MAX_AGE_MILLIS: u64 = 7 * iono_time::DAY * 1_000;
 
 /// A directory of saved log lines.
 #[derive(Debug, Clone)]

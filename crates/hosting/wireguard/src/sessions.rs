@@ -58,11 +58,13 @@ pub(crate) struct Sessions {
 impl Sessions {
     /// Begins a handshake with each peer, which may still send with the keys of an earlier process.
     pub(crate) fn start(secret: [u8; 32], peers: &[Peer], output: &mut impl Output) -> Self {
-        let (secret, mut buffer) = (StaticSecret::from(secret), vec![0; MAX_PACKET + OVERHEAD]);
+        let mut buffer = vec![0; MAX_PACKET + OVERHEAD];
+        let secret = StaticSecret::from(secret);
         let public = PublicKey::from(&secret);
         let limiter = Arc::new(RateLimiter::new(&public, HANDSHAKE_RATE));
         let start = |(peer, index): (&Peer, u32)| {
-            let (key, limiter) = (peer.public_key.into(), Some(Arc::clone(&limiter)));
+            let key = peer.public_key.into();
+            let limiter = Some(Arc::clone(&limiter));
             let mut session = Tunn::new(secret.clone(), key, None, Some(KEEPALIVE), index, limiter);
             send(session.format_handshake_initiation(&mut buffer, false), peer, output);
             (*peer, session)

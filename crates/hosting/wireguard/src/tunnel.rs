@@ -79,9 +79,10 @@ async fn read(interfaces: &[Arc<Interface>], buffer: &mut [u8]) -> (usize, io::R
 async fn run(mut sockets: Sockets, secret: [u8; 32], peers: Vec<Peer>, connected: watch::Sender<Vec<bool>>) {
     // Until then the first handshakes would be dropped.
     drop(sockets.socket.writable().await);
-    let (mut sessions, mut ticks) =
-        (Sessions::start(secret, &peers, &mut sockets), tokio::time::interval(TICK));
-    let (mut datagram, mut packet) = ([0; MAX_PACKET], [0; MAX_PACKET]);
+    let mut sessions = Sessions::start(secret, &peers, &mut sockets);
+    let mut ticks = tokio::time::interval(TICK);
+    let mut datagram = [0; MAX_PACKET];
+    let mut packet = [0; MAX_PACKET];
     loop {
         tokio::select! {
             received = sockets.socket.recv_from(&mut datagram) => {

@@ -106,9 +106,10 @@ impl Visit {
         proofs: Verdict,
         repeated: Option<&OpenAudit>,
     ) -> Self {
+        let worse_verdict = proofs.max(push.verdict());
         Self {
             provider,
-            verdict: Some(proofs.max(push.verdict())),
+            verdict: Some(worse_verdict),
             // A holder has had time to fetch the answers to repeated questions from elsewhere.
             earns_rent: proofs == Verdict::Passed && repeated.is_none(),
             has_journal: push == Push::Taken,

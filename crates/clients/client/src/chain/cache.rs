@@ -24,7 +24,7 @@ const ANCHOR_LIFETIME: Duration = Duration::from_secs(10);
 /// Largest file that is read.
 const MAX_FILE: u64 = 1 << 30;
 /// Files that were not written for this long are deleted.
-const MAX_AGE: Duration = Duration::from_secs(90 * 24 * 3_600);
+const MAX_AGE: Duration = Duration::from_secs(90 * iono_time::DAY);
 
 /// The block up to which a file has data.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]

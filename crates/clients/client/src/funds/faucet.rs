@@ -11,6 +11,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IDevDollar, IERC20, IFaucet};
+use iono_time::Backoff;
 use serde::Serialize;
 
 use crate::amount::Amount;
@@ -22,10 +23,8 @@ use crate::local_account::is_nonce_race;
 use crate::token::{Token, ether};
 use crate::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
 
-/// Attempts to send from the deployer's account while other faucets do so too.
-const MAX_ATTEMPTS: u32 = 20;
-/// Average delay between these attempts.
-const RETRY_DELAY: Duration = Duration::from_millis(200);
+/// Other faucets send from the deployer's account too, and may take the same nonce.
+const NONCE_RETRY: Backoff = Backoff::constant(Duration::from_millis(150)).with_jitter().attempts(20);
 /// The offer for gas of each transfer from the deployer's account. If the offers differed, a faucet that took the same nonce
 /// as another would replace that one's transfer instead of being refused.
 const MAX_FEE_WEI: u128 = 1_000_000_000_000;
@@ -162,15 +161,12 @@ async fn send_spon(client: &Client, token: &Token, transfer: &IERC20::transferCa
     let request =
         TransactionRequest::default().with_from(from).with_to(token.asset).with_input(transfer.abi_encode());
     let request = request.with_max_fee_per_gas(MAX_FEE_WEI).with_max_priority_fee_per_gas(0);
-    let mut attempts = 0;
+    let mut retries = NONCE_RETRY.start();
     let pending = loop {
-        attempts += 1;
-        match chain.rpc.send_transaction(request.clone()).await {
-            // Another faucet used the same nonce.
-            Err(error) if attempts < MAX_ATTEMPTS && is_nonce_race(&error) => {
-                tokio::time::sleep(RETRY_DELAY.mul_f64(rand::random_range(0.5..1.5))).await;
-            }
-            sent => break sent.or_fail(ErrorKind::Rpc, "the deployer's SPON cannot be sent")?,
+        let sent = chain.rpc.send_transaction(request.clone()).await;
+        let has_lost_race = sent.as_ref().is_err_and(is_nonce_race);
+        if !has_lost_race || !retries.wait().await {
+            break sent.or_fail(ErrorKind::Rpc, "the deployer's SPON cannot be sent")?;
         }
     };
     let receipt = pending

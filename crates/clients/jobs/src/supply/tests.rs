@@ -33,7 +33,7 @@ fn a_failed_order_is_repeated_only_if_another_provider_may_do_better() {
         (leased, ErrorKind::Timeout, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
         (leased, ErrorKind::NoMatch, Consequence::AvoidProvider(7), Ok(Denied(vec![7]))),
         (leased, ErrorKind::Workload, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
-        (Stage::Unmatched, ErrorKind::NoMatch, Consequence::StopAsking, Err(NoOrder::NobodyBids)),
+        (Stage::Unmatched, ErrorKind::NoMatch, Consequence::WaitForRoom, Err(NoOrder::NobodyBids)),
         (Stage::Unmatched, ErrorKind::Funds, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
         (Stage::Unmatched, ErrorKind::Rpc, Consequence::StopOrdering, Err(NoOrder::StoppedOrdering)),
     ] {
@@ -55,7 +55,7 @@ fn an_image_that_has_run_is_tried_elsewhere() {
 fn each_group_is_asked_and_then_everybody() {
     let mut supply = Supply::new(&spec());
     supply.set_groups(ProviderGroups::new(&[1, 2], 2));
-    for expected in [Consequence::DissolveGroup(0), Consequence::DissolveGroup(1), Consequence::StopAsking] {
+    for expected in [Consequence::DissolveGroup(0), Consequence::DissolveGroup(1), Consequence::WaitForRoom] {
         assert_eq!(fail_order(&mut supply, &[], Stage::Unmatched, ErrorKind::NoMatch), expected);
     }
 }

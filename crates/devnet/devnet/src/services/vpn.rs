@@ -19,8 +19,9 @@ pub(super) const PROGRAMS: &[&str] = &["vpn-node"];
 pub(super) const PROVIDER_NUMBER: u32 = 1;
 
 const EXIT: &str = "exit";
-/// The first and the last. The shipped range includes the ports that the devnet's providers give to leases.
-const SHADOWSOCKS_PORTS: [u16; 2] = [21_000, 21_999];
+/// The shipped range includes the ports that the devnet's providers give to leases.
+const FIRST_SHADOWSOCKS_PORT: u16 = 21_000;
+const LAST_SHADOWSOCKS_PORT: u16 = 21_999;
 const PROVIDER_ID: Note = Note { daemon: EXIT, file: "provider" };
 
 /// The exit asks `ip` for the machine's networks, in order to keep devices out of them.
@@ -69,7 +70,7 @@ async fn configure_exit(network: &mut Network) -> Result<Daemon> {
          provider = {provider}
          listen = '{address}'
          endpoint = '{address}'
-         shadowsocks_ports = {SHADOWSOCKS_PORTS:?}"
+         shadowsocks_ports = [{FIRST_SHADOWSOCKS_PORT}, {LAST_SHADOWSOCKS_PORT}]"
     );
     network.configure(Program::Exit, EXIT, &settings)
 }

@@ -19,7 +19,7 @@ const AGENT_PART: &str = "node-agent";
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between bandwidth measurements, and the time limit of one in each direction.
-const MEASURE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+const MEASURE_INTERVAL: Duration = Duration::from_secs(iono_time::DAY);
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(4);
 /// MiB sent in each direction; on a slow network, as many as fit into the time limit.
 const MEASURE_MIB: usize = 32;
