@@ -10,11 +10,13 @@ use iono_e2e::guide_machine::ProviderObjects;
 use iono_e2e::{examples, hello};
 use iono_testkit::Anvil;
 use iono_testkit::guide::Guide;
+use iono_time::Backoff;
 
 /// The most commands that may lie between a funded key and the first URL on a new testnet.
 const MAX_COMMANDS: usize = 15;
 /// The devnet has two providers of its own.
 const READERS_PROVIDER: u32 = 3;
+const EARNINGS_LOOKS: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(120);
 /// Removes the provider's firewall rules. Below `--root` there are no programs that it could remove.
 const UNINSTALL: &str = "wait; provider --config provider/provider.toml uninstall --force --root \"$PWD\"";
 
@@ -26,6 +28,12 @@ async fn open(page: &str) -> Guide {
     guide
 }
 
+async fn has_earned(guide: &mut Guide) -> bool {
+    let earnings = guide.check("provider --config provider/provider.toml earnings --json").await.unwrap();
+    let earnings: Vec<serde_json::Value> = serde_json::from_str(&earnings).unwrap();
+    earnings.iter().any(|token| token["symbol"] == "DUSD" && token["net"] != "0")
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_joins_the_devnet_and_earns_as_written() {
     let mut guide = open("docs/start/provider.md").await;
@@ -34,15 +42,18 @@ async fn a_provider_joins_the_devnet_and_earns_as_written() {
     let _objects = ProviderObjects::of(&book, READERS_PROVIDER, guide.folder());
 
     let mut printed = String::new();
-    for heading in
-        ["Make the owner's key", "Set up the provider", "Start it", "Rent from it", "Count the money"]
-    {
+    for heading in ["Make the owner's key", "Set up the provider", "Start it", "Rent from it"] {
         printed += &guide.run_section(heading).await.unwrap();
     }
     assert!(printed.contains(&format!("lease 1 goes to provider {READERS_PROVIDER}")), "{printed}");
-    let earnings = guide.check("provider --config provider/provider.toml earnings --json").await.unwrap();
-    let earnings: Vec<serde_json::Value> = serde_json::from_str(&earnings).unwrap();
-    assert!(earnings.iter().any(|token| token["symbol"] == "DUSD" && token["net"] != "0"), "{earnings:?}");
+
+    // The first two seconds of this lease earn less than the dollar's smallest unit.
+    let mut looks = EARNINGS_LOOKS.start();
+    while !has_earned(&mut guide).await {
+        assert!(looks.wait().await, "the running lease earns nothing");
+    }
+    guide.run_section("Count the money").await.unwrap();
+    assert!(has_earned(&mut guide).await, "the earnings have vanished with the lease");
     guide.run_all().await.unwrap();
     guide.check(UNINSTALL).await.unwrap();
 }
