@@ -52,6 +52,7 @@ impl Payments {
         view: &mut FundView,
         states: &States,
         visits: &[Visit],
+        offered_commit: u64,
     ) -> Result<(), Refusal> {
         // If nobody answers the heartbeat, the fault is likely the indexer's, and no holder should lose rent by it.
         if states.is_empty() {
@@ -60,6 +61,7 @@ impl Payments {
         let senders = traffic::senders(&self.vault, states);
         let rent = rent::count(&self.vault, view, states, visits).await?;
         let paid = self.count_traffic_and_pay(view, states, &senders, rent).await;
+        rent::begin_retentions(&self.vault, view, visits, offered_commit).await?;
         self.deposit.top_up(view).await?;
         paid
     }

@@ -110,7 +110,8 @@ impl Rounds {
         // Payments come before the repair, which needs holders that are paid, and takes long.
         if let Some(view) = &mut view {
             self.schedule.note_cycle(Instant::now());
-            outcome = outcome.and(managed.payments.settle_after_audit(view, &states, &visits).await);
+            outcome =
+                outcome.and(managed.payments.settle_after_audit(view, &states, &visits, head.number).await);
         } else if self.schedule.is_cycle_due(Instant::now()) {
             self.schedule.note_cycle(Instant::now());
             outcome = outcome.and(managed.payments.settle_traffic(&states).await);

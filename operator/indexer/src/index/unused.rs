@@ -84,14 +84,22 @@ impl UnusedCopies {
         Ok(())
     }
 
-    /// Lets the time for which a holder keeps its newly unused copies run from the chain's time `now`.
-    pub(crate) async fn begin_retention(&self, provider: u32, now: u64) -> Result<(), Refusal> {
+    /// Lets the time for which a holder keeps its newly unused copies run from the chain's time `now`. Copies
+    /// that a commit after `offered_commit` has freed go on waiting, since the holder may not know of it.
+    pub(crate) async fn begin_retention(
+        &self,
+        provider: u32,
+        offered_commit: u64,
+        now: u64,
+    ) -> Result<(), Refusal> {
         sqlx::query(
-            "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0",
+            "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0
+             AND number >= $4",
         )
         .bind(&self.vault[..])
         .bind(i64::from(provider))
         .bind(integer(now))
+        .bind(-integer(offered_commit))
         .execute(&self.database)
         .await?;
         Ok(())
@@ -174,3 +182,6 @@ impl UnusedCopies {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

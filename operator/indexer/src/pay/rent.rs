@@ -91,12 +91,28 @@ pub(super) async fn count(
             })
             .await?;
         total += accrual.rent;
-        if begins_retention(visit, member.account.is_paid(view)) {
-            vault.index.unused.begin_retention(provider, view.now).await?;
-        }
     }
     vault.index.unused.forget_expired(view.now).await?;
     Ok(total)
+}
+
+/// Starts the last billed days of unused copies. `offered_commit` is the last commit that the visits have offered.
+///
+/// This follows the round's payout, since only that shows whether the fund covers the rent that was just counted.
+pub(super) async fn begin_retentions(
+    vault: &Vault,
+    view: &FundView,
+    visits: &[Visit],
+    offered_commit: u64,
+) -> Result<(), Refusal> {
+    for (provider, member) in vault.members.all() {
+        let is_earning = member.prices.is_some() && member.account.counted_at.is_some();
+        let visit = visits.iter().find(|visit| visit.provider == provider);
+        if is_earning && begins_retention(visit, member.account.is_paid(view)) {
+            vault.index.unused.begin_retention(provider, offered_commit, view.now).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Whether the time for which a holder keeps, and bills, its newly unused copies begins now. A holder that is away,
