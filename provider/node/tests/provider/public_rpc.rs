@@ -228,7 +228,9 @@ async fn mine_at_providers_pace(market: &Market) -> Infallible {
 #[tokio::test(flavor = "multi_thread")]
 async fn many_orders_over_an_endpoint_with_every_fault() {
     let orders = if std::env::var_os("REPLAY_ALL").is_some() { 100 } else { 16 };
-    let (market, endpoint) = market().await;
+    let (mut market, endpoint) = market().await;
+    // One account stands for all tenants here, and closes each lease before it has paid the provider's gas.
+    market.set.push(format!("bidding.max_unpaid_gas={}", 25 * orders));
     market.devnet.set_bid_blocks(8).await.unwrap();
     register_room(&market).await;
     let provider = market.start().await;
@@ -263,6 +265,7 @@ async fn many_orders_over_an_endpoint_with_every_fault() {
         let mut count = ordered.lock().await;
         send(market.devnet.book.order_book, call.abi_encode()).await;
         *count += 1;
+        assert!(*count <= 10 * orders, "the provider takes no orders\n{}", provider.logs());
         PlacedOrder { lease: LeaseId(*count), manifest, nonce: nonce.to_owned() }
     };
     let rent_all = futures::stream::iter(1..=orders).for_each_concurrent(12, async |number| {
