@@ -265,7 +265,7 @@ async fn many_orders_over_an_endpoint_with_every_fault() {
         let mut count = ordered.lock().await;
         send(market.devnet.book.order_book, call.abi_encode()).await;
         *count += 1;
-        assert!(*count <= 10 * orders, "the provider takes no orders\n{}", provider.logs());
+        assert!(*count <= 10 * orders as u64, "the provider takes no orders\n{}", provider.logs());
         PlacedOrder { lease: LeaseId(*count), manifest, nonce: nonce.to_owned() }
     };
     let rent_all = futures::stream::iter(1..=orders).for_each_concurrent(12, async |number| {
