@@ -1,5 +1,21 @@
+use alloy::primitives::Address;
+use iono_client::token::Token;
+use iono_usage::Fund;
+
 use super::*;
-use crate::account::tests::{channel, fund};
+
+fn empty_fund() -> FundView {
+    let token = Token {
+        id: 1,
+        symbol: "USD".to_owned(),
+        asset: Address::ZERO,
+        decimals: 6,
+        enabled: true,
+        spon: false,
+        price: 100_000_000,
+    };
+    FundView { fund: Fund::default(), token, channels: Vec::new(), now: 0 }
+}
 
 #[tokio::test]
 async fn a_voucher_waits_for_the_raise_of_its_channel_for_a_limited_time() {
@@ -9,7 +25,7 @@ async fn a_voucher_waits_for_the_raise_of_its_channel_for_a_limited_time() {
         let read = || {
             reads += 1;
             let covers_voucher = reads > stale_reads;
-            let reading = FundReading { view: fund(0, channel()), read_at: Instant::now(), covers_voucher };
+            let reading = FundReading { view: empty_fund(), read_at: Instant::now(), covers_voucher };
             std::future::ready(Ok(reading))
         };
         let reading = read_until_covered(three_reads, read).await.unwrap();
