@@ -107,7 +107,7 @@ async fn perform(output: &Output, access: &Access, vault: Arc<Vault>, command: C
         Command::Init { .. } | Command::Recover { .. } | Command::Status { check: false } => {
             Ok(view::status(&vault.status().await?, vault.alarm()))
         }
-        Command::Status { check: true } => Ok(view::checked_status(&vault.status().await?, &vault)),
+        Command::Status { check: true } => Ok(view::checked_status(&vault.checked_status().await?, &vault)),
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
         Command::Pay { amount } => Ok(view::debts(&vault.pay(access, amount.as_deref()).await?)),
         Command::Sharing(_) | Command::Vaults => unreachable!("`run` handles it"),

@@ -1,6 +1,7 @@
 //! Vaults whose indexer has an older database or none, and whose holders go back in time, are full or return.
 
 mod absences;
+mod census;
 mod first_start;
 mod holders;
 mod journal;

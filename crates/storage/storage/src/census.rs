@@ -1,43 +1,131 @@
-//! Checks without the indexer's word that the holders still have the vault's pieces in use. An indexer can tell them
-//! to delete pieces, and the owner then has 30 days to notice.
+//! Checks without the indexer's word that the holders still have each piece in use. An indexer can tell them to delete
+//! pieces, and the owner then has 30 days to notice.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use alloy::primitives::B256;
 use futures::TryStreamExt as _;
-use iono_storage_api::Refusal;
-use iono_storage_rules::holders::repair::{Census, wanted_copies};
+use futures::future::join_all;
+use iono_storage_api::{Holder, PAGE_ITEMS, Refusal};
+use iono_storage_rules::census::{Census, ShortRoot};
+use iono_storage_rules::holders::repair::wanted_copies;
 use iono_vault::{Slice, decode};
+use tokio::time::{Instant, timeout_at};
 
 use crate::vault::Vault;
 
+/// A vault with more slices gets no quick census. So many take ten pages of a holder's list.
+const MAX_QUICK_SLICES: u64 = 20_000;
+/// Pages that a list may have beyond the vault's size, for what other machines write meanwhile.
+const SPARE_PAGES: u64 = 20;
+const QUICK_LISTING_TIME: Duration = Duration::from_secs(10);
+const THOROUGH_SECONDS_PER_PAGE: u64 = 3;
+
+/// How much a census may take.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effort {
+    /// A person waits for it. A holder that is slow or behind is taken to have its copies.
+    Quick,
+    /// Only listed copies count, since an indexer can add silent holders, and keep commits from the others.
+    Thorough,
+}
+
+/// The result of one comparison of the journal with the holders' lists.
+struct Finding {
+    /// The slices that lack copies.
+    incomplete: BTreeSet<ShortRoot>,
+    /// The present holders that gave no whole list.
+    unheard: BTreeSet<u32>,
+}
+
 /// What the owner is told if copies are missing.
-pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>, Refusal> {
-    let index = vault.index();
-    let descriptor = vault.terms.descriptor();
-    let head = index.head().await?;
+pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<String>, Refusal> {
+    let slices = vault.index().live_slices().await?;
+    if slices == 0 || (effort == Effort::Quick && slices > MAX_QUICK_SLICES) {
+        return Ok(None);
+    }
+    let max_pages = slices / PAGE_ITEMS as u64 + SPARE_PAGES;
+    let first = compare(vault, effort, max_pages).await?;
+    if first.incomplete.is_empty() {
+        return Ok(None);
+    }
+    // Slices may have been added, freed or moved while the lists were read, so only those count that fail twice. If the
+    // journal cannot be read, the warning stands.
+    let _ = vault.journal.sync().await;
+    let second = compare(vault, effort, max_pages).await?;
+    let incomplete = first.incomplete.intersection(&second.incomplete).count();
+    if incomplete == 0 {
+        return Ok(None);
+    }
+    let mut message = format!(
+        "{incomplete} of {slices} slices lack copies, which the holders have lost or were told to delete"
+    );
+    for provider in second.unheard {
+        message += &format!("; provider {provider} gives no list, and may have some");
+    }
+    message += "; if that number does not fall, name another indexer with `iono storage init --indexer`";
+    Ok(Some(message))
+}
+
+async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Finding, Refusal> {
+    let holders = holders_to_ask(vault, effort).await?;
+    let listing_time = match effort {
+        Effort::Quick => QUICK_LISTING_TIME,
+        Effort::Thorough => Duration::from_secs(max_pages * THOROUGH_SECONDS_PER_PAGE),
+    };
+    let deadline = Instant::now() + listing_time;
+    let requests: Vec<_> = holders.values().map(|holder| read_list(holder, max_pages, deadline)).collect();
+    let lists = join_all(requests).await;
+
     let mut census = Census::default();
-    let select = sqlx::query_scalar::<_, Vec<u8>>("SELECT record FROM slices WHERE is_freed = 0");
-    let mut records = select.fetch(&index.pool);
-    while let Some(record) = records.try_next().await? {
-        let slice: Slice = decode(&record)?;
-        census.slices += 1;
-        // The indexer rightly deletes the slices of a link that has ended.
-        if !slice.is_temporary {
-            census.wanted_copies +=
-                slice.pieces().len() as u64 * u64::from(wanted_copies(&slice, &descriptor));
+    let mut unheard = vault.journal.holders.present_providers();
+    for (provider, list) in holders.keys().zip(lists) {
+        if let Some(list) = list {
+            census.add_list(list);
+            unheard.remove(provider);
         }
     }
-    drop(records);
+    let assumed_copies = if effort == Effort::Quick { unheard.len() } else { 0 };
 
-    let holders = &vault.journal.holders;
-    let answers = holders.ask_present(index).await.answers;
-    for provider in holders.present_providers() {
-        let answer = answers.iter().find(|answer| answer.provider == provider && answer.state.head == head);
-        census.pieces_at_holders.push(answer.map(|answer| answer.state.pieces));
+    let descriptor = vault.terms.descriptor();
+    let mut incomplete = BTreeSet::new();
+    let select = sqlx::query_scalar::<_, Vec<u8>>("SELECT record FROM slices WHERE is_freed = 0");
+    let mut records = select.fetch(&vault.index().pool);
+    while let Some(record) = records.try_next().await? {
+        let slice: Slice = decode(&record)?;
+        let missing_copies = census.missing_copies(slice.pieces(), wanted_copies(&slice, &descriptor));
+        // The indexer rightly deletes the slices of a link that has ended.
+        if missing_copies > assumed_copies && !slice.is_temporary {
+            incomplete.insert(ShortRoot::from(slice.piece.root));
+        }
     }
-    let missing = census.missing_copies();
-    let message = format!(
-        "the holders have lost {missing} of {} copies, or were told to delete them; if that number does not fall, \
-         name another indexer with `iono storage init --indexer`",
-        census.wanted_copies
-    );
-    Ok((missing > 0).then_some(message))
+    Ok(Finding { incomplete, unheard })
+}
+
+/// The holders whose lists are read, by provider.
+async fn holders_to_ask(vault: &Vault, effort: Effort) -> Result<BTreeMap<u32, Holder>, Refusal> {
+    let holders = &vault.journal.holders;
+    let last_commit = vault.index().head().await?.number;
+    // This also finds the holders that have moved.
+    let mut answers = holders.ask_present(vault.index()).await.answers;
+    answers.retain(|answer| answer.state.head.number >= last_commit);
+    let providers: BTreeSet<u32> = match effort {
+        Effort::Quick => answers.iter().map(|answer| answer.provider).collect(),
+        Effort::Thorough => holders.present_providers(),
+    };
+    Ok(providers.into_iter().filter_map(|provider| Some((provider, holders.present(provider)?))).collect())
+}
+
+/// The pieces that a holder has in use, or `None` if it fails, or its list does not end within the limits.
+async fn read_list(holder: &Holder, max_pages: u64, deadline: Instant) -> Option<Vec<ShortRoot>> {
+    let mut list = Vec::new();
+    let mut after = B256::ZERO;
+    for _ in 0..max_pages {
+        let page = timeout_at(deadline, holder.roots(after, false)).await.ok()?.ok()?;
+        list.extend(page.iter().take(PAGE_ITEMS).copied().map(ShortRoot::from));
+        let Some(end_of_full_page) = page.get(PAGE_ITEMS - 1) else { return Some(list) };
+        after = *end_of_full_page;
+    }
+    None
 }

@@ -10,6 +10,7 @@ use tokio::io::AsyncWrite;
 
 use crate::access::Access;
 use crate::catalog::{self, VaultSummary};
+use crate::census::Effort;
 use crate::files::{self, Transferred};
 use crate::filter::Filter;
 use crate::limit::fit_daily_limit;
@@ -43,7 +44,13 @@ impl Vault {
 
     /// The vault's health and costs. It works without the indexer, and then says so.
     pub async fn status(&self) -> Result<Status> {
-        status::status(self).await
+        status::status(self, Effort::Quick).await
+    }
+
+    /// The status for monitoring. It has a problem unless the holders themselves list every copy of every piece, so it
+    /// waits for slow holders, and takes longer the larger the vault is.
+    pub async fn checked_status(&self) -> Result<Status> {
+        status::status(self, Effort::Thorough).await
     }
 
     /// Raises the fund's daily limit to fit the rent, unless the owner has named one, and returns the new limit. A

@@ -11,6 +11,7 @@ use serde::Serialize;
 use ts_rs::TS;
 
 use self::costs::Promise;
+use crate::census::{self, Effort};
 use crate::vault::Vault;
 
 /// What the journal, the chain and the indexer say of a vault.
@@ -103,7 +104,7 @@ struct IndexerReport {
     problem: Option<String>,
 }
 
-pub(crate) async fn status(vault: &Vault) -> Result<Status> {
+pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
     let terms = vault.terms.get();
     let fund = &terms.fund;
     let descriptor = &terms.signed.descriptor;
@@ -131,7 +132,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<Status> {
     let indexer = terms.indexer.endpoint.clone();
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
     let mut problems: Vec<String> = report.problem.into_iter().collect();
-    problems.extend(crate::census::problem(vault).await?);
+    problems.extend(Box::pin(census::problem(vault, effort)).await?);
     let totals = vault.index().totals().await?;
     let head = vault.index().head().await?;
     Ok(Status {

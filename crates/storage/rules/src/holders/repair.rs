@@ -44,25 +44,6 @@ pub fn targets(
     choose(weighted, usize::MAX, random)
 }
 
-/// What an owner can count by itself: its journal, and what each holder says that it has in use.
-#[derive(Debug, Default)]
-pub struct Census {
-    /// The slices that are not freed.
-    pub slices: u64,
-    /// The copies that all their pieces should have together.
-    pub wanted_copies: u64,
-    /// A holder that does not answer, or is at another commit, has `None`.
-    pub pieces_at_holders: Vec<Option<u64>>,
-}
-
-impl Census {
-    /// The copies that are missing for certain. No holder has more than one piece of each slice, whatever it says.
-    pub fn missing_copies(&self) -> u64 {
-        let at_most = |pieces: &Option<u64>| pieces.unwrap_or(u64::MAX).min(self.slices);
-        self.wanted_copies.saturating_sub(self.pieces_at_holders.iter().map(at_most).sum())
-    }
-}
-
 /// The holders of a piece that has too many copies.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Surplus {

@@ -30,19 +30,6 @@ fn holders_that_come_and_go_cause_one_repair_of_a_piece() {
 }
 
 #[test]
-fn a_census_misses_only_copies_that_nobody_can_have() {
-    for (pieces_at_holders, missing) in [
-        (vec![Some(6); 5], 0),
-        (vec![Some(10), Some(10), None], 0),
-        (vec![Some(10), Some(9), None], 1),
-        (vec![Some(0), Some(0), Some(u64::MAX)], 20),
-    ] {
-        let census = Census { slices: 10, wanted_copies: 30, pieces_at_holders };
-        assert_eq!(census.missing_copies(), missing, "{census:?}");
-    }
-}
-
-#[test]
 fn a_slice_is_beyond_repair_only_if_it_is_gone_and_nobody_proves_it() {
     let piece = iono_vault::Piece::of(b"data");
     let slice = Slice { piece, shards: Vec::new(), holders: vec![1, 2, 3], is_temporary: false };
