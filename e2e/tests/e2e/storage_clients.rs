@@ -8,6 +8,7 @@ use iono_e2e::s3::S3Server;
 use iono_e2e::storage::{PRICE, StorageNetwork, files_in};
 use iono_e2e::{Iono, Network};
 use iono_testkit::eventually;
+use nix::sys::signal::Signal;
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
@@ -165,6 +166,34 @@ async fn a_server_that_reaches_too_few_answers_503_and_skips_a_hung_indexer() {
     let answer = async || Some(request(&server, "files/fresh", &[]).await).filter(|got| got.status != 503);
     assert_eq!(eventually("an answer", WAIT, answer).await.unwrap(), Response::ok("new"));
     assert_eq!(request(&server, "files/never", &[]).await.status, 404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_does_not_wait_for_hung_holders_at_each_read() {
+    /// How long one request waits for a holder.
+    const PATIENCE: Duration = Duration::from_secs(15);
+    let storage = vault(3).await;
+    put(&storage, "default", "files/key", "old").await;
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    let signal_holders = |signal| {
+        for holder in &storage.holders {
+            holder.daemon.as_ref().unwrap().signal(signal).unwrap();
+        }
+    };
+
+    // The indexer still confirms the cache, so each read gets as far as the data.
+    signal_holders(Signal::SIGSTOP);
+    let fails_without_waiting = async || {
+        let start = Instant::now();
+        let response = request(&server, "files/key", &[]).await;
+        assert!(response.status == 503 && response.body.contains("no holder gives piece"), "{response:?}");
+        (start.elapsed() < PATIENCE).then_some(())
+    };
+    eventually("a read that waits for no holder", 3 * WAIT, fails_without_waiting).await.unwrap();
+
+    signal_holders(Signal::SIGCONT);
+    let answer = async || Some(request(&server, "files/key", &[]).await).filter(|got| got.status != 503);
+    assert_eq!(eventually("an answer", WAIT, answer).await.unwrap(), Response::ok("old"));
 }
 
 /// Has a machine reach the chain only through the returned task.

@@ -6,8 +6,10 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::future::{BoxFuture, try_join_all};
 use futures::stream::FuturesUnordered;
+use iono_metered::peer::PATIENCE;
 use iono_metered::{Code, Refusal};
 use iono_vault::{DATA_SHARDS, PROOF_BLOCK_BYTES, Piece, Slice, columns_of, restore_shard};
+use tokio::time::Instant;
 
 use crate::holder::Holder;
 
@@ -20,6 +22,14 @@ pub trait Sources: Sync {
     fn is_failing(&self, provider: u32) -> bool;
     /// Notes that a holder gave no answer, or a wrong one.
     fn note_failure(&self, provider: u32);
+    /// Whether a holder is left out even if no other has the piece. By default a reader waits for every holder.
+    fn is_hung(&self, _provider: u32) -> bool {
+        false
+    }
+    /// Notes that a read has waited for a holder in vain.
+    fn note_timeout(&self, _provider: u32) {}
+    /// Notes that a holder has given a range.
+    fn note_success(&self, _provider: u32) {}
 }
 
 /// A verified range of a slice.
@@ -84,7 +94,7 @@ impl Search<'_> {
                 if self.effort == Effort::Quick && self.sources.is_failing(provider) {
                     continue;
                 }
-                let refusal = match self.read_from(&holder, piece, &range).await {
+                let refusal = match self.read_unless_hung(provider, &holder, piece, &range).await {
                     Ok(data) => return Ok(data),
                     Err(refusal) => refusal,
                 };
@@ -106,6 +116,28 @@ impl Search<'_> {
             let code = if codes.contains(&Code::Unpaid) { Code::Unpaid } else { Code::Unavailable };
             Err(code.because(format_args!("no holder gives piece {:#}{reasons}", piece.root)))
         })
+    }
+
+    async fn read_unless_hung(
+        &self,
+        provider: u32,
+        holder: &Holder,
+        piece: Piece,
+        range: &Range<u32>,
+    ) -> Result<Bytes, Refusal> {
+        if self.sources.is_hung(provider) {
+            return Err(Code::Unavailable.because("it has stopped answering"));
+        }
+        let start = Instant::now();
+        let answer = self.read_from(holder, piece, range).await;
+        match &answer {
+            Ok(_) => self.sources.note_success(provider),
+            Err(refusal) if refusal.code == Code::Unavailable && start.elapsed() >= PATIENCE => {
+                self.sources.note_timeout(provider);
+            }
+            Err(_) => {}
+        }
+        answer
     }
 
     /// Reads from one holder, and gives it the receipt that it may ask for first.

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use self::ranking::Standing;
 use crate::index::Index;
-use crate::silence::Silence;
+use crate::silence::{Hang, Silence};
 
 /// So many holders may be slow or gone without delaying a command.
 const SPARE_HOLDERS: usize = 2;
@@ -43,7 +43,9 @@ struct Known {
     /// `None` until the provider's holder has been found.
     holder: Option<Holder>,
     standing: Standing,
+    /// Counts the requests for its state.
     silence: Silence,
+    hang: Hang,
 }
 
 /// A holder that has told its state.
@@ -173,6 +175,18 @@ impl Holders {
         silent.map(|(provider, _)| *provider).collect()
     }
 
+    /// Asks all hung holders for their state at once, and waits also for slow ones. Returns whether any is back.
+    pub(crate) async fn ask_hung(&self) -> bool {
+        let mut requests = Vec::new();
+        for (provider, holder) in self.ordered(&[]) {
+            if self.is_hung(provider) {
+                requests.push(self.read_state(provider, holder));
+            }
+        }
+        let replies = join_all(requests).await;
+        replies.into_iter().flatten().any(|answer| !self.is_hung(answer.provider))
+    }
+
     /// Asks these former holders for their state, and returns the answers that come in time.
     pub(crate) async fn ask_former(&self, index: &Index, providers: BTreeSet<u32>) -> Vec<Answer> {
         let ask = |provider| timeout(FORMER_TIMEOUT, self.ask(index, provider));
@@ -237,6 +251,7 @@ impl Holders {
             known.standing.free_bytes = Some(state.free);
             known.standing.failures = 0;
             known.silence.end();
+            known.hang.note_state(Instant::now());
         }
         Ok(Answer { provider, holder, state })
     }
@@ -270,5 +285,17 @@ impl Sources for Holders {
         if let Some(known) = self.by_provider.lock().get_mut(&provider) {
             known.standing.failures = known.standing.failures.saturating_add(1);
         }
+    }
+
+    fn is_hung(&self, provider: u32) -> bool {
+        self.by_provider.lock().get(&provider).is_some_and(|known| known.hang.is_hung())
+    }
+
+    fn note_timeout(&self, provider: u32) {
+        self.by_provider.lock().entry(provider).or_default().hang.note_timeout(Instant::now());
+    }
+
+    fn note_success(&self, provider: u32) {
+        self.by_provider.lock().entry(provider).or_default().hang = Hang::default();
     }
 }

@@ -17,8 +17,6 @@ use crate::terms::CurrentTerms;
 const INDEXER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The holders are asked at least this often, so an indexer that lies or was dismissed cannot hide a commit for longer.
 const INDEXER_TRUSTED_FOR: Duration = Duration::from_secs(60);
-/// A refresh that fails after so long has waited for parties that are silent.
-const SLOW_FAILURE: Duration = Duration::from_secs(10);
 
 /// Looks for new commits, and lets concurrent readers share one look.
 pub(crate) struct Refresher {
@@ -81,8 +79,8 @@ impl Refresher {
             let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
             last.outcome = self.refresh().await;
             last.number = number;
-            if last.outcome.is_err() && start.elapsed() >= SLOW_FAILURE {
-                last.silence.note_miss(Instant::now());
+            if last.outcome.is_err() {
+                last.silence.note_failure(start, Instant::now());
             } else {
                 last.silence.end();
             }

@@ -8,6 +8,8 @@ use tokio::time::Instant;
 const MISSES_OF_A_SILENT_PARTY: u32 = 2;
 /// How long a silent party is left alone before it gets one more request.
 const PAUSE: Duration = Duration::from_secs(30);
+/// An attempt that fails after so long has waited for parties that are silent.
+const SLOW_FAILURE: Duration = Duration::from_secs(10);
 
 /// The requests that were waited for in vain since a party's last answer. A prompt refusal counts as an answer: it
 /// costs no time, and so a party that restarts is used again at once.
@@ -23,12 +25,50 @@ impl Silence {
         self.last_miss_at = Some(now);
     }
 
+    /// For an attempt of many requests, where only its length shows whether somebody was waited for.
+    pub(crate) fn note_failure(&mut self, began_at: Instant, now: Instant) {
+        if now >= began_at + SLOW_FAILURE {
+            self.note_miss(now);
+        } else {
+            self.end();
+        }
+    }
+
     pub(crate) fn end(&mut self) {
         *self = Self::default();
     }
 
     pub(crate) fn is_worth_asking(&self, now: Instant) -> bool {
         self.misses < MISSES_OF_A_SILENT_PARTY || self.last_miss_at.is_none_or(|missed| now >= missed + PAUSE)
+    }
+}
+
+/// Whether reads leave a holder out. Time alone does not end that: a read tries holders one after the other, so the
+/// first one's pause would be over when the last one has timed out.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Hang {
+    is_hung: bool,
+    reads: Silence,
+}
+
+impl Hang {
+    pub(crate) fn is_hung(&self) -> bool {
+        self.is_hung
+    }
+
+    /// Reads that have waited together count as one.
+    pub(crate) fn note_timeout(&mut self, now: Instant) {
+        if !self.is_hung {
+            self.reads.note_miss(now);
+        }
+        self.is_hung = true;
+    }
+
+    /// A holder whose disk hangs may still tell its state, so that earns it only one read in each pause.
+    pub(crate) fn note_state(&mut self, now: Instant) {
+        if self.reads.is_worth_asking(now) {
+            self.is_hung = false;
+        }
     }
 }
 

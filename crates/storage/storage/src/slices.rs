@@ -9,15 +9,19 @@ use iono_client::{Error, Result};
 use iono_storage_api::{Code, Holder, Refusal, Sources as _, read_piece, read_slice};
 use iono_vault::{MIN_CODED_BYTES, Piece, SHARDS, Slice, encode_shards};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::holders::Holders;
 use crate::journal::Journal;
+use crate::silence::Silence;
 use crate::terms::CurrentTerms;
 
 /// Moves the bytes of slices between this machine and the holders.
 pub(crate) struct SliceStore {
     journal: Arc<Journal>,
     terms: Arc<CurrentTerms>,
+    /// Counts the second tries of reads that have waited in vain.
+    silence: Mutex<Silence>,
 }
 
 /// A piece with its bytes.
@@ -49,7 +53,7 @@ impl Encoded {
 
 impl SliceStore {
     pub(crate) fn new(journal: Arc<Journal>, terms: Arc<CurrentTerms>) -> Self {
-        Self { journal, terms }
+        Self { journal, terms, silence: Mutex::default() }
     }
 
     /// Stores sealed blocks as one slice: as shards if the vault is coded and they are many, and as replicas otherwise.
@@ -80,14 +84,34 @@ impl SliceStore {
 
     /// Reads and verifies a range of a slice.
     pub(crate) async fn read(&self, slice: &Slice, range: Range<u32>) -> Result<Bytes> {
-        let mut read = read_slice(self.holders(), slice, range.clone()).await;
-        if read.is_err() && self.terms.reload_after_failure().await {
-            read = read_slice(self.holders(), slice, range).await;
-        }
+        let read = match read_slice(self.holders(), slice, range.clone()).await {
+            Ok(data) => return Ok(data),
+            Err(refusal) => Box::pin(self.read_again(slice, range, refusal)).await,
+        };
         read.map_err(|refusal| match refusal.code {
             Code::Unpaid => refusal.into(),
             _ => Error::from(refusal).hint("try again later; `iono storage status` shows the holders"),
         })
+    }
+
+    /// Looks for holders that are new or back, and then repeats a read that has failed.
+    async fn read_again(&self, slice: &Slice, range: Range<u32>, failure: Refusal) -> Result<Bytes, Refusal> {
+        let start = Instant::now();
+        if !self.silence.lock().is_worth_asking(start) {
+            return Err(failure);
+        }
+        let (has_new_terms, is_holder_back) =
+            tokio::join!(self.terms.reload_after_failure(), self.holders().ask_hung());
+        let read = if has_new_terms || is_holder_back {
+            read_slice(self.holders(), slice, range).await
+        } else {
+            Err(failure)
+        };
+        match read {
+            Ok(_) => self.silence.lock().end(),
+            Err(_) => self.silence.lock().note_failure(start, Instant::now()),
+        }
+        read
     }
 
     /// Reads the piece with this number, and stores it at `count` of these providers. Returns those that took it.
