@@ -24,8 +24,8 @@ use crate::write::Write;
 
 /// A short step writes so many pages of a snapshot, which are about 4 MiB. The next one continues it.
 const SHORT_STEP_PAGES: usize = 16;
-/// A compaction writes more pages, but the removal of one file must not wait for the snapshot of a huge vault.
-const COMPACTION_PAGES: usize = 128;
+/// A compaction makes so many such steps. The removal of one file must not wait for the snapshot of a huge vault.
+const COMPACTION_SNAPSHOT_STEPS: usize = 8;
 
 /// Compacts until no slice is sparse, and returns the number of those that were.
 pub(crate) async fn compact(vault: &Arc<Vault>) -> Result<usize> {
@@ -37,7 +37,10 @@ pub(crate) async fn compact(vault: &Arc<Vault>) -> Result<usize> {
             rewritten => count += rewritten,
         }
     }
-    snapshot::make_if_due(vault, COMPACTION_PAGES).await?;
+    // The first steps may finish a snapshot that began before the removals. The next one is then due at once.
+    for _ in 0..COMPACTION_SNAPSHOT_STEPS {
+        snapshot::make_if_due(vault, SHORT_STEP_PAGES).await?;
+    }
     Ok(count)
 }
 
@@ -140,3 +143,6 @@ async fn store(vault: &Vault, new_slice: NewSlice) -> Result<Write> {
     write.added.push(stored);
     Ok(write)
 }
+
+#[cfg(test)]
+mod tests;

@@ -187,7 +187,7 @@ impl Draft {
             counts.push([Cell::Integer(number), Cell::Integer(commit.records as i64)]);
         }
         with_rows(writing, "INSERT INTO commits ROWS", hashes).await?;
-        with_rows(writing, "REPLACE INTO replayed ROWS", counts).await?;
+        with_rows(writing, "INSERT INTO replayed ROWS", counts).await?;
         Ok(())
     }
 

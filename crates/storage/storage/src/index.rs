@@ -58,7 +58,10 @@ pub(crate) struct Totals {
 impl Index {
     pub(crate) async fn open(folder: &Path, keys: Arc<VaultKeys>) -> Result<Self, Refusal> {
         let pool = database::open(&folder.join(database::FILE_NAME)).await?;
-        sqlx::raw_sql(include_str!("index/additions.sql")).execute(&pool).await?;
+        // No other process may write between the first count of the totals and the creation of their triggers.
+        let mut writing = begin_write(&pool).await?;
+        sqlx::raw_sql(include_str!("index/additions.sql")).execute(&mut *writing).await?;
+        writing.commit().await?;
         Ok(Self {
             pool,
             keys,
@@ -179,11 +182,14 @@ impl Index {
     }
 
     pub(crate) async fn totals(&self) -> Result<Totals, Refusal> {
-        // Internal names begin with a slash, which sorts before 0x30. The plus keeps SQLite from using the names' index.
-        let query =
-            sqlx::query_as("SELECT COUNT(*), COALESCE(SUM(size), 0) FROM objects WHERE +name >= x'30'");
+        let query = sqlx::query_as("SELECT objects, object_bytes FROM totals");
         let (objects, bytes) = query.fetch_one(&self.pool).await?;
         Ok(Totals { objects, bytes })
+    }
+
+    /// The number of slices that are not freed.
+    pub(crate) async fn live_slices(&self) -> Result<u64, Refusal> {
+        Ok(sqlx::query_scalar("SELECT live_slices FROM totals").fetch_one(&self.pool).await?)
     }
 
     /// Where a provider's holder was found last.

@@ -42,8 +42,8 @@ async fn raise_if_low(vault: &Vault) -> Result<()> {
 
 /// The size of the slices in use, and of the freed ones that holders may still bill. Commits have no time, so this
 /// machine notes once a day how much has been freed so far.
-async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u64, Refusal> {
-    let select = "SELECT COALESCE(SUM(size), 0), COALESCE(SUM(size * is_freed), 0) FROM slices";
+pub(crate) async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u64, Refusal> {
+    let select = "SELECT slice_bytes, freed_bytes FROM totals";
     let (all_bytes, freed_bytes): (u64, i64) = sqlx::query_as(select).fetch_one(cache).await?;
     let note = sqlx::query("INSERT OR IGNORE INTO freed_by_day VALUES (?, ?)");
     note.bind(integer(unix_now / DAY)).bind(freed_bytes).execute(cache).await?;

@@ -53,10 +53,9 @@ pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<V
 
 /// The emptiest of the slices of which at most half is used.
 async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candidate>, Refusal> {
-    // The plus keeps SQLite from using the index of sizes, which has all slices.
     let query = sqlx::query(
-        "SELECT root, size, used FROM slices
-         WHERE is_freed = 0 AND used * 2 <= size AND (used = 0 OR size - used >= ?) AND +size <= ?
+        "SELECT root, size, used FROM slices INDEXED BY half_empty_slices
+         WHERE is_freed = 0 AND size >= used * 2 AND (used = 0 OR size - used >= ?) AND size <= ?
          ORDER BY used LIMIT ?",
     );
     let rows =

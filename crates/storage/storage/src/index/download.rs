@@ -76,7 +76,9 @@ impl<'a> Download<'a> {
                     ]);
                 }
             }
-            with_rows(&mut writing, "REPLACE INTO slices (root, size, used, record) ROWS", rows).await?;
+            let add =
+                "INSERT INTO slices (root, size, used, record) ROWS ON CONFLICT DO UPDATE SET is_freed = 0";
+            with_rows(&mut writing, add, rows).await?;
         }
         for range in &self.pages {
             self.index.replay(&mut writing, self.read(range)?).await?;

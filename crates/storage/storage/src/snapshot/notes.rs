@@ -10,33 +10,19 @@ use crate::index::Index;
 
 /// What a new machine has to read, as far as this one knows.
 pub(super) async fn replay(index: &Index) -> Result<Replay, Refusal> {
+    // The table has commits from before the base only if they came after the news of the snapshot.
     let query = sqlx::query_as(
-        "SELECT base, (SELECT COALESCE(SUM(records), 0) FROM replayed WHERE number > base)
-         FROM (SELECT COALESCE(MAX(base), 0) AS base FROM snapshot)",
+        "SELECT base, replayed_records - (SELECT COALESCE(SUM(records), 0) FROM replayed WHERE number <= base)
+         FROM totals, (SELECT COALESCE(MAX(base), 0) AS base FROM snapshot)",
     );
     let (base, records) = query.fetch_one(&index.pool).await?;
     Ok(Replay { commits: index.head().await?.number.saturating_sub(base), records })
 }
 
-/// Counts the objects and slices that a snapshot would state, and notes the result.
+/// The number of objects and slices that a snapshot would state.
 pub(super) async fn count_live_records(index: &Index) -> Result<u64, Refusal> {
-    let head = index.head().await?;
-    let select = "SELECT (SELECT COUNT(*) FROM objects) + (SELECT COUNT(*) FROM slices WHERE is_freed = 0)";
-    let live: u64 = sqlx::query_scalar(select).fetch_one(&index.pool).await?;
-    let note =
-        sqlx::query("REPLACE INTO counted VALUES (0, ?, ?)").bind(integer(head.number)).bind(integer(live));
-    note.execute(&index.pool).await?;
-    Ok(live)
-}
-
-/// The objects and slices that are left if every record since the last count has removed one.
-pub(super) async fn fewest_live_records(index: &Index) -> Result<u64, Refusal> {
-    let query = sqlx::query_scalar(
-        "SELECT MAX(0, live - (SELECT COALESCE(SUM(records), 0) FROM replayed WHERE number > counted.number))
-         FROM counted WHERE number >= (SELECT COALESCE(MAX(base), 0) FROM snapshot)",
-    );
-    let fewest: Option<u64> = query.fetch_optional(&index.pool).await?;
-    Ok(fewest.unwrap_or(0))
+    let query = sqlx::query_scalar("SELECT objects + internal_objects + live_slices FROM totals");
+    Ok(query.fetch_one(&index.pool).await?)
 }
 
 /// Notes a finished snapshot, unless a later one is known. An unfinished one is then given up.

@@ -90,6 +90,17 @@ impl Machine {
         download.install().await
     }
 
+    /// Whether the running totals equal those that are counted anew, as for a cache of 0.3.0.
+    async fn has_true_totals(&self) -> bool {
+        let mut connection = self.index.pool.acquire().await.unwrap();
+        let set_aside = "CREATE TABLE running AS SELECT * FROM totals; DROP TABLE totals";
+        for script in [set_aside, include_str!("../index/additions.sql")] {
+            sqlx::raw_sql(script).execute(&mut *connection).await.unwrap();
+        }
+        let common = sqlx::query("SELECT * FROM running INTERSECT SELECT * FROM totals");
+        common.fetch_optional(&mut *connection).await.unwrap().is_some()
+    }
+
     /// A line for each live slice with its use, and for each object with its record.
     async fn content(&self) -> Vec<String> {
         let lines_of =
@@ -118,6 +129,7 @@ async fn a_snapshot_among_other_writes_gives_what_the_whole_journal_gives() {
             reader.install(snapshot, &writer.journal).await.unwrap();
             assert_eq!(reader.content().await, expected, "seed {seed}, after {known_commits} commits");
             assert_eq!(reader.index.head().await.unwrap(), snapshot.end);
+            assert!(reader.has_true_totals().await, "seed {seed}, after {known_commits} commits");
         }
     }
 }
@@ -149,7 +161,6 @@ async fn all_machines_count_the_same_replay_since_a_snapshot() {
         let replay = notes::replay(index).await.unwrap();
         assert_eq!(replay.commits, snapshot.end.number - snapshot.base.number);
         let live = notes::count_live_records(index).await.unwrap();
-        assert_eq!(notes::fewest_live_records(index).await.unwrap(), live);
         assert!((live..whole.records).contains(&replay.records));
         records.push(replay.records);
     }
