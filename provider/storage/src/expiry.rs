@@ -81,8 +81,8 @@ async fn read_unused(
 pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Result<(), Refusal> {
     let mut writing = database::write(&parts.database).await?;
     let roots: Vec<Vec<u8>> = sqlx::query_scalar(
-        "SELECT root FROM pieces WHERE vault = ? AND NOT is_committed AND unused_since IS NOT NULL
-         AND promised_commit IS NULL ORDER BY unused_since LIMIT ?",
+        "SELECT root FROM pieces INDEXED BY uncommitted_pieces WHERE vault = ? AND NOT is_committed
+         AND unused_since IS NOT NULL AND promised_commit IS NULL ORDER BY unused_since LIMIT ?",
     )
     .bind(&vault[..])
     .bind(EVICTED_PIECES)

@@ -166,11 +166,12 @@ impl Pieces {
 
     /// Wants no more copies of temporary slices that no member has. An index that was lost may have deleted them.
     pub(crate) async fn give_up_vanished_temporary(&self) -> Result<(), Refusal> {
+        // SQLite keeps the order of a cross join. Otherwise it would read all copies for each temporary piece.
         sqlx::query(
             "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND is_temporary = 1 AND wanted > 0 AND NOT EXISTS
-             (SELECT 1 FROM index_pieces p JOIN index_copies c ON c.vault = p.vault AND c.root = p.root
-              JOIN index_holders h ON h.vault = c.vault AND h.provider = c.provider
-              WHERE p.vault = $1 AND p.slice = index_pieces.slice)",
+             (SELECT 1 FROM index_pieces p CROSS JOIN index_holders h CROSS JOIN index_copies c
+              WHERE p.vault = $1 AND p.slice = index_pieces.slice AND h.vault = $1
+              AND c.vault = $1 AND c.provider = h.provider AND c.root = p.root)",
         )
         .bind(&self.vault[..])
         .execute(&self.database)
