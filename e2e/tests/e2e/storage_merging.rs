@@ -101,10 +101,16 @@ impl Merging {
         self.storage.storage(&["rm", "large/film"]).await.unwrap();
     }
 
-    async fn nobody_merges_while_another_command_of_the_home_does(&self) {
+    /// No command of the owner's home merges until the file is dropped.
+    fn hold_up_merging(&self) -> File {
         let cache = files_in(&self.storage.owner.home().join("storage")).unwrap();
         let lock = File::open(cache.iter().find(|file| file.ends_with("tidy.lock")).unwrap()).unwrap();
         lock.lock().unwrap();
+        lock
+    }
+
+    async fn nobody_merges_while_another_command_of_the_home_does(&self) {
+        let _lock = self.hold_up_merging();
         let mut server = S3Server::start(&self.storage.owner).await.unwrap();
         for number in 1..BACKLOG_SLICES {
             let key = format!("s{number:03}");
@@ -127,10 +133,12 @@ impl Merging {
         self.expire_freed_pieces().await;
         assert_eq!(self.pieces("NOT is_committed"), 3, "the merged slice has expired");
         self.storage.indexer.start(None).await.unwrap();
+        let _lock = self.hold_up_merging();
         // A write succeeds once the indexer is at work again.
         let file = write(&self.sent, "late", 2 * OBJECT_BYTES);
         let late_put = async || self.storage.storage(&["put", &file, BUCKET]).await.ok();
         eventually("a put after the outage", WAIT, late_put).await.unwrap();
+        assert_eq!(self.pieces(UNMERGED), 3 * BACKLOG_SLICES / 2, "the delayed merge has not arrived");
     }
 
     async fn two_machines_merge_at_once(&self) {
