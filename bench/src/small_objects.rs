@@ -96,7 +96,13 @@ async fn measure_files(storage: &mut StorageNetwork, objects: u64) -> Result<Vec
     most_files_at_rest(storage).await?;
     server.terminate().await?;
     let in_first_week = most_files_after_round(storage).await?;
+    // Stopped holders bill nothing for these days, so they need not wait for that rent before they delete.
+    for holder in &mut storage.holders {
+        holder.kill().await;
+    }
     storage.network.anvil.advance(8 * DAY).await?;
+    // One round marks the expired pieces, and the next one deletes them.
+    most_files_after_round(storage).await?;
     let files = most_files_after_round(storage).await?;
 
     let what = format!("files of a holder for {} small objects", format_number(objects as f64));
@@ -111,7 +117,7 @@ async fn measure_files(storage: &mut StorageNetwork, objects: u64) -> Result<Vec
     ])
 }
 
-/// A holder begins with a round, in which it notes the newly freed pieces and deletes the expired ones.
+/// Restarts the holders, since each begins with a round.
 async fn most_files_after_round(storage: &mut StorageNetwork) -> Result<usize> {
     for holder in &mut storage.holders {
         holder.start(None).await?;

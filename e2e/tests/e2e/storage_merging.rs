@@ -58,7 +58,7 @@ impl Merging {
     async fn expire_freed_pieces(&self) {
         self.until_no_piece("NOT is_live AND unused_since IS NULL").await;
         self.storage.network.anvil.advance(8 * DAY).await.unwrap();
-        self.until_no_piece("is_freed").await;
+        self.until_no_piece("is_freed AND NOT is_expired").await;
     }
 
     async fn put(&self, number: usize) {
@@ -165,6 +165,7 @@ async fn small_slices_are_merged_and_nothing_is_lost() {
     merging.a_merge_is_cut_off_for_eight_days().await;
     merging.two_machines_merge_at_once().await;
     merging.expire_freed_pieces().await;
+    merging.until_no_piece("is_freed").await;
 
     let objects = files_in(&merging.sent).unwrap().len();
     for holder in &merging.storage.holders {
