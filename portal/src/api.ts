@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import type { Failure } from "./types";
 
 const TOKEN = "ionosphere-session";
+const RETRY_DELAYS_MS = [100, 400, 1_000];
 
 /** The connected account; sent with each request. */
 export const account = signal<string | null>(null);
@@ -43,13 +44,14 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal): 
   if (account.value) headers["x-account"] = account.value;
   const isFile = body instanceof Blob;
   if (body !== undefined) headers["content-type"] = isFile ? "application/octet-stream" : "application/json";
+  if (body !== undefined) headers["x-request-id"] = crypto.randomUUID();
   const request: RequestInit = { headers };
   if (body !== undefined)
     Object.assign(request, { method: "POST", body: isFile ? body : JSON.stringify(body) });
   if (signal) request.signal = signal;
   let response: Response;
   try {
-    response = await fetch(`/api/${path}`, request);
+    response = await fetchWithRetries(`/api/${path}`, request);
   } catch (error) {
     if (signal?.aborted) throw error;
     throw new OfflineError({
@@ -62,6 +64,22 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal): 
   if (response.status === 401) isSignedOut.value = true;
   const text = await response.text();
   throw new ApiError(parseFailure(text));
+}
+
+/**
+ * Chromium ends requests when an address of the machine changes, as it does when a container starts or a VPN connects.
+ * Repeating is safe, since the server carries out only one request with the same id.
+ */
+async function fetchWithRetries(url: string, request: RequestInit): Promise<Response> {
+  for (const delay of RETRY_DELAYS_MS) {
+    try {
+      return await fetch(url, request);
+    } catch (error) {
+      if (request.signal?.aborted) throw error;
+      await new Promise((resolve) => setTimeout(resolve, delay));
+    }
+  }
+  return fetch(url, request);
 }
 
 function parseFailure(text: string): Failure {

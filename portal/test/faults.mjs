@@ -25,6 +25,8 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
 
   // The transaction that the wallet names is replaced by another one with a higher fee.
   wallet.speedsUpNext = true;
+  // The first request for this command is lost, so the page has to repeat it.
+  await page.route("**/api/jobs", (route) => route.abort(), { times: 1 });
   await portal.click("Get test money");
   await portal.finish("faucet");
 

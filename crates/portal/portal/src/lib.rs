@@ -2,6 +2,7 @@
 
 mod assets;
 mod guard;
+mod repeats;
 mod sessions;
 
 use std::net::SocketAddr;
@@ -33,8 +34,9 @@ struct Session {
 /// Serves the page at `address` together with `api`, whose paths begin with `/api/` and need a session.
 pub fn router(address: SocketAddr, sessions: Arc<Sessions>, api: Router) -> Router {
     let guard = Arc::new(guard::Guard::new(address, Arc::clone(&sessions)));
+    let seen_ids = Arc::new(repeats::SeenIds::default());
     Router::new()
-        .merge(api)
+        .merge(api.layer(middleware::from_fn_with_state(seen_ids, repeats::check)))
         .route("/api/session", post(login).with_state(sessions))
         .merge(
             assets::FILES.iter().fold(Router::new(), |router, file| {

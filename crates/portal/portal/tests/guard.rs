@@ -79,6 +79,18 @@ async fn other_pages_and_hosts_are_refused(#[case] headers: &[(&str, &str)], #[c
 }
 
 #[tokio::test]
+async fn a_repeated_request_is_carried_out_once() {
+    let server = Server::new();
+    let (_, session) = server.login(&server.sessions.key()).await;
+    let token = session["token"].as_str().unwrap();
+    for (id, expected) in [("a", StatusCode::OK), ("b", StatusCode::OK), ("a", StatusCode::CONFLICT)] {
+        let headers = [("host", HOST), (TOKEN_HEADER, token), ("x-request-id", id)];
+        let (status, text) = server.ask("/api/secret", &headers).await;
+        assert_eq!(status, expected, "{id}: {text}");
+    }
+}
+
+#[tokio::test]
 async fn the_page_needs_no_session_and_its_data_does() {
     let server = Server::new();
     assert!(server.ask("/", &[("host", HOST)]).await.1.contains("<html"));
