@@ -16,6 +16,8 @@ pub const CLUSTER_BID_BLOCKS: u8 = 15;
 pub const GUIDE_CLOCK_SKEW: &str = "60d";
 /// Dollars that a holder asks for a terabyte and 30 days.
 pub const STORAGE_PRICE: &str = "40000";
+/// The same in tests that follow a vault's accounts. A megabyte then stands for a terabyte at four dollars.
+pub const SCALED_STORAGE_PRICE: &str = "4000000";
 /// Seconds between the devnet's audits, and between its rounds of rent.
 pub const DEVNET_STORAGE_SECONDS: u64 = 60;
 /// How long a gateway waits for a light node before it pauses its leases, in the tests of `fizz`.
@@ -144,13 +146,27 @@ pub fn all() -> Vec<Deviation> {
         setting(&[Indexer], WITH_DEVNET, "indexer.private_addresses", "true", LOOPBACK),
         setting(&[Holder], IN_NETWORKS, "storage.round_seconds", "3", SHORTER_TIME),
         setting(&[Holder], WITH_DEVNET, "storage.private_addresses", "true", LOOPBACK),
-        setting(&[Holder], IN_NETWORKS, "storage.reserve_mib", "16", "tests give holders small file systems"),
         setting(
             &[Holder],
             IN_NETWORKS,
             "storage.price",
             STORAGE_PRICE,
-            "megabytes have to cost what terabytes do",
+            "at the shipped price, a megabyte's rent for a week is less than the token's smallest unit",
+        ),
+        other(
+            "`storage.price` in tests that follow a vault's accounts",
+            &SCALED_STORAGE_PRICE,
+            "no test can store terabytes, so megabytes have to reach the shipped daily limit and a holder's credit",
+        ),
+        other(
+            "`iono storage init --max-price` in tests and the demo",
+            &"the holders' price",
+            "the default ceiling is the nominal price, which is below the raised prices",
+        ),
+        other(
+            "`indexer.silence_seconds` where a test or the demo loses a holder",
+            &"a few seconds",
+            SHORTER_TIME,
         ),
         setting(&[Indexer], ON_DEVNET, "indexer.audit_seconds", &storage_seconds, SHORTER_TIME),
         setting(&[Holder], ON_DEVNET, "storage.round_seconds", &storage_seconds, SHORTER_TIME),

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::DynProvider;
+use alloy::providers::ext::AnvilApi as _;
+use alloy::sol_types::SolCall;
 use iono_bindings::{Channel, Fund, IUsageBook};
 use iono_e2e::Network;
 use iono_e2e::ServiceDaemon;
@@ -19,7 +21,7 @@ use crate::storage::{amount, write};
 
 pub(crate) const MEGABYTE: usize = 1_000_000;
 /// Four dollars for a megabyte and 30 days, so a holder's credit of a dollar lasts a week.
-pub(crate) const PRICE: &str = "4000000";
+pub(crate) const PRICE: &str = iono_testkit::deviations::SCALED_STORAGE_PRICE;
 /// Dollars by which a holder's count and the indexer's may differ: a megabyte's rent for two hours.
 pub(crate) const TOLERANCE: f64 = 0.011;
 pub(crate) const BUCKET: &str = "bucket";
@@ -46,11 +48,10 @@ pub(crate) async fn network(holders: u32, silence: u64, settings: &[(&str, &str)
     storage
 }
 
-/// Returns its fund.
+/// Returns its fund. Only its ceiling for storage differs from the default.
 pub(crate) async fn create_vault(storage: &StorageNetwork, deposit: &str, more: &[&str]) -> B256 {
     let init = ["init", "--indexer", &storage.indexer.endpoint, "--deposit", deposit];
-    let ceilings = ["--max-price", PRICE, "--max-traffic-price", PRICE];
-    let status = storage.storage(&[&init[..], &ceilings, more].concat()).await.unwrap();
+    let status = storage.storage(&[&init[..], &["--max-price", PRICE], more].concat()).await.unwrap();
     status["fund"].as_str().unwrap().parse().unwrap()
 }
 
@@ -118,6 +119,12 @@ pub(crate) async fn until_each(
     until(storage, what, async || Some(accounts(storage).await).filter(are_all)).await
 }
 
+/// Waits until each holder has so many pieces on its disk.
+pub(crate) async fn until_each_has_files(storage: &StorageNetwork, count: usize) {
+    let has_them = |holder: &ServiceDaemon| holder.pieces().is_ok_and(|files| files.len() == count);
+    until(storage, "the number of files", async || storage.holders.iter().all(has_them).then_some(())).await;
+}
+
 /// Moves the chain's time, and waits until the holders have counted their rent.
 pub(crate) async fn pass_days(storage: &StorageNetwork, days: u64) -> Vec<Account> {
     // A holder that has just started does not count the time before its first round.
@@ -150,6 +157,13 @@ pub(crate) fn book_address(storage: &StorageNetwork) -> Address {
 
 pub(crate) fn book(storage: &StorageNetwork) -> IUsageBook::IUsageBookInstance<&DynProvider> {
     IUsageBook::new(book_address(storage), storage.network.anvil.provider())
+}
+
+/// Calls `UsageBook` in the name of this account.
+pub(super) async fn send(storage: &StorageNetwork, from: Address, call: impl SolCall) {
+    let anvil = &storage.network.anvil;
+    anvil.provider().anvil_impersonate_account(from).await.unwrap();
+    anvil.send_unsigned(from, book_address(storage), call.abi_encode()).await.unwrap();
 }
 
 pub(crate) async fn fund_of(storage: &StorageNetwork, fund: B256) -> Fund {

@@ -1,6 +1,7 @@
 //! The daily limit, and what an owner is told before a vault is deleted.
 
 use alloy::primitives::{B256, U256};
+use iono_bindings::IUsageBook;
 use iono_e2e::storage::StorageNetwork;
 use iono_time::{DAY, unix_now};
 use serde_json::Value;
@@ -15,11 +16,21 @@ async fn daily_limit(storage: &StorageNetwork, fund: B256) -> f64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_default_limit_follows_the_rent_and_an_explicit_one_is_shared() {
     let storage = network(3, 3_600, &[]).await;
+    // Any deposit up to 20 dollars begins with the same limit.
     let fund = create_vault(&storage, "2", &[]).await;
-    top_up(&storage, fund, 90.0).await;
-    // They cost 2.40 dollars a day, which is more than the first limit.
-    put(&storage, "file", 6 * MEGABYTE).await;
+    let first = fund_of(&storage, fund).await;
+    storage.owner.json(&["faucet", "--amount", "1000"]).await.unwrap();
+    top_up(&storage, fund, 900.0).await;
+    // They stand for 10 TB and cost four dollars a day, which is twice the first limit.
+    put(&storage, "file", 10 * MEGABYTE).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
     until_paid(&storage).await;
+
+    // A top-up raises a limit that has fallen behind, too.
+    send(&storage, first.owner, IUsageBook::configureCall { fund, settings: first.settings }).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 2.0);
+    top_up(&storage, fund, 1.0).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
     pass_days(&storage, 8).await;
     assert_paid_once(&storage).await;
     put(&storage, "later", 100).await;
@@ -27,7 +38,6 @@ async fn a_default_limit_follows_the_rent_and_an_explicit_one_is_shared() {
 
     storage.storage(&["init", "--daily-limit", "1.5"]).await.unwrap();
     put(&storage, "last", 100).await;
-    storage.owner.json(&["faucet", "--amount", "100"]).await.unwrap();
     top_up(&storage, fund, 100.0).await;
     assert_eq!(daily_limit(&storage, fund).await, 1.5);
     let before = channels(&storage, fund).await;

@@ -26,7 +26,8 @@ async fn until_earned(storage: &StorageNetwork, least: f64) -> Vec<f64> {
 #[tokio::test(flavor = "multi_thread")]
 async fn holders_win_their_part_of_the_pool_back() {
     let storage = network(3, 3_600, &[DEAR_TRAFFIC, ("storage.min_redeem_cents", "1")]).await;
-    let (fund, anvil) = (create_vault(&storage, "50", &[]).await, &storage.network.anvil);
+    let (fund, anvil) =
+        (create_vault(&storage, "50", &["--max-traffic-price", PRICE]).await, &storage.network.anvil);
     put(&storage, "file", 3 * MEGABYTE).await;
     until_paid(&storage).await;
     assert_all_is_readable(&storage).await;
@@ -54,7 +55,7 @@ async fn holders_win_their_part_of_the_pool_back() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_holder_earns_nothing_by_the_repair_of_its_own_pieces() {
     let storage = network(3, 3_600, &[DEAR_TRAFFIC]).await;
-    create_vault(&storage, "50", &[]).await;
+    create_vault(&storage, "50", &["--max-traffic-price", PRICE]).await;
     for number in 0..8 {
         put(&storage, &format!("file-{number}"), MEGABYTE / 8).await;
     }
