@@ -173,13 +173,17 @@ async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
     assert_eq!(closed["reserved"], "0");
     let expired = async || {
         anvil.advance(DAY).await.unwrap();
-        (pieces() < before).then_some(())
+        let expired =
+            crate::storage_money::accounts::sql(&storage.holders[0], "SELECT 1 FROM pieces WHERE is_expired");
+        (!expired.is_empty()).then_some(())
     };
     eventually("the expiry", WAIT, expired).await.unwrap();
 
     // The owner changes its mind.
     storage.owner.json(&["usage", "top-up", status["fund"].as_str().unwrap(), "10"]).await.unwrap();
     storage.storage(&["init"]).await.unwrap();
+    let deleted = async || (pieces() < before).then_some(());
+    eventually("the deletion, once the rent is paid", WAIT, deleted).await.unwrap();
     let again = async || storage.storage(&["put", &file, "keys"]).await.ok();
     eventually("a put", WAIT, again).await.unwrap();
     assert_eq!(storage.storage(&["ls", "backup"]).await.unwrap()[1]["name"], "backup/notes/monday.txt");

@@ -123,6 +123,13 @@ pub(crate) struct Read {
     pub(crate) is_audit: bool,
 }
 
+impl Read {
+    /// Whether it is called an audit, and asks for no more than one does.
+    pub(crate) fn has_form_of_audit(&self) -> bool {
+        self.is_audit && self.range.len() == 1
+    }
+}
+
 /// What a read takes from which allowance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Charge {
@@ -141,7 +148,7 @@ pub(crate) fn admit_read(
         return Err(Code::Invalid.because("the range is outside the piece"));
     }
     // Audits go on while the vault is in arrears, since rent is paid only after them.
-    if read.is_audit && reader == Reader::Indexer && read.range.len() == 1 {
+    if read.has_form_of_audit() && reader == Reader::Indexer {
         return Ok(Charge { allowance: Allowance::Audits, bytes: PROOF_BLOCK_BYTES.into() });
     }
     if account.is_in_arrears {

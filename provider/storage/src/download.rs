@@ -32,7 +32,8 @@ impl Downloads {
 
     /// Returns a range with its proof.
     pub(crate) async fn read(&self, caller: Caller, id: B256, read: Read) -> Result<Vec<u8>, Refusal> {
-        let (vault, piece) = Vault::load_with_piece(&self.parts.database, id, read.root).await?;
+        let (vault, piece) =
+            Vault::load_with_piece(&self.parts.database, id, read.root, read.has_form_of_audit()).await?;
         vault.require_access(caller)?;
         let piece = piece.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?;
         let Charge { allowance, bytes } =

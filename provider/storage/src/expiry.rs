@@ -1,19 +1,30 @@
-//! Everything that deletes. [`UnusedPiece::has_expired`] is the rule for pieces.
+//! Everything that deletes. [`UnusedPiece::fate`] is the rule for pieces.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Refusal, database};
-use iono_storage_rules::expiry::{Disuse, Marks, UnusedPiece};
+use iono_storage_api::{Code, FundView, Refusal, database};
+use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use sqlx::SqliteConnection;
 
 use crate::parts::Parts;
+use crate::vault::Vault;
 
 /// Pieces that are looked at in one transaction.
 const BATCH_PIECES: i64 = 200;
 /// Pieces that are removed at once to make room for an upload.
 const EVICTED_PIECES: i64 = 8;
 
-/// Starts the time of a vault's newly unused pieces, and removes those that have expired by the chain's time `now`.
-pub(crate) async fn remove_expired(parts: &Parts, vault: B256, now: u64) -> Result<(), Refusal> {
+/// An unused piece in the table `pieces`.
+struct UnusedRow {
+    root: B256,
+    piece: UnusedPiece,
+    is_expired: bool,
+}
+
+/// Starts the time of a vault's newly unused pieces, and marks or removes those that have expired.
+pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) -> Result<(), Refusal> {
+    let now = view.now;
+    let Vault { account, prices, billed_bytes, .. } = Vault::load(&parts.database, vault).await?;
+    let settled_until = account.settled_until(prices.storage, billed_bytes, view);
     sqlx::query(
         "UPDATE pieces SET unused_since = ?
          WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
@@ -26,15 +37,26 @@ pub(crate) async fn remove_expired(parts: &Parts, vault: B256, now: u64) -> Resu
     loop {
         let mut writing = database::write(&parts.database).await?;
         let batch = read_unused(&mut writing, vault, after).await?;
-        for (root, piece) in &batch {
-            if piece.has_expired(now) {
-                remove_piece(parts, &mut writing, vault, *root).await?;
+        for row in &batch {
+            match row.piece.fate(row.is_expired, settled_until, now) {
+                Fate::Keep => {}
+                Fate::Expire => mark_expired(&mut writing, vault, row.root).await?,
+                Fate::Delete => remove_piece(parts, &mut writing, vault, row.root).await?,
             }
         }
         writing.commit().await?;
-        let Some((last_root, _)) = batch.last() else { return Ok(()) };
-        after = Some(*last_root);
+        let Some(last) = batch.last() else { return Ok(()) };
+        after = Some(last.root);
     }
+}
+
+async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -> Result<(), Refusal> {
+    sqlx::query("UPDATE pieces SET is_expired = 1 WHERE vault = ? AND root = ?")
+        .bind(&vault[..])
+        .bind(&root[..])
+        .execute(writing)
+        .await?;
+    Ok(())
 }
 
 /// Starts the time of pieces that have just been freed or released. The indexer pays for them from about now on, so a
@@ -56,10 +78,10 @@ async fn read_unused(
     writing: &mut SqliteConnection,
     vault: B256,
     after: Option<B256>,
-) -> Result<Vec<(B256, UnusedPiece)>, Refusal> {
-    type Row = (Vec<u8>, Option<u64>, bool, bool, bool, bool);
+) -> Result<Vec<UnusedRow>, Refusal> {
+    type Row = (Vec<u8>, Option<u64>, bool, bool, bool, bool, bool);
     let rows: Vec<Row> = sqlx::query_as(
-        "SELECT root, unused_since, is_freed, is_released, promised_commit IS NOT NULL,
+        "SELECT root, unused_since, is_expired, is_freed, is_released, promised_commit IS NOT NULL,
             EXISTS (SELECT 1 FROM named_pieces WHERE vault = p.vault AND root = p.root AND is_temporary)
          FROM pieces p WHERE vault = ? AND root > ? AND (unused_since IS NOT NULL OR is_freed) ORDER BY root LIMIT ?",
     )
@@ -69,9 +91,13 @@ async fn read_unused(
     .fetch_all(writing)
     .await?;
     let mut pieces = Vec::new();
-    for (root, since, is_freed, is_released, is_promised, is_temporary) in rows {
+    for (root, since, is_expired, is_freed, is_released, is_promised, is_temporary) in rows {
         let disuse = Disuse::of(Marks { is_freed, is_released, is_temporary, is_promised });
-        pieces.push((database::hash(&root)?, UnusedPiece { disuse, since }));
+        pieces.push(UnusedRow {
+            root: database::hash(&root)?,
+            piece: UnusedPiece { disuse, since },
+            is_expired,
+        });
     }
     Ok(pieces)
 }

@@ -61,7 +61,7 @@ async fn settle(node: &Node, id: B256) -> Result<FundView> {
     let read_at = Instant::now();
     let view = node.parts.market.fund(id).await?;
     let account = node.ledger.count(id, &view, read_at, None).await?;
-    expiry::remove_expired(&node.parts, id, view.now).await?;
+    expiry::remove_expired(&node.parts, id, &view).await?;
     // The vouchers are deleted with their vault, so they are redeemed first.
     node.ledger.redeem(id, &account, &view).await?;
     let size = Size::of(Vault::load(&node.parts.database, id).await?.descriptor());

@@ -152,7 +152,8 @@ impl Uploads {
             "INSERT INTO pieces (vault, root, size, is_committed, is_freed)
              SELECT ?1, ?2, ?3, COUNT(*), COALESCE(MAX(is_freed), 0) FROM named_pieces
              WHERE vault = ?1 AND root = ?2 AND size = ?3
-             ON CONFLICT DO UPDATE SET is_released = 0, is_damaged = 0, unused_since = NULL WHERE NOT excluded.is_freed",
+             ON CONFLICT DO UPDATE SET is_released = 0, is_damaged = 0, is_expired = 0, unused_since = NULL
+             WHERE NOT excluded.is_freed",
         )
         .bind(&vault[..])
         .bind(&piece.root[..])

@@ -14,7 +14,11 @@ pub(crate) const DATABASE_FILE: &str = "vaults.db";
 const SCHEMA: Schema = Schema {
     first_version: 1,
     create: &[include_str!("schema.sql")],
-    migrations: &[include_str!("journal/migration.sql"), include_str!("scrub.sql")],
+    migrations: &[
+        include_str!("journal/migration.sql"),
+        include_str!("scrub.sql"),
+        include_str!("expiry.sql"),
+    ],
 };
 
 pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, Refusal> {
@@ -45,7 +49,7 @@ impl Vault {
     }
 
     pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, Refusal> {
-        let (vault, _no_piece) = Self::load_with_piece(database, id, B256::ZERO).await?;
+        let (vault, _no_piece) = Self::load_with_piece(database, id, B256::ZERO, false).await?;
         Ok(vault)
     }
 
@@ -57,19 +61,21 @@ impl Vault {
     }
 
     /// Also loads the piece with this root, if the holder has it. It takes one query, since a query is much of a small
-    /// read's work.
+    /// read's work. Only an audit finds an expired piece, or a vault could keep its data here without rent.
     pub(crate) async fn load_with_piece(
         database: impl SqliteExecutor<'_>,
         id: B256,
         root: B256,
+        is_audit: bool,
     ) -> Result<(Self, Option<Piece>), Refusal> {
         type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<u32>);
         let row: Option<Row> = sqlx::query_as(
             "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent,
-             (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2) FROM vaults WHERE vault = ?1",
+             (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2 AND (?3 OR NOT is_expired)) FROM vaults WHERE vault = ?1",
         )
         .bind(&id[..])
         .bind(&root[..])
+        .bind(is_audit)
         .fetch_optional(database)
         .await?;
         let Some((signed, prices, manager, account, billed_bytes, live_pieces, sent_bytes, piece_size)) = row

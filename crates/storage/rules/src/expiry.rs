@@ -58,8 +58,37 @@ impl Disuse {
     }
 }
 
+/// What a round does with an unused piece.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fate {
+    /// It stays as it is.
+    Keep,
+    /// It is marked as expired. From then on it is not billed, and only audits can read it.
+    Expire,
+    /// Its file is removed.
+    Delete,
+}
+
 impl UnusedPiece {
-    /// Whether the holder deletes the piece at the chain's time `now`.
+    /// A new indexer pays only for data that it is shown. So a piece that has earned rent is first marked as expired, and
+    /// is deleted when that rent is [settled](crate::money::ledger::Account::settled_until).
+    #[must_use]
+    pub fn fate(self, is_marked_expired: bool, settled_until: u64, now: u64) -> Fate {
+        let has_earned_rent = matches!(self.disuse, Disuse::Freed | Disuse::Released);
+        if !self.has_expired(now) {
+            Fate::Keep
+        } else if !has_earned_rent {
+            Fate::Delete
+        } else if !is_marked_expired {
+            Fate::Expire
+        } else if self.has_expired(settled_until) {
+            Fate::Delete
+        } else {
+            Fate::Keep
+        }
+    }
+
+    /// Whether the vault has no claim to the piece any more at the chain's time `now`.
     #[must_use]
     pub fn has_expired(self, now: u64) -> bool {
         let kept_seconds = match self.disuse {

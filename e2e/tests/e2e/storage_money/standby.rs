@@ -1,8 +1,6 @@
 //! A standby replaces an indexer that the contract does not find silent, or that has left it no money.
 
-use alloy::primitives::{Address, B256, U256};
-use alloy::providers::ext::AnvilApi as _;
-use alloy::sol_types::SolCall;
+use alloy::primitives::{B256, U256};
 use iono_bindings::IUsageBook;
 use iono_e2e::ServiceDaemon;
 use iono_e2e::storage::StorageNetwork;
@@ -18,12 +16,6 @@ async fn abandoned_vault(storage: &mut StorageNetwork) -> (B256, ServiceDaemon) 
     until_paid(storage).await;
     storage.indexer.kill().await;
     (fund, standby)
-}
-
-async fn send(storage: &StorageNetwork, from: Address, call: impl SolCall) {
-    let anvil = &storage.network.anvil;
-    anvil.provider().anvil_impersonate_account(from).await.unwrap();
-    anvil.send_unsigned(from, book_address(storage), call.abi_encode()).await.unwrap();
 }
 
 /// The manager pings each day, and pays nothing.
@@ -89,4 +81,26 @@ async fn an_indexer_cannot_stay_by_reserving_all_money() {
     assert_paid_once(&storage).await;
     put(&storage, "later", 100).await;
     assert_all_is_readable(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_pays_for_removed_data_that_expired_before_it_took_over() {
+    let mut storage = network(3, 3_600, &[]).await;
+    let mut standby = storage.standby().await.unwrap();
+    create_vault(&storage, "50", &["--standby", &standby.endpoint]).await;
+    put(&storage, "kept", MEGABYTE).await;
+    put(&storage, "removed", 4 * MEGABYTE).await;
+    remove(&storage, "removed").await;
+    until_paid(&storage).await;
+    storage.indexer.kill().await;
+    standby.kill().await;
+    pass_days(&storage, 7).await;
+    until_each(&storage, "the expiry", |_, now| now.bytes < 2 * MEGABYTE as u64).await;
+    pass_days(&storage, 1).await;
+
+    standby.start(None).await.unwrap();
+    let all = until_paid(&storage).await;
+    // Five megabytes for a week and one for a day cost 4.80 dollars.
+    assert!(all.iter().all(|account| (4.79..4.83).contains(&account.paid)), "{all:?}");
+    until_each_has_files(&storage, 1).await;
 }

@@ -9,6 +9,7 @@ use iono_time::DAY;
 use iono_vault::{GRACE, Price};
 
 use super::earnings::Account;
+use super::rent::seconds_to_earn;
 
 /// A holder is believed to have waited for its rent at most this much longer than the median holder.
 const MAX_SECONDS_BEFORE_MEDIAN: u64 = DAY;
@@ -45,9 +46,7 @@ impl Arrears {
     }
 
     fn seconds_to_earn(&self, amount: PreciseAmount, view: &FundView) -> Option<u64> {
-        let daily_rent = self.price.rent(self.bytes, DAY, view.token.price);
-        let seconds = amount.saturating_mul(U256::from(DAY)).checked_div(daily_rent)?;
-        Some(seconds.saturating_to())
+        seconds_to_earn(amount, self.price, self.bytes, view)
     }
 }
 

@@ -8,10 +8,10 @@ use alloy::primitives::U256;
 use iono_storage_api::{Bill, FundView, PreciseAmount, SignedStatement, Statement, TokenUnits};
 use iono_time::DAY;
 use iono_usage::{Channel, SignedVoucher};
-use iono_vault::{FormatError, GRACE, Prices, decode, encode};
+use iono_vault::{FormatError, GRACE, Price, Prices, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::rent::Holding;
+use super::rent::{Holding, seconds_to_earn};
 
 /// The part of its count that the holder goes without, since the indexer counts the bytes at other moments, and pays
 /// nothing for the time of a failed audit.
@@ -159,6 +159,16 @@ impl Account {
             deletes_at: self.is_unpaid().then_some(self.counted_at + seconds_to_deletion),
             last_statement: self.agreement.last_statement.clone(),
         }
+    }
+
+    /// Pieces that had expired by this time are not needed to prove the debt, since the `billed_bytes` have earned as much
+    /// since. A small debt may never be paid, so only arrears keep pieces for more than [`GRACE`].
+    pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundView) -> u64 {
+        // A voucher is rounded down to the token's smallest unit.
+        let debt = self.owed.saturating_sub(self.paid + view.precise(TokenUnits::ONE));
+        let unpaid_seconds = seconds_to_earn(debt, price, billed_bytes, view).unwrap_or(0);
+        let waited_seconds = if self.is_in_arrears { unpaid_seconds } else { unpaid_seconds.min(GRACE) };
+        view.now.saturating_sub(waited_seconds)
     }
 
     /// The chain's time, as far as the holder knows it without reading the chain.

@@ -7,6 +7,7 @@
 
 use alloy::primitives::U256;
 use iono_storage_api::{Bill, FundView, PreciseAmount};
+use iono_time::DAY;
 use iono_vault::Price;
 
 use super::earnings::Account;
@@ -40,6 +41,18 @@ impl Holding {
     fn rent(self, view: &FundView) -> PreciseAmount {
         self.price.rent(self.bytes, self.seconds, view.token.price)
     }
+}
+
+/// The time in which `bytes` earn `amount`, or `None` if they earn nothing.
+pub(super) fn seconds_to_earn(
+    amount: PreciseAmount,
+    price: Price,
+    bytes: u64,
+    view: &FundView,
+) -> Option<u64> {
+    let daily_rent = price.rent(bytes, DAY, view.token.price);
+    let seconds = amount.saturating_mul(U256::from(DAY)).checked_div(daily_rent)?;
+    Some(seconds.saturating_to())
 }
 
 /// A holder's own record of when it was at work for a vault. It goes by the machine's clock, and is kept in memory.
@@ -278,7 +291,7 @@ fn unspent(byte_seconds: u128, rent: PreciseAmount, full_rent: PreciseAmount) ->
     byte_seconds.saturating_sub(spent.saturating_to())
 }
 
-fn byte_seconds(bytes: u64, seconds: u64) -> u128 {
+pub(crate) fn byte_seconds(bytes: u64, seconds: u64) -> u128 {
     u128::from(bytes) * u128::from(seconds)
 }
 

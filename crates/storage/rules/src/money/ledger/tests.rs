@@ -24,6 +24,21 @@ fn usage(terabytes: u64, hours: u64) -> Usage {
 }
 
 #[test]
+fn rent_is_settled_as_far_as_the_remaining_data_proves_the_debt() {
+    // The remaining data earns a cent in ten hours.
+    for (what, debt_cents, is_in_arrears, unsettled_hours) in [
+        ("all is paid", 0, false, 0),
+        ("a cent is missing", 1, false, 10),
+        ("a small debt stays", 99, false, 720),
+        ("the vault is in arrears", 200, true, 2_000),
+    ] {
+        let account = Account { owed: precise(debt_cents), is_in_arrears, ..Account::default() };
+        let until = account.settled_until(PRICES.storage, TERABYTE / 10, &fund(0, channel()));
+        assert_eq!((NOW - until).div_ceil(HOUR), unsettled_hours, "{what}");
+    }
+}
+
+#[test]
 fn rent_is_billed_by_time_and_each_sent_byte_once() {
     let mut account = Account::default();
     let usage = Usage { total_sent_bytes: TERABYTE, ..usage(2, 5) };

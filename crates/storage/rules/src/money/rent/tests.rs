@@ -1,4 +1,4 @@
-use iono_time::{DAY, HOUR};
+use iono_time::HOUR;
 
 use super::*;
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, fund, precise};
