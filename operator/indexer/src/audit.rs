@@ -4,6 +4,7 @@
 //! [`iono_storage_rules::holders::audit`] says when an audit is due and what its result is worth. [`attempt`] has the
 //! checks themselves.
 
+mod absence;
 mod attempt;
 mod unused;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use iono_e2e::storage::StorageNetwork;
 use iono_time::DAY;
 use nix::sys::signal::Signal;
+use serde_json::Value;
 
 use super::accounts::*;
 
@@ -44,6 +45,41 @@ async fn holders_that_return_from_an_outage_agree_on_their_rent() {
     storage.holders[0].kill().await;
     storage.holders[2].kill().await;
     assert_all_is_readable(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_holder_that_falls_silent_after_a_removal_is_paid_only_for_what_it_shows() {
+    let mut storage = network(3, 3, &[]).await;
+    create_vault(&storage, "50", &[]).await;
+    put(&storage, "kept", MEGABYTE).await;
+    put(&storage, "removed", 4 * MEGABYTE).await;
+    until_paid(&storage).await;
+    // The removal comes between two audits.
+    storage.indexer.kill().await;
+    pass_days(&storage, 1).await;
+    restart_indexer(&mut storage, DAY).await;
+    until_each(&storage, "the first day's rent", |_, now| now.paid > 0.66).await;
+    remove(&storage, "removed").await;
+
+    // Two holders fall silent, and the last one deletes the removed data.
+    storage.holders[1].kill().await;
+    storage.holders[2].kill().await;
+    let files = storage.holders[2].pieces().unwrap();
+    std::fs::remove_file(files.iter().max_by_key(|file| file.metadata().unwrap().len()).unwrap()).unwrap();
+    storage.network.anvil.advance(2 * DAY).await.unwrap();
+    restart_indexer(&mut storage, 3).await;
+    until_first_has(&storage, "paid").await;
+    let are_silent = |vault: &Value| vault["holders"]["2"] == "silent" && vault["holders"]["3"] == "silent";
+    storage.until_indexed("the silence", are_silent).await.unwrap();
+
+    // With such long rounds, they bill their absence.
+    for holder in &mut storage.holders[1..] {
+        holder.set("storage.round_seconds", &(2 * DAY).to_string()).unwrap();
+        holder.start(None).await.unwrap();
+    }
+    let all = until_each(&storage, "the rent of the absence", |_, now| now.paid > 0.9).await;
+    // A megabyte costs 13.3 cents a day.
+    assert!(all[1].paid > 2.0 && all[2].paid < 0.96, "{all:?}");
 }
 
 /// Waits for two dollars in a field of the first holder's account. A frozen holder may have its database locked.

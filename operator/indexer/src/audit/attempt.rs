@@ -12,7 +12,7 @@ use iono_storage_rules::holders::{Member, Verdict};
 use iono_vault::{Head, Piece};
 use tokio::time::{Instant, timeout};
 
-use super::{MAX_AUDIT_TIME, Subject, unused};
+use super::{MAX_AUDIT_TIME, Subject, absence, unused};
 use crate::index::copies::LAST_ROOT;
 
 /// Each piece that fails adds a sample to the audit, up to this number.
@@ -37,7 +37,7 @@ impl<'a> Attempt<'a> {
         if is_journal_read_anew && vault.members.get(provider).is_some_and(|member| member.is_unmeasured()) {
             vault.members.update(provider, Member::begin_stocktaking).await?;
         }
-        let mut verdict = match timeout(MAX_AUDIT_TIME, unused::check(self.subject)).await {
+        let mut verdict = match timeout(MAX_AUDIT_TIME, self.check_unused()).await {
             Ok(checked) => checked?,
             Err(_elapsed) => Verdict::Unanswered,
         };
@@ -57,6 +57,14 @@ impl<'a> Attempt<'a> {
             verdict = self.check_commit().await?;
         }
         Ok(verdict)
+    }
+
+    /// Finds out which of its unused copies the holder is paid for.
+    async fn check_unused(&self) -> Result<Verdict, Refusal> {
+        match unused::check(self.subject).await? {
+            Verdict::Passed => absence::check(self.subject).await,
+            verdict => Ok(verdict),
+        }
     }
 
     /// Removes the copies that the holder does not list, and adds those that it lists and proves. A list that is too long

@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
 use iono_storage_api::database::{hash, integer};
+use iono_storage_api::{PAGE_ITEMS, Refusal};
 use iono_vault::{GRACE, MIN_BILLED_BYTES, Piece, RETENTION};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
@@ -110,6 +110,35 @@ impl UnusedCopies {
         .execute(&self.database)
         .await?;
         Ok(())
+    }
+
+    /// A page of a holder's unused copies whose time has not begun, in the order of their roots.
+    pub(crate) async fn awaiting_retention(&self, provider: u32, after: B256) -> Result<Vec<Piece>, Refusal> {
+        let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
+            "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root > $3 AND kept_until < 0
+             ORDER BY root LIMIT $4",
+        )
+        .bind(&self.vault[..])
+        .bind(i64::from(provider))
+        .bind(&after[..])
+        .bind(PAGE_ITEMS as i64)
+        .fetch_all(&self.database)
+        .await?;
+        rows.into_iter().map(|(root, size)| Ok(Piece { root: hash(&root)?, size: size as u32 })).collect()
+    }
+
+    /// Forgets a holder's unused copies of these pieces.
+    pub(crate) async fn forget(&self, provider: u32, pieces: &[Piece]) -> Result<(), Refusal> {
+        let mut writing = database::write(&self.database).await?;
+        for piece in pieces {
+            sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until <> 0")
+                .bind(&self.vault[..])
+                .bind(i64::from(provider))
+                .bind(&piece.root[..])
+                .execute(&mut *writing)
+                .await?;
+        }
+        Ok(writing.commit().await?)
     }
 
     /// Lets the time of a holder's copies begin anew, if a commit after `commit` has freed them.

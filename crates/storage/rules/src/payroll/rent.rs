@@ -3,7 +3,7 @@
 use iono_storage_api::{FundView, PreciseAmount};
 
 use crate::holders::{Member, Verdict, Visit};
-use crate::money::rent::{Claim, Finding, Measure, Period, accrue};
+use crate::money::rent::{Claim, Finding, Measure, Period, accrue, byte_seconds};
 
 /// Judges a round. `claim` is `None` if the holder was not asked for its bill, or has not answered.
 pub fn finding(
@@ -40,9 +40,32 @@ pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &F
 
 /// Whether the time for which a holder keeps, and bills, its newly unused copies begins now. A holder that is away,
 /// or that refuses the journal because it is unpaid, does not learn what has been freed, and keeps it for longer.
+///
+/// It takes a passed audit. Otherwise the copies could leave the index before the holder [has shown](must_show_unused) them.
 pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView) -> bool {
     let is_earning = member.has_taken_vault() && member.account.has_begun();
-    is_earning && visit.is_some_and(|visit| visit.has_journal || member.account.is_paid(view))
+    let passed = visit.filter(|visit| visit.verdict == Some(Verdict::Passed));
+    is_earning && passed.is_some_and(|visit| visit.has_journal || member.account.is_paid(view))
+}
+
+/// Whether an audit also asks for the unused copies whose retention has not begun. A holder could otherwise delete them,
+/// fall silent, and bill them for its absence. A failed audit ends a silence too, so it is no way around this.
+pub fn must_show_unused(member: &Member) -> bool {
+    member.is_silent || member.has_failed_an_audit_lately()
+}
+
+/// Takes copies that a holder could not show out of the rent that waits. They may not have been counted for all of that
+/// time, so the rent of the remaining copies is never cut.
+pub fn forfeit_missing(member: &mut Member, missing_bytes: u64, remaining_bytes: u64) {
+    let excess_bytes = member.bytes.saturating_sub(remaining_bytes);
+    member.bytes -= excess_bytes.min(missing_bytes);
+
+    let Some(counted_at) = member.account.counted_at else { return };
+    let notes = &mut member.notes;
+    let seconds = notes.measured_at.unwrap_or(0).saturating_sub(counted_at);
+    let excess_byte_seconds =
+        notes.waiting_byte_seconds.saturating_sub(byte_seconds(remaining_bytes, seconds));
+    notes.waiting_byte_seconds -= excess_byte_seconds.min(byte_seconds(missing_bytes, seconds));
 }
 
 #[cfg(test)]

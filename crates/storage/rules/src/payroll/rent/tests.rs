@@ -1,19 +1,46 @@
+use iono_time::HOUR;
+
 use super::*;
-use crate::money::fixtures::{NOW, PRICES, fund, precise};
+use crate::money::fixtures::{NOW, PRICES, TERABYTE, fund, precise};
 
 #[test]
 fn retention_begins_when_a_holder_could_know_what_is_freed() {
-    let visit = |has_journal| Some(Visit { provider: 1, verdict: None, earns_rent: false, has_journal });
+    let visit = |has_journal| {
+        Some(Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: false, has_journal })
+    };
+    let without_audit = Visit { provider: 1, verdict: None, earns_rent: false, has_journal: true };
     for (what, visit, is_paid, begins) in [
         ("it has the journal", visit(true), false, true),
         ("it refuses the journal although it is paid", visit(false), true, true),
         ("it refuses the journal and is unpaid", visit(false), false, false),
+        ("it answers only heartbeats", Some(without_audit), true, false),
         ("it is away", None, true, false),
     ] {
         let mut member = Member { prices: Some(PRICES), ..Member::default() };
         member.account.counted_at = Some(NOW);
         member.account.earned = precise(u64::from(!is_paid));
         assert_eq!(begins_retention(&member, visit.as_ref(), &fund(0)), begins, "{what}");
+    }
+}
+
+#[test]
+fn an_absence_earns_rent_only_for_the_removed_data_that_is_shown() {
+    for (what, missing_terabytes, cents) in
+        [("all is kept", 0, 1_000), ("a part", 4, 600), ("nothing", 9, 100)]
+    {
+        for absence in [Finding::Away, Finding::Unproven] {
+            // Nine of ten terabytes were removed a hundred hours ago.
+            let mut member = Member { prices: Some(PRICES), bytes: 10 * TERABYTE, ..Member::default() };
+            member.account.counted_at = Some(NOW - 100 * HOUR);
+            member.notes.measured_at = member.account.counted_at;
+            apply(&mut member, 10 * TERABYTE, absence.clone(), &FundView { now: NOW - HOUR, ..fund(0) });
+
+            let remaining_bytes = (10 - missing_terabytes) * TERABYTE;
+            forfeit_missing(&mut member, missing_terabytes * TERABYTE, remaining_bytes);
+            let claim = Claim { bytes: 10 * TERABYTE, debt: precise(1_000), counted_at: NOW, bill: None };
+            let rent = apply(&mut member, remaining_bytes, Finding::Proven(claim), &fund(0));
+            assert_eq!(rent, precise(cents), "{what}, {absence:?}");
+        }
     }
 }
 

@@ -1,0 +1,44 @@
+//! Has a holder that was away show the copies that have become unused since its last audit. It bills them for its whole
+//! absence, since it may not have heard that they are unused.
+
+use alloy::primitives::B256;
+use iono_storage_api::Refusal;
+use iono_storage_rules::holders::Verdict;
+use iono_storage_rules::payroll::rent;
+use iono_vault::{MIN_BILLED_BYTES, Piece};
+
+use super::Subject;
+
+/// A holder may delete an unused copy. So a missing one loses its rent, but fails no audit.
+pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+    let Subject { vault, provider, .. } = subject;
+    if !vault.members.get(provider).is_some_and(|member| rent::must_show_unused(&member)) {
+        return Ok(Verdict::Passed);
+    }
+    let mut after = B256::ZERO;
+    loop {
+        let mut page = vault.index.unused.awaiting_retention(provider, after).await?;
+        let Some(last) = page.last() else { return Ok(Verdict::Passed) };
+        after = last.root;
+        let believed = subject.check_listed(&page).await;
+        if believed.verdict == Verdict::Unanswered {
+            return Ok(Verdict::Unanswered);
+        }
+        page.retain(|piece| !believed.roots.contains(&piece.root));
+        if !page.is_empty() {
+            forget(subject, &page).await?;
+        }
+    }
+}
+
+async fn forget(subject: Subject<'_>, missing: &[Piece]) -> Result<(), Refusal> {
+    let Subject { vault, provider, .. } = subject;
+    vault.index.unused.forget(provider, missing).await?;
+    let counted_at = vault.members.get(provider).and_then(|member| member.account.counted_at);
+    let remaining_bytes = vault.index.unused.billed_bytes(provider, counted_at.unwrap_or(0)).await?;
+    let missing_bytes = missing.iter().map(|piece| u64::from(piece.size.max(MIN_BILLED_BYTES))).sum();
+    vault
+        .members
+        .update(provider, |member| rent::forfeit_missing(member, missing_bytes, remaining_bytes))
+        .await
+}
