@@ -61,6 +61,7 @@ impl Journal {
             catch_up(&self.vault).await?;
             *is_caught_up = true;
         }
+        fail_point("indexer.before_promises");
         let stored = self.store(signed, commit).await;
         drop(is_caught_up);
         let awaited = match stored {

@@ -41,10 +41,11 @@ pub(crate) async fn promise(parts: &Parts, vault: B256, promise: &Promise) -> Re
     Ok(pieces)
 }
 
-/// Takes the indexer's snapshots.
+/// Takes the indexer's snapshots, or the vault's rollback.
 pub(crate) async fn take_snapshots(parts: &Parts, vault: &Vault, offered: Snapshots) -> Result<(), Refusal> {
     // The indexer sends them in every audit round, and they seldom change.
-    if snapshots::read(&parts.database, vault.id).await? == offered {
+    let kept = snapshots::read(&parts.database, vault.id).await?;
+    if kept.latest == offered.latest && kept.origin == offered.origin && offered.rollbacks.is_empty() {
         return Ok(());
     }
     let mut writing = database::write(&parts.database).await?;

@@ -1,8 +1,8 @@
 //! Decides whether the pieces of a commit are in custody.
 //!
-//! That is asked twice. The indexer takes a commit only when holders have promised to keep all its pieces, since a
-//! commit that exists can take effect at any later time. The client acknowledges the write only by the holders'
-//! signatures, since it does not trust the indexer.
+//! That is asked twice. The client sends a commit, and the indexer takes it, only when holders have promised to keep all
+//! its pieces, since a commit that exists can take effect at any later time. The client acknowledges the write only by
+//! the holders' signatures, since it does not trust the indexer.
 
 use alloy::primitives::B256;
 use iono_storage_api::PiecesByProvider;
@@ -41,6 +41,24 @@ impl Custodies {
             }
         }
         custodies
+    }
+
+    /// The pieces that each holder took, according to the slices.
+    pub fn of_uploads(slices: &[Slice]) -> Self {
+        let mut uploads = Self::default();
+        for slice in slices {
+            for (number, piece) in slice.pieces().iter().enumerate() {
+                for provider in slice.holders_of(number) {
+                    uploads.add(*provider, [*piece]);
+                }
+            }
+        }
+        uploads
+    }
+
+    /// The pieces of these slices that a holder has confirmed.
+    pub fn pieces_at(&self, provider: u32, slices: &[Slice]) -> Vec<Piece> {
+        slices.iter().flat_map(Slice::pieces).copied().filter(|piece| self.has(provider, piece)).collect()
     }
 
     /// Notes that a holder has confirmed these pieces.

@@ -37,6 +37,26 @@ pub fn unproven(refusal: Refusal) -> Refusal {
     if refusal.code == Code::Conflict { Code::Unavailable.because(refusal) } else { refusal }
 }
 
+/// How many of the present holders have to sign for a commit. Any two such groups share a holder, so no two commits with
+/// one number are acknowledged. Readers still reckon with `write_quorum`, since a commit can be older than a stand-in.
+pub fn majority(holders: usize, write_quorum: usize) -> usize {
+    (holders / 2 + 1).max(write_quorum)
+}
+
+/// How many holders it takes to outnumber those that cannot sign, or 0 if every write quorum does.
+pub(crate) fn signers_to_outnumber(unable: usize) -> usize {
+    if unable < SMALLEST_WRITE_QUORUM { 0 } else { unable + 1 }
+}
+
+/// How many of the announced journals count in a read quorum. An empty one may be that of a holder which has lost its
+/// disk, and with it an acknowledged commit. So it counts only if no other holder is left to ask.
+pub fn witnesses(announced: &[Head], holders: usize) -> usize {
+    if announced.len() >= holders {
+        return announced.len();
+    }
+    announced.iter().filter(|head| head.number > 0).count()
+}
+
 /// What an indexer knows when it begins to read the journal from the holders.
 #[derive(Debug, Clone, Copy)]
 pub struct CatchUp {
@@ -78,7 +98,16 @@ impl CatchUp {
     /// Whether the index drops its journal for a proven fork with this support. Its own last commits were then never
     /// acknowledged, and another indexer has continued the journal.
     pub fn yields_to(self, fork: &Support) -> bool {
-        fork.holders >= self.write_quorum
+        let others = self.members - fork.holders;
+        fork.holders >= self.write_quorum && others < majority(self.members, self.write_quorum)
+    }
+
+    /// Whether the index has every acknowledged commit. Holders with a proven fork have no later one of its journal,
+    /// but only a majority shows that this journal is the right one.
+    pub fn is_complete(self, journals_read: usize, proven_forks: usize) -> bool {
+        let has_majority = journals_read >= majority(self.members, self.write_quorum);
+        let outvoted = if has_majority { proven_forks } else { 0 };
+        journals_read + outvoted >= self.needed_journals()
     }
 }
 
@@ -87,6 +116,13 @@ impl CatchUp {
 pub struct Support {
     holders: usize,
     commits: u64,
+}
+
+impl Support {
+    /// Whether enough holders show the journal's last commit to have acknowledged it.
+    pub fn may_be_acknowledged(&self) -> bool {
+        self.holders >= SMALLEST_WRITE_QUORUM
+    }
 }
 
 /// The support for the journal that ends at `head`, among the heads that holders have announced.

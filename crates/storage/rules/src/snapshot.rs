@@ -1,6 +1,6 @@
 //! When a vault gets a [`Snapshot`], who reads from it, and when the commits before it are deleted.
 
-use iono_vault::{Head, RETENTION, Snapshot};
+use iono_vault::{Head, PublicKey, RETENTION, Rollback, Signed, Snapshot};
 
 /// Commits stay for this long after a snapshot. They have the keys of removed objects, whose pieces stay as long, and
 /// an indexer that loses its database learns from them which freed pieces still earn rent.
@@ -9,6 +9,8 @@ pub const TRIM_DELAY_SECONDS: u64 = RETENTION;
 const RECORDS_PER_COMMIT: u64 = 2;
 /// To spare a reader fewer records is not worth a snapshot.
 const MIN_SPARED_RECORDS: u64 = 2_000;
+/// A holder keeps so many rollbacks, and no more of its list are read.
+pub const MAX_ROLLBACKS: usize = 16;
 
 /// What a new machine has to read: the latest snapshot and all that follows it.
 #[derive(Debug, Clone, Copy)]
@@ -33,6 +35,21 @@ impl Replay {
 #[must_use]
 pub fn hides(snapshot: Snapshot, seen: Head) -> bool {
     (1..snapshot.base.number).contains(&seen.number)
+}
+
+/// Those of a holder's rollbacks that the vault has signed.
+#[must_use]
+pub fn verified_rollbacks(listed: &[Signed<Rollback>], key: &PublicKey) -> Vec<Rollback> {
+    listed.iter().take(MAX_ROLLBACKS).filter_map(|signed| signed.verify(key).ok()).collect()
+}
+
+/// Whether a copy of the journal that ends at `head`, and lacks the snapshot, must not begin anew at it. A copy without
+/// a commit after the rollback has nothing to lose, and may follow if the lost commits come back after all.
+#[must_use]
+pub fn is_abandoned(snapshot: Snapshot, head: Head, rollbacks: &[Rollback]) -> bool {
+    rollbacks
+        .iter()
+        .any(|rollback| snapshot.signed_at <= rollback.accepted_at && head.number > rollback.last_kept)
 }
 
 /// What an indexer knows of a holder before it trims the journal.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use alloy::primitives::Address;
 use iono_usage::{ChannelKey, SignedVoucher};
-use iono_vault::{Custody, Head, Piece, Prices, Signed, SignedDescriptor, Snapshot};
+use iono_vault::{Custody, Head, Piece, Prices, Rollback, Signed, SignedDescriptor, Snapshot};
 use serde::{Deserialize, Serialize};
 
 use crate::amounts::{PreciseAmount, TokenUnits};
@@ -175,6 +175,8 @@ pub struct Snapshots {
     pub latest: Option<Signed<Snapshot>>,
     /// The one at which the journal begins, or `None` if no commit has been deleted.
     pub origin: Option<Signed<Snapshot>>,
+    /// The rollbacks that the owner has accepted. Only holders keep them, and get them from the vault itself.
+    pub rollbacks: Vec<Signed<Rollback>>,
 }
 
 /// An indexer's answer to a commit: the statements of holders, by provider.

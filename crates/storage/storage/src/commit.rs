@@ -1,10 +1,12 @@
 //! Appends writes to the journal.
 //!
-//! A commit is prepared on the local head and sent to the indexer, which orders it and passes it to the holders. If
-//! another client's commit has taken its place, it is prepared again on the new head.
+//! A commit is prepared on the local head. Once its pieces are promised it goes to the indexer, which orders it and passes
+//! it to the holders. If another client's commit has taken its place, it is prepared again on the new head.
 
 pub(crate) mod consent;
 pub(crate) mod prepare;
+mod promises;
+mod signatures;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +19,9 @@ use iono_time::DAY;
 use iono_vault::{Commit, Signed, Slice};
 use tokio::time::Instant;
 
-use self::prepare::{Prepared, prepare};
+use self::prepare::{Prepared, prepare, prepare_empty};
+use self::promises::Promises;
+use self::signatures::require_majority;
 use crate::draft::Draft;
 use crate::journal::Journal;
 use crate::refresh::Refresher;
@@ -32,7 +36,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// Holders keep slices for a week without a commit, and a laptop can sleep for longer.
 const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * DAY);
-/// How often copies are made for one commit at the indexer's word. They cost traffic, and the indexer may lie.
+/// How often copies are made for one commit at the word of the holders, and of the indexer. They cost traffic.
 const MAX_COPY_ROUNDS: usize = 2;
 
 /// Makes commits of writes. Its caller sees to it that only one is made at a time.
@@ -41,6 +45,14 @@ pub(crate) struct Committer {
     pub(crate) terms: Arc<CurrentTerms>,
     pub(crate) refresher: Arc<Refresher>,
     pub(crate) slices: Arc<SliceStore>,
+}
+
+/// What the attempts to commit the same writes share.
+struct Uploads {
+    /// Who took which piece, with the copies that were made since.
+    taken: Custodies,
+    /// An empty commit has ended the promises for earlier writes that failed.
+    has_ended_old_promises: bool,
 }
 
 impl Committer {
@@ -92,6 +104,8 @@ impl Committer {
         // If the journal is trimmed beyond a commit's place, nothing shows any more that the commit was overtaken. So
         // none is prepared on a cache that has been idle for long.
         self.terms.reload_if_stale().await;
+        let slices: Vec<Slice> = writes.iter().flat_map(|write| &write.added).cloned().collect();
+        let mut uploads = Uploads { taken: Custodies::of_uploads(&slices), has_ended_old_promises: false };
         loop {
             let Prepared { mut outcomes, draft, commit, added } = prepare(index, writes).await?;
             let Some(commit) = commit else {
@@ -102,6 +116,9 @@ impl Committer {
                 }
                 continue;
             };
+            if !Box::pin(self.obtain_promises(&draft, &added, &mut uploads)).await? {
+                continue;
+            }
             let Some(custodies) = self.append(&commit, draft, &added).await? else { continue };
 
             let mut failures_by_root = BTreeMap::new();
@@ -123,6 +140,77 @@ impl Committer {
             }
             return Ok(outcomes);
         }
+    }
+
+    /// Returns true once all copies of the slices are promised for the draft's commit, and false if another commit has
+    /// taken its place.
+    async fn obtain_promises(&self, draft: &Draft, slices: &[Slice], uploads: &mut Uploads) -> Result<bool> {
+        let holders = &self.journal.holders;
+        let replicas = self.terms.descriptor().replicas;
+        let mut copy_rounds = 0;
+        let mut deadline = Instant::now() + COMMIT_TIMEOUT;
+        loop {
+            let promises =
+                Promises::collect(holders, &uploads.taken, draft.head().number, slices, replicas).await;
+            if promises.are_complete {
+                return Ok(true);
+            }
+            if promises.has_refusal(Code::Conflict) && self.is_overtaken(draft).await? {
+                return Ok(false);
+            }
+            // Promises for failed writes have filled a holder's limit. Only a commit in their place may end them.
+            if promises.has_refusal(Code::Full) && !uploads.has_ended_old_promises {
+                uploads.has_ended_old_promises = true;
+                let empty = prepare_empty(&self.journal.index).await?;
+                self.append(&empty.commit, empty.draft, &[]).await?;
+                return Ok(false);
+            }
+            if Instant::now() > deadline {
+                let failure = Error::new(ErrorKind::Provider, promises.problem());
+                return Err(failure.hint("nothing was changed; repeat the command"));
+            }
+            if copy_rounds < MAX_COPY_ROUNDS && self.copy_to_spare_holders(slices, &promises, uploads).await?
+            {
+                copy_rounds += 1;
+                deadline = Instant::now() + COMMIT_TIMEOUT;
+            } else {
+                tokio::time::sleep(LONGEST_PAUSE).await;
+                self.terms.reload_after_failure().await;
+            }
+        }
+    }
+
+    /// Gives the pieces that lack promises to holders which have none of their slice. Returns whether any was tried.
+    async fn copy_to_spare_holders(
+        &self,
+        slices: &[Slice],
+        promises: &Promises,
+        uploads: &mut Uploads,
+    ) -> Result<bool> {
+        let replicas = self.terms.descriptor().replicas;
+        for provider in self.terms.writable_providers().await? {
+            uploads.taken.add(provider, []);
+        }
+        let mut has_tried = false;
+        for slice in slices {
+            for (number, missing) in
+                promises.custodies.missing_copies(slice, replicas).into_iter().enumerate()
+            {
+                let spare = uploads.taken.providers_without(slice);
+                if missing == 0 || missing > spare.len() {
+                    continue;
+                }
+                has_tried = true;
+                // The next answers of the holders report what is still missing.
+                let Ok(stored) = self.slices.copy_piece(slice, number, &spare, missing).await else {
+                    return Ok(true);
+                };
+                for provider in stored {
+                    uploads.taken.add(provider, [slice.pieces()[number]]);
+                }
+            }
+        }
+        Ok(has_tried)
     }
 
     /// Sends a prepared commit and applies it. Returns what the holders have signed, or `None` if the journal has
@@ -224,14 +312,9 @@ impl Committer {
 
     /// Has the indexer order a commit, and checks that enough holders have synced it.
     async fn send(&self, commit: &Signed<Commit>) -> Result<Custodies, Refusal> {
-        let holders = &self.journal.holders;
         let acknowledgements = self.terms.indexer().append(commit).await?;
-        let key_of = |provider| holders.present(provider).map(|holder| holder.endpoint.key);
-        let custodies = Custodies::verify(acknowledgements, holders.vault, commit.hash(), key_of);
-        if custodies.holder_count() < self.terms.descriptor().write_quorum() {
-            return Err(Code::Unavailable.because("too few holders have signed for the commit"));
-        }
-        Ok(custodies)
+        let write_quorum = self.terms.descriptor().write_quorum();
+        require_majority(&self.journal.holders, commit, acknowledgements, write_quorum).await
     }
 
     /// A holder can fail between the upload and the commit. What it has not confirmed is stored at another holder.

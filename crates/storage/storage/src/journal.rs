@@ -1,5 +1,5 @@
 //! Reads the journal from the holders. The indexer is not asked, and holders that it has sent away are asked once, so
-//! it cannot roll a vault back while one of them has the journal.
+//! it cannot roll a vault back by more than a commit while one of them has the journal, and not at all while three do.
 
 mod pull;
 
@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, FundView, Sources as _};
-use iono_storage_rules::journal::{Comparison, Verdict, support, unproven};
+use iono_storage_rules::journal::{Comparison, Verdict, support, unproven, witnesses};
 use iono_vault::{Descriptor, Head, SignedDescriptor};
 
 use self::pull::Puller;
@@ -53,8 +53,17 @@ impl Journal {
         let mut synced = Synced::after(refusals);
         let puller = Puller::new(&self.index, &answers, seen.head);
         let mut agreeing_lengths = Vec::new();
-        for answer in answers {
-            if let Err(refusal) = puller.pull(&answer).await {
+        for mut answer in answers {
+            // An indexer can die when a commit has reached one holder, and its successor can release that holder. The
+            // others will never have the commit, so no write could follow it.
+            let may_be_abandoned = former.contains(&answer.provider)
+                && !support(answer.state.head, &heads).may_be_acknowledged();
+            let pulled = if may_be_abandoned {
+                Box::pin(puller.pull_all_but_last(&mut answer)).await
+            } else {
+                puller.pull(&answer).await
+            };
+            if let Err(refusal) = pulled {
                 self.holders.note_failure(answer.provider);
                 synced.refusals.push(Refused { provider: answer.provider, refusal });
                 continue;
@@ -119,10 +128,15 @@ impl Synced {
     pub(crate) fn missing_quorum(&self, holders: &Holders, descriptor: &Descriptor) -> Option<String> {
         let answered = self.answers.len();
         let all = holders.present_providers().len();
-        if answered >= descriptor.read_quorum(all) {
+        let heads: Vec<Head> = self.answers.iter().map(|answer| answer.state.head).collect();
+        let counted = witnesses(&heads, all);
+        if counted >= descriptor.read_quorum(all) {
             return None;
         }
-        let reasons = self.reasons();
+        let mut reasons = self.reasons();
+        if counted < answered {
+            reasons += &format!("; the journal is empty at {} of those that answer", answered - counted);
+        }
         Some(format!(
             "only {answered} of {all} holders answer, so the latest changes may be missing{reasons}"
         ))

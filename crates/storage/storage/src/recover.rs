@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures::future::join_all;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Market, Refusal};
-use iono_vault::Head;
+use iono_storage_api::{Code, Market, Refusal, Snapshots};
+use iono_vault::{Head, Rollback, Signed};
 
 use crate::access::Access;
 use crate::enlist::enlist;
 use crate::history::{History, Seen};
+use crate::holders::Holders;
 use crate::index::Index;
 use crate::vault::Vault;
 use crate::{database, sharing};
@@ -18,6 +20,7 @@ pub(crate) async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&st
     delete_cache(access, is_forced).await?;
     let vault = Vault::open(access).await?;
     if is_forced {
+        announce_rollback(&vault, note).await?;
         // An indexer of 0.3.0 needs no consent. One that is down, or still waits for holders, is reported below.
         let _ = vault.indexer().skip_silent().await;
     }
@@ -31,6 +34,32 @@ pub(crate) async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&st
         note(&format!("links and sites are not recovered: {failure}; repeat the command"));
     }
     Ok(vault)
+}
+
+/// Tells the holders where the journal goes on. Otherwise the indexer could show them a snapshot of the commits that were
+/// given up, and they would drop all later writes for it.
+async fn announce_rollback(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
+    let index = vault.index();
+    let rollback =
+        Rollback { last_kept: index.head().await?.number, accepted_at: vault.terms.get().fund.now };
+    let rollbacks = vec![Signed::new(&rollback, &index.keys.signing)];
+    let records = Snapshots { rollbacks, ..Snapshots::default() };
+    let holders = &vault.journal.holders;
+    let providers = holders.present_providers();
+    let requests: Vec<_> = providers.iter().map(|provider| tell(holders, *provider, &records)).collect();
+    let answers = join_all(requests).await;
+    for (provider, answer) in providers.iter().zip(answers) {
+        if let Err(refusal) = answer {
+            note(&format!("provider {provider} was not told of the rollback: {refusal}"));
+        }
+    }
+    Ok(())
+}
+
+/// A holder of 0.3.0 does not take the record, and needs none, since it begins at no snapshot.
+async fn tell(holders: &Holders, provider: u32, records: &Snapshots) -> Result<(), Refusal> {
+    let holder = holders.present(provider).ok_or_else(|| Code::Unavailable.because("it was not found"))?;
+    holder.give_snapshots(records).await.map(drop)
 }
 
 /// Notes what the holders will have to show, and deletes the index.

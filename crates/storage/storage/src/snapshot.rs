@@ -90,14 +90,12 @@ async fn may_be_trimmed(found: &Found) -> bool {
     false
 }
 
-async fn is_due(index: &Index) -> Result<bool> {
+pub(crate) async fn is_due(index: &Index) -> Result<bool> {
     if notes::progress(index).await?.is_some() {
         return Ok(true);
     }
     let replay = notes::replay(index).await?;
-    // This runs after each write, and counting a large vault takes seconds.
-    let may_be_due = replay.is_snapshot_due(notes::fewest_live_records(index).await?);
-    Ok(may_be_due && replay.is_snapshot_due(notes::count_live_records(index).await?))
+    Ok(replay.is_snapshot_due(notes::count_live_records(index).await?))
 }
 
 /// Notes the indexer's latest snapshot. Returns false for an indexer of 0.3.0, which would take the slices of a
@@ -108,6 +106,7 @@ async fn learn_latest(vault: &Vault) -> Result<bool> {
     let index = vault.index();
     if let Some(signed) = snapshots.latest
         && let Ok(latest) = signed.verify(&index.keys.signing.public())
+        && index.has(latest.base).await?
     {
         notes::note_snapshot(index, latest.base).await?;
     }
@@ -135,7 +134,8 @@ async fn finish(vault: &Vault, progress: &Progress) -> Result<Snapshot> {
     let index = vault.index();
     let has_consent = index.object(&consent::name()).await?.is_some();
     let may_trim = has_consent && can_standby_follow(vault).await;
-    let snapshot = Snapshot { base: progress.base, end: progress.reached, may_trim };
+    let signed_at = vault.terms.get().fund.now;
+    let snapshot = Snapshot { base: progress.base, end: progress.reached, may_trim, signed_at };
     let signed = Signed::new(&snapshot, &index.keys.signing);
     vault.indexer().add_snapshot(&signed).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
     notes::note_snapshot(index, snapshot.base).await?;

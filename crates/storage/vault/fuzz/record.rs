@@ -34,6 +34,7 @@ fuzz_target!(|bytes: &[u8]| {
     }
     message::<Grant>(bytes);
     message::<Snapshot>(bytes);
+    message::<iono_vault::Rollback>(bytes);
     message::<Custody>(bytes);
     record::<Vec<Change>>(bytes);
     if let Some(signed) = record::<SignedDescriptor>(bytes) {

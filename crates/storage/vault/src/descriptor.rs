@@ -104,7 +104,7 @@ impl Descriptor {
         self.needed_holders() + if self.is_coded { 1 } else { 2 }
     }
 
-    /// The number of holders that have to sync a commit. It is a majority, so no two commits with one number are acknowledged.
+    /// The fewest holders that have to sync a commit. It is a majority of the wanted holders; with stand-ins, more have to.
     #[must_use]
     pub fn write_quorum(&self) -> usize {
         let majority = self.wanted_holders() / 2 + 1;

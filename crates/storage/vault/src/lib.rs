@@ -31,4 +31,4 @@ pub use self::rent::{GRACE, MIN_BILLED_BYTES, RETENTION};
 pub use self::slice::{
     DATA_SHARDS, MIN_CODED_BYTES, SHARDS, Slice, columns_of, encode_shards, restore_shard,
 };
-pub use self::snapshot::Snapshot;
+pub use self::snapshot::{Rollback, Snapshot};

@@ -15,8 +15,24 @@ pub struct Snapshot {
     pub end: Head,
     /// Whether the commits up to `base` may be deleted.
     pub may_trim: bool,
+    /// The chain's time at which it was signed.
+    pub signed_at: u64,
 }
 
 impl Message for Snapshot {
     const CONTEXT: &str = "ionosphere vault snapshot 1";
+}
+
+/// The vault's statement that it has given up the commits after one. Their snapshots keep a valid signature, so only
+/// this tells them from those of the journal that goes on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rollback {
+    /// The number of the last commit that stays.
+    pub last_kept: u64,
+    /// The chain's time at which the owner accepted the loss.
+    pub accepted_at: u64,
+}
+
+impl Message for Rollback {
+    const CONTEXT: &str = "ionosphere vault rollback 1";
 }

@@ -1,4 +1,4 @@
-//! Commits that take effect late, and journals that begin at a snapshot.
+//! Commits that take effect late or never, quorums, and journals that begin at a snapshot.
 
 use std::fs;
 use std::time::Duration;
@@ -22,20 +22,20 @@ async fn an_overwrite_that_waits_eight_days_in_a_dead_indexer_loses_nothing() {
     put(&storage, "removed", 100).await;
     remove(&storage, "removed").await;
 
-    let second = overwrite_until_the_indexer_dies(&mut storage, 1_200).await;
+    let second = overwrite_until_the_indexer_dies(&mut storage, "indexer.after_commit", 1_200).await;
     until_all(&storage, "SELECT COUNT(unused_since) = 2 FROM pieces").await;
     storage.network.anvil.advance(8 * DAY).await.unwrap();
-    until_all(&storage, "SELECT SUM(is_freed) = 0 FROM pieces").await;
+    until_all(&storage, "SELECT SUM(is_freed AND NOT is_expired) = 0 FROM pieces").await;
     assert_all_is_readable(&storage).await;
 
     storage.indexer.start(None).await.unwrap();
-    until_all(&storage, "SELECT SUM(is_freed) = 1 FROM pieces").await;
+    until_all(&storage, "SELECT SUM(is_freed AND NOT is_expired) = 1 FROM pieces").await;
     fs::copy(second, storage.network.dir().join("files/db.sql")).unwrap();
     assert_all_is_readable(&storage).await;
     assert_is_whole(&storage).await;
 
     // Programs of 0.3.0 make no promise. The new pieces then expire, and the commit must not take effect.
-    overwrite_until_the_indexer_dies(&mut storage, 1_800).await;
+    overwrite_until_the_indexer_dies(&mut storage, "indexer.after_commit", 1_800).await;
     for holder in &storage.holders {
         sql(holder, "UPDATE pieces SET promised_commit = NULL, unused_since = 1 WHERE NOT is_committed");
     }
@@ -44,6 +44,104 @@ async fn an_overwrite_that_waits_eight_days_in_a_dead_indexer_loses_nothing() {
     put(&storage, "later", 100).await;
     assert_all_is_readable(&storage).await;
     assert_is_whole(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_commit_reaches_the_indexer_before_its_pieces_are_promised() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, HOUR).await.unwrap();
+    storage.create_vault().await.unwrap();
+    put(&storage, "db.sql", 600).await;
+    overwrite_until_the_indexer_dies(&mut storage, "indexer.before_promises", 1_200).await;
+    for holder in &storage.holders {
+        assert_eq!(sql(holder, "SELECT promised_commit FROM pieces WHERE NOT is_committed"), [2]);
+    }
+
+    // Failed writes have filled a holder's limit of 16 GiB, so an empty commit has to take their place.
+    let fill = "INSERT INTO pieces (vault, root, size, is_committed, is_freed, promised_commit)
+                SELECT vault, randomblob(32), 4000000000, 0, 0, 2 FROM vaults, (VALUES (1), (2), (3), (4), (5))";
+    sql(&storage.holders[0], fill);
+    storage.indexer.start(None).await.unwrap();
+    put(&storage, "later", 100).await;
+    assert_eq!(sql(&storage.holders[0], "SELECT COUNT(*) FROM commits"), [3]);
+    assert_all_is_readable(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn three_of_six_holders_acknowledge_no_write_and_four_of_seven_do() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 7, 5).await.unwrap();
+    for stand_in in &storage.holders[5..] {
+        stand_in.json("drain on").await.unwrap();
+    }
+    storage.create_vault().await.unwrap();
+    for holder in &mut storage.holders[..3] {
+        holder.kill().await;
+    }
+    storage.holders[5].json("drain off").await.unwrap();
+    storage.until_indexed("a stand-in", |vault| vault["holders"]["6"] == "healthy").await.unwrap();
+    let file = write(storage.network.dir(), "file", 100);
+    let (_, message) = storage.owner.expect_failure(&["storage", "put", &file, BUCKET]).await.unwrap();
+    assert!(message.contains("3 of 6 holders have signed"), "{message}");
+
+    storage.holders[6].json("drain off").await.unwrap();
+    storage.until_indexed("a second stand-in", |vault| vault["holders"]["7"] == "healthy").await.unwrap();
+    put(&storage, "file", 200).await;
+    assert_all_is_readable(&storage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_a_wiped_nor_a_released_holder_misleads_a_client() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 4, HOUR).await.unwrap();
+    storage.create_vault().await.unwrap();
+    put(&storage, "db.sql", 600).await;
+    until_all(&storage, "SELECT COUNT(*) FROM commits").await;
+    an_empty_journal_confirms_no_cache(&mut storage).await;
+    an_abandoned_commit_blocks_no_write(&mut storage).await;
+
+    storage.storage(&["recover", "--force"]).await.unwrap();
+    for holder in &storage.holders[1..] {
+        assert_eq!(sql(holder, "SELECT LENGTH(snapshots) > 64 FROM vaults"), [1], "it has the rollback");
+    }
+}
+
+/// Two of the four holders are a read quorum, unless one of them has lost its journal.
+async fn an_empty_journal_confirms_no_cache(storage: &mut StorageNetwork) {
+    const NOT_FOUND: i32 = 7;
+    const NO_ANSWER: i32 = 8;
+
+    storage.indexer.kill().await;
+    for holder in &mut storage.holders[2..] {
+        holder.kill().await;
+    }
+    let target = storage.network.dir().join("missing");
+    let get = ["storage", "get", "bucket/missing", target.to_str().unwrap()];
+    let (code, message) = storage.owner.expect_failure(&get).await.unwrap();
+    assert_eq!(code, NOT_FOUND, "{message}");
+    sql(&storage.holders[1], "DELETE FROM commits");
+    sql(&storage.holders[1], "UPDATE vaults SET journal_bytes = 0");
+    let (code, message) = storage.owner.expect_failure(&get).await.unwrap();
+    assert_eq!(code, NO_ANSWER, "{message}");
+
+    for daemon in storage.holders[2..].iter_mut().chain([&mut storage.indexer]) {
+        daemon.start(None).await.unwrap();
+    }
+    until_all(storage, "SELECT COUNT(*) FROM commits").await;
+}
+
+/// The only copy of a commit is at a released holder, which a new machine asks.
+async fn an_abandoned_commit_blocks_no_write(storage: &mut StorageNetwork) {
+    storage.holders[0].json("drain on").await.unwrap();
+    storage.until_indexed("the release", |vault| vault["holders"]["1"].is_null()).await.unwrap();
+    overwrite_until_the_indexer_dies(storage, "indexer.after_commit", 1_200).await;
+    let select = "SELECT QUOTE(hash) || ', ' || QUOTE(body) FROM index_commits WHERE number = 2";
+    let columns = sql_in(&storage.indexer.data().join("index.db"), select).remove(0);
+    let insert = format!("INSERT INTO commits SELECT vault, 2, {} FROM vaults", columns.as_str().unwrap());
+    sql(&storage.holders[0], &insert);
+    super::lose_database(storage).await;
+
+    fs::remove_dir_all(storage.owner.home().join("storage")).unwrap();
+    storage.storage(&["recover"]).await.unwrap();
+    put(storage, "later", 100).await;
+    assert_all_is_readable(storage).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -142,8 +240,8 @@ async fn a_trimmed_journal_serves_old_and_new_machines_holders_and_indexers() {
 }
 
 /// Returns the path of the new content.
-async fn overwrite_until_the_indexer_dies(storage: &mut StorageNetwork, size: usize) -> String {
-    storage.indexer.start(Some("indexer.after_commit")).await.unwrap();
+async fn overwrite_until_the_indexer_dies(storage: &mut StorageNetwork, point: &str, size: usize) -> String {
+    storage.indexer.start(Some(point)).await.unwrap();
     let second = write(&storage.network.dir().join("second"), "db.sql", size);
     let mut overwrite = storage.owner.command(&["storage", "put", &second, BUCKET]).spawn().unwrap();
     storage.indexer.daemon.as_mut().unwrap().wait_killed(WAIT).await.unwrap();

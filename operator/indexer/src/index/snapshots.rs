@@ -25,6 +25,7 @@ impl KnownSnapshots {
                 .find("SELECT body FROM index_snapshots WHERE vault = $1 ORDER BY base DESC LIMIT 1")
                 .await?,
             origin: self.find("SELECT body FROM index_snapshots WHERE vault = $1 AND is_origin = 1").await?,
+            rollbacks: Vec::new(),
         })
     }
 

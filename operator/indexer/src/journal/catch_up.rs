@@ -3,8 +3,8 @@
 use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal, Snapshots};
 use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
-use iono_storage_rules::snapshot::Adoption;
-use iono_vault::{Head, Signed, Snapshot};
+use iono_storage_rules::snapshot::{Adoption, is_abandoned, verified_rollbacks};
+use iono_vault::{Head, Rollback, Signed, Snapshot};
 
 use super::{snapshots, unsent};
 use crate::vault::Vault;
@@ -58,14 +58,21 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     sources.sort_by_key(|source| reading_order(source.head, source.trimmed_commits, &heads));
 
     vault.index.unused.check_all_again();
-    let mut journals_read = 0;
+    let mut rollbacks = Vec::new();
     for source in &sources {
-        let mut pulled = pull(vault, source).await;
+        rollbacks.extend(verified_rollbacks(&source.snapshots.rollbacks, &vault.descriptor().key));
+    }
+    let mut journals_read = 0;
+    let mut proven_forks = 0;
+    for source in &sources {
+        let mut pulled = pull(vault, source, &rollbacks).await;
         let is_conflict = pulled.as_ref().is_err_and(|refusal| refusal.code == Code::Conflict);
         if is_conflict && rule.yields_to(&support(source.head, &heads)) {
             tracing::warn!(vault = %vault.id, "the holders have another journal; reading it anew");
             vault.index.commits.clear().await?;
-            pulled = pull(vault, source).await;
+            pulled = pull(vault, source, &rollbacks).await;
+        } else if is_conflict {
+            proven_forks += 1;
         }
         let is_own_choice = members[&source.provider].notes.choice.is_some();
         if pulled.is_ok() && rule.counts(source.head, is_own_choice, sources.len()) {
@@ -75,7 +82,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     let last_commit = vault.index.commits.head().await?.number;
     let is_within_snapshot =
         snapshots::origin(vault).await?.is_some_and(|origin| last_commit < origin.end.number);
-    if journals_read < needed || is_within_snapshot {
+    if !rule.is_complete(journals_read, proven_forks) || is_within_snapshot {
         return Err(Code::Unavailable.because(format!("too few holders give their journal; {WAY_OUT}")));
     }
     vault.index.commits.allow_skipping_silent(true).await
@@ -93,11 +100,11 @@ async fn ask_for_head(vault: &Vault, provider: u32) -> Option<Source> {
 }
 
 /// Stores a holder's further commits, and its snapshots. It begins with the last commit that both should have, which
-/// reveals a conflict. It fails with [`Code::Conflict`] only if the commits prove one.
-async fn pull(vault: &Vault, source: &Source) -> Result<(), Refusal> {
+/// reveals a conflict. It fails with [`Code::Conflict`] only if what the vault has signed proves one.
+async fn pull(vault: &Vault, source: &Source, rollbacks: &[Rollback]) -> Result<(), Refusal> {
     let commits = &vault.index.commits;
     if let Some(origin) = &source.snapshots.origin {
-        reach_origin(vault, origin).await?;
+        reach_origin(vault, origin, rollbacks).await?;
     }
     let own_base = snapshots::origin(vault).await?.map_or(0, |origin| origin.base.number);
     let last_common = commits.head().await?.number.min(source.head.number);
@@ -128,12 +135,20 @@ async fn pull(vault: &Vault, source: &Source) -> Result<(), Refusal> {
 }
 
 /// Has the index begin anew at a holder's origin, if it ends before that.
-async fn reach_origin(vault: &Vault, signed: &Signed<Snapshot>) -> Result<(), Refusal> {
+async fn reach_origin(
+    vault: &Vault,
+    signed: &Signed<Snapshot>,
+    rollbacks: &[Rollback],
+) -> Result<(), Refusal> {
     let index = &vault.index;
     let origin = signed.verify(&vault.descriptor().key)?;
     let has_end = index.commits.contains(origin.end).await?;
+    let head = index.commits.head().await?;
     // The index does not trim at a holder's word, since other holders may still need the commits.
-    if Adoption::of(origin, index.commits.head().await?, has_end) == Adoption::Skip {
+    if Adoption::of(origin, head, has_end) == Adoption::Skip {
+        if is_abandoned(origin, head, rollbacks) {
+            return Err(Code::Conflict.because("the holder has a journal that the owner has given up"));
+        }
         index.commits.clear().await?;
         index.snapshots.add(signed, origin).await?;
         index.snapshots.trim(origin.base).await?;

@@ -104,15 +104,7 @@ impl Promises {
 
     /// The pieces that a holder took, according to the commit.
     fn uploads_to(&self, provider: u32) -> Vec<Piece> {
-        let mut uploads = Vec::new();
-        for slice in &self.slices {
-            for (number, piece) in slice.pieces().iter().enumerate() {
-                if slice.holders_of(number).contains(&provider) {
-                    uploads.push(*piece);
-                }
-            }
-        }
-        uploads
+        Custodies::of_uploads(&self.slices).pieces_at(provider, &self.slices)
     }
 
     /// Finds the lacking pieces that the client has copied to a holder of 0.3.0.
@@ -130,5 +122,10 @@ impl Promises {
 }
 
 async fn ask(vault: &Vault, provider: u32, request: &Promise) -> Result<Option<Vec<Piece>>, Refusal> {
-    vault.members.holder(provider)?.promise(request).await
+    match vault.members.holder(provider)?.promise(request).await {
+        // Only a commit ends the promises that fill the holder's limit, and a client of 0.3.0 makes none for that. So
+        // the holder counts like one of 0.3.0. A later client has its promises already.
+        Err(refusal) if refusal.code == Code::Full => Ok(None),
+        answer => answer,
+    }
 }

@@ -1,7 +1,5 @@
 //! Keeps uploaded pieces for a commit that is on its way, however long that takes.
 
-use std::ops::RangeInclusive;
-
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::{Code, Promise, Refusal};
@@ -14,6 +12,7 @@ use crate::admission::has_too_many_uncommitted;
 /// Marks those of the pieces that the database has intact, and returns them.
 ///
 /// Promised pieces are not billed, so the limit of uncommitted ones holds for one promise, and for all earlier ones.
+/// No promise ends to make room, since its commit may still be delivered.
 pub(super) async fn make(
     writing: &mut SqliteConnection,
     vault: B256,
@@ -22,34 +21,37 @@ pub(super) async fn make(
     if head(writing, vault).await?.number >= promise.commit {
         return Err(Code::Conflict.because("the journal has a commit with that number"));
     }
-    if is_at_limit(writing, vault).await? {
-        // Failed attempts at this commit must not block the vault. A promise for an earlier one has to last.
-        end(writing, vault, promise.commit..=promise.commit).await?;
-        if is_at_limit(writing, vault).await? {
-            return Err(Code::Full.because("too many pieces wait for other commits"));
-        }
-    }
-
+    let is_at_limit = is_at_limit(writing, vault).await?;
     let mut promised = Vec::new();
     let mut promised_bytes = 0;
     for piece in &promise.pieces {
         if has_too_many_uncommitted(promised.len() as u64, promised_bytes) {
             break;
         }
-        let marked = sqlx::query(
-            "UPDATE pieces SET promised_commit = MAX(?, COALESCE(promised_commit, 0))
+        let promised_until: Option<u64> = sqlx::query_scalar(
+            "SELECT COALESCE(promised_commit, 0) FROM pieces
              WHERE vault = ? AND root = ? AND size = ? AND NOT is_damaged AND NOT is_freed",
         )
-        .bind(integer(promise.commit))
         .bind(&vault[..])
         .bind(&piece.root[..])
         .bind(piece.size)
-        .execute(&mut *writing)
+        .fetch_optional(&mut *writing)
         .await?;
-        if marked.rows_affected() > 0 {
-            promised.push(*piece);
-            promised_bytes += u64::from(piece.size);
+        let Some(promised_until) = promised_until else { continue };
+        if promised_until == 0 && is_at_limit {
+            return Err(Code::Full.because("too many pieces wait for other commits"));
         }
+        // The indexer asks for what the client has been promised, which then costs no second sync.
+        if promised_until < promise.commit {
+            sqlx::query("UPDATE pieces SET promised_commit = ? WHERE vault = ? AND root = ?")
+                .bind(integer(promise.commit))
+                .bind(&vault[..])
+                .bind(&piece.root[..])
+                .execute(&mut *writing)
+                .await?;
+        }
+        promised.push(*piece);
+        promised_bytes += u64::from(piece.size);
     }
     Ok(promised)
 }
@@ -60,7 +62,15 @@ pub(super) async fn end_decided(
     vault: B256,
     head: Head,
 ) -> Result<(), Refusal> {
-    end(writing, vault, 0..=head.number).await
+    sqlx::query(
+        "UPDATE pieces INDEXED BY promised_pieces SET promised_commit = NULL, unused_since = NULL
+         WHERE vault = ? AND promised_commit <= ?",
+    )
+    .bind(&vault[..])
+    .bind(integer(head.number))
+    .execute(writing)
+    .await?;
+    Ok(())
 }
 
 async fn is_at_limit(writing: &mut SqliteConnection, vault: B256) -> Result<bool, Refusal> {
@@ -72,21 +82,4 @@ async fn is_at_limit(writing: &mut SqliteConnection, vault: B256) -> Result<bool
     .fetch_one(writing)
     .await?;
     Ok(has_too_many_uncommitted(pieces, bytes))
-}
-
-async fn end(
-    writing: &mut SqliteConnection,
-    vault: B256,
-    commits: RangeInclusive<u64>,
-) -> Result<(), Refusal> {
-    sqlx::query(
-        "UPDATE pieces INDEXED BY promised_pieces SET promised_commit = NULL, unused_since = NULL
-         WHERE vault = ? AND promised_commit >= ? AND promised_commit <= ?",
-    )
-    .bind(&vault[..])
-    .bind(integer(*commits.start()))
-    .bind(integer(*commits.end()))
-    .execute(writing)
-    .await?;
-    Ok(())
 }

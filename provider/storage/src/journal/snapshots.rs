@@ -1,10 +1,12 @@
 //! Keeps the records of a vault's snapshots, and deletes the commits that they replace.
 
+use std::cmp::Reverse;
+
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::{Refusal, Snapshots};
-use iono_storage_rules::snapshot::Adoption;
-use iono_vault::{Head, PublicKey, Signed, Snapshot, decode, encode};
+use iono_storage_rules::snapshot::{Adoption, MAX_ROLLBACKS, is_abandoned, verified_rollbacks};
+use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot, decode, encode};
 use sqlx::{SqliteConnection, SqliteExecutor};
 
 use super::{contains, head};
@@ -16,7 +18,7 @@ pub(crate) async fn read(database: impl SqliteExecutor<'_>, vault: B256) -> Resu
     Ok(decode(&record)?)
 }
 
-/// Takes those of the snapshots that are later than the holder's own. `key` is the vault's.
+/// Takes the rollbacks, and those of the snapshots that are later than the holder's own. `key` is the vault's.
 pub(super) async fn take(
     writing: &mut SqliteConnection,
     vault: B256,
@@ -24,12 +26,23 @@ pub(super) async fn take(
     offered: Snapshots,
 ) -> Result<(), Refusal> {
     let mut kept = read(&mut *writing, vault).await?;
+    add_rollbacks(&mut kept.rollbacks, offered.rollbacks, key)?;
+    let rollbacks = verified_rollbacks(&kept.rollbacks, key);
+    let own_head = head(writing, vault).await?;
+    // A snapshot of an abandoned journal must not hide the later ones, whose numbers can be lower.
+    if let Some(signed) = &kept.latest {
+        let latest = signed.verify(key)?;
+        if is_abandoned(latest, own_head, &rollbacks) && !contains(writing, vault, latest.end).await? {
+            kept.latest = None;
+        }
+    }
     if if_later(offered.latest.as_ref(), kept.latest.as_ref(), key)?.is_some() {
         kept.latest = offered.latest;
     }
     if let Some(origin) = if_later(offered.origin.as_ref(), kept.origin.as_ref(), key)? {
         let has_end = contains(writing, vault, origin.end).await?;
-        let adoption = Adoption::of(origin, head(writing, vault).await?, has_end);
+        let is_barred = !has_end && is_abandoned(origin, own_head, &rollbacks);
+        let adoption = if is_barred { Adoption::Keep } else { Adoption::of(origin, own_head, has_end) };
         if adoption == Adoption::Skip {
             doubt_all_pieces(writing, vault, origin.end).await?;
         }
@@ -65,6 +78,23 @@ pub(super) async fn resolve_doubts(
         sqlx::query(statement).bind(&vault[..]).execute(&mut *writing).await?;
     }
     Ok(true)
+}
+
+/// The latest ones are kept, so that nobody can displace one by repeating older ones.
+fn add_rollbacks(
+    kept: &mut Vec<Signed<Rollback>>,
+    offered: Vec<Signed<Rollback>>,
+    key: &PublicKey,
+) -> Result<(), Refusal> {
+    for signed in offered.into_iter().take(MAX_ROLLBACKS) {
+        signed.verify(key)?;
+        if kept.iter().all(|known| known.hash() != signed.hash()) {
+            kept.push(signed);
+        }
+    }
+    kept.sort_by_cached_key(|signed| Reverse(signed.verify(key).map_or(0, |rollback| rollback.accepted_at)));
+    kept.truncate(MAX_ROLLBACKS);
+    Ok(())
 }
 
 /// The offered snapshot, if it is later than the kept one. It fails unless the vault has signed it.

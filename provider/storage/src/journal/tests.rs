@@ -1,6 +1,6 @@
 use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
-use iono_vault::{Snapshot, VaultKeys};
+use iono_vault::{Rollback, Snapshot, VaultKeys};
 
 use super::*;
 use crate::vault::open_database;
@@ -68,7 +68,10 @@ impl Fixture {
     }
 
     async fn begin_at(&self, origin: Signed<Snapshot>) -> Result<(), Refusal> {
-        let offered = Snapshots { latest: None, origin: Some(origin) };
+        self.take(Snapshots { origin: Some(origin), ..Snapshots::default() }).await
+    }
+
+    async fn take(&self, offered: Snapshots) -> Result<(), Refusal> {
         let mut connection = self.database.acquire().await.unwrap();
         snapshots::take(&mut connection, VAULT, &self.keys.signing.public(), offered).await
     }
@@ -109,8 +112,12 @@ async fn promises_give_no_free_room_without_a_limit() {
     let holder = Fixture::with_pieces(&sizes).await;
     assert_eq!(holder.promise(1, &sizes).await.unwrap().len(), 5);
     assert_eq!(holder.promise(2, &sizes[6..]).await.unwrap_err().code, Code::Full);
-    holder.promise(1, &sizes[6..]).await.unwrap();
-    assert_eq!(holder.pieces_where("promised_commit = 1").await, sizes[6..]);
+    // A promise can be repeated, and only a commit in its place ends it.
+    assert_eq!(holder.promise(1, &sizes[6..]).await.unwrap_err().code, Code::Full);
+    assert_eq!(holder.promise(1, &sizes[..5]).await.unwrap().len(), 5);
+    holder.store(holder.sign(Head::default(), &[], &[])).await;
+    holder.promise(2, &sizes[6..]).await.unwrap();
+    assert_eq!(holder.pieces_where("promised_commit").await, sizes[6..]);
 }
 
 #[tokio::test]
@@ -121,7 +128,7 @@ async fn a_holder_that_skips_commits_frees_only_what_the_whole_snapshot_lacks() 
     let base = holder.sign(first, &[4], &[1]).head;
     let first_page = holder.sign(base, &[2], &[]);
     let last_page = holder.sign(first_page.head, &[3, 4], &[]);
-    let snapshot = Snapshot { base, end: last_page.head, may_trim: true };
+    let snapshot = Snapshot { base, end: last_page.head, may_trim: true, signed_at: 0 };
 
     let stranger = iono_vault::SigningKey::from_seed([9; 32].into());
     assert!(holder.begin_at(Signed::new(&snapshot, &stranger)).await.is_err());
@@ -134,4 +141,29 @@ async fn a_holder_that_skips_commits_frees_only_what_the_whole_snapshot_lacks() 
     assert_eq!(page(&holder.database, VAULT, base.number, 9).await.unwrap().len(), 2);
     let refusal = page(&holder.database, VAULT, 0, 9).await.unwrap_err();
     assert!(refusal.code == Code::Behind && refusal.message.contains("0.4.0"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_snapshot_of_an_abandoned_journal_drops_no_later_write() {
+    let holder = Fixture::with_pieces(&[1, 2]).await;
+    let key = &holder.keys.signing;
+    let first = holder.store(holder.sign(Head::default(), &[1], &[])).await;
+    let rollback = Rollback { last_kept: first.number, accepted_at: 200 };
+    let signed_by = |signer: &iono_vault::SigningKey| Snapshots {
+        rollbacks: vec![Signed::new(&rollback, signer)],
+        ..Snapshots::default()
+    };
+    let stranger = iono_vault::SigningKey::from_seed([9; 32].into());
+    assert!(holder.take(signed_by(&stranger)).await.is_err());
+    holder.take(signed_by(key)).await.unwrap();
+    holder.store(holder.sign(first, &[2], &[])).await;
+
+    let base = Head { number: 9, hash: B256::ZERO };
+    let abandoned = Snapshot { base, end: holder.sign(base, &[], &[]).head, may_trim: true, signed_at: 100 };
+    holder.begin_at(Signed::new(&abandoned, key)).await.unwrap();
+    assert_eq!(page(&holder.database, VAULT, 0, 9).await.unwrap().len(), 2);
+
+    let later = Snapshot { signed_at: 300, ..abandoned };
+    holder.begin_at(Signed::new(&later, key)).await.unwrap();
+    assert_eq!(page(&holder.database, VAULT, 0, 9).await.unwrap_err().code, Code::Behind);
 }

@@ -8,6 +8,7 @@ use iono_usage::Channel;
 use iono_vault::Descriptor;
 
 use super::member::{Member, MemberMap};
+use crate::journal::signers_to_outnumber;
 
 /// How many holders a vault has to have.
 #[derive(Debug, Clone, Copy)]
@@ -88,13 +89,17 @@ pub fn is_void(member: &Member, has_channel: bool) -> bool {
 
 /// Sets `is_surplus` of each member, and returns how many holders are to be added.
 pub fn review(members: &mut MemberMap, size: Size) -> usize {
+    // A commit needs a majority of all holders, and silent or forked ones sign none.
+    let cannot_sign =
+        |member: &&Member| (member.is_silent || member.notes.is_forked) && !member.has_closed_channel;
+    let signers = signers_to_outnumber(members.values().filter(cannot_sign).count());
     let mut kept = Vec::new();
     let mut surplus = Vec::new();
     let mut to_replace = Vec::new();
     for provider in ranked(members) {
         if members[&provider].needs_replacement() {
             to_replace.push(provider);
-        } else if kept.len() < size.wanted {
+        } else if kept.len() < size.wanted.max(signers) {
             kept.push(provider);
         } else {
             surplus.push(provider);
@@ -108,7 +113,7 @@ pub fn review(members: &mut MemberMap, size: Size) -> usize {
     for (provider, member) in members.iter_mut() {
         member.is_surplus = surplus.contains(provider);
     }
-    vacancies(members, &kept, size)
+    vacancies(members, &kept, size).max(signers.saturating_sub(kept.len()))
 }
 
 /// The members that could count. First come those that were kept before, then those with room, then those that were

@@ -107,3 +107,38 @@ fn only_a_commit_that_was_never_acknowledged_counts_as_unsent() {
         assert_eq!(rule.is_unsent(head(7), &announced.map(head)), is_unsent, "{announced:?} of {members}");
     }
 }
+
+#[test]
+fn a_write_shares_a_holder_with_every_other_write_and_every_read() {
+    assert_eq!([3, 5, 6, 7, 8].map(|holders| majority(holders, 3)), [3, 3, 4, 4, 5]);
+    for write_quorum in 3..=7 {
+        for members in write_quorum..30 {
+            let writers = majority(members, write_quorum);
+            let rule = CatchUp { members, silent: 0, may_skip_silent: false, write_quorum };
+            assert!(2 * writers > members && writers + rule.needed_journals() > members, "{rule:?}");
+        }
+    }
+}
+
+#[test]
+fn an_index_keeps_the_journal_of_a_majority_against_a_fork() {
+    let rule = |members| CatchUp { members, silent: 0, may_skip_silent: false, write_quorum: 3 };
+    let fork = Support { holders: 3, commits: 9 };
+    assert_eq!([5, 6, 7].map(|members| rule(members).yields_to(&fork)), [true, true, false]);
+    for (journals_read, proven_forks, expected) in [(5, 0, true), (4, 0, false), (4, 3, true), (3, 3, false)]
+    {
+        assert_eq!(
+            rule(7).is_complete(journals_read, proven_forks),
+            expected,
+            "{journals_read}, {proven_forks}"
+        );
+    }
+}
+
+#[test]
+fn a_wiped_holder_counts_in_no_read_quorum_while_others_are_away() {
+    let head = |number| Head { number, hash: B256::ZERO };
+    for (announced, holders, expected) in [([7, 7, 8], 5, 3), ([7, 7, 0], 5, 2), ([0, 0, 0], 3, 3)] {
+        assert_eq!(witnesses(&announced.map(head), holders), expected, "{announced:?} of {holders}");
+    }
+}

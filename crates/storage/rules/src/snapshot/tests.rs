@@ -2,7 +2,7 @@ use alloy::primitives::B256;
 
 use super::*;
 
-const SNAPSHOT: Snapshot = Snapshot { base: head(10), end: head(12), may_trim: true };
+const SNAPSHOT: Snapshot = Snapshot { base: head(10), end: head(12), may_trim: true, signed_at: 100 };
 const WITHOUT_CONSENT: Snapshot = Snapshot { may_trim: false, ..SNAPSHOT };
 
 const fn head(number: u64) -> Head {
@@ -57,5 +57,18 @@ fn a_copy_gives_up_only_commits_that_the_snapshot_replaces() {
         ("no consent to skip", WITHOUT_CONSENT, 9, false, Adoption::Keep),
     ] {
         assert_eq!(Adoption::of(origin, head(last_commit), has_end), adoption, "{what}");
+    }
+}
+
+#[test]
+fn a_rollback_bars_earlier_snapshots_once_the_journal_has_gone_on() {
+    for (what, last_commit, accepted_at, expected) in [
+        ("it would drop a later write", 6, 100, true),
+        ("nothing was written since", 5, 100, false),
+        ("the copy is new", 0, 100, false),
+        ("the snapshot came after the rollback", 6, 99, false),
+    ] {
+        let rollbacks = [Rollback { last_kept: 5, accepted_at }];
+        assert_eq!(is_abandoned(SNAPSHOT, head(last_commit), &rollbacks), expected, "{what}");
     }
 }

@@ -75,6 +75,24 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
     Ok(Prepared { outcomes, draft, commit: Some(signed), added })
 }
 
+/// A commit that changes nothing of the owner's, and only takes the next place in the journal.
+pub(super) struct EmptyCommit {
+    pub(super) draft: Draft,
+    pub(super) commit: Signed<Commit>,
+}
+
+pub(super) async fn prepare_empty(index: &Index) -> Result<EmptyCommit, Refusal> {
+    let mut reading = index.pool.begin().await?;
+    let mut draft = index.new_draft(&mut reading).await?;
+    let changes = if draft.base.number == 0 { vec![consent::change()] } else { Vec::new() };
+    draft.change(&mut reading, &changes).await?;
+    reading.rollback().await?;
+    let signed = Commit::sign(&index.keys, draft.base, (Vec::new(), Vec::new()), &changes);
+    let (commit, new_head) = signed.check(&index.keys.signing.public())?;
+    draft.close(commit, new_head);
+    Ok(EmptyCommit { draft, commit: signed })
+}
+
 async fn first_unmet(
     draft: &Draft,
     reading: &mut SqliteConnection,
@@ -114,7 +132,7 @@ async fn unused_slices(
     room: usize,
 ) -> Result<Vec<B256>, Refusal> {
     states.load(reading, &draft.shrunk_slices()).await?;
-    // The middle condition lets SQLite use the index `sparse_slices`.
+    // The middle condition lets SQLite use the index `half_empty_slices`.
     let query = sqlx::query_scalar(
         "SELECT root FROM slices WHERE is_freed = 0 AND used * 2 <= size AND used = 0 LIMIT ?",
     );

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal};
 use iono_storage_rules::journal::unproven;
-use iono_storage_rules::snapshot::hides;
-use iono_vault::{Head, Snapshot};
+use iono_storage_rules::snapshot::{hides, is_abandoned, verified_rollbacks};
+use iono_vault::{Head, Rollback, Snapshot};
 use tokio::sync::OnceCell;
 
 use crate::holders::Answer;
@@ -19,13 +19,21 @@ pub(super) struct Puller<'a> {
     holders: Vec<Holder>,
     /// The commit that the journal has to have.
     seen: Head,
-    snapshots: OnceCell<Vec<Snapshot>>,
+    records: OnceCell<Records>,
+}
+
+/// What the vault has signed about its journal, as far as any of the holders knows it.
+#[derive(Default)]
+struct Records {
+    /// The latest come first.
+    snapshots: Vec<Snapshot>,
+    rollbacks: Vec<Rollback>,
 }
 
 impl<'a> Puller<'a> {
     pub(super) fn new(index: &'a Index, answers: &[Answer], seen: Head) -> Self {
         let holders = answers.iter().map(|answer| answer.holder.clone()).collect();
-        Self { index, holders, seen, snapshots: OnceCell::new() }
+        Self { index, holders, seen, records: OnceCell::new() }
     }
 
     /// Applies the commits that a holder has announced. It fails with [`Code::Conflict`] if they prove a fork.
@@ -54,10 +62,20 @@ impl<'a> Puller<'a> {
         Err(if shown == announced { conflict } else { unproven(conflict) })
     }
 
+    /// Takes the last commit out of a holder's answer unless the index has it, and pulls the rest.
+    pub(super) async fn pull_all_but_last(&self, answer: &mut Answer) -> Result<(), Refusal> {
+        if !self.index.has(answer.state.head).await? {
+            let last = answer.holder.commit(answer.state.head.number).await.map_err(failure_of_holder)?;
+            answer.state.head = last.verify(&self.index.keys.signing.public())?.previous;
+        }
+        self.pull(answer).await
+    }
+
     /// Brings the index beyond `local`: by a page of commits, or by a snapshot if the holder has deleted them.
     async fn advance(&self, answer: &Answer, local: Head) -> Result<(), Refusal> {
         let refusal = match answer.holder.commits(local.number).await {
-            Ok(commits) => {
+            Ok(mut commits) => {
+                commits.truncate((answer.state.head.number - local.number) as usize);
                 if self.index.apply(&commits).await?.number > local.number {
                     return Ok(());
                 }
@@ -89,9 +107,12 @@ impl<'a> Puller<'a> {
         answer: &Answer,
         is_wanted: impl Fn(Snapshot) -> bool,
     ) -> Result<Option<Snapshot>, Refusal> {
-        for &snapshot in self.snapshots.get_or_init(|| self.ask_for_snapshots()).await {
+        let records = self.records.get_or_init(|| self.ask_for_records()).await;
+        let local = self.index.head().await?;
+        for &snapshot in &records.snapshots {
             // After an accepted rollback, a snapshot can belong to the journal that was given up.
             if is_wanted(snapshot)
+                && !is_abandoned(snapshot, local, &records.rollbacks)
                 && snapshot.end.number <= answer.state.head.number
                 && self.proven_head(&answer.holder, snapshot.end.number).await? == snapshot.end
             {
@@ -111,18 +132,18 @@ impl<'a> Puller<'a> {
         Ok(head)
     }
 
-    /// The latest come first.
-    async fn ask_for_snapshots(&self) -> Vec<Snapshot> {
+    async fn ask_for_records(&self) -> Records {
         let key = self.index.keys.signing.public();
-        let mut snapshots: Vec<Snapshot> = Vec::new();
+        let mut records = Records::default();
         for answer in join_all(self.holders.iter().map(Holder::snapshots)).await {
             let Ok(Some(known)) = answer else { continue };
+            records.rollbacks.extend(verified_rollbacks(&known.rollbacks, &key));
             let signed = known.latest.into_iter().chain(known.origin);
-            snapshots.extend(signed.filter_map(|signed| signed.verify(&key).ok()));
+            records.snapshots.extend(signed.filter_map(|signed| signed.verify(&key).ok()));
         }
-        snapshots.sort_by_key(|snapshot| Reverse(snapshot.base.number));
-        snapshots.dedup();
-        snapshots
+        records.snapshots.sort_by_key(|snapshot| Reverse(snapshot.base.number));
+        records.snapshots.dedup();
+        records
     }
 }
 

@@ -50,6 +50,16 @@ fn holders_are_added_while_too_few_count_or_have_room() {
 }
 
 #[test]
+fn stand_ins_are_added_until_those_that_sign_are_a_majority() {
+    let size = Size { needed: 3, wanted: 5, write_quorum: 3 };
+    for (working, silent, expected) in [(3, 2, 0), (2, 3, 2), (3, 3, 1), (4, 3, 0), (5, 5, 1), (6, 5, 0)] {
+        let mut members = numbered([vec![holder(); working], vec![silent_for(HOUR); silent]].concat());
+        assert_eq!(review(&mut members, size), expected, "{working} work, and {silent} are silent");
+        assert!(members.values().all(|member| !member.is_surplus), "{members:?}");
+    }
+}
+
+#[test]
 fn a_silent_member_without_a_channel_does_not_stop_recruiting() {
     let inherited = Member { is_silent: true, ..Member::default() };
     let newcomer = newly_chosen(inherited.clone());

@@ -1,0 +1,57 @@
+//! Checks that a majority of the holders has signed for a commit.
+
+use std::slice::from_ref;
+
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use iono_storage_api::{Acknowledgements, Code, Refusal};
+use iono_storage_rules::custody::Custodies;
+use iono_storage_rules::journal::majority;
+use iono_vault::{Commit, Signed};
+
+use crate::holders::Holders;
+
+/// An indexer answers once `write_quorum` holders have signed. With stand-ins that is no majority, and the remaining
+/// signatures are fetched from the holders.
+pub(super) async fn require_majority(
+    holders: &Holders,
+    commit: &Signed<Commit>,
+    mut acknowledgements: Acknowledgements,
+    write_quorum: usize,
+) -> Result<Custodies, Refusal> {
+    let mut custodies = verify(holders, commit, &acknowledgements);
+    // Only a commit that the indexer has ordered may go to the holders.
+    if custodies.holder_count() < write_quorum {
+        return Err(Code::Unavailable.because("too few holders have signed for the commit"));
+    }
+    let present = holders.present_providers();
+    let needed = majority(present.len(), write_quorum);
+    // No request is sent unless the loop below waits for one.
+    let mut requests = FuturesUnordered::new();
+    for &provider in &present {
+        if !custodies.pieces_by_provider.contains_key(&provider)
+            && let Some(holder) = holders.present(provider)
+        {
+            requests.push(async move { (provider, holder.append(from_ref(commit)).await) });
+        }
+    }
+    while custodies.holder_count() < needed {
+        let Some((provider, answer)) = requests.next().await else {
+            let signers = custodies.holder_count();
+            let all = present.len();
+            let message =
+                format!("{signers} of {all} holders have signed for the commit, and {needed} have to");
+            return Err(Code::Unavailable.because(message));
+        };
+        if let Ok(signed) = answer {
+            acknowledgements.push((provider, signed));
+            custodies = verify(holders, commit, &acknowledgements);
+        }
+    }
+    Ok(custodies)
+}
+
+fn verify(holders: &Holders, commit: &Signed<Commit>, acknowledgements: &Acknowledgements) -> Custodies {
+    let key_of = |provider| holders.present(provider).map(|holder| holder.endpoint.key);
+    Custodies::verify(acknowledgements.clone(), holders.vault, commit.hash(), key_of)
+}
