@@ -108,6 +108,7 @@ async fn measure_cost(leases: u64) -> Result<Cost> {
     let owner = Owner { chain_id: 0, registry: [7; 20].into(), provider: ProviderId(std::process::id()) };
     let config = KubernetesConfig {
         nodes: [("network.ionosphere/nowhere".to_owned(), "yes".to_owned())].into(),
+        shared_images: ["registry.example/*".to_owned()].into(),
         ..KubernetesConfig::new(Vault::new(&[1; 32], owner), dir.path())
     };
     let kubeconfig = iono_e2e::engine::kubeconfig()?;

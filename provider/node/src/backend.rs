@@ -52,6 +52,10 @@ mod kubernetes {
         let kubernetes = &config.runtime.kubernetes;
         let cluster = ClusterConfig::load(kubernetes.kubeconfig.as_deref(), kubernetes.context.as_deref());
         let cluster = cluster.await.context("runtime.kubernetes.kubeconfig cannot be used")?;
+        // Challenges and functions have to start while the registry of the provider's own image is down.
+        let mut shared_images = kubernetes.shared_images.clone();
+        shared_images.extend(kubernetes.challenge_image.clone());
+        shared_images.extend(config.runtime.gpu_check_image.clone());
         Ok(KubernetesRuntime::new(
             cluster,
             KubernetesConfig {
@@ -63,6 +67,7 @@ mod kubernetes {
                 nodes: kubernetes.nodes.clone(),
                 probe_image: kubernetes.probe_image.clone(),
                 private_registries: &kubernetes.private_registries | &config.runtime.private_registries,
+                shared_images,
                 own_registries: iono_host::own_registries::load(&config.runtime.own_registries)?,
                 gpu_resource: kubernetes.gpu_resource.clone(),
                 ..KubernetesConfig::new(vault, config.engine_dir())

@@ -35,6 +35,9 @@ pub struct KubernetesConfig {
     pub probe_image: Option<String>,
     /// Registries on private networks that leases may use, as written in image names (`localhost:5000`).
     pub private_registries: BTreeSet<String>,
+    /// Images that any tenant may run by their tag without the word of a registry, written as in manifests. A final
+    /// `*` stands for any rest.
+    pub shared_images: BTreeSet<String>,
     /// The provider's mirrors and logins, which serve public images only.
     pub own_registries: Vec<OwnAccess>,
     /// Name of the nodes' GPU resource: `nvidia.com/gpu`, `amd.com/gpu`.
@@ -56,6 +59,7 @@ impl KubernetesConfig {
             runtime_class: None,
             nodes: BTreeMap::new(),
             private_registries: BTreeSet::new(),
+            shared_images: BTreeSet::new(),
             own_registries: Vec::new(),
             gpu_resource: "nvidia.com/gpu".to_owned(),
         }

@@ -172,7 +172,8 @@ impl Rollouts {
     ) -> Result<ExistingState, RuntimeError> {
         let mut existing = existing::existing_state(workload, before, &self.config.own_registries);
         existing.cluster_cidrs = self.cluster.public_cidrs().await?;
-        images::choose_all(&self.registries, workload, before, &mut existing).await?;
+        images::choose_all(&self.registries, &self.config.shared_images, workload, before, &mut existing)
+            .await?;
         for service in &workload.services {
             if service.limits.gpus == 0 || existing.avoided_nodes.contains_key(&service.name) {
                 continue;

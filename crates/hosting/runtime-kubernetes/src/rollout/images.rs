@@ -3,6 +3,9 @@
 //!
 //! The kubelet runs an image that its node has without asking for a login. So a tenant's login only ever pulls by
 //! digest, which leaves no tag on the node, and a tenant gets a digest only if the registry confirms it to that tenant.
+//! A pod names an image by its tag alone only if the cluster's owner shares that image with all tenants.
+
+use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 use iono_image_registry::{DigestLookup, Registries, Source};
@@ -24,20 +27,24 @@ struct Choice {
 /// As [`Registries::look_up`] and [`Registries::check_wait`].
 pub(super) async fn choose_all(
     registries: &Registries,
+    shared_images: &BTreeSet<String>,
     workload: &Workload,
     before: &ClusterSnapshot,
     existing: &mut ExistingState,
 ) -> Result<(), RuntimeError> {
     for service in &workload.services {
-        if !existing.images.contains_key(&service.name) {
-            check_access_to_cached(registries, service).await?;
+        if !existing.images.contains_key(&service.name)
+            && let Some(image) = confirm_cached(registries, shared_images, service).await?
+        {
+            existing.images.insert(service.name.clone(), image);
         }
     }
     let is_open =
         |service: &&Service| !existing.images.contains_key(&service.name) || all_pulls_fail(before, service);
     let pulled = workload.services.iter().filter(|service| service.pull != PullPolicy::Never);
     let open: Vec<&Service> = pulled.filter(is_open).collect();
-    let choices = open.iter().map(|service| choose(registries, tenants_source(service, existing)));
+    let choices =
+        open.iter().map(|service| choose(registries, shared_images, tenants_source(service, existing)));
     let choices = try_join_all(choices).await?;
     for (service, choice) in open.into_iter().zip(choices) {
         existing.images.insert(service.name.clone(), choice.image);
@@ -49,20 +56,34 @@ pub(super) async fn choose_all(
     Ok(())
 }
 
-/// Checks the names by which a service could get another tenant's image from a node without any pull.
-async fn check_access_to_cached(registries: &Registries, service: &Service) -> Result<(), RuntimeError> {
+/// Checks the names by which a service could get another tenant's image from a node without any pull. Returns
+/// the image with its digest if the registry had to confirm it, since a node may have other content under its tag.
+async fn confirm_cached(
+    registries: &Registries,
+    shared_images: &BTreeSet<String>,
+    service: &Service,
+) -> Result<Option<String>, RuntimeError> {
     let unavailable = |reason| RuntimeError::ImageUnavailable { image: service.image.clone(), reason };
     // This looks like a name with a tag, but containerd takes it for the id of any image that it has.
     if service.image.starts_with("sha256:") {
         return Err(unavailable("that is an image's id, and not its name in a registry".to_owned()));
     }
-    if service.pull != PullPolicy::Never || !service.image.contains('@') {
-        return Ok(());
+    if service.pull != PullPolicy::Never || is_shared_tag(shared_images, &service.image) {
+        return Ok(None);
     }
     match registries.look_up(&Source::of(service)).await? {
-        DigestLookup::Digest(_) => Ok(()),
+        DigestLookup::Digest(digest) => Ok(Some(with_digest(&service.image, &digest))),
         DigestLookup::Unknown(why) => Err(unconfirmed(registries, &Source::of(service), &why)),
     }
+}
+
+/// A name with a digest never counts: that is how the nodes keep what tenants have pulled with their logins.
+fn is_shared_tag(shared_images: &BTreeSet<String>, image: &str) -> bool {
+    let covers = |pattern: &String| match pattern.strip_suffix('*') {
+        Some(prefix) => image.starts_with(prefix),
+        None => pattern == image,
+    };
+    !image.contains('@') && shared_images.iter().any(covers)
 }
 
 fn unconfirmed(registries: &Registries, tenants: &Source, why: &str) -> RuntimeError {
@@ -87,7 +108,11 @@ fn with_digest(image: &str, digest: &str) -> String {
     if image.contains('@') { image.to_owned() } else { format!("{image}@{digest}") }
 }
 
-async fn choose(registries: &Registries, tenants: Source) -> Result<Choice, RuntimeError> {
+async fn choose(
+    registries: &Registries,
+    shared_images: &BTreeSet<String>,
+    tenants: Source,
+) -> Result<Choice, RuntimeError> {
     let found = registries.look_up(&tenants).await?;
     if let Some(own) = registries.own_sources(&tenants, &found).await.into_iter().next() {
         return Ok(Choice { image: own.image, own_login: own.login });
@@ -95,7 +120,9 @@ async fn choose(registries: &Registries, tenants: Source) -> Result<Choice, Runt
     registries.check_wait(&tenants)?;
     let image = match found {
         DigestLookup::Digest(digest) => with_digest(&tenants.image, &digest),
-        DigestLookup::Unknown(why) if tenants.login.is_some() || tenants.image.contains('@') => {
+        DigestLookup::Unknown(why)
+            if tenants.login.is_some() || !is_shared_tag(shared_images, &tenants.image) =>
+        {
             return Err(unconfirmed(registries, &tenants, &why));
         }
         // The nodes may have the image, or reach the registry.

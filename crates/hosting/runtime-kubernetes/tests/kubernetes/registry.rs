@@ -14,7 +14,7 @@ use iono_runtime::conformance::{Harness, with_lease};
 use iono_runtime::{Credentials, PullPolicy, Replica, ReplicaState, RuntimeError, Secret, Service, Workload};
 use iono_runtime_kubernetes::Names;
 
-use crate::common::{Cluster, kubectl, settings};
+use crate::common::{Cluster, kubectl, load, settings};
 
 /// The only address at which the node's engine allows plain HTTP.
 const HOST: &str = "localhost:5000";
@@ -137,6 +137,20 @@ async fn a_cached_private_image_does_not_run_without_a_login() {
         }
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tag_on_the_node_does_not_run_unless_it_is_shared() {
+    let cluster = Cluster::new();
+    let mut registry = Registry::start();
+    build(&registry.image, &["LABEL origin=node"]);
+    load(&registry.image);
+    output("docker", &["rmi", &registry.image]);
+    assert_withheld(&cluster, &registry.image, PullPolicy::Never).await;
+    registry.stop();
+    for pull in [PullPolicy::Never, PullPolicy::IfNotPresent] {
+        assert_withheld(&cluster, &registry.image, pull).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

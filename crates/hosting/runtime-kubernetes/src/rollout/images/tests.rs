@@ -1,6 +1,5 @@
 //! The choice of images, against registries that give the same answer to every request.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use iono_image_registry::OwnAccess;
@@ -42,32 +41,62 @@ fn workload(service: &Service) -> Workload {
 }
 
 async fn first_choice(registries: &Registries, service: &Service) -> Result<ExistingState, RuntimeError> {
+    first_choice_sharing(registries, &[], service).await
+}
+
+async fn first_choice_sharing(
+    registries: &Registries,
+    patterns: &[&str],
+    service: &Service,
+) -> Result<ExistingState, RuntimeError> {
+    let shared_images = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
     let mut existing = ExistingState::default();
-    choose_all(registries, &workload(service), &ClusterSnapshot::default(), &mut existing).await?;
+    choose_all(registries, &shared_images, &workload(service), &ClusterSnapshot::default(), &mut existing)
+        .await?;
     Ok(existing)
 }
 
 #[tokio::test]
-async fn images_that_are_never_pulled_are_not_looked_up() {
+async fn shared_images_that_are_never_pulled_are_not_looked_up() {
     let mut service = Service::new("app", format!("{}/app", registry(200).await));
     assert!(first_choice(&Registries::default(), &service).await.is_err(), "it is on a private network");
     service.pull = PullPolicy::Never;
-    assert_eq!(first_choice(&Registries::default(), &service).await, Ok(ExistingState::default()));
+    let chosen = first_choice_sharing(&Registries::default(), &[service.image.as_str()], &service).await;
+    assert_eq!(chosen, Ok(ExistingState::default()));
 }
 
 #[tokio::test]
-async fn only_a_tag_without_a_login_needs_no_word_of_the_registry() {
+async fn a_tag_that_is_not_shared_runs_only_as_the_digest_that_its_registry_confirms() {
+    for status in [200, 400, 401, 404, 429] {
+        let host = registry(status).await;
+        let registries = Registries::new(BTreeSet::from([host.clone()]), Vec::new());
+        let other_tag = format!("{host}/app:1");
+        let other_folder = format!("{host}/shared/*");
+        for pull in [PullPolicy::Never, PullPolicy::IfNotPresent, PullPolicy::Always] {
+            let service = Service { pull, ..Service::new("app", format!("{host}/app:12")) };
+            let chosen =
+                first_choice_sharing(&registries, &[other_tag.as_str(), other_folder.as_str()], &service)
+                    .await;
+            let image = chosen.ok().map(|existing| existing.images["app"].clone());
+            let expected = (status == 200).then(|| format!("{host}/app:12@{DIGEST}"));
+            assert_eq!(image, expected, "{status} with {pull:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn only_a_shared_tag_without_a_login_needs_no_word_of_the_registry() {
     let host = registry(400).await;
     let registries = Registries::new(BTreeSet::from([host.clone()]), Vec::new());
     let by_tag = Service::new("app", format!("{host}/app:1"));
     let by_digest = Service::new("app", format!("{host}/app@{DIGEST}"));
-    first_choice(&registries, &by_tag).await.unwrap();
+    first_choice_sharing(&registries, &["*"], &by_tag).await.unwrap();
     for service in [
         Service { credentials: Some(login(&host)), ..by_tag },
         Service { pull: PullPolicy::Never, ..by_digest.clone() },
         by_digest,
     ] {
-        let chosen = first_choice(&registries, &service).await;
+        let chosen = first_choice_sharing(&registries, &["*"], &service).await;
         assert!(matches!(chosen, Err(RuntimeError::RegistryUnavailable { .. })), "{service:?}: {chosen:?}");
     }
     let by_id = Service { pull: PullPolicy::Never, ..Service::new("app", "sha256:aa") };
@@ -90,7 +119,7 @@ async fn a_public_image_comes_from_the_mirror_until_that_fails() {
     let mut pod = waiting("ImagePullBackOff", "");
     pod.metadata.labels = Some(service_label("app"));
     let failing = ClusterSnapshot { pods: vec![Arc::new(pod)], ..ClusterSnapshot::default() };
-    choose_all(&broken, &workload(&service), &failing, &mut existing).await.unwrap();
+    choose_all(&broken, &BTreeSet::new(), &workload(&service), &failing, &mut existing).await.unwrap();
     assert_eq!(existing.images["app"], format!("{host}/app@{DIGEST}"));
     assert_eq!(existing.own_logins["app"], login(&host));
 }

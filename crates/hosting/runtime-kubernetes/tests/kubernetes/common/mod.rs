@@ -100,6 +100,7 @@ pub(crate) fn settings(dir: &Path) -> KubernetesConfig {
         dns: vec!["10.245.0.1".parse().unwrap()],
         probe_image: Some(image()),
         private_registries: ["localhost:5000"].map(str::to_owned).into(),
+        shared_images: [image(), "docker.io/iono-test/*".to_owned()].into(),
         ..KubernetesConfig::new(vault, dir)
     }
 }
