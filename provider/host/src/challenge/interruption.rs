@@ -1,5 +1,6 @@
 //! Why a solution in parts ends early, and who is at fault.
 
+use iono_lease_api::ErrorBody;
 use iono_primitives::LightNodeId;
 
 /// Failures after which a light node gets no further part in the slot, and after which own machines end the challenge.
@@ -21,6 +22,11 @@ impl Interruption {
         faults: Vec<(Option<LightNodeId>, u8)>,
     ) -> Self {
         Self { code, message: message.to_string(), faults }
+    }
+
+    /// What the operators are told.
+    pub(super) fn reason(&self) -> ErrorBody {
+        ErrorBody { code: self.code.into(), message: self.message.clone(), hint: String::new() }
     }
 
     /// The results of all parts, or their failures.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_challenge::{Terms, part_puzzle, split};
-use iono_lease_api::{ErrorBody, LEASE_FIRST};
+use iono_lease_api::LEASE_FIRST;
 use iono_primitives::LightNodeId;
 use iono_puzzle::{Puzzle, Size, resource};
 use iono_puzzle_client::{connect, solve};
@@ -47,6 +47,7 @@ impl Challenges {
         };
         let mut faults: HashMap<Option<LightNodeId>, u8> = HashMap::new();
         while let Some(interruption) = self.attempt(slot, terms, task, &faults).await {
+            let reason = interruption.reason();
             let Interruption { code, message, faults: new } = interruption;
             for (who, attempts) in new {
                 *faults.entry(who).or_default() += attempts;
@@ -55,7 +56,7 @@ impl Challenges {
                 return fail(slot, code, message).await;
             }
             tracing::debug!(slot = slot.assignment.slot, code, message, "the task is split again");
-            slot.interrupted(ErrorBody { code: code.into(), message, hint: String::new() }).await;
+            slot.interrupted(reason).await;
             sleep(RETRY_DELAY).await;
         }
     }
@@ -95,7 +96,8 @@ impl Challenges {
             () = room.needed() => Some(Interruption::new(LEASE_FIRST, "a lease needs the resources", Vec::new())),
             Err(interruption) = self.hold(slot, terms, &*runtime, (&own, &parts)) => Some(interruption),
         };
-        self.token.run_until_cancelled(remove(&*runtime, number)).await?;
+        let removal = self.token.run_until_cancelled(remove(&*runtime, number));
+        slot.end_solution(interruption.as_ref().map(Interruption::reason), removal).await?;
         interruption
     }
 

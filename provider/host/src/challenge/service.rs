@@ -119,8 +119,7 @@ impl ChallengeService for Challenges {
             .assignment
             .terms()
             .ok_or_else(|| ApiError::not_found("this task has no rounds", "ask for answers"))?;
-        current.check_ready().await?;
-        let (round, parts) = current.rounds.join(operator).await.map_err(refusal)?;
+        let (round, parts) = current.while_ready(current.rounds.join(operator)).await?.map_err(refusal)?;
         Ok(OpenRound { round, parts })
     }
 

@@ -36,6 +36,7 @@ pub(super) struct ActiveSlot {
     /// `None` when the provider only answers heartbeats.
     record: Mutex<Option<Record>>,
     secret_came: Notify,
+    solution_ended: Notify,
     /// Address of the container that has the solution.
     solver: RwLock<Option<IpAddr>>,
     /// Questions of each operator that the container works on.
@@ -63,6 +64,7 @@ impl ActiveSlot {
             store,
             record: Mutex::new(record),
             secret_came: Notify::new(),
+            solution_ended: Notify::new(),
             solver: RwLock::default(),
         })
     }
@@ -146,6 +148,34 @@ impl ActiveSlot {
         self.change(|record| (record.state, record.reason) = (ChallengeState::Working, Some(reason))).await;
     }
 
+    /// Gives up the solution in parts, and then runs the `removal` of its containers. That can take long, and no round
+    /// opens meanwhile, so the operators are told first. There is no `reason` if the challenge is over.
+    pub(super) async fn end_solution<T>(
+        &self,
+        reason: Option<ErrorBody>,
+        removal: impl Future<Output = T>,
+    ) -> T {
+        if let Some(reason) = reason {
+            self.interrupted(reason).await;
+        }
+        self.solution_ended.notify_waiters();
+        removal.await
+    }
+
+    /// Waits for something that only the present solution can bring about.
+    ///
+    /// # Errors
+    /// 409 if there is no solution, or as soon as it ends.
+    pub(super) async fn while_ready<T>(&self, wait: impl Future<Output = T>) -> Result<T, ApiError> {
+        // This comes before the check, so that an end right after the check is not missed.
+        let ended = self.solution_ended.notified();
+        self.check_ready().await?;
+        tokio::select! {
+            outcome = wait => Ok(outcome),
+            () = ended => Err(unsolved()),
+        }
+    }
+
     /// When the containers are removed: all operators have asked by then.
     pub(super) fn work_ends_at(&self) -> u64 {
         let turns = u64::from(self.assignment.terms().is_some());
@@ -191,7 +221,7 @@ impl ActiveSlot {
     ///
     /// # Errors
     /// 409 with the reason.
-    pub(super) async fn check_ready(&self) -> Result<(), ApiError> {
+    async fn check_ready(&self) -> Result<(), ApiError> {
         let ChallengeStatus { state, reason, .. } = self.status().await?;
         if let Some(reason) = reason {
             return Err(ApiError::because(reason));
@@ -224,6 +254,7 @@ fn unsolved() -> ApiError {
 mod tests {
     use super::super::assignment::tests::{assignment, chain};
     use super::*;
+    use futures::FutureExt as _;
     use iono_challenge::Step;
 
     async fn store() -> SharedStore {
@@ -259,6 +290,25 @@ mod tests {
         again.put_secret(1, secret(1)).await.unwrap();
         assert_eq!(again.status().await.unwrap().state, ChallengeState::Working);
         assert_eq!(again.puzzle().await, puzzle);
+    }
+
+    #[tokio::test]
+    async fn no_operator_waits_for_a_round_while_an_interrupted_solution_is_removed() {
+        let mut slot = open(&store().await).await;
+        slot.times.answers_at += now();
+        slot.times.end += now();
+        slot.solved_in_parts(Arc::new(PartChecks::new(Vec::new()))).await;
+        let mut early = Box::pin(slot.while_ready(slot.rounds.join(1)));
+        assert!(early.as_mut().now_or_never().is_none(), "it waits for a round");
+
+        let removal = async {
+            assert_eq!(slot.status().await.unwrap().state, ChallengeState::Working);
+            assert_eq!(early.now_or_never().unwrap().unwrap_err().body.code, "not_solved");
+            let late = slot.while_ready(slot.rounds.join(2));
+            assert_eq!(late.now_or_never().unwrap().unwrap_err().body.code, "engine");
+        };
+        let reason = ErrorBody { code: "engine".into(), message: String::new(), hint: String::new() };
+        slot.end_solution(Some(reason), removal).await;
     }
 
     #[tokio::test]
