@@ -2,6 +2,7 @@
 //! the ingress of their leases, asks them about orders, changes their leases on chain at their request, pauses
 //! leases of lost light nodes, and checks that they have what they offer.
 
+mod absence;
 mod checks;
 mod features;
 mod ingress;
@@ -20,6 +21,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use iono_host::config::Subnet;
+use iono_host::market::reader::CloseRules;
 use iono_host::node::HostNode;
 use iono_host::subnet::GatewayMessage;
 use iono_identity::{Pin, ServerIdentity};
@@ -27,6 +29,7 @@ use iono_primitives::LightNodeId;
 use iono_tunnel::{GatewayConfig, Limits};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::net::TcpListener;
+use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -47,6 +50,8 @@ pub struct Gateway {
     /// Held while ingress is opened or closed: concurrent changes would take each other's ports for those of other
     /// programs.
     ingress_lock: tokio::sync::Mutex<()>,
+    /// The market's rules for closing, once a pause has needed them. They never change.
+    close_rules: OnceCell<CloseRules>,
     tasks: TaskTracker,
     token: CancellationToken,
 }
@@ -84,6 +89,7 @@ impl Gateway {
             members: Mutex::default(),
             requests: order_requests::OrderRequests::default(),
             ingress_lock: tokio::sync::Mutex::default(),
+            close_rules: OnceCell::new(),
             tasks: TaskTracker::new(),
             token,
         });

@@ -8,12 +8,14 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use iono_host::faults::Subject;
 use iono_host::lease::actions;
+use iono_host::lease::next::Timeouts;
 use iono_host::market::lease::{Lease, LeaseFacts};
 use iono_host::transactor::LeaseAction;
 use iono_primitives::{LeaseState, LightNodeId};
 use iono_time::{Periodic, unix_now};
 
 use super::Gateway;
+use super::absence::{self, Connection, Evidence};
 
 /// How often the leases are checked.
 const RECONCILE_INTERVAL: Duration = Duration::from_millis(500);
@@ -87,9 +89,6 @@ impl Gateway {
         while rounds.next().await {
             let features = self.common_features();
             self.node.change_view(|view| view.light_node_features = features);
-            if !self.node.view().caught_up {
-                continue;
-            }
             let leases: Vec<Lease> = {
                 let book = self.node.market();
                 let theirs = |lease: &&Lease| !self.node.serves(lease) && !lease.removed && !lease.stale;
@@ -101,22 +100,44 @@ impl Gateway {
         }
     }
 
+    /// How far a pause may be dated back; `None` while the chain does not tell.
+    async fn max_backdating(&self) -> Option<Duration> {
+        match self.close_rules.get_or_try_init(|| self.node.reader.close_rules()).await {
+            Ok(rules) => {
+                Some(Timeouts::new(&self.node.config().leases, Some(rules.max_pause_seconds)).backdating)
+            }
+            Err(error) => {
+                tracing::warn!(%error, "the market's longest pause cannot be read; trying again");
+                None
+            }
+        }
+    }
+
     async fn reconcile_lease(&self, lease: &Lease, start: u64) {
         let Some(facts) = &lease.facts else { return };
         let light_node = LightNodeId(facts.words.fizz);
-        let lost_since = match self.members().get(&light_node) {
-            Some(member) => member.lost_since,
-            None => Some(start),
+        let connection = match self.members().get(&light_node) {
+            Some(member) => member.lost_since.map_or(Connection::Open, Connection::LostAt),
+            None => Connection::NotSeen,
         };
         let uptime_seconds = unix_now().saturating_sub(start);
         let connected_at = lease.downtime.counted_at;
-        // A light node that has not come back was out of reach during this gateway's outage too.
-        let lost_since =
-            lost_since.map(|since| if (1..start).contains(&connected_at) { connected_at } else { since });
         let may_owe_outage = uptime_seconds < RESTART_GRACE_PERIOD && (1..start).contains(&connected_at);
-        if lost_since.is_none() && !may_owe_outage && unix_now() >= connected_at + CONNECTED_PRECISION {
+        if connection == Connection::Open
+            && !may_owe_outage
+            && unix_now() >= connected_at + CONNECTED_PRECISION
+        {
             self.node.market().change_lease(lease.id, |lease| lease.downtime.counted_at = unix_now());
         }
+        // The note above needs no chain. Without it, a restart would take an outage of the chain for an absence.
+        if !self.node.view().caught_up {
+            return;
+        }
+        let chain_now = self.node.view().head.timestamp;
+        let unsettled_seconds = chain_now.saturating_sub(facts.words.settled_to);
+        let settled_to = unix_now().saturating_sub(unsettled_seconds);
+        let lost_since =
+            absence::lost_since(Evidence { connection, started_at: start, connected_at, settled_to });
         // Tenants reach their light nodes at the gateway's registered endpoint.
         let misregistered_since = self.node.faults.get(Subject::Record).map(|fault| fault.since);
         let pause_after = self.settings.pause_after.0.as_secs();
@@ -125,7 +146,7 @@ impl Gateway {
             lost_since.or(misregistered_since),
             pause_after,
             unix_now(),
-            self.node.view().head.timestamp,
+            chain_now,
         ) {
             RequiredStep::Nothing => {
                 self.set_reachable(lease.id, true).await;
@@ -134,7 +155,8 @@ impl Gateway {
             RequiredStep::RefuseVisitors { pause } => {
                 self.set_reachable(lease.id, lost_since.is_none()).await;
                 let Some(since) = pause.filter(|_| uptime_seconds >= pause_after) else { return };
-                LeaseAction::Pause { since }
+                let Some(backdating) = self.max_backdating().await else { return };
+                LeaseAction::Pause { since: absence::pause_start(&facts.words, since, chain_now, backdating) }
             }
             RequiredStep::Expire if may_owe_outage && lease.state() == LeaseState::Active => return,
             RequiredStep::Expire => LeaseAction::Expire,
