@@ -86,7 +86,9 @@ fn could_never_serve(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
     // Otherwise a tenant could keep a machine waiting for hours, and then take the time back.
     let is_young = now.chain_now.saturating_sub(now.start) <= timeouts.doubtful.as_secs() / 2;
     let has_lost_records = now.records_since > now.start;
-    !now.has_run && machine_fails && (is_young || has_lost_records)
+    // After the loss of the database, only the copy of the count knows that the workload has run.
+    let has_run = now.has_run || now.downtime.has_run;
+    !has_run && machine_fails && (is_young || has_lost_records)
 }
 
 /// Why a lease that is not free at present is given up.

@@ -142,6 +142,16 @@ impl EndingPause {
     }
 }
 
+/// The count that a daemon begins with: that of its database, or the `copy` if the database is new or from a backup.
+/// By an old count, all the time that was served since would pass for the daemon's absence.
+#[must_use]
+pub fn last_count(now: &LeaseSnapshot, copy: Option<Downtime>) -> Downtime {
+    let has_lost_records = now.start > 0 && now.records_since > now.start;
+    let was_counted_before = now.downtime.counted_at > 0 || has_lost_records;
+    let newer = copy.filter(|copy| was_counted_before && copy.counted_at > now.downtime.counted_at);
+    newer.unwrap_or(now.downtime)
+}
+
 /// The count after the time in which no daemon ran. `needs_router` says that the workload has public URLs or ports,
 /// which do not answer without the daemon.
 #[must_use]

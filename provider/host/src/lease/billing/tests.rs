@@ -54,6 +54,17 @@ fn a_pause_reaches_back_as_far_as_the_tenant_is_owed() {
 }
 
 #[test]
+fn a_lost_database_does_not_give_back_time_that_the_copy_shows_as_served() {
+    let lost =
+        LeaseSnapshot { has_run: false, records_since: 1_990, end: 1_950, host_is_down: true, ..running() };
+    let downtime = Downtime { has_run: true, ..Downtime::default() };
+    assert_actions(&[
+        (owing(100, LeaseSnapshot { downtime, ..lost }), pause(1_850)),
+        (owing(100, lost), pause(1_500)),
+    ]);
+}
+
+#[test]
 fn a_pause_ends_when_the_tenant_has_to_pay_again() {
     assert_actions(&[
         (paused(running()), RESUME),

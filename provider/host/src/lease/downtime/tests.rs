@@ -146,6 +146,21 @@ fn the_daemons_absence_is_owed_unless_the_workload_did_without_it() {
 }
 
 #[test]
+fn a_daemon_begins_with_the_newer_of_its_two_counts() {
+    let counted = |counted_at| Downtime { counted_at, ..Downtime::default() };
+    for (case, stored_at, records_since, copied_at, expected) in [
+        ("a database from a backup", 1_200, 10, Some(1_900), 1_900),
+        ("a new database", 0, 1_990, Some(1_900), 1_900),
+        ("an old copy", 1_900, 10, Some(1_200), 1_900),
+        ("no copy", 1_200, 10, None, 1_200),
+        ("a new lease with the number of an old one", 0, 10, Some(5), 0),
+    ] {
+        let now = LeaseSnapshot { downtime: counted(stored_at), records_since, ..running() };
+        assert_eq!(last_count(&now, copied_at.map(counted)), counted(expected), "{case}");
+    }
+}
+
+#[test]
 fn time_that_may_have_to_be_given_back_is_not_settled() {
     let counted = Downtime { counted_at: 2_000, ..Downtime::default() };
     assert!(counted.allows_settlement(2_010));

@@ -53,11 +53,7 @@ impl Reconciler {
         let this_pass = PassTime { unix_seconds: now.host_now, monotonic: Instant::now() };
         let last_pass_at = self.progress().entry(lease.id).or_default().counted_at.replace(this_pass);
         if last_pass_at.is_none() {
-            let has_lost_count =
-                now.downtime.counted_at == 0 && now.start > 0 && now.records_since > now.start;
-            if has_lost_count && let Some(copy) = self.count_file.found(lease.id) {
-                now.downtime = copy;
-            }
+            now.downtime = downtime::last_count(now, self.count_file.found(lease.id));
             let services = manifest.iter().flat_map(|sent| &sent.manifest().services);
             let needs_router = services.flat_map(|service| &service.expose).any(|port| port.global);
             now.downtime = downtime::count_absence(now, observed, needs_router, timeouts);
