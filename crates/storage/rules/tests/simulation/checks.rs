@@ -170,7 +170,7 @@ pub(crate) fn rent_is_agreed(world: &mut World, manager: &Indexer, tenures: &Ten
         assert!(paid == owed, "{moment}: holder {provider} counts {owed}, and the indexer {paid}");
 
         let sampling = u128::from(meter.peak_bytes) * u128::from(SAMPLING_SECONDS);
-        let unprovable = if has_new_manager { meter.expired_unpaid } else { 0 };
+        let unprovable = if has_new_manager { meter.deleted_unpaid } else { 0 };
         let cost = |byte_seconds: u128, token_price: &u128| {
             view.units(holder.prices.storage.rent(
                 (byte_seconds / u128::from(HOUR)) as u64,

@@ -1,26 +1,34 @@
 //! The owner's commands, as in `crates/storage/storage`.
 
-use std::collections::BTreeMap;
+mod commit;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::slice::from_ref;
 
 use alloy::primitives::B256;
 use iono_storage_api::Code;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::freeing::SliceState;
 use iono_storage_rules::holders::repair::wanted_copies;
-use iono_storage_rules::journal::{Comparison, Verdict, reading_order};
+use iono_storage_rules::journal::{Comparison, Verdict, reading_order, support};
 use iono_storage_rules::money::limit::{self, Stored};
 use iono_time::DAY;
 use iono_vault::{DATA_SHARDS, Head, MAX_PIECE_BYTES, Piece, RETENTION, SHARDS, Slice};
 use rand::Rng as _;
 use rand::seq::SliceRandom as _;
 
-use crate::indexer::{self, Indexer};
+use self::commit::{ATTEMPTS, obtain_promises, restore_missing_copies, send, writable_providers};
+use crate::indexer::Indexer;
 use crate::journal::{Commit, Content, Journal, Name};
 use crate::network::{Aborted, Party, Step};
 use crate::world::World;
 
-const ATTEMPTS: usize = 3;
+/// What a holder has answered to a sync.
+struct Announced {
+    journal: Journal,
+    is_former: bool,
+}
 
 #[derive(Debug, Clone)]
 pub(crate) enum Change {
@@ -32,6 +40,7 @@ pub(crate) enum Change {
 #[derive(Default)]
 pub(crate) struct Client {
     pub(crate) cache: Journal,
+    asked_former: BTreeSet<u32>,
     freed_by_day: BTreeMap<u64, u64>,
     /// What a read of each name may give: its acknowledged content, or that of a later write which has failed.
     pub(crate) expected: BTreeMap<Name, Vec<Content>>,
@@ -40,29 +49,47 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn delete_cache(&mut self) {
         self.cache = Journal::default();
+        self.asked_former.clear();
         self.freed_by_day.clear();
     }
 
-    /// Reads the journal from the holders. A new machine also asks the former ones.
+    /// Reads the journal from the holders. A machine asks each former one once.
     pub(crate) fn sync(&mut self, world: &mut World) -> Step {
         let local_length = self.cache.head().number;
-        let providers =
-            if local_length == 0 { world.view().all_providers() } else { world.view().providers() };
-        let mut journals = Vec::new();
-        for provider in providers {
-            journals.extend(world.ask(Party::Client, provider, |holder, _| Ok(holder.journal.clone()))?);
+        let all = world.view().all_providers();
+        let former = &all - &world.view().providers();
+        let mut answers = Vec::new();
+        for provider in &all - &(&former & &self.asked_former) {
+            if let Ok(journal) = world.ask(Party::Client, provider, |holder, _| Ok(holder.journal.clone()))? {
+                answers.push(Announced { journal, is_former: former.contains(&provider) });
+            }
         }
-        let heads: Vec<Head> = journals.iter().map(Journal::head).collect();
-        journals.sort_by_key(|journal| reading_order(journal.head(), 0, &heads));
-        journals.retain(|journal| self.cache.follow(journal).is_ok());
+        let heads: Vec<Head> = answers.iter().map(|answer| answer.journal.head()).collect();
+        answers.sort_by_key(|answer| (reading_order(answer.journal.head(), 0, &heads), answer.is_former));
+        let mut agreeing_lengths = Vec::new();
+        for Announced { mut journal, is_former } in answers {
+            let may_be_abandoned = is_former && !support(journal.head(), &heads).may_be_acknowledged();
+            if may_be_abandoned && !self.cache.contains(journal.head()) {
+                journal.drop_last();
+            }
+            if self.cache.follow(&journal).is_ok() {
+                agreeing_lengths.push(journal.head().number);
+            }
+        }
         let comparison = Comparison {
             answered: heads.len(),
-            agreeing_lengths: journals.iter().map(|journal| journal.head().number).collect(),
-            conflicting: heads.len() - journals.len(),
+            conflicting: heads.len() - agreeing_lengths.len(),
+            agreeing_lengths,
             local_length,
             has_seen_commit: true,
         };
-        if comparison.verdict() == Verdict::Accepted { Ok(()) } else { Err(Aborted) }
+        if comparison.verdict() != Verdict::Accepted {
+            return Err(Aborted);
+        }
+        if !heads.is_empty() {
+            self.asked_former = former;
+        }
+        Ok(())
     }
 
     /// It succeeds if the write is acknowledged.
@@ -74,37 +101,40 @@ impl Client {
         change: &Change,
     ) -> Step {
         self.sync(world)?;
-        let to = Party::Indexer(world.manager());
-        let mut commit = self.prepare(world, name, change);
+        let mut uploads = match change {
+            Change::Put(slice) => Custodies::of_uploads(from_ref(slice)),
+            Change::CopyOf(_) | Change::Remove => Custodies::default(),
+        };
         for _ in 0..ATTEMPTS {
-            let append = |world: &mut World| {
-                indexer::append(manager, world, &commit).unwrap_or(Err(Code::Unavailable))
-            };
-            match world.send(Party::Client, to, append)? {
-                Ok(custodies) if custodies.holder_count() >= world.descriptor.write_quorum() => {
-                    self.cache.append(&commit).expect("it continues the cache");
-                    if let Some(slice) = &commit.added {
-                        restore_missing_copies(world, slice, &custodies)?;
-                    }
-                    self.expected.insert(name, vec![commit.content.clone()]);
-                    return Ok(());
-                }
-                Err(Code::Conflict) => {
-                    self.sync(world)?;
-                    commit = self.prepare(world, name, change);
-                }
-                Err(Code::Unavailable) => {
-                    let Some(slice) = &commit.added else { continue };
-                    let promises = world.send(Party::Client, to, |world| {
-                        indexer::collect_promises(manager, world, commit.head.number, slice)
-                            .map_err(|_| Code::Unavailable)
-                    })?;
-                    restore_missing_copies(world, slice, &promises.map_err(|_| Aborted)?)?;
-                }
-                _ => break,
+            let commit = self.prepare(world, name, change);
+            let Some(custodies) = self.commit(world, manager, &commit, &mut uploads)? else { continue };
+            self.cache.append(&commit).expect("it continues the cache");
+            if let Some(slice) = &commit.added {
+                restore_missing_copies(world, slice, &custodies)?;
             }
+            self.expected.insert(name, vec![commit.content.clone()]);
+            return Ok(());
         }
         Err(Aborted)
+    }
+
+    /// Returns what the holders have signed, or `None` if another commit has taken the place.
+    fn commit(
+        &mut self,
+        world: &mut World,
+        manager: &mut Indexer,
+        commit: &Rc<Commit>,
+        uploads: &mut Custodies,
+    ) -> Step<Option<Custodies>> {
+        let answer = match obtain_promises(world, manager, commit, uploads)? {
+            Ok(()) => send(world, manager, commit)?,
+            Err(code) => Err(code),
+        };
+        match answer {
+            Ok(custodies) => Ok(Some(custodies)),
+            Err(Code::Conflict) => self.sync(world).map(|()| None),
+            Err(_) => Err(Aborted),
+        }
     }
 
     fn prepare(&mut self, world: &mut World, name: Name, change: &Change) -> Rc<Commit> {
@@ -151,8 +181,7 @@ impl Client {
 }
 
 pub(crate) fn upload(world: &mut World, manager: &Indexer) -> Step<Change> {
-    let to = Party::Indexer(world.manager());
-    let mut candidates = world.send(Party::Client, to, |_| Ok(manager.counted()))?.map_err(|_| Aborted)?;
+    let mut candidates = writable_providers(world, manager)?;
     candidates.shuffle(&mut world.random);
     let size = world.random.random_range(1 << 20..=MAX_PIECE_BYTES);
     let shard_count = if world.descriptor.is_coded { SHARDS } else { 0 };
@@ -167,19 +196,4 @@ pub(crate) fn upload(world: &mut World, manager: &Indexer) -> Step<Change> {
     }
     slice.holders = holders;
     Ok(Change::Put(Rc::new(slice)))
-}
-
-fn restore_missing_copies(world: &mut World, slice: &Slice, custodies: &Custodies) -> Step {
-    let mut candidates = custodies.providers_without(slice);
-    for (&piece, missing) in
-        slice.pieces().iter().zip(custodies.missing_copies(slice, world.descriptor.replicas))
-    {
-        if missing > 0 && !world.read(Party::Client, slice, world.view().all_providers())? {
-            return Err(Aborted);
-        }
-        for _ in 0..missing {
-            world.store(Party::Client, piece, &mut candidates)?.ok_or(Aborted)?;
-        }
-    }
-    Ok(())
 }

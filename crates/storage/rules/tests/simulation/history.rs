@@ -158,7 +158,7 @@ impl History {
             self.parties.pass(seconds);
         }
         if is_interrupted {
-            self.crash(3 * self.parties.world.descriptor.wanted_holders() as u32 + 4);
+            self.crash(4 * self.parties.world.descriptor.wanted_holders() as u32 + 4);
         }
         if change.and_then(|change| self.write(&change)).is_err() {
             self.parties.world.note("failed writes", ());

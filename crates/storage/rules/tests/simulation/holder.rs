@@ -1,10 +1,11 @@
 //! What a holder has of the vault, as in `provider/storage`.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use alloy::primitives::{Address, B256};
 use iono_storage_api::{Bill, Code, FundView, SignedStatement, TokenUnits};
-use iono_storage_rules::expiry::{Disuse, Marks, UnusedPiece};
+use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use iono_storage_rules::money::handover::Arrears;
 use iono_storage_rules::money::ledger::{Account, Payment, Usage};
 use iono_storage_rules::money::rent::Presence;
@@ -13,7 +14,7 @@ use iono_usage::SignedVoucher;
 use iono_vault::{Head, Piece, Prices};
 
 use crate::chain::Chain;
-use crate::journal::Journal;
+use crate::journal::{Commit, Journal};
 use crate::meter::Meter;
 use crate::network::{Network, Party, Step};
 
@@ -27,6 +28,7 @@ pub(crate) struct File {
     is_committed: bool,
     is_freed: bool,
     is_released: bool,
+    is_expired: bool,
     promised_commit: Option<u64>,
     unused_since: Option<u64>,
     /// An indexer has heard of this copy. One whose confirmation was lost earns nothing if it is freed before an audit.
@@ -38,7 +40,11 @@ impl File {
         self.is_committed && !self.is_freed && !self.is_released
     }
 
-    pub(crate) fn is_billed_but_unused(&self) -> bool {
+    fn is_billed(&self) -> bool {
+        self.is_committed && !self.is_expired
+    }
+
+    pub(crate) fn is_unused(&self) -> bool {
         self.is_committed && !self.is_live()
     }
 }
@@ -100,12 +106,12 @@ impl Holder {
     }
 
     pub(crate) fn billed_bytes(&self) -> u64 {
-        let committed = self.files.values().filter(|file| file.is_committed);
-        self.journal.bytes() + committed.map(|file| u64::from(file.size) * self.scale).sum::<u64>()
+        let billed = self.files.values().filter(|file| file.is_billed());
+        self.journal.bytes() + billed.map(|file| u64::from(file.size) * self.scale).sum::<u64>()
     }
 
     pub(crate) fn recorded_bytes(&self) -> u64 {
-        let recorded = self.files.values().filter(|file| file.is_committed && file.is_recorded);
+        let recorded = self.files.values().filter(|file| file.is_billed() && file.is_recorded);
         recorded.map(|file| u64::from(file.size) * self.scale).sum()
     }
 
@@ -135,18 +141,16 @@ impl Holder {
     pub(crate) fn round(&mut self, chain: &mut Chain, network: &mut Network) -> Step<bool> {
         let party = Party::Holder(self.provider);
         let now = chain.view.now;
-        let bytes_before = self.billed_bytes();
         self.next_round_at = now + ROUND_SECONDS;
         network.step(party, now)?;
-        self.meter.note_awake(bytes_before, now);
+        self.meter.note_awake(self.billed_bytes(), now);
         if !network.connects(party, Party::Chain) {
             return Ok(false);
         }
         self.count(None, &chain.view);
         network.step(party, now)?;
-        self.remove_expired(now);
-        let bytes = self.billed_bytes();
-        self.meter.note_round(self.recorded_bytes(), bytes_before - bytes, now);
+        self.remove_expired(&chain.view);
+        self.meter.note_round(self.recorded_bytes(), now);
 
         let min_value = chain.view.cents(MIN_REDEEM_CENTS);
         let due = chain
@@ -160,7 +164,9 @@ impl Holder {
         Ok(self.account.is_given_up())
     }
 
-    fn remove_expired(&mut self, now: u64) {
+    fn remove_expired(&mut self, view: &FundView) {
+        let now = view.now;
+        let settled_until = self.account.settled_until(self.prices.storage, self.billed_bytes(), view);
         self.files.retain(|_, file| {
             if file.is_live() {
                 return true;
@@ -172,7 +178,13 @@ impl Holder {
                 is_temporary: false,
                 is_promised: file.promised_commit.is_some(),
             };
-            !UnusedPiece { disuse: Disuse::of(marks), since: file.unused_since }.has_expired(now)
+            let piece = UnusedPiece { disuse: Disuse::of(marks), since: file.unused_since };
+            let fate = piece.fate(file.is_expired, settled_until, now);
+            file.is_expired |= fate == Fate::Expire;
+            if fate == Fate::Delete && file.is_expired {
+                self.meter.note_deletion(u64::from(file.size) * self.scale, now);
+            }
+            fate != Fate::Delete
         });
     }
 
@@ -209,6 +221,7 @@ impl Holder {
         let file = self.files.entry(piece.root).or_insert(new);
         if !file.is_freed {
             file.is_released = false;
+            file.is_expired = false;
             file.unused_since = None;
         }
         Ok(())
@@ -220,7 +233,12 @@ impl Holder {
 
     /// Those of the pieces that the holder sends to a reader.
     pub(crate) fn read(&self, pieces: &[Piece]) -> Result<Vec<Piece>, Code> {
-        if self.account.is_in_arrears { Err(Code::Unpaid) } else { Ok(self.held(pieces)) }
+        if self.account.is_in_arrears {
+            return Err(Code::Unpaid);
+        }
+        let mut held = self.held(pieces);
+        held.retain(|piece| !self.files[&piece.root].is_expired);
+        Ok(held)
     }
 
     pub(crate) fn held(&self, pieces: &[Piece]) -> Vec<Piece> {
@@ -240,7 +258,7 @@ impl Holder {
     pub(crate) fn append(&mut self, journal: &Journal, now: u64) -> Result<(), Code> {
         self.require_paid()?;
         for commit in self.journal.follow(journal)? {
-            for piece in commit.added.iter().flat_map(|slice| slice.pieces()) {
+            for piece in commit.added_pieces() {
                 self.note_named(piece.root, false);
             }
             for piece in commit.freed.iter().flat_map(|slice| slice.pieces()) {
@@ -252,11 +270,19 @@ impl Holder {
             if file.promised_commit.take_if(|number| *number <= last).is_some() {
                 file.unused_since = None;
             }
-            if file.is_billed_but_unused() {
+            if file.is_unused() {
                 file.unused_since.get_or_insert(now);
             }
         }
         Ok(())
+    }
+
+    /// Takes one commit from the client, and returns those of its pieces that the holder has.
+    pub(crate) fn append_one(&mut self, commit: &Rc<Commit>, now: u64) -> Result<Vec<Piece>, Code> {
+        let mut journal = self.journal.clone();
+        journal.append(commit)?;
+        self.append(&journal, now)?;
+        Ok(self.held(commit.added_pieces()))
     }
 
     pub(crate) fn release(&mut self, root: B256, now: u64) {

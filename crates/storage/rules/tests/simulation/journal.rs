@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use iono_storage_api::Code;
 use iono_storage_rules::journal::Place;
-use iono_vault::{Head, Slice};
+use iono_vault::{Head, Piece, Slice};
 
 const COMMIT_BYTES: u64 = 400;
 
@@ -22,6 +22,12 @@ pub(crate) struct Commit {
     pub(crate) freed: Option<Rc<Slice>>,
 }
 
+impl Commit {
+    pub(crate) fn added_pieces(&self) -> &[Piece] {
+        self.added.as_ref().map(|slice| slice.pieces()).unwrap_or_default()
+    }
+}
+
 #[derive(Default, Clone)]
 pub(crate) struct Journal {
     commits: Vec<Rc<Commit>>,
@@ -34,6 +40,10 @@ impl Journal {
 
     pub(crate) fn last(&self) -> Option<&Rc<Commit>> {
         self.commits.last()
+    }
+
+    pub(crate) fn drop_last(&mut self) {
+        self.commits.pop();
     }
 
     pub(crate) fn bytes(&self) -> u64 {

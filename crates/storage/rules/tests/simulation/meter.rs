@@ -1,9 +1,11 @@
 //! Measures what a holder has kept and for how long, without the rules. Two sides could agree on a wrong rent.
 
-use iono_time::HOUR;
+use iono_time::{DAY, HOUR};
 
 /// The manual says that a holder bills no absence that is longer.
 const BILLED_ABSENCE_SECONDS: u64 = 130 * 60;
+/// The manual says that a holder keeps an expired piece at least this long while it waits for its rent.
+const AWAITED_RENT_SECONDS: u64 = 30 * DAY;
 
 /// The sums are in bytes times seconds, since the last check.
 #[derive(Debug, Default)]
@@ -12,8 +14,8 @@ pub(crate) struct Meter {
     pub(crate) least: u128,
     /// What it has kept while it ran, or was only briefly down.
     pub(crate) most: u128,
-    /// The part that was unpaid when its pieces expired. Nothing proves it to another indexer.
-    pub(crate) expired_unpaid: u128,
+    /// The part that was unpaid when its pieces were deleted. Nothing proves it to another indexer.
+    pub(crate) deleted_unpaid: u128,
     pub(crate) peak_bytes: u64,
     /// The time up to which a voucher has paid all rent.
     pub(crate) paid_until: u64,
@@ -36,11 +38,15 @@ impl Meter {
         self.awake_at = now;
     }
 
-    pub(crate) fn note_round(&mut self, bytes: u64, expired_bytes: u64, now: u64) {
+    pub(crate) fn note_deletion(&mut self, bytes: u64, now: u64) {
+        let unpaid_seconds = (now - self.paid_until).saturating_sub(AWAITED_RENT_SECONDS);
+        self.deleted_unpaid += u128::from(bytes) * u128::from(unpaid_seconds);
+    }
+
+    pub(crate) fn note_round(&mut self, bytes: u64, now: u64) {
         if now - self.round_at <= HOUR {
             self.least += u128::from(self.bytes_after_round) * u128::from(now - self.round_at);
         }
-        self.expired_unpaid += u128::from(expired_bytes) * u128::from(now - self.paid_until);
         self.round_at = now;
         self.bytes_after_round = bytes;
     }

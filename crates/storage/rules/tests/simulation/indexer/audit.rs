@@ -3,7 +3,8 @@
 use alloy::primitives::B256;
 use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
-use iono_storage_rules::holders::{Verdict, Visit, silence};
+use iono_storage_rules::holders::{Member, Verdict, Visit, silence};
+use iono_storage_rules::payroll::rent;
 use iono_vault::{GRACE, Head, RETENTION};
 
 use super::index::{Index, Kept, PlacedCopy};
@@ -70,7 +71,11 @@ fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) ->
             add_unused(index, provider, holder);
         }
     }
-    let notes = &mut indexer.members.get_mut(&provider).expect("a member").notes;
+    let member = indexer.members.get_mut(&provider).expect("a member");
+    if rent::must_show_unused(member) {
+        forfeit_missing(index, provider, member, holder, world.scale);
+    }
+    let notes = &mut member.notes;
     if holder.journal.head().number >= head.number && head.number > notes.freed_checked_commit {
         follow_freeing(index, provider, holder, notes.freed_checked_commit, world.scale);
         notes.freed_checked_commit = head.number;
@@ -139,6 +144,18 @@ fn follow_freeing(index: &mut Index, provider: u32, holder: &Holder, checked_com
     }
 }
 
+fn forfeit_missing(index: &mut Index, provider: u32, member: &mut Member, holder: &Holder, scale: u64) {
+    let is_missing = |copy: &mut PlacedCopy| {
+        copy.provider == provider
+            && matches!(copy.kept, Kept::ForSeconds(_))
+            && holder.prove(copy.piece.root).is_err()
+    };
+    let missing = index.copies.extract_if(.., is_missing);
+    let missing_bytes = missing.map(|copy| u64::from(copy.piece.size) * scale).sum();
+    let remaining_bytes = index.billed_bytes(provider, member.account.counted_at.unwrap_or(0), scale);
+    rent::forfeit_missing(member, missing_bytes, remaining_bytes);
+}
+
 fn forget_deleted(index: &mut Index, provider: u32, holder: &Holder) {
     let is_freed = |copy: &PlacedCopy| copy.provider == provider && copy.freed_by.is_some();
     let deleted = index.copies.iter().filter(|copy| is_freed(copy) && holder.prove(copy.piece.root).is_err());
@@ -147,7 +164,7 @@ fn forget_deleted(index: &mut Index, provider: u32, holder: &Holder) {
 }
 
 fn add_unused(index: &mut Index, provider: u32, holder: &Holder) {
-    for (&root, _) in holder.files.iter().filter(|(_, file)| file.is_billed_but_unused()) {
+    for (&root, _) in holder.files.iter().filter(|(_, file)| file.is_unused()) {
         if index.copy(provider, root).is_some_and(|copy| copy.kept != Kept::InUse) {
             continue;
         }

@@ -42,6 +42,7 @@ pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
     }
     indexer.memory.checked.clear();
     let mut journals_read = 0;
+    let mut proven_forks = 0;
     for source in &sources {
         let provider = source.arrears.provider;
         let Ok(journal) = world.ask(indexer.party, provider, |holder, _| Ok(holder.journal.clone()))? else {
@@ -52,12 +53,14 @@ pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
             indexer.index = Index::default();
             world.step(indexer.party)?;
             pulled = indexer.index.follow(&journal);
+        } else if pulled.is_err() {
+            proven_forks += 1;
         }
         let is_own_choice = indexer.members[&provider].notes.choice.is_some();
         journals_read +=
             usize::from(pulled.is_ok() && rule.counts(source.head, is_own_choice, sources.len()));
     }
-    if journals_read < rule.needed_journals() {
+    if !rule.is_complete(journals_read, proven_forks) {
         return Err(Aborted);
     }
     indexer.may_skip_silent = true;
@@ -154,12 +157,11 @@ pub(crate) fn collect_promises(
 }
 
 fn replicate(indexer: &Indexer, world: &mut World, commit: &Commit) -> Step<Custodies> {
-    let added = commit.added.as_ref().map(|slice| slice.pieces()).unwrap_or_default();
     let mut custodies = Custodies::default();
     for provider in indexer.providers_where(|member| !member.is_silent) {
         let answer = world.ask(indexer.party, provider, |holder, view| {
             holder.append(&indexer.index.journal, view.now)?;
-            Ok(holder.held(added))
+            Ok(holder.held(commit.added_pieces()))
         })?;
         if let Ok(pieces) = answer {
             custodies.add(provider, pieces);
