@@ -2,12 +2,16 @@
 //! absence, since it may not have heard that they are unused.
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::{PAGE_ITEMS, Refusal};
 use iono_storage_rules::holders::Verdict;
+use iono_storage_rules::holders::questions::Questions;
 use iono_storage_rules::payroll::rent;
 use iono_vault::{MIN_BILLED_BYTES, Piece};
 
 use super::Subject;
+
+/// Millions of copies take longer than an audit may, so all are believed if so many random pages pass.
+const SAMPLED_PAGES: usize = 16;
 
 /// A holder may delete an unused copy. So a missing one loses its rent, but fails no audit.
 pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
@@ -15,6 +19,25 @@ pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
     if !vault.members.get(provider).is_some_and(|member| rent::must_show_unused(&member)) {
         return Ok(Verdict::Passed);
     }
+    // A holder knows the questions of a repeated audit, and could have kept just those copies.
+    let subject = Subject { questions: Questions::from_seed(B256::random(), 0), ..subject };
+    let is_one_page = vault.index.unused.awaiting_retention(provider, B256::ZERO).await?.len() < PAGE_ITEMS;
+    if is_one_page {
+        return check_all_pages(subject).await;
+    }
+    for _ in 0..SAMPLED_PAGES {
+        let page = vault.index.unused.awaiting_retention(provider, B256::random()).await?;
+        match subject.check_listed(&page).await.verdict {
+            Verdict::Passed => {}
+            Verdict::Unanswered => return Ok(Verdict::Unanswered),
+            Verdict::Failed => return check_all_pages(subject).await,
+        }
+    }
+    Ok(Verdict::Passed)
+}
+
+async fn check_all_pages(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+    let Subject { vault, provider, .. } = subject;
     let mut after = B256::ZERO;
     loop {
         let mut page = vault.index.unused.awaiting_retention(provider, after).await?;
