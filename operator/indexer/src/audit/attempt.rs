@@ -82,7 +82,9 @@ impl<'a> Attempt<'a> {
         }
         let counts = vault.index.copies.count(provider).await?;
         let member = vault.members.get(provider).unwrap_or_default();
-        let has_same_count = state.head == self.head && integer(state.pieces) == counts.copies_at_holder;
+        // At a holder that lacks commits, a copy that they name could cancel out one that the index does not know.
+        let has_whole_journal = state.head == vault.index.commits.head().await?;
+        let has_same_count = has_whole_journal && integer(state.pieces) == counts.copies_at_holder;
         if has_same_count && !member.is_taking_stock() {
             vault.members.update(provider, |member| member.notes.listed_until = B256::ZERO).await?;
             return Ok(Verdict::Passed);
