@@ -92,7 +92,7 @@ async fn an_older_database_loses_no_write_and_pays_nothing_twice() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_database_pays_neither_traffic_nor_a_part_of_the_rent_twice() {
     let mut storage = network(3, 3_600, &[("storage.traffic_price", PRICE)]).await;
-    let fund = create_vault(&storage, "12", &[]).await.to_string();
+    let fund = create_vault(&storage, "12", &["--max-traffic-price", PRICE]).await.to_string();
     put(&storage, "file", MEGABYTE).await;
     until_paid(&storage).await;
     assert_all_is_readable(&storage).await;
@@ -128,6 +128,7 @@ async fn a_lost_database_pays_no_rent_for_slices_that_were_freed_long_ago() {
     until_paid(&storage).await;
     pass_days(&storage, 8).await;
     until_each(&storage, "the expiry", |_, now| now.bytes < 2 * MEGABYTE as u64).await;
+    until_each_has_files(&storage, 1).await;
     let before = until_paid(&storage).await;
 
     // Two holders bill the freed slice. One of them also fails the first audit.
