@@ -101,6 +101,7 @@ impl Journal {
         let vault = &self.vault;
         vault.index.snapshots.begin_delays(now).await?;
         let answering: Vec<u32> = states.keys().copied().collect();
+        snapshots::spread_rollbacks(vault, &answering).await;
         let takers = snapshots::share(vault, &answering).await?;
         let growing = self.is_caught_up.lock().await;
         let Some(origin) = snapshots::due_origin(vault, states, &takers, now).await? else { return Ok(()) };

@@ -21,6 +21,7 @@ use iono_vault::{Commit, Custody, Piece, Receipt, Session, Signed};
 use serde::Deserialize;
 
 use crate::admission::Read;
+use crate::journal::Asker;
 use crate::node::Node;
 use crate::vault::Vault;
 use crate::{attach, expiry, journal, receipts};
@@ -138,9 +139,10 @@ async fn promise(
     Path(id): Path<B256>,
     body: Body,
 ) -> Answer<Vec<Piece>> {
-    Vault::load_for(&node.parts.database, caller, id).await?;
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    let asker = if caller.is(&vault.descriptor().key) { Asker::Vault } else { Asker::Indexer };
     let promise: Promise = Record::read(body, MAX_BODY_BYTES).await?;
-    journal::promise(&node.parts, id, &promise).await.map(Record)
+    journal::promise(&node.parts, id, asker, &promise).await.map(Record)
 }
 
 async fn snapshots(

@@ -12,6 +12,7 @@ use iono_telemetry::fail_point;
 use iono_vault::{Commit, Custody, Head, Piece, PublicKey, Signed, Slice, decode, encode};
 use sqlx::{SqliteConnection, SqlitePool};
 
+pub(crate) use self::promises::Asker;
 use crate::admission;
 use crate::parts::Parts;
 use crate::vault::Vault;
@@ -32,10 +33,15 @@ impl CheckedCommit {
 }
 
 /// Promises to keep those of the pieces that the holder has, and returns them once that is synced.
-pub(crate) async fn promise(parts: &Parts, vault: B256, promise: &Promise) -> Result<Vec<Piece>, Refusal> {
+pub(crate) async fn promise(
+    parts: &Parts,
+    vault: B256,
+    asker: Asker,
+    promise: &Promise,
+) -> Result<Vec<Piece>, Refusal> {
     fail_point("storage.before_promise");
     let mut writing = database::write(&parts.database).await?;
-    let mut pieces = promises::make(&mut writing, vault, promise).await?;
+    let mut pieces = promises::make(&mut writing, vault, asker, promise).await?;
     writing.commit().await?;
     pieces.retain(|piece| parts.files.has(vault, piece.root));
     Ok(pieces)
@@ -45,7 +51,8 @@ pub(crate) async fn promise(parts: &Parts, vault: B256, promise: &Promise) -> Re
 pub(crate) async fn take_snapshots(parts: &Parts, vault: &Vault, offered: Snapshots) -> Result<(), Refusal> {
     // The indexer sends them in every audit round, and they seldom change.
     let kept = snapshots::read(&parts.database, vault.id).await?;
-    if kept.latest == offered.latest && kept.origin == offered.origin && offered.rollbacks.is_empty() {
+    let has_rollbacks = offered.rollbacks.iter().all(|rollback| kept.rollbacks.contains(rollback));
+    if kept.latest == offered.latest && kept.origin == offered.origin && has_rollbacks {
         return Ok(());
     }
     let mut writing = database::write(&parts.database).await?;

@@ -37,8 +37,10 @@ pub fn unproven(refusal: Refusal) -> Refusal {
     if refusal.code == Code::Conflict { Code::Unavailable.because(refusal) } else { refusal }
 }
 
-/// How many of the present holders have to sign for a commit. Any two such groups share a holder, so no two commits with
-/// one number are acknowledged. Readers still reckon with `write_quorum`, since a commit can be older than a stand-in.
+/// How many of the present holders have to sign for a commit. Any two such groups of the same holders overlap, so
+/// they cannot acknowledge two commits with one number.
+///
+/// Readers still reckon with `write_quorum`, since a commit can be older than a stand-in.
 pub fn majority(holders: usize, write_quorum: usize) -> usize {
     (holders / 2 + 1).max(write_quorum)
 }

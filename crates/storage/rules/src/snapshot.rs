@@ -1,5 +1,8 @@
 //! When a vault gets a [`Snapshot`], who reads from it, and when the commits before it are deleted.
 
+use std::cmp::Reverse;
+
+use iono_storage_api::{Code, Refusal};
 use iono_vault::{Head, PublicKey, RETENTION, Rollback, Signed, Snapshot};
 
 /// Commits stay for this long after a snapshot. They have the keys of removed objects, whose pieces stay as long, and
@@ -10,7 +13,7 @@ const RECORDS_PER_COMMIT: u64 = 2;
 /// To spare a reader fewer records is not worth a snapshot.
 const MIN_SPARED_RECORDS: u64 = 2_000;
 /// A holder keeps so many rollbacks, and no more of its list are read.
-pub const MAX_ROLLBACKS: usize = 16;
+const MAX_ROLLBACKS: usize = 16;
 
 /// What a new machine has to read: the latest snapshot and all that follows it.
 #[derive(Debug, Clone, Copy)]
@@ -35,6 +38,25 @@ impl Replay {
 #[must_use]
 pub fn hides(snapshot: Snapshot, seen: Head) -> bool {
     (1..snapshot.base.number).contains(&seen.number)
+}
+
+/// Adds the offered rollbacks, unless one is forged. The latest stay, so that repeating older ones displaces none.
+pub fn add_rollbacks(
+    kept: &mut Vec<Signed<Rollback>>,
+    offered: Vec<Signed<Rollback>>,
+    key: &PublicKey,
+) -> Result<(), Refusal> {
+    if verified_rollbacks(&offered, key).len() < offered.len() {
+        return Err(Code::Invalid.because("the rollbacks are too many, or not signed by the vault"));
+    }
+    for signed in offered {
+        if kept.iter().all(|known| known.hash() != signed.hash()) {
+            kept.push(signed);
+        }
+    }
+    kept.sort_by_cached_key(|signed| Reverse(signed.verify(key).map_or(0, |rollback| rollback.accepted_at)));
+    kept.truncate(MAX_ROLLBACKS);
+    Ok(())
 }
 
 /// Those of a holder's rollbacks that the vault has signed.

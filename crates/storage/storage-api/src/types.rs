@@ -175,7 +175,7 @@ pub struct Snapshots {
     pub latest: Option<Signed<Snapshot>>,
     /// The one at which the journal begins, or `None` if no commit has been deleted.
     pub origin: Option<Signed<Snapshot>>,
-    /// The rollbacks that the owner has accepted. Only holders keep them, and get them from the vault itself.
+    /// The rollbacks that the owner has accepted. Only holders keep them.
     pub rollbacks: Vec<Signed<Rollback>>,
 }
 

@@ -101,6 +101,10 @@ async fn neither_a_wiped_nor_a_released_holder_misleads_a_client() {
     for holder in &storage.holders[1..] {
         assert_eq!(sql(holder, "SELECT LENGTH(snapshots) > 64 FROM vaults"), [1], "it has the rollback");
     }
+    sql(&storage.holders[1], "UPDATE vaults SET snapshots = NULL");
+    let is_told =
+        async || sql(&storage.holders[1], "SELECT 1 FROM vaults WHERE LENGTH(snapshots) > 64").pop();
+    until(&storage, "the rollback from the other holders", is_told).await;
 }
 
 /// Two of the four holders are a read quorum, unless one of them has lost its journal.

@@ -7,6 +7,7 @@ use iono_storage_api::{Code, Promise, Refusal, Sources as _};
 use iono_storage_rules::custody::Custodies;
 use iono_vault::{Commit, Piece, Slice};
 
+use super::replicate;
 use crate::vault::Vault;
 
 /// What holders have promised for one commit.
@@ -122,7 +123,13 @@ impl Promises {
 }
 
 async fn ask(vault: &Vault, provider: u32, request: &Promise) -> Result<Option<Vec<Piece>>, Refusal> {
-    match vault.members.holder(provider)?.promise(request).await {
+    let holder = vault.members.holder(provider)?;
+    let mut answer = holder.promise(request).await;
+    if answer.as_ref().is_err_and(|refusal| refusal.code == Code::Behind) {
+        replicate::send(vault, provider, vault.index.commits.head().await?).await?;
+        answer = holder.promise(request).await;
+    }
+    match answer {
         // Only a commit ends the promises that fill the holder's limit, and a client of 0.3.0 makes none for that. So
         // the holder counts like one of 0.3.0. A later client has its promises already.
         Err(refusal) if refusal.code == Code::Full => Ok(None),

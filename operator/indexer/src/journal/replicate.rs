@@ -61,7 +61,8 @@ fn code_for_client(holders_code: Code) -> Code {
     }
 }
 
-async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Signed<Custody>, Refusal> {
+/// Gives one holder the commit `head`, and those before it if it lacks only a few.
+pub(super) async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Signed<Custody>, Refusal> {
     let holder = vault.members.holder(provider)?;
     let behind = match push(vault, &holder, head.number, head).await {
         Err(refusal) if refusal.code == Code::Behind => refusal,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use iono_storage_api::{Code, HolderState, Refusal, Snapshots};
-use iono_storage_rules::snapshot::{Follower, may_trim};
+use iono_storage_rules::snapshot::{Follower, add_rollbacks, may_trim};
 use iono_vault::{Signed, Snapshot};
 
 use crate::vault::Vault;
@@ -50,6 +50,25 @@ pub(super) async fn due_origin(
     };
     let followers: Vec<Follower> = vault.members.counted().into_iter().map(follower).collect();
     Ok(may_trim(snapshot, &followers, descriptor.write_quorum()).then_some(snapshot))
+}
+
+/// Gives these holders the rollbacks that any of them has. The owner has told only those that it reached at the time.
+pub(super) async fn spread_rollbacks(vault: &Vault, providers: &[u32]) {
+    let answers = join_all(providers.iter().map(|provider| ask(vault, *provider))).await;
+    let mut all = Snapshots::default();
+    for known in answers.into_iter().flatten() {
+        if let Err(refusal) = add_rollbacks(&mut all.rollbacks, known.rollbacks, &vault.descriptor().key) {
+            tracing::debug!(vault = %vault.id, %refusal, "a holder's rollbacks were not taken");
+        }
+    }
+    if !all.rollbacks.is_empty() {
+        join_all(providers.iter().map(|provider| give(vault, *provider, &all))).await;
+    }
+}
+
+async fn ask(vault: &Vault, provider: u32) -> Option<Snapshots> {
+    let holder = vault.members.holder(provider).ok()?;
+    holder.snapshots().await.ok()?
 }
 
 async fn give(vault: &Vault, provider: u32, snapshots: &Snapshots) -> Option<u32> {

@@ -9,6 +9,13 @@ use sqlx::SqliteConnection;
 use super::head;
 use crate::admission::has_too_many_uncommitted;
 
+/// Who asks for a promise.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asker {
+    Vault,
+    Indexer,
+}
+
 /// Marks those of the pieces that the database has intact, and returns them.
 ///
 /// Promised pieces are not billed, so the limit of uncommitted ones holds for one promise, and for all earlier ones.
@@ -16,9 +23,11 @@ use crate::admission::has_too_many_uncommitted;
 pub(super) async fn make(
     writing: &mut SqliteConnection,
     vault: B256,
+    asker: Asker,
     promise: &Promise,
 ) -> Result<Vec<Piece>, Refusal> {
-    if head(writing, vault).await?.number >= promise.commit {
+    let next_commit = head(writing, vault).await?.number + 1;
+    if promise.commit < next_commit {
         return Err(Code::Conflict.because("the journal has a commit with that number"));
     }
     let is_at_limit = is_at_limit(writing, vault).await?;
@@ -43,6 +52,10 @@ pub(super) async fn make(
         }
         // The indexer asks for what the client has been promised, which then costs no second sync.
         if promised_until < promise.commit {
+            // With promises for a distant commit, an indexer could keep the limit full after its dismissal.
+            if asker == Asker::Indexer && promise.commit > next_commit {
+                return Err(Code::Behind.because(format_args!("the journal's next commit is {next_commit}")));
+            }
             sqlx::query("UPDATE pieces SET promised_commit = ? WHERE vault = ? AND root = ?")
                 .bind(integer(promise.commit))
                 .bind(&vault[..])

@@ -1,12 +1,10 @@
 //! Keeps the records of a vault's snapshots, and deletes the commits that they replace.
 
-use std::cmp::Reverse;
-
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::{Refusal, Snapshots};
-use iono_storage_rules::snapshot::{Adoption, MAX_ROLLBACKS, is_abandoned, verified_rollbacks};
-use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot, decode, encode};
+use iono_storage_rules::snapshot::{Adoption, add_rollbacks, is_abandoned, verified_rollbacks};
+use iono_vault::{Head, PublicKey, Signed, Snapshot, decode, encode};
 use sqlx::{SqliteConnection, SqliteExecutor};
 
 use super::{contains, head};
@@ -78,23 +76,6 @@ pub(super) async fn resolve_doubts(
         sqlx::query(statement).bind(&vault[..]).execute(&mut *writing).await?;
     }
     Ok(true)
-}
-
-/// The latest ones are kept, so that nobody can displace one by repeating older ones.
-fn add_rollbacks(
-    kept: &mut Vec<Signed<Rollback>>,
-    offered: Vec<Signed<Rollback>>,
-    key: &PublicKey,
-) -> Result<(), Refusal> {
-    for signed in offered.into_iter().take(MAX_ROLLBACKS) {
-        signed.verify(key)?;
-        if kept.iter().all(|known| known.hash() != signed.hash()) {
-            kept.push(signed);
-        }
-    }
-    kept.sort_by_cached_key(|signed| Reverse(signed.verify(key).map_or(0, |rollback| rollback.accepted_at)));
-    kept.truncate(MAX_ROLLBACKS);
-    Ok(())
 }
 
 /// The offered snapshot, if it is later than the kept one. It fails unless the vault has signed it.

@@ -63,8 +63,12 @@ impl Fixture {
     }
 
     async fn promise(&self, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, Refusal> {
+        self.promise_to(Asker::Vault, commit, sizes).await
+    }
+
+    async fn promise_to(&self, asker: Asker, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, Refusal> {
         let promise = Promise { commit, pieces: sizes.iter().copied().map(piece).collect() };
-        promises::make(&mut self.database.acquire().await.unwrap(), VAULT, &promise).await
+        promises::make(&mut self.database.acquire().await.unwrap(), VAULT, asker, &promise).await
     }
 
     async fn begin_at(&self, origin: Signed<Snapshot>) -> Result<(), Refusal> {
@@ -103,6 +107,15 @@ async fn a_promise_lasts_until_the_journal_reaches_its_commit() {
     assert_eq!(holder.promise(1, &[2]).await.unwrap_err().code, Code::Conflict);
     holder.store(holder.sign(first, &[], &[])).await;
     assert_eq!(holder.pieces_where("promised_commit IS NULL AND unused_since IS NULL").await, [1]);
+}
+
+#[tokio::test]
+async fn an_indexer_gets_new_promises_only_for_the_next_commit() {
+    let holder = Fixture::with_pieces(&[1]).await;
+    assert_eq!(holder.promise_to(Asker::Indexer, 1, &[1]).await.unwrap(), [piece(1)]);
+    assert_eq!(holder.promise_to(Asker::Indexer, 2, &[1]).await.unwrap_err().code, Code::Behind);
+    holder.promise(2, &[1]).await.unwrap();
+    assert_eq!(holder.promise_to(Asker::Indexer, 2, &[1]).await.unwrap(), [piece(1)]);
 }
 
 #[tokio::test]

@@ -39,8 +39,10 @@ pub(super) async fn require_majority(
         let Some((provider, answer)) = requests.next().await else {
             let signers = custodies.holder_count();
             let all = present.len();
-            let message =
-                format!("{signers} of {all} holders have signed for the commit, and {needed} have to");
+            let message = format!(
+                "{signers} of {all} holders have signed for the commit, and {needed} have to; if the others stay \
+                 away, the indexer needs more providers within `--max-price`"
+            );
             return Err(Code::Unavailable.because(message));
         };
         if let Ok(signed) = answer {
