@@ -22,6 +22,8 @@ const CREDIT_CENTS: u64 = 100;
 const FUNDED_GRACE_FACTOR: u64 = 6;
 /// One count adds at most this to the unpaid time, so that one wrong time from an RPC does not delete a vault.
 const MAX_UNPAID_STEP_SECONDS: u64 = DAY;
+/// Expired pieces wait this long for a debt within the credit. A small vault owes no more after weeks of a cut link.
+const SMALL_DEBT_WAIT_SECONDS: u64 = 60 * DAY;
 
 /// A vault's money. The database has its fields in this order.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -103,6 +105,8 @@ pub struct Usage {
     pub stored_bytes: u64,
     /// The time since the last count for which rent is due.
     pub seconds: u64,
+    /// See [`Presence::has_missed_rounds`](super::rent::Presence::has_missed_rounds).
+    pub has_missed_rounds: bool,
     /// The sum of all receipts since the vault came.
     pub total_sent_bytes: u64,
 }
@@ -162,12 +166,13 @@ impl Account {
     }
 
     /// Pieces that had expired by this time are not needed to prove the debt, since the `billed_bytes` have earned as much
-    /// since. A small debt may never be paid, so only arrears keep pieces for more than [`GRACE`].
+    /// since. A small debt may never be paid, so only arrears keep pieces for more than 60 days.
     pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundView) -> u64 {
         // A voucher is rounded down to the token's smallest unit.
         let debt = self.owed.saturating_sub(self.paid + view.precise(TokenUnits::ONE));
         let unpaid_seconds = seconds_to_earn(debt, price, billed_bytes, view).unwrap_or(0);
-        let waited_seconds = if self.is_in_arrears { unpaid_seconds } else { unpaid_seconds.min(GRACE) };
+        let waited_seconds =
+            if self.is_in_arrears { unpaid_seconds } else { unpaid_seconds.min(SMALL_DEBT_WAIT_SECONDS) };
         view.now.saturating_sub(waited_seconds)
     }
 
@@ -260,7 +265,9 @@ impl Account {
         let kept = usage.holding_for(self.counted_at.saturating_sub(agreement.until));
         agreement.open_rent += rent;
         agreement.total_rent += rent;
-        agreement.provable_rent = kept.due(agreement.provable_rent + rent, view);
+        // Only rounds let pieces expire. Without them the bill may be too high, so the indexer's count decides.
+        let certain_rent = if usage.has_missed_rounds { PreciseAmount::ZERO } else { rent };
+        agreement.provable_rent = kept.due(agreement.provable_rent + certain_rent, view);
     }
 
     /// Replaces the holder's count by the indexer's, for the time and the traffic that the statement deals with.

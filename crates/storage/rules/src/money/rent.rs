@@ -104,6 +104,12 @@ impl Presence {
         self.last_seen_unix = Some(unix_now);
     }
 
+    /// Whether the holder has been asked for its bill for hours since its last count, as while its RPC is down.
+    #[must_use]
+    pub fn has_missed_rounds(&self) -> bool {
+        self.noted_seconds + self.free_seconds > self.max_gap_seconds
+    }
+
     /// Notes a count of rent, and returns how many of the chain's `seconds` since the last one are billed.
     pub fn bill(&mut self, seconds: u64, bytes: u64, unix_now: u64) -> u64 {
         self.note(bytes, unix_now);

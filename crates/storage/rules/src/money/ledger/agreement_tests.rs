@@ -80,10 +80,32 @@ impl Pair {
     }
 
     fn count(&mut self, payment: Option<Payment>) {
+        let has_missed_rounds = self.presence.has_missed_rounds();
         let seconds = self.presence.bill(self.view.now - self.holder.counted_at, BYTES, self.view.now);
-        let usage = Usage { prices: PRICES, stored_bytes: BYTES, seconds, total_sent_bytes: 0 };
+        let usage =
+            Usage { prices: PRICES, stored_bytes: BYTES, seconds, has_missed_rounds, total_sent_bytes: 0 };
         self.holder.count(usage, payment, PROVIDER, &self.view);
     }
+}
+
+#[test]
+fn a_holder_takes_the_indexers_count_for_the_time_in_which_its_rpc_was_down() {
+    let mut pair = Pair::new();
+    pair.pass(5, Fault::None);
+    for _ in 0..960 {
+        pair.view.now += HOUR;
+        pair.presence.note(BYTES, pair.view.now);
+    }
+    pair.count(None);
+    assert_eq!(pair.holder.debt(), precise(9_600));
+
+    // Half of its pieces should have expired at the beginning.
+    pair.indexer.earned += precise(4_800);
+    pair.indexer.counted_at = Some(pair.view.now);
+    pair.indexer.sign_up_to(pair.view.channels[0].limit, &pair.view);
+    pair.measure.billed_rent = Some(pair.holder.bill().total_rent);
+    pair.send_statement();
+    assert_eq!(pair.holder.owed, pair.indexer.earned);
 }
 
 #[test]
@@ -135,7 +157,8 @@ fn a_false_statement_gains_little() {
 fn a_statement_takes_back_no_rent_that_was_paid_for_removed_data() {
     let mut pair = Pair::new();
     pair.pass(100, Fault::IndexerAbsent);
-    let emptied = Usage { prices: PRICES, stored_bytes: 0, seconds: 0, total_sent_bytes: 0 };
+    let emptied =
+        Usage { prices: PRICES, stored_bytes: 0, seconds: 0, has_missed_rounds: false, total_sent_bytes: 0 };
     pair.holder.count(emptied, Some(Payment::Voucher(voucher(1_000))), PROVIDER, &pair.view);
     pair.indexer.signed = pair.view.units(precise(1_000));
     pair.indexer.counted_at = Some(pair.view.now);

@@ -20,7 +20,13 @@ fn payment(cents: u64) -> Payment {
 }
 
 fn usage(terabytes: u64, hours: u64) -> Usage {
-    Usage { prices: PRICES, stored_bytes: terabytes * TERABYTE, seconds: hours * HOUR, total_sent_bytes: 0 }
+    Usage {
+        prices: PRICES,
+        stored_bytes: terabytes * TERABYTE,
+        seconds: hours * HOUR,
+        has_missed_rounds: false,
+        total_sent_bytes: 0,
+    }
 }
 
 #[test]
@@ -29,7 +35,8 @@ fn rent_is_settled_as_far_as_the_remaining_data_proves_the_debt() {
     for (what, debt_cents, is_in_arrears, unsettled_hours) in [
         ("all is paid", 0, false, 0),
         ("a cent is missing", 1, false, 10),
-        ("a small debt stays", 99, false, 720),
+        ("a link is cut for 40 days", 96, false, 960),
+        ("a tolerated debt stays", 200, false, 1_440),
         ("the vault is in arrears", 200, true, 2_000),
     ] {
         let account = Account { owed: precise(debt_cents), is_in_arrears, ..Account::default() };
