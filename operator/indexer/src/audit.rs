@@ -18,6 +18,7 @@ use iono_storage_api::{Holder, HolderState, Refusal};
 use iono_storage_rules::holders::audit::{Push, is_audit_due};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{Verdict, Visit, silence};
+use iono_storage_rules::payroll::terms;
 use iono_time::unix_now;
 use iono_vault::{Head, Piece};
 
@@ -122,6 +123,9 @@ async fn visit(
     } else {
         Attempt::new(Subject { vault, provider, holder: &holder, questions }, audited_head).run().await?
     };
+    if terms::has_raised_prices(&member, state.prices) && vault.index.copies.bytes_at(provider).await? == 0 {
+        vault.members.update(provider, |member| terms::take_anew(member, state.prices)).await?;
+    }
     let mut visit = Visit::after_audit(provider, push, proofs, open_audit.as_ref());
     // Rent waits for the end of a long list, which may have copies that the index does not know yet.
     visit.earns_rent &= vault.members.get(provider).is_some_and(|member| member.notes.listed_until.is_zero());

@@ -4,7 +4,7 @@ use iono_storage_api::{FundView, Statement, TokenUnits};
 use iono_usage::Channel;
 use iono_vault::{Price, Prices, SESSION_SECONDS};
 
-use crate::holders::Member;
+use crate::holders::{Choice, Member};
 use crate::money::handover::{Arrears, Beginning, begin_account};
 
 /// The totals of a holder's last voucher, if that is valid and for the account's channel. Otherwise they are zero.
@@ -69,6 +69,21 @@ pub fn learn(member: &mut Member, answer: &Answer, ceiling: Prices, view: &FundV
         member.notes.measured_at = Some(view.now);
     }
     agree_on_prices(member, answer.prices, ceiling);
+}
+
+/// Whether a holder asks for more than it did at first.
+pub fn has_raised_prices(member: &Member, asked_now: Prices) -> bool {
+    member.asked.is_some_and(|asked| !asked_now.is_within(asked))
+}
+
+/// Treats a holder that has raised its prices, and has no piece, like a new one that has broken its offer.
+///
+/// A holder that loses its disk forgets the vault's prices, and takes it again at today's. At the old ones it would call
+/// the vault unpaid for good. Now it is replaced, and gets pieces only while no write could do without it.
+pub fn take_anew(member: &mut Member, asked_now: Prices) {
+    let offered = member.asked.replace(asked_now).unwrap_or(asked_now);
+    member.notes.choice.get_or_insert(Choice { offered });
+    member.is_surplus |= member.needs_replacement();
 }
 
 /// Moves a holder's account to its lasting channel. If an earlier one has ended, another indexer may have paid meanwhile.

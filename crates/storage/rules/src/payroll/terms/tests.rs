@@ -13,6 +13,22 @@ fn receipts_count_from_one_session_before_the_last_payment() {
 }
 
 #[test]
+fn a_holder_that_comes_back_empty_at_a_higher_price_is_paid_that_and_replaced() {
+    let prices = |price| Prices { storage: Price(price), traffic: Price(price) };
+    for (asked, paid) in [(7, 7), (9, 8)] {
+        let mut member = Member::default();
+        agree_on_prices(&mut member, prices(5), prices(8));
+        assert!(!has_raised_prices(&member, prices(4)));
+        assert!(has_raised_prices(&member, prices(asked)));
+        take_anew(&mut member, prices(asked));
+        assert!(!member.health().counts(), "the repair of this round passes it over");
+        agree_on_prices(&mut member, prices(asked), prices(8));
+        assert_eq!(member.prices, Some(prices(paid)));
+        assert!(member.needs_replacement());
+    }
+}
+
+#[test]
 fn a_holder_is_paid_its_first_price_within_the_ceiling() {
     let prices = |price| Prices { storage: Price(price), traffic: Price(price) };
     // Each round is the price that is asked, and the ceiling.
