@@ -38,7 +38,9 @@ pub fn to_release(
 /// paid first. One above the ceiling is not waited for, since its debt would grow at a price that the owner refuses.
 pub fn awaits_payment(member: &Member, is_paid: bool, now: u64) -> bool {
     let uncounted_seconds = now.saturating_sub(member.account.counted_at.unwrap_or(now));
-    let is_owed = !is_paid || AWAITED_RENT_SECONDS.contains(&uncounted_seconds);
+    // After a change of indexer, its debt may be believed only when its old channel has ended.
+    let is_debt_unknown = member.has_taken_vault() && !member.account.has_begun();
+    let is_owed = !is_paid || is_debt_unknown || AWAITED_RENT_SECONDS.contains(&uncounted_seconds);
     is_owed && member.health() == HolderHealth::Leaving && !member.is_too_expensive
 }
 
@@ -51,6 +53,8 @@ fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: u64) ->
         HolderHealth::Silent => is_replaced && !member.is_awaited(),
         HolderHealth::Failed => is_replaced || member.has_closed_channel,
         HolderHealth::Leaving if member.is_too_expensive || member.notes.is_draining => true,
+        // It can take no commit, so it would go on billing the pieces that the vault frees.
+        HolderHealth::Leaving if member.notes.is_forked => true,
         HolderHealth::Leaving if member.is_full() || member.needs_replacement() => is_replaced,
         // A stand-in stays for a while, or holders that come and go would use up one provider after the other.
         HolderHealth::Leaving => is_replaced && successors.iter().all(|other| other.is_steady(unix_now)),

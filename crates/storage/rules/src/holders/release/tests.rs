@@ -16,6 +16,8 @@ fn is_released(mut members: Vec<Member>, healthy: usize, is_data_safe: bool, has
 
 #[test]
 fn nobody_is_released_before_its_replacement_holds_the_data() {
+    let mut forked = holder();
+    forked.notes.is_forked = true;
     for (what, member, fewest_healthy) in [
         ("healthy", holder(), None),
         ("it may come back", silent_for(3 * DAY - 1), None),
@@ -24,6 +26,7 @@ fn nobody_is_released_before_its_replacement_holds_the_data() {
         ("it is full", Member { is_surplus: true, free_bytes: 0, ..holder() }, Some(5)),
         ("it closed its channel", Member { has_closed_channel: true, ..holder() }, Some(3)),
         ("it is too expensive", Member { is_too_expensive: true, ..holder() }, Some(3)),
+        ("it has an abandoned commit", forked, Some(3)),
         ("it drains", Member { is_surplus: true, ..draining() }, Some(3)),
     ] {
         let found = (0..7).find(|healthy| is_released(vec![member.clone()], *healthy, true, true));
@@ -61,4 +64,5 @@ fn a_holder_in_good_standing_is_paid_before_its_release() {
         member.account.counted_at = Some(NOW - uncounted_seconds);
         assert_eq!(awaits_payment(&member, is_paid, NOW), awaits, "{what}");
     }
+    assert!(awaits_payment(&leaving(), true, NOW), "a new indexer has yet to begin its account");
 }
