@@ -102,6 +102,7 @@ impl Ledger {
         let usage = Usage {
             prices: vault.prices,
             stored_bytes: vault.billed_bytes,
+            has_missed_rounds: last.presence.has_missed_rounds(),
             seconds: last.presence.bill(
                 view.now.saturating_sub(account.counted_at),
                 vault.billed_bytes,

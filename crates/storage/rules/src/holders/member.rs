@@ -197,7 +197,7 @@ impl Member {
     }
 
     /// Whether it wants to leave, or has won its place with lower prices than it then asked for.
-    pub(super) fn needs_replacement(&self) -> bool {
+    pub(crate) fn needs_replacement(&self) -> bool {
         let has_broken_offer = match (self.asked, self.notes.choice) {
             (Some(asked), Some(choice)) => !asked.is_within(choice.offered),
             _ => false,

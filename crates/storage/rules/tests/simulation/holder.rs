@@ -189,9 +189,15 @@ impl Holder {
     }
 
     pub(crate) fn count(&mut self, payment: Option<Payment>, view: &FundView) {
+        let has_missed_rounds = self.presence.has_missed_rounds();
         let seconds = self.presence.bill(view.now - self.account.counted_at, self.billed_bytes(), view.now);
-        let usage =
-            Usage { prices: self.prices, stored_bytes: self.billed_bytes(), seconds, total_sent_bytes: 0 };
+        let usage = Usage {
+            prices: self.prices,
+            stored_bytes: self.billed_bytes(),
+            seconds,
+            has_missed_rounds,
+            total_sent_bytes: 0,
+        };
         self.account.count(usage, payment, self.provider, view);
         self.manager = view.fund.settings.manager;
     }

@@ -5,7 +5,7 @@ use iono_time::{DAY, HOUR};
 /// The manual says that a holder bills no absence that is longer.
 const BILLED_ABSENCE_SECONDS: u64 = 130 * 60;
 /// The manual says that a holder keeps an expired piece at least this long while it waits for its rent.
-const AWAITED_RENT_SECONDS: u64 = 30 * DAY;
+const AWAITED_RENT_SECONDS: u64 = 60 * DAY;
 
 /// The sums are in bytes times seconds, since the last check.
 #[derive(Debug, Default)]

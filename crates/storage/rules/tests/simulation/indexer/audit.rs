@@ -4,7 +4,7 @@ use alloy::primitives::B256;
 use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{Member, Verdict, Visit, silence};
-use iono_storage_rules::payroll::rent;
+use iono_storage_rules::payroll::{rent, terms};
 use iono_vault::{GRACE, Head, RETENTION};
 
 use super::index::{Index, Kept, PlacedCopy};
@@ -38,6 +38,11 @@ pub(super) fn visit_all(
             Push::Unanswered => Verdict::Unanswered,
             _ => audit(indexer, world, provider, push.head_to_audit(head, state.head))?,
         };
+        if terms::has_raised_prices(&indexer.members[&provider], state.prices)
+            && indexer.index.in_use_at(provider).is_empty()
+        {
+            terms::take_anew(indexer.member(provider), state.prices);
+        }
         let member = indexer.member(provider);
         let visit = Visit::after_audit(provider, push, proofs, member.notes.open_audit.as_ref());
         let verdict = visit.verdict.expect("it was audited");
@@ -106,7 +111,8 @@ fn compare_lists(
 ) -> Verdict {
     let copies = index.in_use_at(provider);
     let live = holder.files.iter().filter(|(_, file)| file.is_live());
-    if holder.journal.head() == head && live.clone().count() == copies.len() && !is_taking_stock {
+    let has_whole_journal = holder.journal.head() == index.journal.head();
+    if has_whole_journal && live.clone().count() == copies.len() && !is_taking_stock {
         return Verdict::Passed;
     }
     let listed: Vec<B256> = live.map(|(root, _)| *root).collect();
