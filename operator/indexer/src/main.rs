@@ -53,8 +53,13 @@ use iono_daemon::program::{self, Options};
 use crate::config::Config;
 
 /// Fail-points of this daemon, besides those of the chain crate.
-const FAIL_POINTS: &[&str] =
-    &["indexer.after_commit", "indexer.after_push", "indexer.after_open", "indexer.after_copy"];
+const FAIL_POINTS: &[&str] = &[
+    "indexer.before_promises",
+    "indexer.after_commit",
+    "indexer.after_push",
+    "indexer.after_open",
+    "indexer.after_copy",
+];
 
 /// Places, audits, repairs and pays for vaults while their owners are offline.
 #[derive(Debug, Parser)]

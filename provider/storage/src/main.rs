@@ -51,8 +51,13 @@ use iono_daemon::program::{self, Options};
 use crate::config::Config;
 
 /// Fail-points of this daemon, besides those of the chain crate.
-const FAIL_POINTS: &[&str] =
-    &["storage.after_file", "storage.after_piece", "storage.before_commit", "storage.after_commit"];
+const FAIL_POINTS: &[&str] = &[
+    "storage.after_file",
+    "storage.after_piece",
+    "storage.before_promise",
+    "storage.before_commit",
+    "storage.after_commit",
+];
 
 /// Stores pieces of vaults for rent.
 #[derive(Debug, Parser)]
