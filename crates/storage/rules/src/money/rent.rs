@@ -201,9 +201,11 @@ pub fn accrue(account: &mut Account, period: &Period, view: &FundView) -> Accrua
     let Some(counted_at) = account.counted_at else { return unpaid(earlier) };
     let waiting = Waiting::since(counted_at, period, view);
     match &period.finding {
-        // It may have pieces of which the indexer learns only at its return.
-        Finding::Away if period.indexed_bytes >= earlier.bytes => unpaid(earlier),
-        Finding::Unproven if earlier.is_inherited() => unpaid(earlier),
+        Finding::Away | Finding::Unproven if earlier.is_inherited() => unpaid(earlier),
+        // It may have pieces of which the indexer learns only at its return, so its time is not added up yet.
+        Finding::Away if period.indexed_bytes >= earlier.bytes => {
+            unpaid(Measure { bytes: period.indexed_bytes, ..earlier })
+        }
         Finding::Away | Finding::Unproven => unpaid(waiting.measure(waiting.byte_seconds)),
         Finding::Failed { max_lost_seconds } => unpaid(waiting.forfeit(account, *max_lost_seconds)),
         Finding::Proven(claim) => waiting.pay(account, claim, view),

@@ -97,6 +97,14 @@ fn a_holder_bills_only_the_time_in_which_it_was_at_work() {
 }
 
 #[test]
+fn data_that_came_just_before_an_absence_earns_rent_although_other_data_expires() {
+    let mut account = waiting();
+    let earlier = accrue(&mut account, &period(2, 5, Finding::Away), &fund(0)).measure;
+    accrue(&mut account, &Period { earlier, ..period(0, 3, proven(Some(999), 0)) }, &fund(0));
+    assert_eq!(account.earned, precise(2 * 9 + 5));
+}
+
+#[test]
 fn rent_that_waits_follows_a_vault_that_shrinks() {
     for finding in [Finding::Unproven, Finding::Away] {
         let start = NOW - 1_000 * HOUR;
