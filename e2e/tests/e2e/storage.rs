@@ -171,6 +171,8 @@ async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
     anvil.advance(8 * DAY).await.unwrap();
     let closed = storage.owner.json(&["usage", "close", status["fund"].as_str().unwrap()]).await.unwrap();
     assert_eq!(closed["reserved"], "0");
+    let unmanaged = storage.storage(&["status"]).await.unwrap();
+    assert!(unmanaged["holders"][0].is_null(), "no holder is called unreachable: {unmanaged}");
     let expired = async || {
         anvil.advance(DAY).await.unwrap();
         let expired =

@@ -149,8 +149,9 @@ impl Rounds {
         let answer = match managed.mandate.renew(view, &managed.journal).await {
             Ok(Role::Manager) => return Ok(true),
             Ok(Role::Standby) => self.rent_watch.check(&managed.vault, view).await.map(|()| false),
-            Ok(Role::Outsider) => Err(Code::Forbidden
-                .because("the fund has another manager, or none: `iono storage init` names one")),
+            Ok(Role::Outsider) => Err(Code::Forbidden.because(
+                "the fund has another manager, or none: `iono storage --vault NAME init` names one",
+            )),
             Err(refusal) => Err(refusal),
         };
         if managed.progress.time_since_registration() > RPC_LAG {

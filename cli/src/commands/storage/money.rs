@@ -48,6 +48,10 @@ pub(crate) async fn after_top_up(context: &Context, fund: B256) {
     match open_by_fund(context, fund).await {
         Ok(vault) => {
             fit_daily_limit(&vault, &context.output).await;
+            // Any other alarm may end with the indexer's next round.
+            if let Some(alarm) = vault.alarm().filter(|alarm| alarm.is_closed) {
+                context.output.warn(&alarm.to_string());
+            }
             vault.close().await;
         }
         Err(failure) if failure.kind == ErrorKind::NotFound => {}

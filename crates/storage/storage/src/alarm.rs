@@ -32,6 +32,9 @@ pub struct Alarm {
     pub deletes_at: u64,
     /// What saves the vault.
     pub remedy: String,
+    /// The fund is closed, so money alone does not save the vault.
+    #[serde(skip)]
+    pub is_closed: bool,
 }
 
 impl fmt::Display for Alarm {
@@ -46,7 +49,8 @@ impl Alarm {
     pub async fn after_closing(access: &Access) -> Result<Option<Self>> {
         let Some(id) = access.find_fund().await? else { return Ok(None) };
         let Found { mut fund, synced, .. } = Box::pin(access.find(id)).await?;
-        // A lagging RPC may still show the manager.
+        // A lagging RPC may still show the manager, and the money that was withdrawn.
+        fund.fund.free = U256::ZERO;
         fund.fund.settings = Default::default();
         Ok(Self::of(id, &fund, &synced.answers).await)
     }
@@ -66,7 +70,12 @@ impl Alarm {
             asking.push(creditor(answer, view));
         }
         let Danger { cause, deletes_at } = danger(&join_all(asking).await, view)?;
-        Some(Self { cause: describe(cause, view), deletes_at, remedy: remedy(cause, id, view) })
+        Some(Self {
+            cause: describe(cause, view),
+            deletes_at,
+            remedy: remedy(cause, id, view),
+            is_closed: cause == Cause::Closed,
+        })
     }
 }
 
@@ -130,6 +139,7 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
     let top_up = format!("`iono usage top-up {fund} AMOUNT`");
     let storage = format!("iono storage --vault {fund}");
     match cause {
+        Cause::Closed if !view.fund.free.is_zero() => format!("to keep it, run `{storage} init` before then"),
         Cause::Closed => format!("to keep it, run {top_up} and `{storage} init` before then"),
         Cause::Money { .. } => format!("add money with {top_up}"),
         Cause::DailyLimit if is_automatic(U256::from(view.fund.settings.dailyLimit)) => {

@@ -90,7 +90,9 @@ async fn a_closed_or_empty_vault_names_the_date_of_its_deletion() {
         "{text}"
     );
 
-    top_up(&storage, fund, 40.0).await;
+    let topped_up = storage.owner.output(&["usage", "top-up", &id, "40"]).await.unwrap();
+    let warning = String::from_utf8_lossy(&topped_up.stderr);
+    assert!(topped_up.status.success() && warning.contains("the fund is closed"), "{warning}");
     storage.storage(&["--vault", &id, "init"]).await.unwrap();
     assert_paid_once(&storage).await;
     assert_eq!(storage.storage(&["status"]).await.unwrap()["alarm"], Value::Null);

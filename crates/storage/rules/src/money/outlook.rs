@@ -3,7 +3,7 @@
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
 use iono_time::DAY;
-use iono_vault::GRACE;
+use iono_vault::{Descriptor, GRACE};
 
 use super::channels::reservable;
 
@@ -62,12 +62,14 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     let is_unpaid = announced.is_some();
     let is_limit_below_rent = U256::from(fund.settings.dailyLimit) < view.units(daily_rent);
     let is_stuck = is_unpaid && reservable(view).is_zero();
+    let min_holders = usize::from(*Descriptor::REPLICAS.start());
+    let has_too_few_channels = (1..min_holders).contains(&view.providers().len());
 
     let cause = if fund.settings.manager.is_zero() {
         Cause::Closed
     } else if seconds_left < WARNING_SECONDS {
         Cause::Money { seconds_left }
-    } else if is_stuck && fund.free.is_zero() {
+    } else if (is_stuck || has_too_few_channels) && fund.free.is_zero() {
         // What is left is reserved for others.
         Cause::Money { seconds_left: 0 }
     } else if is_stuck || is_limit_below_rent {

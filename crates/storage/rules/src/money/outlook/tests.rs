@@ -1,5 +1,5 @@
 use super::*;
-use crate::money::fixtures::{MANAGER, NOW, fund, precise, units};
+use crate::money::fixtures::{MANAGER, NOW, channel, fund, precise, units};
 
 fn managed(free_cents: u64, limit_cents: u64, reserved_today_cents: u64) -> FundView {
     let mut view = fund(free_cents);
@@ -29,5 +29,14 @@ fn a_danger_has_its_true_cause_and_its_date() {
         ("a holder cannot put the date off", liar, managed(0, 50, 0), in_days(30, money_for(0))),
     ] {
         assert_eq!(danger(&[paid, other], &view), expected, "{what}");
+    }
+}
+
+#[test]
+fn a_deposit_that_opens_too_few_channels_is_a_lack_of_money() {
+    for (holders, cause) in [(1, Some(Cause::Money { seconds_left: 0 })), (3, None)] {
+        let channels = (1..=holders).map(|provider| channel(provider, 10)).collect();
+        let view = FundView { channels, ..managed(0, 200, 0) };
+        assert_eq!(danger(&[], &view).map(|danger| danger.cause), cause, "{holders} holders");
     }
 }
