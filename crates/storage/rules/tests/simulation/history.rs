@@ -102,8 +102,9 @@ impl History {
         }
         parties.world.note("calms", ());
         parties.pass(HOUR);
-        // A machine that has read a commit which was then abandoned takes that for a fork.
-        if parties.client.sync(&mut parties.world).is_err() {
+        // A machine that has read a commit which was then abandoned takes that for a fork. It may notice only at its
+        // second command, since the first also asks the former holder that has the commit.
+        if (0..2).any(|_| parties.client.sync(&mut parties.world).is_err()) {
             let journal = &parties.indexers[parties.world.manager()].index.journal;
             let is_abandoned = !journal.contains(parties.client.cache.head());
             assert!(is_abandoned, "{}: the owner's machine does not open the vault", parties.world.moment());
