@@ -5,7 +5,7 @@ use iono_storage_api::{Code, FundView, Refusal};
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::channels::Coverage;
 use iono_storage_rules::payroll::payout::{
-    expected_earnings, is_payable, note_full_payment, reserve, statement,
+    expected_earnings, has_spent_channel, is_payable, note_full_payment, reserve, statement,
 };
 
 use crate::channels::{Channels, Payee, shortage_of};
@@ -21,7 +21,9 @@ pub(super) async fn pay_all(
     up_to_date: &[u32],
 ) -> Result<(), Refusal> {
     let mut members = vault.members.all();
-    members.retain(|provider, member| states.contains_key(provider) && is_payable(member));
+    members.retain(|provider, member| {
+        is_payable(member) && (states.contains_key(provider) || has_spent_channel(*provider, member, view))
+    });
     let mut payees = Vec::new();
     for (provider, member) in &members {
         payees.push(Payee {
@@ -31,6 +33,7 @@ pub(super) async fn pay_all(
         });
     }
     let mut outcome = Channels::of(vault).raise_low(view, &payees).await;
+    members.retain(|provider, _| states.contains_key(provider));
     for (provider, mut member) in members {
         let is_up_to_date = up_to_date.contains(&provider);
         if is_up_to_date {

@@ -15,6 +15,13 @@ pub fn is_payable(member: &Member) -> bool {
         && !member.has_closed_channel
 }
 
+/// Whether a holder's channel has paid out all its money. It is then raised even if the holder does not answer: one that
+/// has lost its disk takes the vault again only for a channel with money.
+pub fn has_spent_channel(provider: u32, member: &Member, view: &FundView) -> bool {
+    let channel = view.channels_of(provider).find(|channel| Some(channel.key.salt) == member.account.salt);
+    channel.is_some_and(|channel| channel.paid >= channel.limit)
+}
+
 /// What a holder's channel has to cover before its [`reserve`]. Rent that still waits counts here, or scarce money would
 /// go to the holder whose bill has come first.
 pub fn expected_earnings(member: &Member, view: &FundView) -> PreciseAmount {

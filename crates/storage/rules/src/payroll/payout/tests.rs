@@ -2,7 +2,7 @@ use alloy::primitives::aliases::U96;
 
 use super::*;
 use crate::money::earnings::Account;
-use crate::money::fixtures::{NOW, PRICES};
+use crate::money::fixtures::{NOW, PRICES, channel, fund, units};
 
 fn holder() -> Member {
     let account = Account { salt: Some(U96::ZERO), counted_at: Some(NOW), ..Account::default() };
@@ -19,6 +19,15 @@ fn a_holder_gets_vouchers_while_it_has_a_channel() {
         ("its channel is closed", Member { has_closed_channel: true, ..holder() }, false),
     ] {
         assert_eq!(is_payable(&member), expected, "{what}");
+    }
+}
+
+#[test]
+fn a_channel_is_spent_when_it_has_paid_its_limit() {
+    for (paid_cents, is_spent) in [(9, false), (10, true)] {
+        let mut view = FundView { channels: vec![channel(1, 10)], ..fund(0) };
+        view.channels[0].paid = units(paid_cents);
+        assert_eq!(has_spent_channel(1, &holder(), &view), is_spent);
     }
 }
 
