@@ -112,6 +112,8 @@ async fn a_lost_database_pays_neither_traffic_nor_a_part_of_the_rent_twice() {
     lose_database(&mut storage).await;
     storage.owner.json(&["usage", "top-up", &fund, "60"]).await.unwrap();
     storage.storage(&["recover"]).await.unwrap();
+    // Two months' rent is more than the default limit of one day.
+    pass_days(&storage, 1).await;
     let all = until_paid(&storage).await;
     // Each has at most a tenth of the traffic on top of its own count.
     assert!(all.iter().all(|account| account.paid < account.owed + 0.21), "{all:?}");
