@@ -80,13 +80,15 @@ pub(super) fn status(status: &Status, alarm: Option<&Alarm>) -> Report {
         Some(days) if days < MAX_SHOWN_DAYS => format!(", for {days} days"),
         _ => String::new(),
     };
+    // The rent is added up from the holders, so it is unknown without them.
+    let rent = (!status.holders.is_empty()).then(|| format!("{} a month", status.monthly_rent));
     let replicas = status.min_replicas.map(|fewest| format!("{fewest} of {}", status.replicas));
     let mut pairs = vec![
         ("fund", short_id(status.fund)),
         ("indexer", status.indexer.address().to_owned()),
         ("objects", format!("{}, {}", status.objects, format_bytes(status.bytes))),
         ("replicas", or_dash(replicas)),
-        ("rent", format!("{} a month", status.monthly_rent)),
+        ("rent", or_dash(rent)),
         ("money", format!("{}{lasts}", status.money_left)),
     ];
     if let Some(fewest) = status.min_shards {

@@ -37,6 +37,8 @@ struct Finding {
     incomplete: BTreeSet<ShortRoot>,
     /// The present holders that gave no whole list.
     unheard: BTreeSet<u32>,
+    /// Whether those could have all missing copies.
+    is_explained_by_silence: bool,
 }
 
 /// What the owner is told if copies are missing.
@@ -58,13 +60,15 @@ pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<Stri
     if incomplete == 0 {
         return Ok(None);
     }
-    let mut message = format!(
-        "{incomplete} of {slices} slices lack copies, which the holders have lost or were told to delete"
-    );
+    let mut message = if second.is_explained_by_silence {
+        format!("{incomplete} of {slices} slices have copies that no holder confirms")
+    } else {
+        format!("{incomplete} of {slices} slices lack copies, which holders have lost or were told to delete")
+    };
     for provider in second.unheard {
-        message += &format!("; provider {provider} gives no list, and may have some");
+        message += &format!("; provider {provider} gives no list");
     }
-    message += "; if that number does not fall, name another indexer with `iono storage init --indexer`";
+    message += "; if that number does not fall within a day, name another indexer with `iono storage init --indexer`";
     Ok(Some(message))
 }
 
@@ -90,6 +94,7 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
 
     let descriptor = vault.terms.descriptor();
     let mut incomplete = BTreeSet::new();
+    let mut is_explained_by_silence = true;
     let select = sqlx::query_scalar::<_, Vec<u8>>("SELECT record FROM slices WHERE is_freed = 0");
     let mut records = select.fetch(&vault.index().pool);
     while let Some(record) = records.try_next().await? {
@@ -98,9 +103,10 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
         // The indexer rightly deletes the slices of a link that has ended.
         if missing_copies > assumed_copies && !slice.is_temporary {
             incomplete.insert(ShortRoot::from(slice.piece.root));
+            is_explained_by_silence &= missing_copies <= unheard.len();
         }
     }
-    Ok(Finding { incomplete, unheard })
+    Ok(Finding { incomplete, unheard, is_explained_by_silence })
 }
 
 /// The holders whose lists are read, by provider.

@@ -41,7 +41,7 @@ pub struct Status {
     pub is_coded: bool,
     /// The fewest shards that such a slice has.
     pub min_shards: Option<u32>,
-    /// Empty if the indexer does not answer.
+    /// Empty if the indexer does not answer, or the fund is closed.
     pub holders: Vec<HolderStatus>,
     /// The symbol of the fund's token.
     pub token: String,
@@ -118,7 +118,10 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
             problem: state.problem,
         },
         Err(refusal) => {
-            let problem = vault.terms.indexer_failure(refusal).message;
+            let problem = match refusal.code {
+                iono_storage_api::Code::UnknownVault => crate::catalog::forgotten_by_indexer(vault.id),
+                _ => vault.terms.indexer_failure(refusal).message,
+            };
             IndexerReport { problem: Some(problem), ..IndexerReport::default() }
         }
     };
@@ -128,6 +131,10 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
     let rents = report.holders.iter().map(|holder| monthly_rent(fund, holder));
     let monthly_rent = rents.fold(U256::ZERO, U256::saturating_add);
     let monthly_fee = costs::monthly_fee(report.fee, monthly_rent, fund.precise(fund.cents(1)));
+
+    // The indexer of a closed fund no longer asks the holders, and would call them unreachable and empty.
+    let is_managed = !fund.fund.settings.manager.is_zero();
+    let watched_holders = if is_managed { report.holders } else { Vec::new() };
 
     let indexer = terms.indexer.endpoint.clone();
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
@@ -147,7 +154,7 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
         min_replicas: report.min_replicas,
         is_coded: descriptor.is_coded,
         min_shards: report.min_shards,
-        holders: report.holders.iter().map(|holder| holder_status(fund, holder)).collect(),
+        holders: watched_holders.iter().map(|holder| holder_status(fund, holder)).collect(),
         token: fund.token.symbol.clone(),
         monthly_rent: fund.token.amount(fund.units(monthly_rent)),
         fee: report.fee,

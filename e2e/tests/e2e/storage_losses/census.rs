@@ -42,7 +42,7 @@ async fn the_owner_notices_a_deletion_behind_extra_copies() {
         sql(holder, LENGTHEN_LIST);
     }
     let problem = checked_problem(&storage).await;
-    assert!(!problem.contains("lack copies"), "{problem}");
+    assert!(!problem.contains("of 4 slices"), "{problem}");
 
     // The four slices still have twelve copies.
     for holder in &storage.holders {
@@ -51,9 +51,13 @@ async fn the_owner_notices_a_deletion_behind_extra_copies() {
     let problem = checked_problem(&storage).await;
     assert!(problem.contains("1 of 4 slices lack copies"), "{problem}");
 
-    // Holders that say nothing cover for nothing.
+    // Holders that say nothing cover for nothing, but are not said to have lost anything.
+    for holder in &storage.holders {
+        sql(holder, "UPDATE pieces SET is_released = 0");
+    }
     storage.holders[0].kill().await;
     storage.holders[1].kill().await;
     let problem = checked_problem(&storage).await;
-    assert!(problem.contains("4 of 4 slices") && problem.contains("provider 2 gives no list"), "{problem}");
+    assert!(problem.contains("4 of 4 slices have copies that no holder confirms"), "{problem}");
+    assert!(problem.contains("provider 2 gives no list"), "{problem}");
 }
