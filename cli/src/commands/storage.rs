@@ -1,5 +1,6 @@
 //! `iono storage`: vaults and their objects.
 
+mod advice;
 mod lists;
 pub(super) mod money;
 pub(super) mod progress;
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Access, InitOptions, ObjectName, Transferred, Vault, Writer};
 
+use self::advice::{name_vault, name_vault_in_failure};
 use self::progress::show_progress;
 use crate::args::storage::{Storage, StorageCommand as Command};
 use crate::context::Context;
@@ -22,6 +24,12 @@ use crate::output::{Output, Report};
 const STANDARD_STREAM: &str = "-";
 
 pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
+    let name = args.vault.clone();
+    let report = run_on_vault(context, args).await;
+    report.map_err(|failure| name_vault_in_failure(failure, &name))
+}
+
+async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
     let Storage { vault: name, slice_mib, command } = args;
     let allows_dry_run = matches!(
         command,
@@ -39,7 +47,7 @@ pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
         return Ok(lists::vaults(output, &Vault::all(&access).await?));
     }
     let vault = Arc::new(open_for(&command, &access, output).await?);
-    show_warning(&vault, output);
+    show_warning(&vault, &access, output);
     let adds_data = matches!(command, Command::Put { .. } | Command::Serve(_));
     let report = perform(output, &access, Arc::clone(&vault), command).await;
     // This also follows a failure, which may have come from the limit.
@@ -53,13 +61,13 @@ pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
 /// Opens a vault that exists, and shows its warning if it has one.
 pub(super) async fn open(access: &Access, output: &Output) -> Result<Arc<Vault>> {
     let vault = Vault::open(access).await?;
-    show_warning(&vault, output);
+    show_warning(&vault, access, output);
     Ok(Arc::new(vault))
 }
 
-fn show_warning(vault: &Vault, output: &Output) {
+fn show_warning(vault: &Vault, access: &Access, output: &Output) {
     if let Some(warning) = vault.warning() {
-        output.warn(warning);
+        output.warn(&name_vault(warning, &access.name));
     }
     if let Some(alarm) = vault.alarm() {
         output.warn(&alarm.to_string());
@@ -68,7 +76,7 @@ fn show_warning(vault: &Vault, output: &Output) {
 
 /// `init` and `recover` do their work while they open the vault.
 async fn open_for(command: &Command, access: &Access, output: &Output) -> Result<Vault> {
-    let note = |text: &str| output.note(text);
+    let note = |text: &str| output.note(&name_vault(text, &access.name));
     match command {
         Command::Init {
             indexer,
@@ -103,11 +111,14 @@ async fn open_for(command: &Command, access: &Access, output: &Output) -> Result
 
 async fn perform(output: &Output, access: &Access, vault: Arc<Vault>, command: Command) -> Result<Report> {
     let progress = |done, total| show_progress(output, done, total);
+    let with_name = |report: Report| Report { text: name_vault(&report.text, &access.name), ..report };
     match command {
         Command::Init { .. } | Command::Recover { .. } | Command::Status { check: false } => {
-            Ok(view::status(&vault.status().await?, vault.alarm()))
+            Ok(with_name(view::status(&vault.status().await?, vault.alarm())))
         }
-        Command::Status { check: true } => Ok(view::checked_status(&vault.checked_status().await?, &vault)),
+        Command::Status { check: true } => {
+            Ok(with_name(view::checked_status(&vault.checked_status().await?, &vault)))
+        }
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
         Command::Pay { amount } => Ok(view::debts(&vault.pay(access, amount.as_deref()).await?)),
         Command::Sharing(_) | Command::Vaults => unreachable!("`run` handles it"),

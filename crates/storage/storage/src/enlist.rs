@@ -70,7 +70,8 @@ async fn wait_for_holders(indexer: &Indexer, needed: usize, start: Instant) -> R
         if has_lasting_problem || start.elapsed() > HOLDERS_TIMEOUT {
             let why = state.problem.unwrap_or_else(|| format!("{healthy} holders have taken it"));
             return Err(Error::new(ErrorKind::Provider, format!("the vault is not ready: {why}")).hint(
-                "the indexer goes on trying; run this again, or take the money back with `iono usage close`",
+                "the indexer goes on trying; run this again, with a higher --max-price if the offers are above it; \
+                 `iono usage close` gives the money back, but ends the vault and its data",
             ));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
