@@ -54,7 +54,7 @@ pub(super) async fn load(image: &str) -> Result<()> {
 pub(super) fn settings() -> Result<String> {
     Ok(format!(
         "[runtime]\nengine = \"kubernetes\"\ndns = [\"{DNS_SERVER}\"]\n[runtime.kubernetes]\nkubeconfig = \"{}\"\n\
-         storage_tier = \"ssd\"\nshared_images = [\"ionosphere/*\"]\nprobe_image = \"docker.io/{}\"\n",
+         storage_tier = \"ssd\"\nprobe_image = \"docker.io/{}\"\n",
         kubeconfig()?.display(),
         examples::HELLO_IMAGE
     ))

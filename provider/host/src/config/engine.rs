@@ -114,7 +114,6 @@ pub struct Kubernetes {
     pub private_registries: BTreeSet<String>,
     /// Images that any tenant may run by their tag without the word of a registry, written as in manifests. A final
     /// `*` stands for any rest.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub shared_images: BTreeSet<String>,
     /// Name of the GPU resource of nodes: `nvidia.com/gpu`, `amd.com/gpu`.
     pub gpu_resource: String,
@@ -202,7 +201,7 @@ impl Default for Kubernetes {
             runtime_class: None,
             nodes: BTreeMap::new(),
             private_registries: BTreeSet::new(),
-            shared_images: BTreeSet::new(),
+            shared_images: ["*".to_owned()].into(),
             gpu_resource: "nvidia.com/gpu".to_owned(),
             probe_image: None,
             challenge_image: None,
