@@ -90,8 +90,10 @@ pub(super) fn settle(
     indexer.index.copies.retain(|copy| !copy.has_expired(world.now()));
 
     let mut payees = indexer.providers_where(payout::is_payable);
-    payees.retain(|provider| states.contains_key(provider));
+    let is_spent = |provider| payout::has_spent_channel(provider, &indexer.members[&provider], world.view());
+    payees.retain(|provider| states.contains_key(provider) || is_spent(*provider));
     raise_low_channels(indexer, world, &payees)?;
+    payees.retain(|provider| states.contains_key(provider));
     for provider in payees {
         let is_proven = proven.contains(&provider);
         let is_delivered = pay(indexer, world, provider, is_proven)?;
