@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_client::{Amount, Result};
-use iono_storage_api::{FundView, Market};
+use iono_storage_api::{Code, FundView, Market};
 use iono_usage::UsageBook;
 use iono_vault::{Change, Object, ObjectName};
 use serde::Serialize;
@@ -11,6 +11,7 @@ use crate::access::{Access, Found, may_be_vault, salt_of};
 use crate::alarm::Alarm;
 use crate::index::Index;
 use crate::stage::now;
+use crate::terms::Terms;
 use crate::vault::Vault;
 
 /// This name is recognised by its hash, and needs no record.
@@ -34,7 +35,7 @@ pub struct VaultSummary {
     pub token: String,
     /// The money in the fund, reserved or not.
     pub balance: Amount,
-    /// Why the vault cannot be read, or why these figures may be out of date.
+    /// Why the vault cannot be read, why no indexer works for it, or why these figures may be out of date.
     pub problem: Option<String>,
     /// Why and when holders will delete the vault.
     pub alarm: Option<Alarm>,
@@ -87,8 +88,24 @@ impl VaultSummary {
         self.objects = Some(totals.objects);
         self.bytes = Some(totals.bytes);
         self.problem = synced.missing_quorum(&journal.holders, &signed.descriptor);
+        let is_closed = fund.fund.settings.manager.is_zero();
+        if self.problem.is_some() || is_closed {
+            return Ok(());
+        }
+        // An indexer that has lost its database learns of each vault only from that vault's own recovery.
+        let indexer = Terms::new(signed, fund, &journal.holders.dialer)?.indexer;
+        if indexer.state().await.is_err_and(|refusal| refusal.code == Code::UnknownVault) {
+            self.problem = Some(forgotten_by_indexer(self.fund));
+        }
         Ok(())
     }
+}
+
+/// The problem of a vault that its indexer does not know.
+pub(crate) fn forgotten_by_indexer(fund: B256) -> String {
+    format!(
+        "the indexer has no such vault, so nobody repairs or pays for it: run `iono storage --vault {fund} recover`"
+    )
 }
 
 /// Writes the name by which the vault was opened into its journal, unless it can be found already.

@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Market, Refusal, Snapshots};
+use iono_storage_api::{Code, Indexer, Market, Refusal, Snapshots};
+use iono_usage::UsageBook;
 use iono_vault::{Head, Rollback, Signed};
 
-use crate::access::Access;
+use crate::access::{Access, dialer};
+use crate::catalog::forgotten_by_indexer;
 use crate::enlist::enlist;
 use crate::history::{History, Seen};
 use crate::holders::Holders;
@@ -33,7 +35,33 @@ pub(crate) async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&st
     } else if let Err(failure) = sharing::recover(&vault, note).await {
         note(&format!("links and sites are not recovered: {failure}; repeat the command"));
     }
+    if let Err(failure) = name_forgotten_vaults(access, &vault, note).await {
+        note(&format!("your other vaults were not checked: {failure}; run `iono storage vaults`"));
+    }
     Ok(vault)
+}
+
+/// An indexer that has lost one vault has usually lost the owner's others too.
+async fn name_forgotten_vaults(access: &Access, vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
+    let terms = vault.terms.get();
+    let manager = terms.fund.fund.settings.manager;
+    let book = UsageBook::of(&access.client)?;
+    for id in book.funds_of(access.wallet.address()).await? {
+        let fund = book.fund(id).await?;
+        if id == vault.id || manager.is_zero() || fund.settings.manager != manager {
+            continue;
+        }
+        let dialer = dialer(&access.keys(id, fund.salt)?)?;
+        let indexer = Indexer::new(&dialer, &terms.indexer.endpoint, id)?;
+        match indexer.state().await {
+            Ok(_) => {}
+            Err(refusal) if refusal.code == Code::UnknownVault => {
+                note(&format!("another of your vaults: {}", forgotten_by_indexer(id)));
+            }
+            Err(refusal) => return Err(vault.terms.indexer_failure(refusal)),
+        }
+    }
+    Ok(())
 }
 
 /// Tells the holders where the journal goes on. Otherwise the indexer could show them a snapshot of the commits that were

@@ -149,6 +149,38 @@ async fn an_abandoned_commit_blocks_no_write(storage: &mut StorageNetwork) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_owner_hears_of_each_vault_that_the_indexer_has_lost() {
+    let mut storage = network(3, HOUR, &[]).await;
+    create_vault(&storage, "20", &[]).await;
+    let init = [
+        "--vault",
+        "photos",
+        "init",
+        "--deposit",
+        "20",
+        "--indexer",
+        &storage.indexer.endpoint,
+        "--max-price",
+        PRICE,
+    ];
+    let created = storage.storage(&init).await.unwrap();
+    let fund = created["fund"].as_str().unwrap();
+    super::lose_database(&mut storage).await;
+
+    let remedy = format!("`iono storage --vault {fund} recover`");
+    for command in
+        [&["storage", "recover"][..], &["storage", "vaults"], &["storage", "--vault", "photos", "status"]]
+    {
+        let output = storage.owner.output(command).await.unwrap();
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(printed.contains(&remedy), "{command:?}: {printed}");
+    }
+    storage.storage(&["--vault", fund, "recover"]).await.unwrap();
+    let vaults = storage.storage(&["vaults"]).await.unwrap();
+    assert!(vaults[1]["problem"].is_null(), "{vaults}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_plain_init_lets_no_new_index_drop_an_acknowledged_write() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 5, 3).await.unwrap();
     storage.create_vault().await.unwrap();
