@@ -78,7 +78,7 @@ impl Machine {
             notes::keep_progress(&self.index, &page.progress).await.unwrap();
             progress = notes::progress(&self.index).await.unwrap().unwrap();
         }
-        Snapshot { base: progress.base, end: progress.reached, may_trim: true }
+        Snapshot { base: progress.base, end: progress.reached, may_trim: true, signed_at: 0 }
     }
 
     async fn install(&self, snapshot: Snapshot, journal: &[Signed<Commit>]) -> Result<(), Refusal> {
