@@ -87,7 +87,8 @@ async fn an_indexer_cannot_stay_by_reserving_all_money() {
 async fn a_standby_pays_for_removed_data_that_expired_before_it_took_over() {
     let mut storage = network(3, 3_600, &[]).await;
     let mut standby = storage.standby().await.unwrap();
-    create_vault(&storage, "50", &["--standby", &standby.endpoint]).await;
+    // The first indexer's channels keep 42 dollars until their notice ends.
+    create_vault(&storage, "100", &["--standby", &standby.endpoint]).await;
     put(&storage, "kept", MEGABYTE).await;
     put(&storage, "removed", 4 * MEGABYTE).await;
     remove(&storage, "removed").await;
