@@ -31,7 +31,21 @@ pub fn to_release(
         return Vec::new();
     }
     let may_go = |provider: &u32| may_go(&members[provider], &successors, size, unix_now);
-    members.keys().copied().filter(may_go).collect()
+    let mut released: Vec<u32> = members.keys().copied().filter(may_go).collect();
+
+    // Of those that have raised their prices, one goes for each replacement. The next indexer would not know of the
+    // raise, and would release the replacement instead.
+    let has_raised_prices =
+        |member: &Member| member.health() == HolderHealth::Leaving && member.needs_replacement();
+    let waiting: Vec<u32> = visits
+        .iter()
+        .filter(|visit| visit.has_journal && !released.contains(&visit.provider))
+        .map(|visit| visit.provider)
+        .filter(|provider| members.get(provider).is_some_and(has_raised_prices))
+        .collect();
+    let open_places = size.wanted.saturating_sub(successors.len());
+    released.extend(waiting.into_iter().skip(open_places));
+    released
 }
 
 /// Whether a release waits for money. A released holder gets no more vouchers, so one that leaves in good standing is

@@ -1,17 +1,22 @@
 use iono_time::DAY;
+use iono_vault::{Price, Prices};
 
 use super::*;
-use crate::holders::fixtures::{NOW, back_for, draining, holder, numbered, silent_for};
+use crate::holders::fixtures::{NOW, PRICES, back_for, draining, holder, newly_chosen, numbered, silent_for};
 
 const SIZE: Size = Size { needed: 3, wanted: 5, write_quorum: 3 };
 
 /// Whether the first of `members` is released, if the vault has `healthy` more holders.
-fn is_released(mut members: Vec<Member>, healthy: usize, is_data_safe: bool, has_journal: bool) -> bool {
+fn is_released(members: Vec<Member>, healthy: usize, is_data_safe: bool, has_journal: bool) -> bool {
+    released(members, healthy, is_data_safe, has_journal).contains(&1)
+}
+
+fn released(mut members: Vec<Member>, healthy: usize, is_data_safe: bool, has_journal: bool) -> Vec<u32> {
     members.extend(vec![holder(); healthy]);
     let members = numbered(members);
     let visit = |provider: &u32| Visit { provider: *provider, verdict: None, earns_rent: false, has_journal };
     let visits: Vec<Visit> = members.keys().map(visit).collect();
-    to_release(&members, &visits, SIZE, is_data_safe, NOW).contains(&1)
+    to_release(&members, &visits, SIZE, is_data_safe, NOW)
 }
 
 #[test]
@@ -41,6 +46,19 @@ fn a_stand_in_stays_until_the_others_have_been_back_for_a_week() {
     let stand_in = || Member { is_surplus: true, ..holder() };
     assert!(!is_released(vec![stand_in(), back_for(WEEK - 1)], 4, true, true));
     assert!(is_released(vec![stand_in(), back_for(WEEK)], 4, true, true));
+}
+
+#[test]
+fn one_holder_with_raised_prices_goes_for_each_replacement() {
+    let raised = Prices { storage: Price(PRICES.storage.0 + 1), ..PRICES };
+    let expensive = newly_chosen(Member { asked: Some(raised), is_surplus: true, ..holder() });
+    for (healthy, expected) in [(3, 0), (4, 1), (5, 2)] {
+        assert_eq!(
+            released(vec![expensive.clone(); 2], healthy, true, true).len(),
+            expected,
+            "{healthy} healthy"
+        );
+    }
 }
 
 #[test]
