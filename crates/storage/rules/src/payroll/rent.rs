@@ -45,7 +45,11 @@ pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &F
 pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView) -> bool {
     let is_earning = member.has_taken_vault() && member.account.has_begun();
     let passed = visit.filter(|visit| visit.verdict == Some(Verdict::Passed));
-    is_earning && passed.is_some_and(|visit| visit.has_journal || member.account.is_paid(view))
+    // The link to a holder that has just been paid can break before the commits follow. If it refuses them again instead,
+    // it fails its next audit.
+    let awaits_commits = member.notes.is_excuse_ended && !member.has_failed_an_audit_lately();
+    let could_have_journal = member.account.is_paid(view) && !awaits_commits;
+    is_earning && passed.is_some_and(|visit| visit.has_journal || could_have_journal)
 }
 
 /// Whether an audit also asks for the unused copies whose retention has not begun. A holder could otherwise delete them,

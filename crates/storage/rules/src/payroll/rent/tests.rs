@@ -24,6 +24,17 @@ fn retention_begins_when_a_holder_could_know_what_is_freed() {
 }
 
 #[test]
+fn a_holder_that_has_just_been_paid_gets_one_audit_to_take_the_journal() {
+    let mut member = Member { prices: Some(PRICES), ..Member::default() };
+    member.account.counted_at = Some(NOW);
+    member.end_excuse();
+    let excused = Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: true, has_journal: false };
+    assert!(!begins_retention(&member, Some(&excused), &fund(0)));
+    member.penalise();
+    assert!(begins_retention(&member, Some(&excused), &fund(0)));
+}
+
+#[test]
 fn an_absence_earns_rent_only_for_the_removed_data_that_is_shown() {
     for (what, missing_terabytes, cents) in
         [("all is kept", 0, 1_000), ("a part", 4, 600), ("nothing", 9, 100)]
