@@ -265,6 +265,7 @@ async fn a_trimmed_journal_serves_old_and_new_machines_holders_and_indexers() {
     let postgres = Postgres::start().unwrap();
     let mut successor = storage.standby().await.unwrap();
     successor.set("store", &format!("'{}'", postgres.url())).unwrap();
+    successor.json("accept-loss").await.unwrap();
     successor.start(None).await.unwrap();
     storage.storage(&["init", "--indexer", &successor.endpoint]).await.unwrap();
     storage.indexer = successor;
