@@ -5,7 +5,8 @@ use iono_storage_api::{Code, FundView, Refusal};
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::channels::Coverage;
 use iono_storage_rules::payroll::payout::{
-    expected_earnings, has_spent_channel, is_payable, note_full_payment, reserve, statement,
+    expected_earnings, has_spent_channel, is_payable, note_full_payment, note_no_complaint, reserve,
+    statement,
 };
 
 use crate::channels::{Channels, Payee, shortage_of};
@@ -47,7 +48,7 @@ pub(super) async fn pay_all(
             Err(refusal) => Err(refusal),
         });
         if !states[&provider].is_unpaid {
-            member.notes.voucher_missed_since = None;
+            note_no_complaint(&mut member, is_up_to_date);
         } else if is_up_to_date
             && member.account.is_paid(view)
             && note_full_payment(&mut member, is_delivered, view.now)

@@ -56,8 +56,21 @@ pub fn note_full_payment(member: &mut Member, is_delivered: bool, now: u64) -> b
     if is_delivered {
         return true;
     }
-    let missed_since = *member.notes.voucher_missed_since.get_or_insert(now);
-    now >= missed_since + REPLACE_AFTER_SECONDS
+    member.notes.voucher_missed_since.get_or_insert(now);
+    !awaits_voucher(member, now)
+}
+
+/// Whether a holder has missed its full payment, and that is still tolerated.
+pub(super) fn awaits_voucher(member: &Member, now: u64) -> bool {
+    member.notes.voucher_missed_since.is_some_and(|since| now < since + REPLACE_AFTER_SECONDS)
+}
+
+/// Notes that a holder calls the vault paid. That counts only in a round whose audit it has passed, for which it needs the
+/// journal. Otherwise it could say so between the audits, and miss its vouchers for good.
+pub fn note_no_complaint(member: &mut Member, has_passed_audit: bool) {
+    if has_passed_audit {
+        member.notes.voucher_missed_since = None;
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use iono_storage_api::{FundView, PreciseAmount};
 
+use super::payout::awaits_voucher;
 use crate::holders::{Member, Verdict, Visit};
 use crate::money::rent::{Claim, Finding, Measure, Period, accrue, byte_seconds};
 
@@ -48,14 +49,16 @@ pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView)
     // The link to a holder that has just been paid can break before the commits follow. If it refuses them again instead,
     // it fails its next audit.
     let awaits_commits = member.notes.is_excuse_ended && !member.has_failed_an_audit_lately();
-    let could_have_journal = member.account.is_paid(view) && !awaits_commits;
+    // The link can also break before the payment arrives.
+    let has_its_money = member.account.is_paid(view) && !awaits_voucher(member, view.now);
+    let could_have_journal = has_its_money && !awaits_commits;
     is_earning && passed.is_some_and(|visit| visit.has_journal || could_have_journal)
 }
 
 /// Whether an audit also asks for the unused copies whose retention has not begun. A holder could otherwise delete them,
-/// fall silent, and bill them for its absence. A failed audit ends a silence too, so it is no way around this.
+/// fall silent or miss its voucher, and bill them meanwhile. A failed audit ends a silence too, so it is no way around this.
 pub fn must_show_unused(member: &Member) -> bool {
-    member.is_silent || member.has_failed_an_audit_lately()
+    member.is_silent || member.has_failed_an_audit_lately() || member.notes.voucher_missed_since.is_some()
 }
 
 /// Takes copies that a holder could not show out of the rent that waits. They may not have been counted for all of that

@@ -1,7 +1,8 @@
-use iono_time::HOUR;
+use iono_time::{DAY, HOUR};
 
 use super::*;
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, fund, precise};
+use crate::payroll::payout::{note_full_payment, note_no_complaint};
 
 #[test]
 fn retention_begins_when_a_holder_could_know_what_is_freed() {
@@ -32,6 +33,23 @@ fn a_holder_that_has_just_been_paid_gets_one_audit_to_take_the_journal() {
     assert!(!begins_retention(&member, Some(&excused), &fund(0)));
     member.penalise();
     assert!(begins_retention(&member, Some(&excused), &fund(0)));
+}
+
+#[test]
+fn a_missed_voucher_puts_retention_off_for_three_days() {
+    let mut member = Member { prices: Some(PRICES), ..Member::default() };
+    member.account.counted_at = Some(NOW);
+    let excused = Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: true, has_journal: false };
+    for (seconds, begins) in [(0, false), (3 * DAY - 1, false), (3 * DAY, true)] {
+        let view = FundView { now: NOW + seconds, ..fund(0) };
+        note_full_payment(&mut member, false, view.now);
+        assert_eq!(begins_retention(&member, Some(&excused), &view), begins, "after {seconds} s");
+        // Calling the vault paid between two audits does not renew the three days.
+        note_no_complaint(&mut member, false);
+        assert!(must_show_unused(&member), "after {seconds} s");
+    }
+    note_no_complaint(&mut member, true);
+    assert!(!must_show_unused(&member));
 }
 
 #[test]

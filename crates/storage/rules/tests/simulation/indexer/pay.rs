@@ -99,7 +99,7 @@ pub(super) fn settle(
         let is_delivered = pay(indexer, world, provider, is_proven)?;
         let member = indexer.member(provider);
         if !states[&provider].is_unpaid {
-            member.notes.voucher_missed_since = None;
+            payout::note_no_complaint(member, is_proven);
         } else if is_proven
             && member.account.is_paid(world.view())
             && payout::note_full_payment(member, is_delivered, world.now())
