@@ -6,7 +6,7 @@
 //! | Who is one too many, and how many are missing? | [`roster`] |
 //! | Which provider fills a vacancy? | [`recruit`] |
 //! | Whose fault is a missing answer, and when do a holder's copies stop counting? | [`silence`] |
-//! | When is a holder audited, and what are its answers worth? | [`audit`], with its [`questions`] |
+//! | When is a holder audited, and what are its answers worth? | [`audit`], with its [`questions`] and [`open_pages`] |
 //! | Which piece is copied where, and which copy is not needed? | [`repair`] |
 //! | Who gets notice? | [`release`] |
 //!
@@ -26,6 +26,7 @@ pub mod audit;
 #[cfg(test)]
 mod fixtures;
 mod member;
+pub mod open_pages;
 pub mod questions;
 pub mod recruit;
 pub mod release;

@@ -4,6 +4,7 @@
 use alloy::primitives::B256;
 use iono_storage_api::{PAGE_ITEMS, Refusal};
 use iono_storage_rules::holders::Verdict;
+use iono_storage_rules::holders::open_pages::Page;
 use iono_storage_rules::holders::questions::Questions;
 use iono_storage_rules::payroll::rent;
 use iono_vault::{MIN_BILLED_BYTES, Piece};
@@ -21,13 +22,21 @@ pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
     }
     // A holder knows the questions of a repeated audit, and could have kept just those copies.
     let subject = Subject { questions: Questions::from_seed(B256::random(), 0), ..subject };
+    let unanswered = vault.index.unused.open_pages.lock().unanswered(provider);
+    if let Some(Page { pieces, questions }) = unanswered {
+        match check_page(Subject { questions, ..subject }, pieces).await? {
+            Verdict::Passed => {}
+            Verdict::Unanswered => return Ok(Verdict::Unanswered),
+            Verdict::Failed => return check_all_pages(subject).await,
+        }
+    }
     let is_one_page = vault.index.unused.awaiting_retention(provider, B256::ZERO).await?.len() < PAGE_ITEMS;
     if is_one_page {
         return check_all_pages(subject).await;
     }
     for _ in 0..SAMPLED_PAGES {
         let page = vault.index.unused.awaiting_retention(provider, B256::random()).await?;
-        match subject.check_listed(&page).await.verdict {
+        match check_page(subject, page).await? {
             Verdict::Passed => {}
             Verdict::Unanswered => return Ok(Verdict::Unanswered),
             Verdict::Failed => return check_all_pages(subject).await,
@@ -40,18 +49,27 @@ async fn check_all_pages(subject: Subject<'_>) -> Result<Verdict, Refusal> {
     let Subject { vault, provider, .. } = subject;
     let mut after = B256::ZERO;
     loop {
-        let mut page = vault.index.unused.awaiting_retention(provider, after).await?;
+        let page = vault.index.unused.awaiting_retention(provider, after).await?;
         let Some(last) = page.last() else { return Ok(Verdict::Passed) };
         after = last.root;
-        let believed = subject.check_listed(&page).await;
-        if believed.verdict == Verdict::Unanswered {
+        if check_page(subject, page).await? == Verdict::Unanswered {
             return Ok(Verdict::Unanswered);
         }
-        page.retain(|piece| !believed.roots.contains(&piece.root));
-        if !page.is_empty() {
-            forget(subject, &page).await?;
-        }
     }
+}
+
+/// Asks for a sample of the pieces. If that fails, it forgets those that the holder cannot show.
+async fn check_page(subject: Subject<'_>, mut pieces: Vec<Piece>) -> Result<Verdict, Refusal> {
+    let Subject { vault, provider, questions, .. } = subject;
+    let open_pages = &vault.index.unused.open_pages;
+    open_pages.lock().note_asked(provider, Page { pieces: pieces.clone(), questions });
+    let believed = subject.check_listed(&pieces).await;
+    if believed.verdict == Verdict::Failed {
+        pieces.retain(|piece| !believed.roots.contains(&piece.root));
+        forget(subject, &pieces).await?;
+    }
+    open_pages.lock().note_verdict(provider, believed.verdict);
+    Ok(believed.verdict)
 }
 
 async fn forget(subject: Subject<'_>, missing: &[Piece]) -> Result<(), Refusal> {

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{PAGE_ITEMS, Refusal};
+use iono_storage_rules::holders::open_pages::OpenPages;
 use iono_vault::{GRACE, MIN_BILLED_BYTES, Piece, RETENTION};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
@@ -40,11 +41,13 @@ pub(crate) struct UnusedCopies {
     database: AnyPool,
     /// Holders that have shown which unused copies they still keep.
     checked: Mutex<BTreeSet<u32>>,
+    /// A restart forgets them, which gives a holder that stalls one more sample.
+    pub(crate) open_pages: Mutex<OpenPages>,
 }
 
 impl UnusedCopies {
     pub(super) fn new(vault: B256, database: AnyPool) -> Self {
-        Self { vault, database, checked: Mutex::default() }
+        Self { vault, database, checked: Mutex::default(), open_pages: Mutex::default() }
     }
 
     pub(crate) fn is_checked(&self, provider: u32) -> bool {

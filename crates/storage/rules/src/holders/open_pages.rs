@@ -1,0 +1,48 @@
+//! Remembers the page of unused copies that a holder was asked to show, until it has answered.
+//!
+//! Each attempt takes a new sample of those copies. A holder that has deleted some could otherwise stall, until a sample
+//! has only those that it has kept.
+
+use std::collections::BTreeMap;
+
+use iono_vault::Piece;
+
+use super::questions::Questions;
+use super::verdict::Verdict;
+
+/// Copies that a holder has to show. The same page always gives the same sample.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Page {
+    /// The pieces of the copies.
+    pub pieces: Vec<Piece>,
+    /// They choose the sample.
+    pub questions: Questions,
+}
+
+/// The unanswered page of each holder of a vault.
+#[derive(Debug, Default)]
+pub struct OpenPages {
+    by_provider: BTreeMap<u32, Page>,
+}
+
+impl OpenPages {
+    /// The page that a holder has to answer before it is asked about another.
+    pub fn unanswered(&self, provider: u32) -> Option<Page> {
+        self.by_provider.get(&provider).cloned()
+    }
+
+    /// Notes a page before its requests are sent, since an audit that times out never gets to a verdict.
+    pub fn note_asked(&mut self, provider: u32, page: Page) {
+        self.by_provider.insert(provider, page);
+    }
+
+    /// Any answer closes the holder's page, whether it is right or wrong.
+    pub fn note_verdict(&mut self, provider: u32, verdict: Verdict) {
+        if verdict != Verdict::Unanswered {
+            self.by_provider.remove(&provider);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

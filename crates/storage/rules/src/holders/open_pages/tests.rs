@@ -1,0 +1,24 @@
+use alloy::primitives::B256;
+
+use super::*;
+
+#[test]
+fn a_stalled_sample_of_removed_data_stays_open() {
+    let pieces = vec![Piece { root: B256::repeat_byte(1), size: 1 }];
+    let page = Page { pieces, questions: Questions::from_seed(B256::ZERO, 0) };
+    for (what, verdict, stays_open) in [
+        ("the audit has timed out", None, true),
+        ("a request got no answer", Some(Verdict::Unanswered), true),
+        ("all is shown", Some(Verdict::Passed), false),
+        ("a loss is admitted", Some(Verdict::Failed), false),
+    ] {
+        let mut pages = OpenPages::default();
+        pages.note_asked(1, page.clone());
+        // Another holder's answer changes nothing.
+        pages.note_verdict(2, Verdict::Passed);
+        if let Some(verdict) = verdict {
+            pages.note_verdict(1, verdict);
+        }
+        assert_eq!(pages.unanswered(1).as_ref(), stays_open.then_some(&page), "{what}");
+    }
+}
