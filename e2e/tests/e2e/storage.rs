@@ -107,7 +107,8 @@ async fn no_acknowledged_object_is_lost_to_kills_or_to_a_second_client() {
     storage.holders[1].kill().await;
     storage.holders[2].kill().await;
     storage.indexer.kill().await;
-    storage.storage(&["recover"]).await.unwrap();
+    let recovered = storage.storage(&["recover"]).await.unwrap();
+    assert!(recovered["problem"].to_string().contains("the indexer at"), "{recovered}");
     storage.storage(&["get", "kills", restored.to_str().unwrap()]).await.unwrap();
     assert_eq!(bytes_lost(&files, &restored).unwrap(), 0);
     storage.indexer.start(None).await.unwrap();

@@ -288,4 +288,7 @@ async fn a_large_folder_is_not_hidden_by_an_object_of_its_name() {
     assert_eq!(storage.storage(&["rm", "--recursive", "files/many"]).await.unwrap()["skipped"], warning);
     assert_eq!(storage.storage(&["rm", "--recursive", "files/many/"]).await.unwrap()["objects"], FILES);
     assert_eq!(storage.storage(&["ls"]).await.unwrap(), json!([]));
+    let listed = storage.owner.output(&["storage", "ls", "missing"]).await.unwrap();
+    let note = String::from_utf8_lossy(&listed.stderr);
+    assert!(listed.status.success() && note.contains("no objects were found"), "{note}");
 }

@@ -15,7 +15,7 @@ pub(super) async fn objects(output: &Output, entries: BoxStream<'_, Result<Entry
     if output.json {
         print_array(entries).await?;
     } else {
-        print_table(entries).await?;
+        print_table(output, entries).await?;
     }
     Ok(Report::streamed(0))
 }
@@ -32,7 +32,7 @@ async fn print_array(mut entries: BoxStream<'_, Result<Entry>>) -> Result<()> {
     write_out(if is_first { b"[]" } else { b"\n]" }, true)
 }
 
-async fn print_table(mut entries: BoxStream<'_, Result<Entry>>) -> Result<()> {
+async fn print_table(output: &Output, mut entries: BoxStream<'_, Result<Entry>>) -> Result<()> {
     let mut is_first = true;
     while let Some(entry) = entries.try_next().await? {
         if is_first {
@@ -40,6 +40,9 @@ async fn print_table(mut entries: BoxStream<'_, Result<Entry>>) -> Result<()> {
         }
         print_row(&date(entry.modified), &format_bytes(entry.size), &printable_name(&entry.name))?;
         is_first = false;
+    }
+    if is_first {
+        output.note("no objects were found");
     }
     Ok(())
 }

@@ -125,6 +125,7 @@ fn describe(cause: Cause, view: &FundView) -> String {
         Cause::Money { seconds_left } => {
             format!("the fund's money ends within {} days", seconds_left.div_ceil(DAY))
         }
+        Cause::Reserved => "all the fund's money is reserved, and some holders get none of it".to_owned(),
         Cause::DailyLimit => {
             let limit = view.token.show(U256::from(view.fund.settings.dailyLimit));
             format!("the fund has money, but its daily limit of {limit} is too low for its costs")
@@ -139,8 +140,21 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
     let top_up = format!("`iono usage top-up {fund} AMOUNT`");
     let storage = format!("iono storage --vault {fund}");
     match cause {
-        Cause::Closed if !view.fund.free.is_zero() => format!("to keep it, run `{storage} init` before then"),
-        Cause::Closed => format!("to keep it, run {top_up} and `{storage} init` before then"),
+        Cause::Closed => {
+            let first_step = if view.fund.free.is_zero() { format!("{top_up} and ") } else { String::new() };
+            let mut text = format!("to keep it, run {first_step}`{storage} init` before then");
+            // A holder with an open channel counts no days towards the deletion while its debt is small.
+            if view.channels.iter().any(|channel| !channel.closed) {
+                text += &format!(
+                    "; the date can move later until you repeat `iono usage close {fund}` after its three days of notice"
+                );
+            }
+            text
+        }
+        Cause::Reserved => match first_end_of_notice(view) {
+            Some(date) => format!("add money with {top_up}; an old channel frees its rest from {date} on"),
+            None => format!("add money with {top_up}"),
+        },
         Cause::Money { .. } => format!("add money with {top_up}"),
         Cause::DailyLimit if is_automatic(U256::from(view.fund.settings.dailyLimit)) => {
             format!(
@@ -155,3 +169,13 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
         }
     }
 }
+
+/// The date from which the first of the channels that have a notice can be closed.
+fn first_end_of_notice(view: &FundView) -> Option<String> {
+    let ending = view.channels.iter().filter(|channel| !channel.closed && !channel.closesAt.is_zero());
+    let closes_at: u64 = ending.map(|channel| channel.closesAt).min()?.saturating_to();
+    Some(format_timestamp(closes_at.saturating_mul(1_000)))
+}
+
+#[cfg(test)]
+mod tests;

@@ -131,6 +131,11 @@ impl SliceStore {
         &self.journal.holders
     }
 
+    fn count_holders(&self, among: &[u32]) -> HolderCounts {
+        let found = among.iter().filter_map(|provider| self.holders().present(*provider)).count();
+        HolderCounts { chosen: among.len(), found }
+    }
+
     async fn store_among(
         &self,
         slice: &Encoded,
@@ -154,7 +159,7 @@ impl SliceStore {
     ) -> Result<Vec<u32>, Refusal> {
         let mut candidates = self.holders().for_writing(among, upload.piece.size);
         let mut stored = Vec::new();
-        let mut last_refusal = no_holder_left(among, count);
+        let mut last_refusal = self.count_holders(among).why_none_is_left(count);
         while stored.len() < count && !candidates.is_empty() {
             let (provider, holder) = candidates.remove(0);
             let follower_count = if stored.is_empty() { count - 1 } else { 0 };
@@ -187,7 +192,7 @@ impl SliceStore {
         // All shards draw from one list, so no holder gets two of them.
         let candidates = Mutex::new(self.holders().for_writing(among, shards[0].piece.size).into_iter());
         let store_shard = async |shard: &Upload| {
-            let mut last_refusal = no_holder_left(among, SHARDS);
+            let mut last_refusal = self.count_holders(among).why_none_is_left(SHARDS);
             loop {
                 let Some((provider, holder)) = candidates.lock().next() else { return Err(last_refusal) };
                 match self.send(provider, &holder, &[], shard).await {
@@ -223,11 +228,27 @@ impl SliceStore {
     }
 }
 
-/// Why a piece was not stored often enough, although no holder has refused it.
-fn no_holder_left(among: &[u32], needed: usize) -> Refusal {
-    if among.len() < needed {
-        Code::Unavailable.because("the vault has too few holders")
-    } else {
-        Code::Full.because("the others have no room")
+/// How many holders a piece could go to.
+struct HolderCounts {
+    /// The indexer wants new pieces at so many. It also names those whose channel the fund has no money for.
+    chosen: usize,
+    /// So many of them have a channel, and an address that this machine knows.
+    found: usize,
+}
+
+impl HolderCounts {
+    /// Why a piece was not stored often enough, although no holder has refused it.
+    fn why_none_is_left(&self, needed: usize) -> Refusal {
+        if self.chosen < needed {
+            Code::Unavailable.because("the vault has too few holders")
+        } else if self.found < needed {
+            Code::Unavailable
+                .because("others were not found, or have no channel yet, which takes free money in the fund")
+        } else {
+            Code::Full.because("the others have no room")
+        }
     }
 }
+
+#[cfg(test)]
+mod tests;

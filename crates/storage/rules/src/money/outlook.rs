@@ -31,6 +31,8 @@ pub enum Cause {
         /// For how long it still pays the rent.
         seconds_left: u64,
     },
+    /// The fund has money, but all of it is in channels that do not pay some holder, such as those of a former indexer.
+    Reserved,
     /// The fund has money, but the indexer may not reserve enough of it.
     DailyLimit,
     /// The indexer could pay, and does not.
@@ -70,8 +72,7 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     } else if seconds_left < WARNING_SECONDS {
         Cause::Money { seconds_left }
     } else if (is_stuck || has_too_few_channels) && fund.free.is_zero() {
-        // What is left is reserved for others.
-        Cause::Money { seconds_left: 0 }
+        Cause::Reserved
     } else if is_stuck || is_limit_below_rent {
         Cause::DailyLimit
     } else if is_unpaid {

@@ -125,7 +125,11 @@ impl Parties {
     fn heed_warning(&mut self) {
         let now = self.world.now();
         let Some(danger) = danger(&self.creditors(), self.world.view()) else { return };
-        let Cause::Money { seconds_left } = danger.cause else { return };
+        let seconds_left = match danger.cause {
+            Cause::Money { seconds_left } => seconds_left,
+            Cause::Reserved => 0,
+            Cause::Closed | Cause::DailyLimit | Cause::Indexer => return,
+        };
         let planned_at =
             *self.top_up_at.get_or_insert_with(|| now + self.world.random.random_range(0..30 * DAY));
         if now >= planned_at.min(danger.deletes_at - LAST_TOP_UP_DAYS * DAY) {

@@ -16,6 +16,8 @@ fn a_danger_has_its_true_cause_and_its_date() {
     let liar = Creditor { daily_rent: U256::MAX, outstanding: U256::MAX, deletes_at: Some(u64::MAX) };
     let in_days = |days: u64, cause| Some(Danger { cause, deletes_at: NOW + days * DAY });
     let money_for = |days: u64| Cause::Money { seconds_left: days * DAY };
+    let mut all_reserved = managed(0, 50, 0);
+    all_reserved.fund.reserved = units(999);
     for (what, other, view, expected) in [
         ("two weeks are left", paid, managed(280, 50, 0), None),
         ("the day's limit has gone into reserves", paid, managed(999, 50, 50), None),
@@ -23,6 +25,7 @@ fn a_danger_has_its_true_cause_and_its_date() {
         ("the debts exceed the money", unpaid, managed(100, 50, 0), in_days(5, money_for(0))),
         ("the limit is below the rent", paid, managed(999, 19, 0), in_days(30, Cause::DailyLimit)),
         ("the limit holds up a debt", unpaid, managed(999, 50, 50), in_days(5, Cause::DailyLimit)),
+        ("a former indexer has reserved all", unpaid, all_reserved, in_days(5, Cause::Reserved)),
         ("nobody pays", unpaid, managed(999, 50, 0), in_days(5, Cause::Indexer)),
         ("closed", paid, fund(999), in_days(30, Cause::Closed)),
         ("closed when it was unpaid", unpaid, fund(0), in_days(5, Cause::Closed)),
@@ -34,7 +37,7 @@ fn a_danger_has_its_true_cause_and_its_date() {
 
 #[test]
 fn a_deposit_that_opens_too_few_channels_is_a_lack_of_money() {
-    for (holders, cause) in [(1, Some(Cause::Money { seconds_left: 0 })), (3, None)] {
+    for (holders, cause) in [(1, Some(Cause::Reserved)), (3, None)] {
         let channels = (1..=holders).map(|provider| channel(provider, 10)).collect();
         let view = FundView { channels, ..managed(0, 200, 0) };
         assert_eq!(danger(&[], &view).map(|danger| danger.cause), cause, "{holders} holders");

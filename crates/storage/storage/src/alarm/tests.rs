@@ -1,0 +1,38 @@
+use alloy::primitives::Address;
+use iono_client::token::Token;
+use iono_usage::{Channel, Fund};
+
+use super::*;
+
+fn fund_with(channel: Channel) -> FundView {
+    let token = Token {
+        id: 1,
+        symbol: "USD".to_owned(),
+        asset: Address::ZERO,
+        decimals: 6,
+        enabled: true,
+        spon: false,
+        price: 100_000_000,
+    };
+    FundView { fund: Fund::default(), token, channels: vec![channel], now: 0 }
+}
+
+#[test]
+fn a_closed_vault_says_that_its_date_moves_while_a_channel_is_open() {
+    for closed in [false, true] {
+        let view = fund_with(Channel { closed, ..Channel::default() });
+        let text = remedy(Cause::Closed, B256::ZERO, &view);
+        assert_eq!(text.contains("the date can move"), !closed, "{text}");
+    }
+}
+
+#[test]
+fn reserved_money_is_named_with_the_end_of_its_notice() {
+    for (closes_at, closed, has_date) in [(3 * DAY, false, true), (3 * DAY, true, false), (0, false, false)] {
+        let view = fund_with(Channel { closesAt: U256::from(closes_at), closed, ..Channel::default() });
+        assert!(describe(Cause::Reserved, &view).contains("is reserved"));
+        let text = remedy(Cause::Reserved, B256::ZERO, &view);
+        assert!(text.contains("top-up"), "{text}");
+        assert_eq!(text.contains(&format_timestamp(closes_at * 1_000)), has_date, "{text}");
+    }
+}
