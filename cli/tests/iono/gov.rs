@@ -40,6 +40,16 @@ async fn propose_a_transfer(devnet: &Devnet, description: &str) {
     devnet.send(&ann, devnet.book.network_governor.unwrap(), call).await.unwrap();
 }
 
+/// The first proposal has the suffix with which the governors of all releases refuse a copy, and voters do not see it.
+async fn assert_reserved_for_its_proposer(devnet: &Devnet, voter: &Person, title: &str) {
+    let chain = devnet.anvil.provider();
+    let governor = devnet.book.network_governor.unwrap();
+    let all = iono_testkit::events::all::<INetworkGovernor::ProposalCreated>(chain, governor).await.unwrap();
+    let created = &all[0].event;
+    assert_eq!(created.description, format!("{title}#proposer={:#x}", created.proposer));
+    assert_eq!(voter.json(&["gov", "list"])[0]["title"], title);
+}
+
 pub(crate) async fn pass(devnet: &Devnet, voter: &Person, proposal: &str) {
     devnet.anvil.advance(DAY + 1).await.unwrap();
     assert_eq!(voter.json(&["gov", "vote", proposal, "yes"])["votes"], "3000000");
@@ -60,6 +70,7 @@ async fn votes_approve_a_provider_enable_a_token_and_change_the_commission() {
     admin.fails(5, &["admin", "auto-approval", "off"]);
     assert!(admin.fails(5, &first).contains("needs the votes of 10000 SPON"));
     assert_eq!(ann.json(&first)["changes"], json!(["let new providers wait for approval"]));
+    assert_reserved_for_its_proposer(&devnet, &ann, "Look at newcomers").await;
     pass(&devnet, &ann, "1").await;
 
     let registry = IProviderRegistry::new(devnet.book.provider_registry, devnet.anvil.provider());

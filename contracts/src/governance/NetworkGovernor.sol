@@ -5,6 +5,7 @@ import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessMana
 import {Governor} from "@openzeppelin/contracts/governance/Governor.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 import {GovernorTimelockControl} from "@openzeppelin/contracts/governance/extensions/GovernorTimelockControl.sol";
+import {Strings} from "@openzeppelin/contracts/utils/Strings.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
@@ -127,7 +128,21 @@ contract NetworkGovernor is IEventBlocks, ObjectionPeriod, GovernorTimelockContr
         address proposer
     ) internal override returns (uint256) {
         EventBlocks.add(_eventBlocks, 0);
+        uint256 id = getProposalId(targets, values, calldatas, keccak256(bytes(description)));
+        description = _ownDescription(id, description, proposer);
         return super._propose(targets, values, calldatas, description, proposer);
+    }
+
+    /// @dev An id does not depend on the proposer, so another account can send a copy first and then cancel it. In that
+    ///      case the description gets OpenZeppelin's suffix, and so an id that only this proposer can use.
+    function _ownDescription(uint256 id, string memory description, address proposer)
+        private
+        view
+        returns (string memory)
+    {
+        address earlier = proposalProposer(id);
+        if (earlier == address(0) || earlier == proposer) return description;
+        return string.concat(description, "#proposer=", Strings.toHexString(proposer));
     }
 
     function _validateCancel(uint256 id, address caller) internal view override returns (bool) {

@@ -112,6 +112,14 @@ contract VoteAttack is FizzBase {
         vm.stopPrank();
     }
 
+    /// Proposals have numbers, and nobody can cancel one.
+    function test_aCopyDoesNotBlockASubnetsProposal() public {
+        uint256 copy = _proposeTerms(_owner(GATEWAY));
+        uint256 proposal = _proposeTerms(alice);
+        assertNotEq(proposal, copy);
+        _passProposal(GATEWAY, proposal);
+    }
+
     /// A decision affects only its own subnet and can be executed only once.
     function test_executedTwiceOrElsewhere() public {
         uint256 proposal = _proposeTerms(alice);

@@ -195,6 +195,36 @@ contract GovernanceTest is EraBase {
         _assertState(id, IGovernor.ProposalState.Canceled);
     }
 
+    function test_aCopyNeitherBlocksNorCancelsAProposal() public {
+        string memory own = string.concat("#proposer=", vm.toLowercase(vm.toString(alice)));
+        _proposeAs(bob, "");
+        vm.expectPartialRevert(IGovernor.GovernorRestrictedProposer.selector);
+        _proposeAs(bob, own);
+        uint256 id = _proposeAs(alice, "");
+        _cancel(bob);
+        vm.expectPartialRevert(IGovernor.GovernorUnableToCancel.selector);
+        vm.prank(bob);
+        votes.cancel(targets, new uint256[](1), calls, keccak256(bytes(own)));
+        skip(1 hours + 1);
+        _cast(id, alice, 1);
+        skip(5 days);
+        assertEq(votes.queue(targets, new uint256[](1), calls, keccak256(bytes(own))), id);
+    }
+
+    function test_nobodyMakesTheSameProposalTwice() public {
+        address[2] memory proposers = [bob, alice];
+        for (uint256 i; i < proposers.length; ++i) {
+            _proposeAs(proposers[i], "");
+            vm.expectPartialRevert(IGovernor.GovernorUnexpectedProposalState.selector);
+            _proposeAs(proposers[i], "");
+        }
+    }
+
+    function _proposeAs(address proposer, string memory description) private returns (uint256) {
+        vm.prank(proposer);
+        return votes.proposeWithParams(targets, new uint256[](1), calls, description, pools);
+    }
+
     function test_proposersNeedStake() public {
         vm.expectPartialRevert(IGovernor.GovernorInsufficientProposerVotes.selector);
         votes.proposeWithParams(targets, new uint256[](1), calls, "", pools);

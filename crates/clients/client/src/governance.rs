@@ -1,6 +1,7 @@
 //! Proposals and votes of the network (SP-52).
 
 mod changes;
+mod description;
 mod economy_changes;
 pub mod era_rules;
 mod proposals;
@@ -133,7 +134,7 @@ impl Governance {
             targets,
             values,
             calldatas,
-            description: title.0,
+            description: description::reserved(&title.0, self.client.address().await?),
             params,
         };
         let sent = self.client.send(Step::new("propose", "make the proposal", self.governor, &call)).await?;
@@ -238,10 +239,11 @@ impl NetworkProposal {
             State::Executed => ("executed".to_owned(), proposal.block),
             State::Expired => ("passed, but expired before it was executed".to_owned(), proposal.block),
         };
+        let title = description::title(&created.description, created.proposer);
         Self {
             proposal: proposal.number,
             id: created.id,
-            title: one_line(&created.description.chars().take(MAX_TITLE).collect::<String>()),
+            title: one_line(&title.chars().take(MAX_TITLE).collect::<String>()),
             proposer: created.proposer,
             changes: changes.describe(&proposal.calls(), block),
             state,
