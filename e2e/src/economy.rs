@@ -75,21 +75,23 @@ pub async fn run(network: Network, report: Report<'_>) -> Result<EconomyFigures>
     }
     report("owner", "call ten times, at a cost of 10 dollars each", "the price is twice that");
     net.run(&["swap", "buy", "400"]).await?;
-    complain(&net, &voter, &mut figures, report).await?;
+    let complaint = complain(&net, &voter, &mut figures, report).await?;
     attest_and_rate(&net, &voter, report).await?;
     flag(&net, &voter, report).await?;
     split(&net, function, &mut figures, report).await?;
     buy_back(&net, &mut figures, report).await?;
     pay_bounty(&net, &voter, &mut figures, report).await?;
+    collect_deposit(&net, complaint, &mut figures, report).await?;
     Ok(figures)
 }
 
+/// Returns the number of the motion.
 async fn complain(
     net: &FunctionNetwork,
     voter: &Iono,
     figures: &mut EconomyFigures,
     report: Report<'_>,
-) -> Result<()> {
+) -> Result<u64> {
     let (book, provider) = (&net.network.book, net.providers[0].id);
     let accounts =
         [net.key.address(), net.network.anvil.key(0).address(), book.complaints.context("no Complaints")?];
@@ -115,15 +117,33 @@ async fn complain(
     );
     uphold(net, voter, &filed, DAY).await?;
     let [filer, voted, kept] = changes(before, balances(net, book.spon, accounts).await?);
-    figures.miss([filer + 20 * SPON, voted - 20 * SPON, kept, staked - stake().await? - staked / 20]);
-    figures.economy_deposit_returned = whole(100 * SPON + filer, SPON);
+    figures.miss([filer + 100 * SPON, voted - 20 * SPON, kept - 80 * SPON]);
+    figures.miss([staked - stake().await? - staked / 20]);
     let shown = net.run(&["fn", "show", "hello"]).await?;
     figures.economy_complaints_upheld = number(&shown, "/nodes/0/reputation/marks")?;
     report(
         "committee",
         "uphold it; after a day 5% of the stake is seized",
-        "80 SPON return, and voters get 20",
+        "80 SPON are held, and voters get 20",
     );
+    number(&filed, "/motion")
+}
+
+async fn collect_deposit(
+    net: &FunctionNetwork,
+    complaint: u64,
+    figures: &mut EconomyFigures,
+    report: Report<'_>,
+) -> Result<()> {
+    let book = &net.network.book;
+    let accounts = [net.key.address(), book.complaints.context("no Complaints")?];
+    net.network.anvil.advance(14 * DAY).await?;
+    let before = balances(net, book.spon, accounts).await?;
+    net.run(&["gov", "motion", "close", &complaint.to_string()]).await?;
+    let [returned, held] = changes(before, balances(net, book.spon, accounts).await?);
+    figures.miss([returned - 80 * SPON, held + returned]);
+    figures.economy_deposit_returned = whole(returned, SPON);
+    report("owner", "collect the complaint's 80 SPON", "governance has let the mark stand for 14 days");
     Ok(())
 }
 
@@ -185,7 +205,7 @@ async fn split(
         (sum >= 150 * DOLLARS).then_some(sum)
     };
     let nodes = eventually("the nodes' part", TEST_TIMEOUT, of_nodes).await?;
-    net.network.anvil.advance(3_600).await?;
+    net.network.anvil.advance(3 * iono_time::DAY).await?;
     let (dollar, owner) = (dollar(net)?, [net.key.address()]);
     let before = balances(net, dollar, owner).await?;
     net.run(&["fn", "close", "hello"]).await?;

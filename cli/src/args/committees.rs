@@ -55,7 +55,7 @@ pub(crate) enum Motion {
         /// yes or no; in app mining the id of a function
         choice: String,
     },
-    /// Carry out a motion that has ended (anyone), and collect your fee as a voter
+    /// Carry out a motion that has ended (anyone), and collect your fee as a voter or your held deposit
     #[command(after_help = "Examples:\n  iono gov motion close 4")]
     Close {
         /// The motion
@@ -216,13 +216,19 @@ pub(crate) enum AdminCommittee {
         /// The motion
         motion: u64,
     },
-    /// Lift a function's flag
+    /// Lift a function's flag; the deposits that are held for it are lost
     #[command(
         after_help = "Examples:\n  iono admin committee unflag 0x5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f"
     )]
     Unflag {
         /// Its id
         function: B256,
+    },
+    /// Erase the marks of complaints about a provider; the deposits that are held for them are lost
+    #[command(after_help = "Examples:\n  iono admin committee unmark 3")]
+    Unmark {
+        /// The provider
+        provider: u32,
     },
     /// Let insurance get its part of slashes, and support that of call fees
     ///
@@ -254,6 +260,9 @@ pub(crate) enum AdminCouncil {
         #[arg(long)]
         revoke: bool,
     },
+    /// Empty its seats, end its motions, and let an election begin at once
+    #[command(after_help = "Examples:\n  iono admin council dissolve")]
+    Dissolve,
     /// Cancel a motion of the council
     #[command(after_help = "Examples:\n  iono admin council cancel 2")]
     Cancel {

@@ -6,7 +6,7 @@ use super::rewards::percent;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FunctionCase {
-    /// Complain about a provider; it takes a deposit, of which an upheld complaint returns 80%
+    /// Complain about a provider; it takes a deposit, of which an upheld complaint returns 80% after 14 days
     #[command(
         after_help = "Examples:\n  iono fn complain 3 --evidence https://example.org/log\n  iono fn complain 3 --function hello --slash 5 --evidence https://example.org/replay"
     )]
@@ -23,7 +23,7 @@ pub(crate) enum FunctionCase {
         #[arg(long, value_name = "TEXT")]
         evidence: String,
     },
-    /// Report a function for a banned activity; it takes a deposit
+    /// Report a function for a banned activity; it takes a deposit, which is lost if governance lifts the flag
     #[command(
         after_help = "Examples:\n  iono fn flag 0x70997970C51812dc3A010C7d01b50e0d17dc79C8/probe ddos --evidence https://example.org/log\n  iono fn flag hello --lift --evidence https://example.org/fix"
     )]

@@ -3,7 +3,7 @@
 use alloy::primitives::{B256, keccak256};
 use alloy::sol_types::SolValue as _;
 use iono_bindings::IFunctionBook;
-use iono_testkit::Devnet;
+use iono_testkit::{Devnet, ProviderSetup};
 use iono_time::DAY;
 use serde_json::{Value, json};
 
@@ -32,6 +32,7 @@ async fn holders_trade_and_committees_pay() {
     trade(&devnet, &admin, &ann).await;
     claim(&devnet, &admin, &ann).await;
     mine(&devnet, &admin, &ann).await;
+    overrule(&devnet, &admin, &ann).await;
 }
 
 async fn trade(devnet: &Devnet, admin: &Person, ann: &Person) {
@@ -84,6 +85,33 @@ async fn claim(devnet: &Devnet, admin: &Person, ann: &Person) {
     assert_eq!(run(admin, "gov motion close 1")["fee"], "0");
 }
 
+/// Governance erases Ann's mark on a provider, and lets her flag on a function stand.
+async fn overrule(devnet: &Devnet, admin: &Person, ann: &Person) {
+    let setup = ProviderSetup::new(devnet.anvil.key(12), devnet.anvil.key(13));
+    let provider = devnet.provider(&setup).await.unwrap();
+    run(admin, "gov committee delegate complaints 2000000");
+    run(admin, "gov committee delegate flags 2000000");
+    devnet.anvil.advance(2).await.unwrap();
+    run(ann, &format!("fn complain {provider} --evidence log"));
+    run(ann, &format!("fn flag {}/hello ddos --evidence log", devnet.anvil.key(5).address()));
+    run(admin, "gov motion vote 4 yes");
+    run(admin, "gov motion vote 5 yes");
+    devnet.anvil.advance(DAY).await.unwrap();
+    for motion in [4, 5] {
+        let closed = run(ann, &format!("gov motion close {motion}"));
+        assert!(closed["status"].as_str().unwrap().contains("80 SPON are held for"), "{closed}");
+    }
+    assert_eq!(spon(ann), "480");
+
+    let erased = run(admin, &format!("admin committee unmark {provider}"));
+    assert!(erased["changes"][0].as_str().unwrap().starts_with("erase the committee's marks"), "{erased}");
+    devnet.anvil.advance(14 * DAY).await.unwrap();
+    let undone = run(ann, "gov motion close 4");
+    assert_eq!(undone["status"], "passed; governance has undone it, and the filer has lost 80 SPON");
+    assert_eq!(run(ann, "gov motion close 5")["status"], "passed");
+    assert_eq!(spon(ann), "560");
+}
+
 async fn mine(devnet: &Devnet, admin: &Person, ann: &Person) {
     let (owner, name) = (devnet.anvil.key(5), B256::right_padding_from(b"hello"));
     let create = IFunctionBook::createCall { name, token: 1, delay: 0 };
@@ -115,7 +143,8 @@ async fn a_council_is_elected_and_an_amendment_takes_four_votes() {
     run(&admin, "admin hand-over");
     run(&admin, &format!("admin council nominator {} 6", devnet.admin().address()));
     run(&admin, &format!("admin role administrator {}", devnet.book.amendments.unwrap()));
-    run(&ann, "gov council election");
+    let opened = run(&ann, "gov council election");
+    assert!(opened["status"].as_str().unwrap().contains("a seat needs the votes of 4"), "{opened}");
     run(&admin, &format!("gov council vote {} 10000", accounts[0]));
     for account in &accounts[1..] {
         run(&admin, &format!("gov council nominate {account}"));
@@ -139,9 +168,16 @@ async fn a_council_is_elected_and_an_amendment_takes_four_votes() {
     for member in &members[1..] {
         run(member, "gov council approve 1");
     }
-    devnet.anvil.advance(7 * DAY).await.unwrap();
+    // This is time for a day's delay, a day without blocks, and the longest vote.
+    devnet.anvil.advance(8 * DAY).await.unwrap();
+    refused(&ann, 5, "gov council execute 1", "another state");
+    devnet.anvil.advance(DAY).await.unwrap();
     assert_eq!(run(&ann, "gov council execute 1")["motions"][0]["state"], "executed");
     assert_eq!(run(&admin, "gov council withdraw")["locked"], "0");
+    run(&admin, "admin council dissolve");
+    let dissolved = run(&ann, "gov council show");
+    assert_eq!(dissolved["members"], json!([]));
+    assert_eq!(dissolved["phase"], "due");
 
     let amend = ["gov", "propose", "--amendment", "--title", "Fees", "admin terms set commission=1000"];
     for step in 1..=4 {
@@ -156,4 +192,12 @@ async fn a_council_is_elected_and_an_amendment_takes_four_votes() {
         devnet.anvil.advance(85 * DAY).await.unwrap();
     }
     assert_eq!(run(&ann, "admin terms show")["commission"], 1_000);
+
+    // Once amendments bind, a remedy still takes one vote.
+    run(&admin, &format!("admin role administrator {} --revoke", devnet.book.timelock.unwrap()));
+    let replace = format!("admin guardian set {}", accounts[0]);
+    let remedy = ann.json(&["gov", "propose", "--amendment", "--title", "Guardian", &replace]);
+    assert!(remedy["changes"][0].as_str().unwrap().starts_with("step 4 of 4"), "{remedy}");
+    pass(&devnet, &ann, &remedy["proposal"].to_string()).await;
+    assert_eq!(run(&ann, "admin guardian show")["guardian"], json!(accounts[0]));
 }

@@ -71,6 +71,7 @@ pub(super) async fn committee(context: &Context, args: AdminCommittee) -> Result
         AdminCommittee::Deposit { power, amount } => committees.set_deposit(power, &amount).await?,
         AdminCommittee::Cancel { motion } => committees.cancel(motion).await?,
         AdminCommittee::Unflag { function } => committees.unflag(function).await?,
+        AdminCommittee::Unmark { provider } => committees.unmark(provider).await?,
         AdminCommittee::Connect => committees.connect_funds().await?,
     };
     Ok(changes_report(&changes))
@@ -80,6 +81,7 @@ pub(super) async fn council(context: &Context, args: AdminCouncil) -> Result<Rep
     let council = Council::of(context.client().await?)?;
     let changes = match args {
         AdminCouncil::Nominator { account, names } => council.set_nominator(account, names).await?,
+        AdminCouncil::Dissolve => council.dissolve().await?,
         AdminCouncil::Cancel { motion } => council.cancel(motion).await?,
         AdminCouncil::Empower { revoke: false } => council.empower().await?,
         AdminCouncil::Empower { revoke: true } => council.disempower().await?,

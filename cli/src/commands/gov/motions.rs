@@ -62,7 +62,7 @@ fn describe(motion: &Motion) -> String {
         pairs.push(("slashed or paid", format!("{} SPON", motion.result)));
     }
     if motion.fee.0 != 0 {
-        pairs.push(("your fee", format!("{} SPON", motion.fee)));
+        pairs.push(("due to you", format!("{} SPON", motion.fee)));
     }
     format_pairs(&pairs)
 }

@@ -1,7 +1,8 @@
 //! Gives powers to committees, limits them, and overrules what they decide.
 
 use alloy::primitives::{Address, B256, U256};
-use iono_bindings::{ICases, ICommittees, IFunctionFlags, IFunctionJudge, IPool, ISwapReserve};
+use iono_bindings::{ICases, ICommittees, IComplaints, IFunctionFlags, IFunctionJudge, IPool, ISwapReserve};
+use iono_client::chain::CallContext as _;
 use iono_client::tx::Step;
 use iono_client::{Client, Error, ErrorKind, Result};
 use iono_economy::committees::Power;
@@ -60,6 +61,21 @@ impl<'a> Committees<'a> {
     pub async fn unflag(&self, function: B256) -> Result<Changes> {
         let call = IFunctionFlags::liftCall { id: function };
         self.send(Step::new("unflag", "lift the flag", self.contract_of(Power::Flags)?, &call)).await
+    }
+
+    /// Erases the marks that complaints have left on a provider.
+    pub async fn unmark(&self, provider: u32) -> Result<Changes> {
+        let at = self.contract_of(Power::Complaints)?;
+        let complaints = IComplaints::new(at, &self.client.chain().rpc);
+        match complaints.markLife().call().await.or_call("cannot read the complaints") {
+            Err(error) if error.kind == ErrorKind::Refused => {
+                return Err(Error::new(ErrorKind::Setup, "the contracts of this market cannot erase marks")
+                    .hint("`iono admin committee power complaints 0` prevents further ones"));
+            }
+            result => result?,
+        };
+        let call = IComplaints::eraseMarksCall { provider: U256::from(provider) };
+        self.send(Step::new("unmark", "erase the marks", at, &call)).await
     }
 
     /// Tells the judge of functions and the swap reserve which funds they pay into, as far as the market has them.

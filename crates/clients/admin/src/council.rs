@@ -2,9 +2,10 @@
 
 use alloy::primitives::{Address, U256, keccak256};
 use iono_bindings::{ICouncil, ITimelock};
+use iono_client::chain::CallContext as _;
 use iono_client::governance::COUNCIL_ROLES;
 use iono_client::tx::Step;
-use iono_client::{Client, Result};
+use iono_client::{Client, Error, ErrorKind, Result};
 use iono_economy::part;
 
 use crate::described::{Changes, send_described};
@@ -39,6 +40,25 @@ impl<'a> Council<'a> {
     pub async fn cancel(&self, motion: u64) -> Result<Changes> {
         let call = ICouncil::cancelCall { motion: U256::from(motion) };
         let step = Step::new("cancel_motion", "cancel the motion", self.contract, &call);
+        send_described(self.client, vec![step]).await
+    }
+
+    /// Empties the seats, ends all motions, and lets an election begin at once.
+    pub async fn dissolve(&self) -> Result<Changes> {
+        // A council has either both `seatMinimum` and `dissolve`, or neither.
+        let council = ICouncil::new(self.contract, &self.client.chain().rpc);
+        match council.seatMinimum(U256::ZERO).call().await.or_call("cannot read the council") {
+            Err(error) if error.kind == ErrorKind::Refused => {
+                return Err(Error::new(
+                    ErrorKind::Setup,
+                    "the contracts of this market cannot dissolve a council",
+                )
+                .hint("a vote on `admin council empower --revoke` takes its power"));
+            }
+            result => result?,
+        };
+        let step =
+            Step::new("dissolve_council", "dissolve the council", self.contract, &ICouncil::dissolveCall {});
         send_described(self.client, vec![step]).await
     }
 

@@ -80,12 +80,18 @@ impl Economy {
             is_counted: latest.isFinished,
             next_election_at: contract.nextElectionAt().call().await.or_call(UNREAD)?.saturating_to(),
         };
+        let mut status = schedule.describe(now);
+        if matches!(schedule.phase(now), Phase::Nomination | Phase::Vote)
+            && let Some(minimum) = self.seat_minimum(election).await?
+        {
+            status = format!("{status}; a seat needs the votes of {} SPON", minimum.exact());
+        }
         Ok(Council {
             candidates: self.candidates(election, &latest.nominees, &latest.preElected).await?,
             has_power: self.has_council_power().await?,
             members: contract.members().call().await.or_call(UNREAD)?,
             phase: schedule.phase(now).name(),
-            status: schedule.describe(now),
+            status,
             turnout: Spon(latest.turnout.to()),
             quorum: Spon(latest.quorum.to()),
             locked: Spon(self.ballots().await?.iter().map(|(_, ballot)| ballot.locked.to::<u128>()).sum()),
@@ -150,6 +156,13 @@ impl Economy {
 
     fn council_at(&self) -> Result<Address> {
         part(self.chain().book.council, "council")
+    }
+
+    /// The votes that a seat needs, or `None` if the market's council has no minimum.
+    async fn seat_minimum(&self, election: U256) -> Result<Option<Spon>> {
+        let calls = vec![ICouncil::seatMinimumCall { election }];
+        let minimum = self.optional_views(self.council_at()?, calls).await?.pop().flatten();
+        Ok(minimum.map(Spon::from))
     }
 
     /// Reads the tallies of the nominees, and then those of the others whom the pre-election has chosen.

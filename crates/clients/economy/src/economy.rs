@@ -1,11 +1,14 @@
 //! What all operations share.
 
+use alloy::eips::BlockId;
 use alloy::primitives::aliases::U96;
 use alloy::primitives::{Address, U256};
+use alloy::sol_types::SolCall;
+use iono_bindings::view_many;
 use iono_client::chain::Chain;
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result, allowance};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result, allowance};
 use iono_primitives::money::parse_decimal;
 use serde::Serialize;
 
@@ -79,6 +82,17 @@ impl Economy {
     pub(crate) async fn block_time(&self) -> Result<u64> {
         let (_, time) = self.chain().head().await?;
         Ok(time)
+    }
+
+    /// Calls a view function that the contract may lack. Each result is then `None`.
+    pub(crate) async fn optional_views<C: SolCall>(
+        &self,
+        at: Address,
+        calls: Vec<C>,
+    ) -> Result<Vec<Option<C::Return>>> {
+        view_many(&self.chain().rpc, at, &calls, BlockId::latest())
+            .await
+            .or_fail(ErrorKind::Rpc, "cannot read the contracts")
     }
 
     /// Sends a step whose contract takes this amount of the account's tokens.

@@ -1,7 +1,11 @@
 //! Motions in words. They are decoded from what will be carried out, since evidence can say anything.
 
+#[cfg(test)]
+mod tests;
+
 use alloy::primitives::{Address, U256};
 use iono_bindings::Case;
+use iono_bindings::IHeldDeposits::heldDepositOfReturn;
 use iono_bindings::enums::{case_kind, motion_state};
 use iono_client::spon::Spon;
 use iono_client::time::format_span;
@@ -41,6 +45,22 @@ pub(crate) fn effect(power: Power, case: &Case) -> String {
             to_name(*detail)
         ),
     }
+}
+
+/// What has become of the filer's deposit, or `None` if none was held or the filer has collected it.
+pub(crate) fn held_deposit(deposit: &heldDepositOfReturn, now: u64) -> Option<String> {
+    if deposit.tokens.is_zero() {
+        return None;
+    }
+    let tokens = Spon::from(deposit.tokens);
+    let until: u64 = deposit.until.saturating_to();
+    Some(if deposit.isLost {
+        format!("governance has undone it, and the filer has lost {tokens} SPON")
+    } else if now < until {
+        format!("the filer's {tokens} SPON are held for {}", format_span(until - now))
+    } else {
+        format!("the filer can collect {tokens} SPON by closing it again")
+    })
 }
 
 /// The state's name, and where the motion is in words.

@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::enums::motion_state;
-use iono_bindings::{IAppMining, ICases, ICommittees};
+use iono_bindings::{IAppMining, ICases, ICommittees, IHeldDeposits};
 use iono_client::chain::CallContext as _;
 use iono_client::governance::one_line;
 use iono_client::spon::Spon;
@@ -51,7 +51,7 @@ pub struct Motion {
     pub total: Spon,
     /// What was slashed or paid.
     pub result: Spon,
-    /// What the account can collect as a voter.
+    /// What the account can collect: its fee as a voter, and as the filer a held deposit that is due.
     pub fee: Spon,
     /// The functions with votes in a round of app mining.
     pub apps: Vec<App>,
@@ -119,7 +119,7 @@ impl Economy {
         Ok(Sent { result: self.motion(number).await?, transactions })
     }
 
-    /// Closes a motion unless it is closed, and pays what is due: the account's fee as a voter, and the functions of a round.
+    /// Closes a motion unless it is closed, and pays what is due: the account's fee or deposit, and the functions of a round.
     /// `also` is a function that the round does not list.
     pub async fn close(&self, number: u64, also: Option<B256>) -> Result<Sent<Motion>> {
         let mut known = self.motion(number).await?;
@@ -142,7 +142,7 @@ impl Economy {
         let mut steps = Vec::new();
         if known.fee.0 != 0 {
             let call = ICases::collectCall { motion, voter: sender.address() };
-            steps.push(Step::new("collect_fee", "collect the fee", at, &call));
+            steps.push(Step::new("collect_fee", "collect what is due", at, &call));
         }
         for id in functions_to_pay(&known.apps, also) {
             let call = IAppMining::payCall { round: motion, id };
@@ -181,6 +181,7 @@ impl Economy {
             if power == Power::AppMining {
                 self.add_rounds(at, of_power).await?;
             } else {
+                self.add_held_deposits(at, &mut of_power, now).await?;
                 self.add_cases(power, voter, of_power).await?;
             }
         }
@@ -202,6 +203,19 @@ impl Economy {
             motion.evidence = Some(one_line(&case.evidence));
             motion.result = Spon(case.result.to());
             motion.fee = fee.into();
+        }
+        Ok(())
+    }
+
+    /// Adds to each status what has become of a held deposit. The funds and older markets hold none.
+    async fn add_held_deposits(&self, at: Address, motions: &mut [&mut Motion], now: u64) -> Result<()> {
+        let ids = motions.iter().map(|motion| U256::from(motion.motion));
+        let calls = ids.map(|motion| IHeldDeposits::heldDepositOfCall { motion }).collect();
+        let deposits = self.optional_views(at, calls).await?;
+        for (motion, deposit) in motions.iter_mut().zip(deposits) {
+            if let Some(text) = deposit.and_then(|deposit| motion_text::held_deposit(&deposit, now)) {
+                motion.status = format!("{}; {text}", motion.status);
+            }
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use alloy::primitives::{Address, U256, keccak256};
 use alloy::sol_types::{SolCall as _, SolInterface as _};
 use iono_bindings::ICommittees::ICommitteesCalls as Committees;
+use iono_bindings::IComplaints::eraseMarksCall;
 use iono_bindings::ICouncil::ICouncilCalls as Council;
 use iono_bindings::IPool::IPoolCalls as Pool;
 use iono_bindings::ISwapReserve::ISwapReserveCalls as Reserve;
@@ -17,6 +18,7 @@ use crate::token::Tokens;
 
 /// The timelock's roles that the council needs, each with what it allows. A role is the hash of its name.
 pub const COUNCIL_ROLES: [(&str, &str); 2] = [("PROPOSER_ROLE", "schedule"), ("EXECUTOR_ROLE", "execute")];
+const DEPOSITS_LOST: &str = "insurance gets any deposits that are held for it";
 const STEPS: [&str; 4] = ["selection", "approval", "testing", "adoption, which makes the calls"];
 
 /// Who gets which part of a call fee (SS-8).
@@ -104,6 +106,7 @@ pub(super) fn describe(book: &AddressBook, tokens: &Tokens, name: &str, data: &[
         "complaints" | "functionFlags" | "insuranceFund" | "supportFund" | "appMining" => power(name, data)?,
         "council" => match Council::abi_decode(data).ok()? {
             Council::setNominator(c) => format!("let {} nominate {} for the council", c.nominator, c.names),
+            Council::dissolve(_) => "dissolve the council, end its motions, and allow an election".to_owned(),
             Council::cancel(c) => format!("cancel motion {} of the council", c.motion),
             _ => return None,
         },
@@ -130,7 +133,10 @@ fn power(name: &str, data: &[u8]) -> Option<String> {
         return Some(format!("ask for a deposit of {} SPON for a case of {name}", Spon(call.tokens.to())));
     }
     if let Ok(call) = IFunctionFlags::liftCall::abi_decode(data) {
-        return Some(format!("lift the flag of function {}", call.id));
+        return Some(format!("lift the flag of function {}; {DEPOSITS_LOST}", call.id));
+    }
+    if let Ok(call) = eraseMarksCall::abi_decode(data) {
+        return Some(format!("erase the committee's marks on provider {}; {DEPOSITS_LOST}", call.provider));
     }
     Some(match Pool::abi_decode(data).ok()? {
         Pool::setLimit(c) => {
