@@ -67,7 +67,7 @@ interface IEraManager {
         address stakeRewards;
         address licenseRewards;
         address penalties;
-        address foundation;
+        address escrow; // names the foundation
     }
 
     /// @param funds wei for liveness, bonuses and licenses; the last includes the reporters' shares of penalties
@@ -133,4 +133,6 @@ interface IEraManager {
     function reporterShares() external view returns (uint256);
     function providerProgress(uint256 provider) external view returns (TierProgress memory);
     function licenseProgress(uint256 license) external view returns (TierProgress memory);
+    /// @notice Tells clients that tiers ask for no rating of a provider that has none. Older markets lack the function.
+    function exemptsUnrated() external pure returns (bool);
 }

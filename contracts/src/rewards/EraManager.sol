@@ -108,6 +108,11 @@ contract EraManager is IEventBlocks, EraBudgets {
         return EventBlocks.page(_eventBlocks, subject, from);
     }
 
+    /// @inheritdoc IEraManager
+    function exemptsUnrated() external pure returns (bool) {
+        return true;
+    }
+
     function _addEventBlock(uint256 era) internal override {
         EventBlocks.add(_eventBlocks, era);
     }
@@ -136,9 +141,10 @@ contract EraManager is IEventBlocks, EraBudgets {
 
     /// @dev Moves only into a tier whose stake the provider has, so that it can still bid.
     function _updateTrustTier(EraRules memory rules, ProviderEra calldata r) private returns (uint256 tier) {
-        tier = REGISTRY.profile(r.provider).trustTier();
+        Profile profile = REGISTRY.profile(r.provider);
+        tier = profile.trustTier();
         TierProgress storage p = _providers[r.provider];
-        _count(p, tier, tier > 1 && rules.meets(r, tier - 1), tier < WORST_TRUST_TIER && !rules.meets(r, tier));
+        _countProvider(rules, r, tier, profile.rating() == 0);
         uint256 next = p.above >= rules.streaks[PROVIDER_PROMOTION]
             ? tier - 1
             : p.below >= rules.streaks[PROVIDER_DEMOTION] ? tier + 1 : tier;
@@ -146,6 +152,12 @@ contract EraManager is IEventBlocks, EraBudgets {
         (, uint256 stake) = STAKING.stakeOf(r.provider);
         if (stake < STAKING.tierStake(next)) return tier;
         return _move(p, next, address(REGISTRY), abi.encodeCall(IProviderRegistry.setTrustTier, (r.provider, next)));
+    }
+
+    function _countProvider(EraRules memory rules, ProviderEra calldata r, uint256 tier, bool isUnrated) private {
+        bool isAbove = tier > 1 && rules.meets(r, tier - 1, isUnrated);
+        bool isBelow = tier < WORST_TRUST_TIER && !rules.meets(r, tier, isUnrated);
+        _count(_providers[r.provider], tier, isAbove, isBelow);
     }
 
     function _updateLicenseTier(EraRules memory rules, LicenseEra calldata r) private returns (uint256 tier) {

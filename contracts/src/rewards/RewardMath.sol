@@ -21,6 +21,8 @@ library RewardMath {
     uint256 private constant SOC2_BIT = 11;
     uint256 private constant HIPAA_BIT = 12;
     uint256 private constant GDPR_BIT = 13;
+    /// The rating that Slark nodes of all releases record for a provider without any.
+    uint256 private constant UNRATED = 300;
 
     /// @notice Liveness reward of an hour. It is linear in capacity and stake, so splitting a machine gains nothing.
     function hourly(EraRules memory rules, ProviderEra calldata r) internal pure returns (uint256) {
@@ -48,11 +50,16 @@ library RewardMath {
     }
 
     /// @notice Whether the era meets all that a trust tier asks for, but for the stake.
-    function meets(EraRules memory rules, ProviderEra calldata r, uint256 tier) internal pure returns (bool) {
+    /// @param isUnrated whether the registry has no rating, which a record cannot tell from three stars
+    function meets(EraRules memory rules, ProviderEra calldata r, uint256 tier, bool isUnrated)
+        internal
+        pure
+        returns (bool)
+    {
         uint256 i = tier - 1;
         if (tier == 1 && _standards(r.attributes) == 0) return false;
         return r.uptime > rules.uptime[i] && r.completion > rules.completion[i] && r.responseMs < rules.responseMs[i]
-            && r.rating > rules.rating[i];
+            && (r.rating > rules.rating[i] || (isUnrated && r.rating == UNRATED));
     }
 
     function _attributeMultiplier(EraRules memory rules, uint256 attributes) private pure returns (uint256 sum) {

@@ -143,7 +143,7 @@ contract RatingsTest is Test {
         ratings.rate(102, 5);
     }
 
-    /// The two slots give the same result as the last ten entries of a list of all ratings.
+    /// Ratings of equal weight give the same result as the last ten entries of a list of all ratings.
     /// forge-config: default.fuzz.runs = 64
     function testFuzz_SP9_averageOfTheLastTen(uint8[25] memory stars) public {
         for (uint256 i; i < stars.length; ++i) {
@@ -162,6 +162,45 @@ contract RatingsTest is Test {
             assertEq(average, sum * 100 / count);
             assertEq(of_, count);
         }
+    }
+
+    function test_SP9_aRatingWeighsWhatItsLeasePaid() public {
+        _rateWith(5, 90);
+        assertEq(_rateWith(1, 10), 460);
+        assertEq(ratings.praiseOf(PROVIDER), 92);
+    }
+
+    function test_SP9_tenCheapRatingsDoNotReplaceTenDearOnes() public {
+        uint256 average;
+        for (uint256 i; i < 20; ++i) {
+            average = i < 10 ? _rateWith(5, 10_000) : _rateWith(0, 100);
+        }
+        assertEq(average, 495);
+        // As much money as the old ratings have paid does replace them.
+        assertEq(_rateWith(0, 99_100), 0);
+    }
+
+    /// forge-config: default.fuzz.runs = 32
+    function testFuzz_SP9_aRatingDisplacesNoMoreThanItPaid(uint16[25] memory seeds) public {
+        for (uint256 i; i < seeds.length; ++i) {
+            uint256 cents = 10 * (1 + uint256(seeds[i]) / 6);
+            uint256 praise = ratings.praiseOf(PROVIDER);
+            assertLe(_rateWith(seeds[i] % 6, cents), 500);
+            assertApproxEqAbs(ratings.praiseOf(PROVIDER), praise, cents);
+        }
+    }
+
+    function test_aFreeLeaseIsRatedWhereThereIsNoMinimum() public {
+        ratings = Ratings(Built.make("Ratings", abi.encode(peers, peers, peers, registry, 0, 0)));
+        assertEq(_rateWith(4, 0), 400);
+    }
+
+    /// @dev Rates a new lease that has paid `cents`.
+    function _rateWith(uint256 stars, uint256 cents) private returns (uint256 average) {
+        history.push(stars);
+        vm.prank(_lease(history.length, cents * 6 minutes));
+        ratings.rate(history.length, stars);
+        (average,) = ratings.averageOf(PROVIDER);
     }
 
     /// @dev An active lease with its own wallet and tenant, which has paid for `secs`.

@@ -54,6 +54,22 @@ contract PaperTablesTest is EraBase {
         }
     }
 
+    function test_SP6_anUnratedNewcomerRisesAndEarns() public {
+        assertTrue(eras.exemptsUnrated());
+        _setTier(7);
+        ProviderEra memory r = _perfect();
+        r.rating = 300;
+        _runEras(r, 3);
+        assertEq(_tier(), 6);
+        assertEq(_runEra(r), ERA_REWARD);
+        assertEq(eras.providerProgress(1).below, 0);
+
+        // Three real stars give the same record, and are too few.
+        registry.setRating(1, 301);
+        _runEras(r, 5);
+        assertEq(_tier(), 7);
+    }
+
     function test_SP6_tier1NeedsAnAudit() public {
         _setTier(2);
         ProviderEra memory r = _perfect();
