@@ -307,6 +307,7 @@ pub(crate) enum Command {
     #[command(alias = "rm")]
     Close(lease::Close),
     Rate(lease::Rate),
+    Mark(lease::Mark),
     #[command(subcommand)]
     Delegate(lease::Delegate),
     Revoke(lease::Revoke),

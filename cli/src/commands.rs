@@ -116,6 +116,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Extend(args) => lifecycle::extend(context, &args).await,
         Command::Close(args) => lifecycle::close(context, &args).await,
         Command::Rate(args) => lifecycle::rate(context, &args).await,
+        Command::Mark(args) => lifecycle::mark(context, &args).await,
         Command::Delegate(args) => delegate::run(context, args).await,
         Command::Revoke(args) => delegate::revoke(context, &args).await,
         Command::Provider(args) => provider::run(context, args).await,

@@ -18,7 +18,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await portal.connect();
   await portal.open("Rewards");
   await page.getByRole("cell", { name: "0.311", exact: true }).waitFor();
-  await page.getByText("It lacks a rating by tenants above 4.2").waitFor();
+  await page.getByText("to tier 2: 2 of 3 eras in a row").waitFor();
   await portal.inspect("rewards");
   await portal.click("Restake each era");
   await portal.finish("set auto claim");

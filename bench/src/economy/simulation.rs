@@ -140,7 +140,9 @@ impl<'a> Economy<'a> {
         let reporters = math::reporter_share(rules, slashed);
         self.budget.reporter_shares += reporters;
         self.left += (reward - restaked) + (lost - reporters);
-        pool.progress.count(rules, record, |tier| stake - slashed >= tier_stakes[usize::from(tier) - 1]);
+        let is_unrated = false;
+        pool.progress
+            .count(rules, record, is_unrated, |tier| stake - slashed >= tier_stakes[usize::from(tier) - 1]);
 
         let gain = shared as f64 - slashed as f64;
         pool.last_return = gain / stake as f64;

@@ -9,7 +9,7 @@ const GROUPS: [(&str, &str); 9] = [
     (
         "Rent",
         "market quote manifest deploy ps status logs events stats accesses shell ssh port-forward network cp check \
-         restart update extend close rate delegate revoke bids send-manifest resolve cancel",
+         restart update extend close rate mark delegate revoke bids send-manifest resolve cancel",
     ),
     ("Run", "run jobs template"),
     ("Store", "storage"),

@@ -150,6 +150,9 @@ pub(crate) struct Terms {
     /// Only providers whose hardware Slark operators have checked
     #[arg(long)]
     pub(crate) verified: bool,
+    /// Only providers for which governance has attested all that is ordered
+    #[arg(long, conflicts_with_all = ["light_nodes", "resume"])]
+    pub(crate) attested: bool,
     /// Run on light nodes, whose owners can see what runs on them
     #[arg(long, requires = "max_rate")]
     pub(crate) light_nodes: bool,

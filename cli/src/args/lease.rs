@@ -41,6 +41,9 @@ pub(crate) struct Deploy {
     /// Only providers whose hardware Slark operators have checked may bid
     #[arg(long)]
     pub(crate) verified: bool,
+    /// Only providers for which governance has attested all that is ordered
+    #[arg(long, conflicts_with = "resume")]
+    pub(crate) attested: bool,
     /// Refuse a manifest with warnings
     #[arg(long)]
     pub(crate) strict: bool,
@@ -261,7 +264,7 @@ pub(crate) struct Close {
 
 /// Rate a lease's provider with 0 to 5 stars
 ///
-/// Counts for leases that were billed for at least an hour.
+/// Counts for leases that were billed for at least an hour, and weighs what the lease has paid.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono rate 12 5")]
 pub(crate) struct Rate {
@@ -270,6 +273,18 @@ pub(crate) struct Rate {
     /// 0 to 5
     #[arg(value_parser = clap::value_parser!(u8).range(0..=5))]
     pub(crate) stars: u8,
+}
+
+/// Say that a provider ended a lease for a false reason
+///
+/// For leases that it closed as completed or as your fault, or in which it ran nothing until they ended. For 30 to 60
+/// days your orders leave the provider out, and so do some of other tenants. The mark is public,
+/// moves no money, and cannot be taken back.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  iono mark 12")]
+pub(crate) struct Mark {
+    /// The lease
+    pub(crate) lease: u64,
 }
 
 /// Let others reach an escrow account's leases; they cannot touch money

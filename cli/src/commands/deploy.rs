@@ -62,6 +62,7 @@ async fn deploy(client: &Client, args: &Deploy) -> Result<Report> {
         timeout: args.timeout.unwrap_or_else(|| OrderOptions::default().timeout + manifest.ready_within()),
         ..OrderOptions::default()
     };
+    let client = if args.attested { &client.attested_only() } else { client };
     let deployed = client.place_order(&manifest, &options).await?.wait().await?;
     Ok(Report::new(&deployed, describe(&deployed)))
 }

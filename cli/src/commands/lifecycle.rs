@@ -1,9 +1,10 @@
-//! `iono resolve` and `cancel` for orders; `extend`, `close`, `rate` and `restart` for leases.
+//! `iono resolve` and `cancel` for orders; `extend`, `close`, `rate`, `mark` and `restart` for leases.
 
+use iono_client::false_ends::format_cents;
 use iono_client::{Result, time};
 
 use super::text::of_which_match_fee;
-use crate::args::lease::{Cancel, Close, Extend, Rate, Resolve, Restart};
+use crate::args::lease::{Cancel, Close, Extend, Mark, Rate, Resolve, Restart};
 use crate::context::Context;
 use crate::output::Report;
 
@@ -57,6 +58,18 @@ pub(crate) async fn rate(context: &Context, args: &Rate) -> Result<Report> {
         rated.provider, rated.stars, rated.average
     );
     Ok(Report::new(&rated, text))
+}
+
+pub(crate) async fn mark(context: &Context, args: &Mark) -> Result<Report> {
+    let marked = context.client().await?.lease(args.lease).mark_false_end().await?;
+    let text = format!(
+        "marked the end of lease {} as false, with a weight of {}\nyour orders leave provider {} out until {}",
+        marked.lease,
+        format_cents(marked.weight_cents),
+        marked.provider,
+        time::format_timestamp(marked.expires_at.saturating_mul(1_000))
+    );
+    Ok(Report::new(&marked, text))
 }
 
 pub(crate) async fn restart(context: &Context, args: &Restart) -> Result<Report> {

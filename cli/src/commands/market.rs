@@ -3,19 +3,30 @@
 use std::collections::BTreeMap;
 
 use iono_client::Result;
+use iono_client::false_ends::FalseEnds;
 use iono_client::market::{Listing, MarketQuery, PriceRange, format_dollars};
 use iono_client::measurements::GpuCheck;
 use iono_client::offers::ListPrices;
 use iono_client::providers::format_rating;
+use serde::Serialize;
 
 use crate::args::market::Market;
 use crate::context::Context;
 use crate::output::{Report, table};
 
+#[derive(Serialize)]
+struct MarketWithMarks {
+    #[serde(flatten)]
+    market: iono_client::market::Market,
+    false_ends: BTreeMap<u32, FalseEnds>,
+}
+
 pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
     let query =
         MarketQuery { gpu: args.gpu, region: args.region, blocks: args.blocks, timeout: args.timeout };
-    let market = context.client().await?.market(&query).await?;
+    let client = context.client().await?;
+    let market = client.market(&query).await?;
+    let false_ends = FalseEnds::all(client.chain()).await?;
     for Listing { registered, offer_error, .. } in &market.providers {
         if let Some(why) = offer_error {
             context.output.note(&format!("provider {} does not say its prices: {why}", registered.provider));
@@ -35,10 +46,11 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
             .map(|gpus| vec![gpus.model.clone(), gpus.region.clone(), gpus.free.to_string()]);
         text.push(table(&["GPU", "REGION", "FREE"], rows));
     }
+    text.extend(marks_table(&market.providers, &false_ends));
     text.extend(speeds_table(&market.providers));
     text.extend(hosting_table(&market.providers));
     text.push(prices_table(&market.prices, args.blocks));
-    Ok(Report::new(&market, text.join("\n\n")))
+    Ok(Report::new(&MarketWithMarks { market, false_ends }, text.join("\n\n")))
 }
 
 fn providers_table(listings: &[Listing]) -> String {
@@ -71,6 +83,13 @@ fn providers_table(listings: &[Listing]) -> String {
         "$/GPU",
     ];
     table(&head, rows)
+}
+
+/// `None` when no listed provider is marked.
+fn marks_table(listings: &[Listing], marks: &BTreeMap<u32, FalseEnds>) -> Option<String> {
+    let ids = listings.iter().map(|listing| listing.registered.provider);
+    let rows: Vec<_> = ids.filter_map(|id| Some(vec![id.to_string(), marks.get(&id)?.describe()])).collect();
+    (!rows.is_empty()).then(|| table(&["PROVIDER", "FALSE ENDS"], rows))
 }
 
 /// `None` when no provider has a registered or measured speed.

@@ -10,13 +10,17 @@ use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
 
 pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result<Report> {
-    let status = context.client().await?.lease(args.lease).status().await?;
+    let handle = context.client().await?.lease(args.lease);
+    let status = handle.status().await?;
     let verbose = context.output.verbose;
     let text = match &status {
         Status::Order(order) => format_order(order, verbose),
         Status::Lease(lease) => {
             for warning in lease.warnings() {
                 context.output.warn(&warning);
+            }
+            if lease.close_reason.is_some() {
+                handle.suggest_mark().await;
             }
             format_lease(lease, verbose) + &format_services(lease)
         }

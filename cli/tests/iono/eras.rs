@@ -51,8 +51,9 @@ async fn stakers_see_and_claim_what_they_earned() {
         (&tier["latest"]["liveness"], &tier["next_era"]["reward"]),
         (&json!("0.864"), &json!("0.864"))
     );
-    assert_eq!(tier["promotion"]["missing"], json!(["a rating by tenants above 4.2 (it counts as 3)"]));
-    assert_eq!(tier["demotion"]["eras"], 2);
+    assert_eq!(tier["promotion"]["missing"], json!([]), "a provider without ratings needs none");
+    assert_eq!(tier["promotion"]["eras"], 2);
+    assert!(tier["demotion"].is_null(), "{tier}");
     assert!(ann.run(&["tier", "1"]).stdout.contains("16 units are proven, the stake covers 10"));
     assert_eq!(ann.json(&["rewards", "eras"])["closed"][0]["minted"], "1728.864");
 
@@ -86,6 +87,9 @@ async fn stakers_see_and_claim_what_they_earned() {
 
     owner.json(&["provider", "step-down", "1", "7"]);
     assert_eq!(ann.json(&["tier", "1"])["next_era"]["reward"], "0");
+    short_era(&quorum).await;
+    let refused = ann.run(&["rewards", "classes", "1", "--enter"]);
+    assert!(refused.stderr.contains("that meets a trust tier"), "{}", refused.stderr);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,11 +98,6 @@ async fn a_provider_that_meets_its_tier_is_paid_by_the_distributor() {
     let ((ann, quorum), admin) = (after_an_era(&devnet).await, Person::admin(&devnet));
     let distributor = devnet.book.class_rewards.unwrap().to_string();
     admin.json(&["send", "9000", "--to", &distributor, "--token", "SPON"]);
-    let refused = ann.run(&["rewards", "classes", "1", "--enter"]);
-    assert!(refused.stderr.contains("that meets a trust tier"), "{}", refused.stderr);
-
-    // A provider without ratings meets no tier, unless the rules ask for none.
-    admin.json(&["admin", "rules", "set", "rating=0,0,0,0,0,0,0"]);
     quorum.end_era().await.unwrap();
     short_era(&quorum).await;
     let entered = ann.json(&["rewards", "classes", "1", "--enter"]);

@@ -17,7 +17,7 @@ const NEW_DRIVER: &[&str] = &["platform:arch=amd64,gpu=l40s-48gi,driver=570.1,cu
 const NO_GPU: &str = "cpu: {units: 1}";
 
 /// Starts a registry that wants a token and redirects to its blobs, as Docker Hub does. Returns its image's name.
-async fn start_registry() -> String {
+pub(crate) async fn start_registry() -> String {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let image = format!("{}/app", listener.local_addr().unwrap());
     let routes = axum::Router::new()

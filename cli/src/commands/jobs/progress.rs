@@ -58,7 +58,7 @@ impl JobProgress {
             (Event::ManifestWarning { .. }, _) => false,
             // In an array, the spinner shows the bar instead.
             (_, Level::Waiting) => !self.is_array,
-            (Event::OnLightNode { .. }, _) | (_, Level::Warning) => true,
+            (Event::OnLightNode { .. } | Event::EndCanBeMarked { .. }, _) | (_, Level::Warning) => true,
             // An array deposits for many leases, and once is enough to hear of it.
             (Event::LargeDeposit { .. }, _) => !self.has_told_of_deposit.swap(true, Relaxed),
             (Event::ProvidersLeftOut { .. }, _) => !self.has_told_of_left_out.swap(true, Relaxed),

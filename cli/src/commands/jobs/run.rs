@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::FutureExt as _;
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorKind, Result};
 use iono_jobs::{Array, JobPath, JobSpec, RunMode, Service, Size, Template, Terminal, Terms, Workload};
 
 use super::follow::follow;
@@ -43,7 +43,7 @@ async fn run_job(context: &Context, mut spec: JobSpec, args: &Run) -> Result<Rep
         spec.detach(&client, args.terms.duration).await?;
     }
     let mode = if args.detach { RunMode::Detach } else { RunMode::Finish };
-    let job = context.home.jobs().create(&client, spec).await?;
+    let job = context.home.jobs().create(&with_terms(&client, args), spec).await?;
     let report = follow(context, &client, &job, progress.options(mode, terminal, None)).await;
     if report.is_err() && job.summary().leases.is_empty() {
         // Nothing was ordered, so there is nothing to resume.
@@ -69,7 +69,7 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
     service.terms = terms(args, service.terms.duration);
     let client = context.client().await?;
     let started = async {
-        let started = service.start(client).await?;
+        let started = service.start(&with_terms(client, args)).await?;
         let is_unencrypted = started.url.as_ref().is_some_and(|url| url.starts_with("http:"));
         if started.secret.is_some() && is_unencrypted {
             context.output.warn("the provider has no certificate, so others can read the secret at this URL: forward the port");
@@ -85,6 +85,11 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
         Ok(Report::new(&started, format_pairs(&pairs)))
     };
     deploy::unless_interrupted(context, client, started).await
+}
+
+/// The client that orders by those options which [`Terms`] does not hold.
+fn with_terms(client: &Client, args: &Run) -> Client {
+    if args.terms.attested { client.attested_only() } else { client.clone() }
 }
 
 /// Gives this terminal to the command of an interactive job.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use alloy::primitives::Address;
 use iono_client::chain::Chain;
 use iono_client::cpu_speeds::CpuSpeed;
+use iono_client::false_ends::FalseEnds;
 use iono_client::measurements::{GpuCheck, Measurements};
 use iono_client::offers::{self, ListPrices, OfferSummary, ProviderOffer};
 use iono_client::providers::{Provider, ProviderSummary, format_rating};
@@ -12,6 +13,7 @@ use iono_client::{Amount, Result};
 use iono_identity::Pin;
 use iono_operators::challenges::{self, ProviderChallenges};
 use iono_operators::providers::{self, Holdings};
+use iono_primitives::Attributes;
 use serde::Serialize;
 
 use crate::context::Context;
@@ -49,6 +51,8 @@ struct ProviderDetails<'a> {
     challenges: Option<&'a ProviderChallenges>,
     #[serde(flatten)]
     speeds: &'a Speeds,
+    attested: Option<Attributes>,
+    false_ends: Option<FalseEnds>,
     owner: Address,
     account: Address,
     payout: Address,
@@ -99,6 +103,8 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
         summary: provider.summary(),
         challenges: challenges.as_ref(),
         speeds: &speeds,
+        attested: provider.attested(&chain).await?,
+        false_ends: FalseEnds::of(&chain, id).await?,
         owner: holdings.owner,
         account: holdings.account,
         payout: holdings.payout,
@@ -110,6 +116,8 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
         offer_error: offer.as_ref().and_then(|offer| offer.as_ref().err()),
     };
     let mut pairs = facts(&provider, &holdings, &pins);
+    pairs.extend(result.attested.as_ref().map(|tiers| ("attested", tiers.to_string())));
+    pairs.extend(result.false_ends.map(|marks| ("false ends", marks.describe())));
     pairs.extend(challenges.iter().flat_map(super::challenges::pairs));
     pairs.extend(speeds.pairs());
     if let Some(Ok(offer)) = &offer {

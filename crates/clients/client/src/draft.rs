@@ -45,6 +45,15 @@ pub enum ProviderFilter {
 }
 
 impl ProviderFilter {
+    /// Whether it lets a provider bid.
+    pub(crate) fn admits(&self, provider: u32) -> bool {
+        match self {
+            Self::Anyone => true,
+            Self::Allowed(ids) => ids.contains(&provider),
+            Self::Denied(ids) => !ids.contains(&provider),
+        }
+    }
+
     /// Allows the providers that a manifest names by number or address; anyone if it names none.
     pub(crate) async fn from_names(chain: &Chain, names: &[String]) -> Result<Self> {
         let mut ids = Vec::new();

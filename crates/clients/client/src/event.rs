@@ -37,8 +37,12 @@ pub enum Event {
     PriceConverted { from: HourlyRate, to: HourlyRate },
     /// Nobody could bid for the quoted manifest.
     NoEligibleProvider,
-    /// Providers whose processors or drivers do not fit an image may not bid.
+    /// Providers may not bid, because of their platform, their GPU check, their attestation or their marks.
     ProvidersLeftOut { reasons: Vec<String> },
+    /// The RPC does not give the checks of GPUs, so they keep no provider from bidding.
+    GpuChecksUnreadable { error: Error },
+    /// A lease has ended for a reason that only its provider has stated.
+    EndCanBeMarked { lease: u64, provider: u32 },
     /// An image's registry does not tell what the image needs, so it keeps no provider from bidding.
     ImageNotInspected { image: String, reason: String },
     /// Providers are asked for their price lists.
@@ -194,6 +198,7 @@ impl Event {
             | Self::Ready { .. } => Level::Done,
             Self::ManifestWarning { .. }
             | Self::NoEligibleProvider
+            | Self::GpuChecksUnreadable { .. }
             | Self::ServiceBlocked { .. }
             | Self::Reorganised { .. }
             | Self::ResumeFailed { .. }
@@ -229,6 +234,14 @@ impl fmt::Display for Event {
                 to.symbol
             ),
             Self::NoEligibleProvider => write!(f, "no registered provider can take this order now"),
+            Self::GpuChecksUnreadable { error } => {
+                write!(f, "cannot read the checks of GPUs, so cards that were found wrong may bid: {error}")
+            }
+            Self::EndCanBeMarked { lease, provider } => write!(
+                f,
+                "provider {provider} has ended lease {lease}; if its reason is false, `iono mark {lease}` keeps it out of \
+                 your orders and tells other tenants"
+            ),
             Self::ProvidersLeftOut { reasons } => f.write_str(&reasons.join("\n")),
             Self::ImageNotInspected { image, reason } => {
                 write!(f, "cannot tell what {image} runs on: {reason}")

@@ -46,7 +46,7 @@ struct ServiceNeeds {
 /// Why a machine cannot run a manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Misfit {
-    /// `architecture` or `cuda`.
+    /// The name under which a quote counts it, such as `architecture` or `cuda`.
     pub(crate) dimension: &'static str,
     pub(crate) reason: String,
 }
@@ -156,7 +156,7 @@ impl ServiceNeeds {
     }
 }
 
-/// The providers whose machines do not fit, by id.
+/// The providers that do not fit an order, by id.
 #[derive(Debug, Default)]
 pub(crate) struct LeftOut(pub(crate) BTreeMap<u32, Misfit>);
 
@@ -179,7 +179,7 @@ impl LeftOut {
             .hint("nothing was sent; use an image that is built for their processors and drivers")
     }
 
-    fn reasons(&self) -> Vec<String> {
+    pub(crate) fn reasons(&self) -> Vec<String> {
         let shown = self.0.iter().take(MAX_REASONS);
         let mut reasons: Vec<String> =
             shown.map(|(id, misfit)| format!("provider {id} is left out: {}", misfit.reason)).collect();

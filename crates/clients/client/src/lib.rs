@@ -19,6 +19,7 @@ pub mod earnings;
 pub mod eras;
 mod error;
 mod event;
+pub mod false_ends;
 #[doc(hidden)]
 pub mod files;
 #[cfg(test)]
@@ -44,6 +45,7 @@ mod probe;
 pub mod providers;
 mod remote;
 pub mod rewards;
+mod screening;
 pub mod seizures;
 pub mod size;
 pub mod slark;

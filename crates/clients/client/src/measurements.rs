@@ -116,6 +116,20 @@ impl Measurements {
         Some(GpuCheck { result: latest.outcome, age_seconds, speed })
     }
 
+    /// The providers whose cards were found wrong, and have not been measured since. The model does not matter, since
+    /// an owner can register another one at any time.
+    pub(crate) fn wrong_gpus(&self) -> BTreeSet<u32> {
+        let mut wrong = BTreeSet::new();
+        for entry in self.reports.values().flat_map(|report| &report.gpus) {
+            match entry.outcome {
+                GpuOutcome::Wrong => _ = wrong.insert(entry.provider.0),
+                GpuOutcome::Measured => _ = wrong.remove(&entry.provider.0),
+                GpuOutcome::Unknown => {}
+            }
+        }
+        wrong
+    }
+
     /// Compares speeds that were measured now with the median of their model.
     pub fn compare(&self, model: GpuModel, cards: u8, speed: Speed) -> GpuSpeed {
         self.speed_of(model, VERSION, cards, speed)

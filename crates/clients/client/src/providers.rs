@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::IProviderRegistry::{accountOfCall, nextPinCall, ownerOfCall, profileCall, recordCall};
-use iono_bindings::{ProfileWord, ProviderRecord};
+use iono_bindings::{IRewardRules, ProfileWord, ProviderRecord};
 use iono_matching::eligibility::{self, MachineKind, Standing};
 use iono_primitives::{Attributes, GpuModel, Region, Resources};
 use serde::Serialize;
@@ -65,7 +65,7 @@ pub struct ProviderSummary {
     /// Its total capacity.
     #[ts(type = "unknown")]
     pub capacity: Option<Resources>,
-    /// Its attested tiers.
+    /// The tiers that its owner states.
     #[ts(type = "unknown")]
     pub tiers: Attributes,
 }
@@ -156,7 +156,14 @@ impl Provider {
         self.capacity.map_or(0, |capacity| capacity.gpus)
     }
 
-    /// Tiers that it claims and that were attested (SP-5).
+    /// The tiers that governance has attested (SP-5); `None` if the market has no attestations.
+    pub async fn attested(&self, chain: &Chain) -> Result<Option<Attributes>> {
+        let Some(rules) = chain.book.reward_rules else { return Ok(None) };
+        let packed = IRewardRules::new(rules, &chain.rpc).attested(U256::from(self.id)).call().await;
+        Ok(Some(Attributes::read(packed.or_call("cannot read the provider's attestation")?.into())))
+    }
+
+    /// The tiers that its owner states (SP-5).
     pub fn tiers(&self) -> Attributes {
         Attributes::read(self.profile.attributes)
     }

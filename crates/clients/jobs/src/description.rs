@@ -24,5 +24,8 @@ pub(crate) struct Description {
     pub(crate) decimals: u8,
     /// The tasks that another provider repeats.
     pub(crate) verified_tasks: BTreeSet<u32>,
+    /// Whether only attested providers may run it, also when another client resumes it.
+    #[serde(default)]
+    pub(crate) attested_only: bool,
     pub(crate) spec: JobSpec,
 }

@@ -24,6 +24,17 @@ pub(crate) enum Outcome {
     Unfetched(Error),
 }
 
+impl Outcome {
+    /// Whether the lease has not given the task's exit code or its outputs, as after a false end.
+    pub(crate) fn lacks_result(&self) -> bool {
+        match self {
+            Self::LeaseEnded(result) => result.error.is_some(),
+            Self::ProviderFailed(_) | Self::Unfetched(_) => true,
+            Self::LeaseUsable(_) | Self::Stopped | Self::Detached => false,
+        }
+    }
+}
+
 /// Whether a job closes a lease whose provider does not answer. It does so only if the task can be repeated or is one of
 /// many, and never in a run that only fetches.
 pub(crate) fn may_abandon_lease(spec: &JobSpec, mode: RunMode) -> bool {

@@ -54,7 +54,12 @@ pub(crate) async fn start(context: &Context, index: usize, options: OrderOptions
     // The upload may take longer than the time that is paid.
     let uploads = try_join_all((0..spec.replicas()).map(|rank| inputs::upload(&lease, spec, rank)));
     tokio::select! {
-        uploaded = uploads => drop(uploaded?),
+        uploaded = uploads => {
+            if let Err(error) = uploaded {
+                lease.suggest_mark().await;
+                return Err(error);
+            }
+        }
         () = payment::keep_paid(context, index) => {}
     }
     job.update_rental(index, |rental| rental.is_ready = true)

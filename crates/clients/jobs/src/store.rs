@@ -17,6 +17,8 @@ use crate::summary::Summary;
 use crate::{inputs, manifest, outputs};
 
 const VERSION: u32 = 1;
+/// The version of a job for attested providers. Earlier releases refuse it, since they would rent from anybody.
+const ATTESTED_VERSION: u32 = 2;
 const DESCRIPTION: &str = "job.json";
 const JOURNAL: &str = "journal.jsonl";
 /// How long the process that runs a job may take to close the leases.
@@ -52,7 +54,7 @@ impl JobStore {
         let token = client.pick_token(&tokens, spec.terms.token.as_deref())?;
         let book = &client.chain().book;
         let description = Description {
-            version: VERSION,
+            version: if client.is_attested_only() { ATTESTED_VERSION } else { VERSION },
             id,
             created: iono_time::unix_now(),
             chain_id: book.chain_id,
@@ -62,6 +64,7 @@ impl JobStore {
             symbol: token.symbol.clone(),
             decimals: token.decimals,
             verified_tasks: choose_verified_tasks(&spec),
+            attested_only: client.is_attested_only(),
             spec,
         };
         self.save(&folder, &description)
@@ -192,7 +195,7 @@ fn read_description(folder: &Path) -> Result<Description> {
     // The parser's message may quote a secret.
     let refused = |why: &str| Error::new(ErrorKind::Setup, format!("{} {why}", path.display()));
     let document: serde_json::Value = serde_json::from_slice(&bytes).map_err(|_| refused("is damaged"))?;
-    if document["version"].as_u64() > Some(VERSION.into()) {
+    if document["version"].as_u64() > Some(ATTESTED_VERSION.into()) {
         return Err(refused("is from a later version of iono"));
     }
     serde_json::from_value(document).map_err(|_| refused("is damaged"))
@@ -228,7 +231,7 @@ mod tests {
     #[test]
     fn other_files_are_named_and_not_quoted() {
         for (text, cause) in
-            [(r#"{"version":2}"#, "later version"), (r#"{"version":"secret"}"#, "damaged"), ("", "damaged")]
+            [(r#"{"version":3}"#, "later version"), (r#"{"version":"secret"}"#, "damaged"), ("", "damaged")]
         {
             let message = store(text).1.list().remove(0).unwrap_err().message;
             assert!(message.contains(cause) && !message.contains("secret"), "{message}");

@@ -68,6 +68,14 @@ impl Worker {
 
     /// Starts an attempt, or follows it if it runs already. An error ends the job.
     pub(crate) async fn run(&mut self, context: &Context, attempt: Attempt) -> Result<Outcome> {
+        let outcome = self.run_attempt(context, attempt).await?;
+        if outcome.lacks_result() {
+            self.lease.suggest_mark().await;
+        }
+        Ok(outcome)
+    }
+
+    async fn run_attempt(&mut self, context: &Context, attempt: Attempt) -> Result<Outcome> {
         let runs_once = context.spec().runs_once;
         let mut log = TaskLog::new(context, attempt);
         let mut result = TaskResult { task: attempt.task, provider: self.provider, ..TaskResult::default() };

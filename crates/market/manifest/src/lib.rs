@@ -42,7 +42,7 @@ pub use limits::{
     MAX_PORTS, MAX_READY_WITHIN, MAX_REPLICAS, MAX_SECRETS, MAX_SERVICES, MAX_STOP_GRACE, MAX_TEXT_BYTES,
     MAX_VOLUMES,
 };
-pub use parse::{parse, required_architecture};
+pub use parse::{parse, required_architecture, requires_attestation};
 pub use price::Price;
 pub use secret::Secret;
 #[allow(deprecated)]

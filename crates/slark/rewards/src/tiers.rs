@@ -51,18 +51,21 @@ pub fn rating(stored: u16) -> u16 {
     stored.checked_sub(1).unwrap_or(UNRATED)
 }
 
-/// All requirements of a tier but its stake.
+/// All requirements of a tier but its stake. They include no rating while the registry has none, which a record cannot
+/// tell from three stars.
 #[must_use]
-pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8) -> Vec<Requirement> {
+pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8, is_unrated: bool) -> Vec<Requirement> {
     let index = usize::from(tier.clamp(1, WORST) - 1);
     let all = [
         (Measure::Uptime, record.uptime, rules.uptime[index]),
         (Measure::Completion, record.completion, rules.completion[index]),
         (Measure::Response, record.responseMs, rules.responseMs[index]),
-        (Measure::Rating, record.rating, rules.rating[index]),
     ];
+    let is_exempt = is_unrated && record.rating == UNRATED;
+    let rating = (!is_exempt).then_some((Measure::Rating, record.rating, rules.rating[index]));
     let audit = (tier == 1).then_some((Measure::Audit, standards(record) as u16, 0));
     all.into_iter()
+        .chain(rating)
         .chain(audit)
         .map(|(measure, value, bound)| Requirement { measure, value, bound })
         .collect()
@@ -107,7 +110,13 @@ impl Progress {
     }
 
     /// Counts an era. A provider moves only into a tier that it has the stake for.
-    pub fn count(&mut self, rules: &EraRules, record: &ProviderEra, has_stake_for: impl Fn(u8) -> bool) {
+    pub fn count(
+        &mut self,
+        rules: &EraRules,
+        record: &ProviderEra,
+        is_unrated: bool,
+        has_stake_for: impl Fn(u8) -> bool,
+    ) {
         // The registry lowers a tier as soon as the stake falls short.
         if let Some(tier) =
             (self.tier..=WORST).find(|tier| has_stake_for(*tier)).filter(|tier| *tier != self.tier)
@@ -115,7 +124,7 @@ impl Progress {
             *self = Self::new(tier);
         }
         let tier = self.tier;
-        let meets = |tier| requirements(rules, record, tier).into_iter().all(Requirement::is_met);
+        let meets = |tier| requirements(rules, record, tier, is_unrated).into_iter().all(Requirement::is_met);
         self.above = if tier > 1 && meets(tier - 1) { self.above.saturating_add(1) } else { 0 };
         self.below = if tier < WORST && !meets(tier) { self.below.saturating_add(1) } else { 0 };
         let streaks = Streaks::of(rules);

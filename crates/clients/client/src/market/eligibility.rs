@@ -25,9 +25,9 @@ pub struct Eligibility {
 }
 
 impl Eligibility {
-    /// Counts eligible providers whose machines do not fit among the others.
-    pub(crate) fn leave_out(&mut self, left_out: &LeftOut, all: &[Provider]) {
-        for provider in all {
+    /// Counts eligible providers that are left out among the others.
+    pub(crate) fn leave_out(&mut self, left_out: &LeftOut, eligible: &[&Provider]) {
+        for provider in eligible {
             let Some(misfit) = left_out.0.get(&provider.id) else { continue };
             self.eligible -= 1;
             *self.lacking.entry(misfit.dimension).or_default() += 1;

@@ -9,6 +9,7 @@ use crate::draft::{MAX_LISTED_PROVIDERS, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
 use crate::offers::{self, Offers};
 use crate::providers::Provider;
+use crate::screening::Screening;
 
 /// For providers that did not answer in the usual time.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -18,6 +19,7 @@ pub(super) async fn filter_providers(
     chain: &Chain,
     deployment: &Deployment,
     provider_filter: ProviderFilter,
+    screening: &Screening,
 ) -> Result<ProviderFilter> {
     let wanted = deployment.endpoints.len();
     if wanted == 0 {
@@ -30,11 +32,8 @@ pub(super) async fn filter_providers(
         ));
     }
     let all = Provider::all(chain).await?;
-    let may_bid = |provider: &&Provider| match &provider_filter {
-        ProviderFilter::Anyone => true,
-        ProviderFilter::Allowed(ids) => ids.contains(&provider.id),
-        ProviderFilter::Denied(ids) => !ids.contains(&provider.id),
-    };
+    let may_bid =
+        |provider: &&Provider| provider_filter.admits(provider.id) && !screening.barred.contains(provider.id);
     let bidders: Vec<&Provider> = all.iter().filter(may_bid).collect();
     let mut offers = offers::fetch(bidders.clone(), offers::ANSWER_TIMEOUT).await;
     if with_addresses(&offers, wanted).is_empty() {

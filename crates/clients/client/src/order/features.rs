@@ -1,7 +1,7 @@
 //! Keys of manifests and other features that not all providers have. An order cannot ask for them, so only providers that
-//! state them may bid. Nor may those whose machines cannot run the images.
+//! state them may bid. Nor may those whose machines cannot run the images, or that the screening leaves out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
@@ -20,6 +20,7 @@ use crate::offers::{ANSWER_TIMEOUT, MAX_ASKED, Offers, ProviderOffer};
 use crate::prices::{dollars, per_hour};
 use crate::providers::Provider;
 use crate::remote::{self, RemoteLease};
+use crate::screening::Screening;
 use crate::time::format_span;
 
 /// If none of those that answered in the usual time serves the manifest.
@@ -81,6 +82,7 @@ struct Wanted<'a> {
 struct Found {
     /// Those that may bid, the best prospects first.
     serving: Vec<u32>,
+    has_likely_bidder: bool,
     left_out: LeftOut,
 }
 
@@ -88,6 +90,11 @@ impl Wanted<'_> {
     /// Whether a provider that states nothing may not bid.
     fn needs_statement(&self) -> bool {
         self.feature.is_some() || self.needs != Needs::default()
+    }
+
+    /// Whether a provider that was not asked may bid.
+    fn suits_everybody(&self) -> bool {
+        !self.needs_statement() && self.images.fit_everywhere()
     }
 
     /// `None` if the provider lacks a feature.
@@ -121,9 +128,8 @@ impl Wanted<'_> {
             found.left_out.0.extend(self.images.left_out(&offers, self.mode).0);
             let fitting = offers.iter().filter(|(id, _)| !found.left_out.contains(**id));
             prospects.extend(fitting.filter_map(|(id, answer)| Some((*id, self.prospect(answer)?))));
-            if prospects.values().any(|prospect| *prospect == Prospect::Likely)
-                || started.elapsed() > SEARCH_TIME
-            {
+            found.has_likely_bidder = prospects.values().any(|prospect| *prospect == Prospect::Likely);
+            if found.has_likely_bidder || started.elapsed() > SEARCH_TIME {
                 break;
             }
         }
@@ -131,6 +137,17 @@ impl Wanted<'_> {
         found.serving = prospects.keys().copied().collect();
         found.serving.shuffle(&mut rand::rng());
         found.serving.sort_by_key(|id| prospects[id]);
+        found
+    }
+
+    /// Searches among these providers, and once more with patience if none has answered that it serves the manifest.
+    async fn search_among(&self, client: &Client, providers: &[&Provider]) -> Found {
+        let samples =
+            |timeout| providers.chunks(MAX_ASKED).map(|sample| ask_all(client, sample, timeout)).collect();
+        let found = self.search(samples(ANSWER_TIMEOUT)).await;
+        if found.serving.is_empty() && self.needs_statement() {
+            return self.search(samples(SLOW_ANSWER_TIMEOUT)).await;
+        }
         found
     }
 }
@@ -142,6 +159,7 @@ pub(super) async fn serving_providers(
     draft: &OrderDraft,
     needs: Needs,
     images: &ImageNeeds,
+    screening: &Screening,
 ) -> Result<ProviderFilter> {
     let wanted = Wanted {
         mode: deployment.mode,
@@ -152,7 +170,7 @@ pub(super) async fn serving_providers(
         duration_seconds: draft.duration,
         max_dollars_per_hour: dollars(draft.rate, draft.token.price),
     };
-    if !wanted.needs_statement() && images.fit_everywhere() {
+    if wanted.suits_everybody() && screening.is_clear() {
         return Ok(draft.provider_filter.clone());
     }
     let candidates = match &draft.provider_filter {
@@ -160,18 +178,30 @@ pub(super) async fn serving_providers(
         _ => Provider::all(client.chain()).await?,
     };
     let (mut eligible, _) = eligible_providers(&candidates, draft);
-    if eligible.is_empty() {
+    if eligible.is_empty() && !screening.needs_allow_list {
         // The check of availability tells why.
         return Ok(draft.provider_filter.clone());
     }
-    eligible.shuffle(&mut rand::rng());
-    let samples =
-        |timeout| eligible.chunks(MAX_ASKED).map(|sample| ask_all(client, sample, timeout)).collect();
-    let mut found = wanted.search(samples(ANSWER_TIMEOUT)).await;
-    if found.serving.is_empty() && wanted.needs_statement() {
-        found = wanted.search(samples(SLOW_ANSWER_TIMEOUT)).await;
+    let able: BTreeSet<u32> = eligible.iter().map(|provider| provider.id).collect();
+    eligible.retain(|provider| !screening.barred.contains(provider.id));
+    if eligible.is_empty() {
+        return Err(screening.refusal());
     }
-    let Found { serving, left_out } = found;
+    screening.barred.report(client);
+    let mut unwanted: Vec<u32> = screening.barred.0.keys().copied().collect();
+
+    eligible.shuffle(&mut rand::rng());
+    let mut undoubted = eligible.clone();
+    undoubted.retain(|provider| !screening.doubted.contains(provider.id));
+    let mut found = wanted.search_among(client, &undoubted).await;
+    if found.has_likely_bidder {
+        screening.doubted.report(client);
+        unwanted.extend(screening.doubted.0.keys());
+    } else if undoubted.len() < eligible.len() {
+        // The marks of strangers must not leave a tenant without a provider.
+        found = wanted.search_among(client, &eligible).await;
+    }
+    let Found { serving, left_out, .. } = found;
     if serving.is_empty() && (left_out.0.len() == eligible.len() || !wanted.needs_statement()) {
         return Err(left_out.refusal());
     }
@@ -181,8 +211,15 @@ pub(super) async fn serving_providers(
         return Err(Error::new(ErrorKind::NoMatch, why)
             .hint("nothing was sent; `iono market --json` shows each provider's features"));
     }
-    let others = eligible.iter().map(|provider| provider.id).filter(|id| !serving.contains(id)).collect();
-    Ok(narrow(&draft.provider_filter, serving, others))
+    if screening.needs_allow_list {
+        return Ok(allow_best(serving));
+    }
+    let mut others: BTreeSet<u32> = unwanted.iter().copied().filter(|id| able.contains(id)).collect();
+    if !wanted.suits_everybody() {
+        others.extend(eligible.iter().map(|provider| provider.id).filter(|id| !serving.contains(id)));
+    }
+    let filter = narrow(&draft.provider_filter, serving, others.into_iter().collect());
+    Ok(deny_in_spare_places(filter, &unwanted))
 }
 
 async fn ask_all(client: &Client, providers: &[&Provider], timeout: Duration) -> Offers {
@@ -202,7 +239,7 @@ async fn ask(
 }
 
 /// The filter that keeps the others out, and lets as many as possible bid.
-fn narrow(filter: &ProviderFilter, mut serving: Vec<u32>, mut others: Vec<u32>) -> ProviderFilter {
+fn narrow(filter: &ProviderFilter, serving: Vec<u32>, mut others: Vec<u32>) -> ProviderFilter {
     if others.is_empty() {
         return filter.clone();
     }
@@ -210,6 +247,23 @@ fn narrow(filter: &ProviderFilter, mut serving: Vec<u32>, mut others: Vec<u32>) 
     if !matches!(filter, ProviderFilter::Allowed(_)) && others.len() <= MAX_LISTED_PROVIDERS {
         return ProviderFilter::Denied(others);
     }
+    allow_best(serving)
+}
+
+/// A provider that cannot bid now could change that while the order is open. But it must not force a list of allowed
+/// providers, or a few marked ones without stake would limit every order of the market to eight bidders.
+fn deny_in_spare_places(filter: ProviderFilter, unwanted: &[u32]) -> ProviderFilter {
+    if unwanted.is_empty() {
+        return filter;
+    }
+    if let ProviderFilter::Allowed(ids) = filter {
+        return ProviderFilter::Allowed(ids.into_iter().filter(|id| !unwanted.contains(id)).collect());
+    }
+    let further = unwanted.iter().filter(|id| filter.admits(**id));
+    ProviderFilter::Denied(filter.ids().iter().chain(further).copied().take(MAX_LISTED_PROVIDERS).collect())
+}
+
+fn allow_best(mut serving: Vec<u32>) -> ProviderFilter {
     serving.truncate(MAX_LISTED_PROVIDERS);
     ProviderFilter::Allowed(serving)
 }
@@ -283,6 +337,18 @@ mod tests {
         };
         assert_eq!(allowed.len(), MAX_LISTED_PROVIDERS);
         assert_eq!(allowed[0], 1_000);
+    }
+
+    #[test]
+    fn thousands_of_unwanted_providers_that_cannot_bid_leave_the_order_open() {
+        let unwanted: Vec<u32> = (1..=10_000).collect();
+        assert_eq!(
+            deny_in_spare_places(Denied(vec![2, 900]), &unwanted),
+            Denied(vec![2, 900, 1, 3, 4, 5, 6, 7])
+        );
+        assert_eq!(deny_in_spare_places(Anyone, &[5]), Denied(vec![5]));
+        assert_eq!(deny_in_spare_places(Anyone, &[]), Anyone);
+        assert_eq!(deny_in_spare_places(Allowed(vec![1, 5]), &[5]), Allowed(vec![1]));
     }
 
     #[test]

@@ -153,6 +153,9 @@ impl PendingOrder {
         if done.as_ref().is_err_and(|failure| matches!(failure.kind, ErrorKind::Provider | ErrorKind::Rpc)) {
             self.client.emit(Event::LeaseContinues { lease: self.id });
         }
+        if done.is_err() {
+            self.client.lease(self.id).suggest_mark().await;
+        }
         done
     }
 

@@ -1,6 +1,8 @@
 //! The trust tiers, and where a provider stands between them (SP-6 to SP-8).
 
+use alloy::eips::BlockId;
 use alloy::primitives::U256;
+use iono_bindings::IEraManager::exemptsUnratedCall;
 use iono_bindings::{EraRules, IStakingManager, ProviderEra};
 use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
@@ -131,12 +133,21 @@ impl Rewards {
         Ok(stakes.await?.into_iter().map(|[wei]| wei.into()).collect())
     }
 
+    /// Markets of earlier releases take a provider without ratings for one with three stars.
+    async fn exempts_unrated(&self) -> Result<bool> {
+        let manager = *self.eras.manager.address();
+        let answer =
+            self.eras.chain.view_if_present(manager, exemptsUnratedCall {}, BlockId::latest()).await?;
+        Ok(answer == Some(true))
+    }
+
     /// A provider's tier, and what keeps it from the next one.
     pub async fn standing(&self, id: u32) -> Result<TierStanding> {
         let eras = &self.eras;
         let (rules, stakes) = (&eras.next_rules().await?, self.tier_stakes().await?);
         let provider = Provider::load(&eras.chain, id).await?;
         let tier = provider.profile.trust_tier.clamp(1, WORST);
+        let is_unrated = provider.profile.rating == 0 && self.exempts_unrated().await?;
         let forecast = eras.forecasts(rules, &[provider]).await?.remove(&id);
         let progress =
             eras.manager.providerProgress(U256::from(id)).call().await.or_call("cannot read the tier")?;
@@ -145,7 +156,7 @@ impl Rewards {
         let streaks = tiers::Streaks::of(rules);
         let mut promotion = None;
         if let Some(needed) = tier.checked_sub(2).and_then(|index| stakes.get(usize::from(index))) {
-            let mut missing = missing(rules, record, tier - 1);
+            let mut missing = missing(rules, record, tier - 1, is_unrated);
             let stake = Spon::from(StakingPools::of_providers(&eras.chain).counted(id).await?);
             missing
                 .extend((stake.0 < needed.0).then(|| format!("a stake of {needed} SPON (it has {stake})")));
@@ -160,7 +171,7 @@ impl Rewards {
             tier: tier + 1,
             eras: below,
             eras_needed: streaks.provider_demotion,
-            missing: missing(rules, record, tier),
+            missing: missing(rules, record, tier, is_unrated),
         });
         let latest = forecast.as_ref().map(latest_era);
         let next_era = forecast.as_ref().map(|forecast| next_era(rules, forecast));
@@ -196,7 +207,7 @@ fn next_era(rules: &EraRules, Forecast { record, reward, .. }: &Forecast) -> Nex
 }
 
 /// What a record lacks for a tier, in words.
-fn missing(rules: &EraRules, record: Option<&ProviderEra>, tier: u8) -> Vec<String> {
+fn missing(rules: &EraRules, record: Option<&ProviderEra>, tier: u8, is_unrated: bool) -> Vec<String> {
     let Some(record) = record else {
         return vec!["a closed era in which Slark nodes found it online".to_owned()];
     };
@@ -211,5 +222,9 @@ fn missing(rules: &EraRules, record: Option<&ProviderEra>, tier: u8) -> Vec<Stri
             Measure::Audit => "an audit of compliance that governance attests".to_owned(),
         }
     };
-    tiers::requirements(rules, record, tier).into_iter().filter(|one| !one.is_met()).map(describe).collect()
+    tiers::requirements(rules, record, tier, is_unrated)
+        .into_iter()
+        .filter(|one| !one.is_met())
+        .map(describe)
+        .collect()
 }

@@ -51,6 +51,7 @@ pub(super) fn join(sections: Sections, node: &YamlNode, reader: &mut Reader) -> 
         return None;
     }
     let (placement, price) = (placement?, price?);
+    reader.attested = placement.attested;
     let deployment = Deployment {
         format: sections.format,
         name: sections.settings.name.clone(),

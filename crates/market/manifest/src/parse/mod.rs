@@ -57,6 +57,15 @@ pub fn required_architecture(text: &str) -> Option<&'static str> {
     reader.architecture
 }
 
+/// Whether a file accepts only providers with an attestation, by `attested` of its placement. Neither order nor lease
+/// manifest carries it, so the tenant has to choose the providers.
+#[must_use]
+pub fn requires_attestation(text: &str) -> bool {
+    let Ok(root) = yaml::read(text) else { return false };
+    let mut reader = Reader::default();
+    read_root(&root, &mut reader).is_some() && reader.attested
+}
+
 /// The sections of a file.
 struct Sections {
     format: Format,

@@ -13,8 +13,7 @@ use crate::yaml::{Key, Position, Value, YamlNode};
 use super::reader::{Fields, Reader, excerpt};
 
 /// The reason why conditions on auditors are ignored.
-const NO_AUDITORS: &str =
-    "nobody signs or audits providers on this network; `iono deploy --allow` names those that you trust";
+const NO_AUDITORS: &str = "only governance attests providers here, for `attested: true`; `iono deploy --allow` names those that you trust";
 
 /// ICL settings in `profiles`, next to `compute` and `placement`.
 pub(crate) struct ParsedSettings {
@@ -31,6 +30,7 @@ pub(crate) struct ParsedPlacement {
     pub(crate) attributes: Attributes,
     pub(crate) strict_region: bool,
     pub(crate) verified: bool,
+    pub(crate) attested: bool,
     pub(crate) providers: Vec<String>,
     /// Prices of one replica, by compute profile.
     pub(crate) pricing: Vec<(String, ReplicaPrice)>,
@@ -110,6 +110,7 @@ pub(crate) fn read(key: &Key, node: &YamlNode, format: Format, reader: &mut Read
         attributes: Attributes::default(),
         strict_region: false,
         verified: false,
+        attested: false,
         providers: Vec::new(),
         pricing: Vec::new(),
     };
@@ -152,6 +153,7 @@ fn attributes(node: &YamlNode, placement: &mut ParsedPlacement, format: Format, 
                 placement.strict_region = reader.boolean(node, "strict_region").unwrap_or(false)
             }
             "verified" => placement.verified = reader.boolean(node, "verified").unwrap_or(false),
+            "attested" => placement.attested = reader.boolean(node, "attested").unwrap_or(false),
             "desired_provider" => {
                 placement.providers.extend(reader.text(node, "desired_provider").map(str::to_owned));
             }
@@ -179,8 +181,7 @@ fn attributes(node: &YamlNode, placement: &mut ParsedPlacement, format: Format, 
                 "attributes: `provider_exclude` is left out; `iono deploy --deny` keeps providers away",
             ),
             other => {
-                let known =
-                    "region, strict_region, verified, desired_provider, compute, connectivity, compliance";
+                let known = "region, strict_region, verified, attested, desired_provider, compute, connectivity, compliance";
                 let other = excerpt(other);
                 let message = format!(
                     "attributes: `{other}` is left out, since nobody vouches for it on this network; known here: {known}"

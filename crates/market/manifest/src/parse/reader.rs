@@ -14,6 +14,8 @@ pub(crate) struct Reader {
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// The only processor that a compute profile accepts.
     pub(crate) architecture: Option<&'static str>,
+    /// Whether the placement that the services use has `attested: true`.
+    pub(crate) attested: bool,
 }
 
 /// A map whose keys were checked against the known ones.

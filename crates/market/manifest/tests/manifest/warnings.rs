@@ -52,12 +52,12 @@ const IGNORED: [(&str, &str, &str); 15] = [
     (
         "      pricing:",
         "      signedBy: {anyOf: [akash1365]}\n      pricing:",
-        "24:18: warning: signedBy is left out: nobody signs",
+        "24:18: warning: signedBy is left out: only governance",
     ),
     (
         "      pricing:",
         "      verification: {min_tier: 3}\n      pricing:",
-        "24:7: warning: verification is left out: nobody signs",
+        "24:7: warning: verification is left out: only governance",
     ),
     (
         "      pricing:",

@@ -32,7 +32,8 @@ fn random_record(rng: &mut StdRng, provider: u32) -> ProviderEra {
         uptime,
         completion,
         responseMs: response,
-        rating,
+        // The best provider has the record of one without ratings, and has to rise all the same.
+        rating: if provider == 1 { iono_rewards::tiers::rating(0) } else { rating },
         fees: rng.random_range(0..9_000 * SPON) * u128::from(rng.random_bool(0.3)),
         outages: rng.random_range(0..2),
         deployedDownHours: rng.random_range(0..3),
@@ -80,7 +81,9 @@ async fn rust_and_solidity_agree_on_random_eras() {
             let hour = funds.scale(Class::Liveness, math::hourly(&rules, record));
             let penalty = math::penalty(&rules, record, hour, slashable[index]);
             let stake: u128 = staking.stakeOf(applied.provider).call().await.unwrap().counted.to();
-            tiers[index].count(&rules, record, |tier| stake >= TIER_STAKES[usize::from(tier) - 1] * SPON);
+            let is_unrated = true;
+            tiers[index]
+                .count(&rules, record, is_unrated, |tier| stake >= TIER_STAKES[usize::from(tier) - 1] * SPON);
             let expected = [
                 funds.scale(Class::Liveness, math::liveness(&rules, record)),
                 funds.scale(Class::Bonus, math::bonus(&rules, record)),

@@ -1,0 +1,121 @@
+//! Marks the end of a lease as false (SP-9).
+
+use std::cmp::Reverse;
+
+use alloy::primitives::U256;
+use iono_bindings::IRatings::{FalseEndMarked, markFalseEndCall, uncountedFeesOfCall};
+use iono_primitives::CloseReason;
+use serde::Serialize;
+
+use super::Lease;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::false_ends::market_has_marks;
+use crate::funds::holdings::orders_of;
+use crate::funds::wallets_of;
+use crate::leases::existing_lease;
+use crate::tx::{Step, StepReceipt};
+
+/// Largest number of leases whose fees one mark counts, since each costs gas. Later marks count the others.
+const MAX_COUNTED_LEASES: usize = 32;
+
+/// A mark of a false end.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct Marked {
+    /// The lease's number.
+    pub lease: u64,
+    /// The provider's number.
+    pub provider: u32,
+    /// What the mark weighs for other tenants.
+    pub weight_cents: u64,
+    /// When it expires, in unix seconds.
+    pub expires_at: u64,
+    /// The transactions that were sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A lease with the fees that no mark has counted yet.
+struct PaidLease {
+    lease: u64,
+    fee_cents: u64,
+}
+
+impl Lease {
+    /// Says in public that the provider lied when it closed the lease as completed or as the tenant's fault, or that
+    /// it ran nothing until the lease ended. Until the mark expires, this account's orders leave the provider out.
+    /// It moves no money.
+    pub async fn mark_false_end(&self) -> Result<Marked> {
+        let chain = self.client.chain();
+        let provider = existing_lease(chain, self.id).await?.provider;
+        if !market_has_marks(chain).await? {
+            return Err(Error::new(ErrorKind::Setup, "this market's contracts have no marks of false ends")
+                .hint(format!("--deny {provider} keeps the provider out of an order")));
+        }
+        let counted = worth_counting(self.paid_leases().await?);
+        let call = markFalseEndCall { lease: U256::from(self.id), paidLeases: counted };
+        let doing = format!("mark the end of lease {}", self.id);
+        let sent = self.client.send(Step::new("mark", doing, chain.book.ratings, &call)).await?;
+        let event = sent
+            .event::<FalseEndMarked>()
+            .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no mark"))?;
+        Ok(Marked {
+            lease: self.id,
+            provider,
+            weight_cents: event.weightCents.saturating_to(),
+            expires_at: event.until.saturating_to(),
+            transactions: vec![sent],
+        })
+    }
+
+    /// Reports [`Event::EndCanBeMarked`] if the lease has ended on its provider's word alone. That is only advice, so
+    /// a failure to read the chain is ignored.
+    pub async fn suggest_mark(&self) {
+        let chain = self.client.chain();
+        let Ok(words) = existing_lease(chain, self.id).await else { return };
+        if words.close_reason().is_some_and(rests_on_providers_word)
+            && market_has_marks(chain).await == Ok(true)
+        {
+            self.client.emit(Event::EndCanBeMarked { lease: self.id, provider: words.provider });
+        }
+    }
+
+    /// The leases of all escrow accounts that the client's account owns.
+    async fn paid_leases(&self) -> Result<Vec<PaidLease>> {
+        let chain = self.client.chain();
+        let wallets = wallets_of(chain, self.client.address().await?).await?;
+        let orders = orders_of(chain, &wallets).await?;
+        let calls =
+            orders.iter().map(|(lease, _)| uncountedFeesOfCall { lease: U256::from(*lease) }).collect();
+        let fees = chain.view_all(chain.book.ratings, calls).await?;
+        let paid = orders.into_iter().zip(fees);
+        Ok(paid.map(|((lease, _), cents)| PaidLease { lease, fee_cents: cents.saturating_to() }).collect())
+    }
+}
+
+/// The leases that add the most weight.
+fn worth_counting(mut leases: Vec<PaidLease>) -> Vec<U256> {
+    leases.retain(|paid| paid.fee_cents > 0);
+    leases.sort_by_key(|paid| Reverse(paid.fee_cents));
+    leases.iter().take(MAX_COUNTED_LEASES).map(|paid| U256::from(paid.lease)).collect()
+}
+
+/// A tenant's own close and an expiry can be marked too, but are too usual for advice.
+fn rests_on_providers_word(reason: CloseReason) -> bool {
+    use CloseReason::{Completed, CrashLoop, ImageUnavailable, ManifestMissing, PolicyViolation};
+    matches!(reason, Completed | ImageUnavailable | CrashLoop | ManifestMissing | PolicyViolation)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mark_counts_the_dearest_leases() {
+        let leases = |count: u64| (0..count).map(|lease| PaidLease { lease, fee_cents: lease }).collect();
+        assert_eq!(worth_counting(leases(3)), [U256::from(2), U256::ONE]);
+        let counted = worth_counting(leases(1_000));
+        assert_eq!(counted.len(), MAX_COUNTED_LEASES);
+        assert_eq!(counted[0], U256::from(999));
+    }
+}

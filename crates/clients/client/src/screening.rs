@@ -1,0 +1,177 @@
+//! Leaves providers out of an order for what others have found: missing attestations (SP-5), wrong GPUs (SP-41), and
+//! marks of false ends (SP-9). The order book looks at none of these, so the tenant lists who may bid.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy::primitives::U256;
+use iono_bindings::IRewardRules::attestedCall;
+use iono_manifest::{Deployment, Mode};
+use iono_primitives::Attributes;
+use iono_primitives::attributes::ORDINAL;
+
+use crate::chain::Chain;
+use crate::client::Client;
+use crate::draft::ProviderFilter;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::false_ends::{self, FalseEnds};
+use crate::image_fit::{LeftOut, Misfit};
+use crate::manifest::Manifest;
+use crate::measurements::Measurements;
+use crate::providers;
+
+/// What speaks against a provider.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Objection {
+    NotAttested,
+    WrongGpu,
+    OwnMark,
+    /// Other tenants have marked it, and the draw for this order went against it.
+    OthersMarks,
+}
+
+impl Objection {
+    /// Whether the provider may not bid even if nobody else would. Naming a provider overrules all objections but
+    /// those for which the tenant has asked.
+    fn bars(self, is_named: bool, wants_verified: bool) -> bool {
+        match self {
+            Self::NotAttested => true,
+            Self::WrongGpu => wants_verified || !is_named,
+            Self::OwnMark => !is_named,
+            Self::OthersMarks => false,
+        }
+    }
+
+    fn misfit(self) -> Misfit {
+        let misfit = |dimension, reason: &str| Misfit { dimension, reason: reason.to_owned() };
+        match self {
+            Self::NotAttested => misfit("attested", "governance has not attested what the order asks for"),
+            Self::WrongGpu => misfit("gpu_check", "Slark operators have found its GPUs wrong"),
+            Self::OwnMark => {
+                misfit("false_ends", "you have marked a false end of it; --allow names it anyway")
+            }
+            Self::OthersMarks => misfit("false_ends", "other tenants have marked false ends of it"),
+        }
+    }
+}
+
+/// The providers that one order should not go to, among those that its filter lets bid.
+#[derive(Debug, Default)]
+pub(crate) struct Screening {
+    /// Those that may not bid.
+    pub(crate) barred: LeftOut,
+    /// Those that may bid only if nobody else is likely to.
+    pub(crate) doubted: LeftOut,
+    /// Whether the order needs attestations, so that nobody may bid who registers after it.
+    pub(crate) needs_allow_list: bool,
+}
+
+impl Screening {
+    pub(crate) async fn read(
+        client: &Client,
+        manifest: &Manifest,
+        deployment: &Deployment,
+        filter: &ProviderFilter,
+    ) -> Result<Self> {
+        let needs_allow_list =
+            client.is_attested_only() || iono_manifest::requires_attestation(&manifest.text);
+        // A graver objection replaces a lighter one.
+        let mut objections = marked(client).await?;
+        objections
+            .extend(wrong_gpus(client, deployment).await?.into_iter().map(|id| (id, Objection::WrongGpu)));
+        if needs_allow_list {
+            let unattested = unattested(client.chain(), deployment).await?;
+            objections.extend(unattested.into_iter().map(|id| (id, Objection::NotAttested)));
+        }
+        Ok(Self { needs_allow_list, ..Self::decide(objections, filter, deployment.verified) })
+    }
+
+    fn decide(objections: BTreeMap<u32, Objection>, filter: &ProviderFilter, wants_verified: bool) -> Self {
+        let is_named = matches!(filter, ProviderFilter::Allowed(_));
+        let mut screening = Self::default();
+        for (provider, objection) in objections.into_iter().filter(|(id, _)| filter.admits(*id)) {
+            let is_barred = objection.bars(is_named, wants_verified);
+            let list = if is_barred { &mut screening.barred } else { &mut screening.doubted };
+            list.0.insert(provider, objection.misfit());
+        }
+        screening
+    }
+
+    /// Whether the order's filter can stay as it is.
+    pub(crate) fn is_clear(&self) -> bool {
+        !self.needs_allow_list && self.barred.0.is_empty() && self.doubted.0.is_empty()
+    }
+
+    /// The error for an order that only barred providers could bid for.
+    pub(crate) fn refusal(&self) -> Error {
+        let mut lines = vec!["no provider that could take this order passes its checks".to_owned()];
+        lines.extend(self.barred.reasons());
+        Error::new(ErrorKind::NoMatch, lines.join("\n"))
+            .hint("nothing was sent; `iono provider show` has a provider's attestation, GPU check and marks")
+    }
+}
+
+async fn marked(client: &Client) -> Result<BTreeMap<u32, Objection>> {
+    let marks = FalseEnds::all(client.chain()).await?;
+    let mut objections = draw(&marks, &mut rand::rng());
+    // A quote needs no account.
+    if !marks.is_empty()
+        && let Ok(owner) = client.address().await
+    {
+        let own = false_ends::marked_by(client.chain(), owner, marks.into_keys().collect()).await?;
+        objections.extend(own.into_iter().map(|id| (id, Objection::OwnMark)));
+    }
+    Ok(objections)
+}
+
+fn draw(marks: &BTreeMap<u32, FalseEnds>, rng: &mut impl rand::Rng) -> BTreeMap<u32, Objection> {
+    let drawn = marks.iter().filter(|(_, marks)| rng.random_bool(marks.left_out_chance));
+    drawn.map(|(id, _)| (*id, Objection::OthersMarks)).collect()
+}
+
+async fn wrong_gpus(client: &Client, deployment: &Deployment) -> Result<BTreeSet<u32>> {
+    // The cards of light nodes are not checked.
+    if deployment.mode == Mode::Fizz || deployment.order().resources.gpus == 0 {
+        return Ok(BTreeSet::new());
+    }
+    match Measurements::recent(client.chain()).await {
+        Ok(measured) => Ok(measured.wrong_gpus()),
+        Err(error) if deployment.verified => Err(error),
+        // An RPC without a week of logs must not stop a tenant who has not asked for checked hardware.
+        Err(error) => {
+            client.emit(Event::GpuChecksUnreadable { error });
+            Ok(BTreeSet::new())
+        }
+    }
+}
+
+async fn unattested(chain: &Chain, deployment: &Deployment) -> Result<Vec<u32>> {
+    let refusal =
+        |why: &str| Error::new(ErrorKind::Usage, why).hint("nothing was sent; leave `attested` out");
+    if deployment.mode == Mode::Fizz {
+        return Err(refusal("light nodes have no attestations"));
+    }
+    let rules = chain.book.reward_rules.ok_or_else(|| refusal("this market has no attestations"))?;
+    let count = U256::from(providers::count(chain).await?);
+    let attestations = chain.view_each::<attestedCall, 1>(rules, count).await?;
+    let wanted = ordered_tiers(deployment).packed();
+    let lacking = (1..).zip(attestations).filter(|(_, [attested])| !covers(attested.saturating_to(), wanted));
+    Ok(lacking.map(|(provider, _)| provider).collect())
+}
+
+/// The tiers of the placement, with those that follow from the ordered disks and cards.
+fn ordered_tiers(deployment: &Deployment) -> Attributes {
+    let resources = deployment.order().resources;
+    let gpu = if resources.gpus == 0 { 0 } else { resources.gpu_model.offered_tier() };
+    Attributes { storage: resources.storage_class, gpu, ..deployment.attributes.clone() }
+}
+
+/// Whether there is an attestation, and it has all that is wanted. Both are packed attributes.
+fn covers(attested: u32, wanted: u32) -> bool {
+    let has_tiers =
+        ORDINAL.iter().all(|(_, shift, mask)| (attested >> shift) & mask >= (wanted >> shift) & mask);
+    attested != 0 && has_tiers && Attributes::missing_compliance(wanted, attested).is_empty()
+}
