@@ -18,6 +18,7 @@ abstract contract Budgets is Versions {
         uint40 closesAt;
         uint24 epoch;
         uint96 priceLimit;
+        uint128 workLimit;
         bytes32 reservedFor;
     }
 
@@ -30,10 +31,17 @@ abstract contract Budgets is Versions {
     }
 
     /// @inheritdoc IFunctionBook
-    function deposit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) external {
+    function deposit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) public {
         uint256 token = _tokenOf(key.id);
         if (amount != 0) Custody.pull(ESCROW, wallet, token, amount);
         _credit(key, amount, priceLimit);
+    }
+
+    /// @inheritdoc IFunctionBook
+    function depositWithLimits(BudgetKey calldata key, uint96 amount, uint96 priceLimit, uint128 workLimit) external {
+        if (msg.sender != key.payer) revert FunctionBook_NotOwner(msg.sender);
+        deposit(key, amount, priceLimit);
+        _budget(key).workLimit = workLimit;
     }
 
     /// @inheritdoc IFunctionBook
@@ -59,7 +67,7 @@ abstract contract Budgets is Versions {
         BudgetRecord storage b = _ownBudget(key);
         if (b.closesAt == 0 || block.timestamp < b.closesAt) revert FunctionBook_TooEarly(b.closesAt);
         uint256 amount = uint256(b.balance) + b.reserved;
-        // One epoch an hour lasts for 1,900 years.
+        // Each epoch takes a notice, so 24 bits last for over 100,000 years.
         unchecked {
             (b.balance, b.reserved, b.closesAt, b.epoch) = (0, 0, 0, b.epoch + 1);
         }
@@ -87,7 +95,14 @@ abstract contract Budgets is Versions {
     /// @inheritdoc IFunctionBook
     function budgetOf(BudgetKey calldata key) external view returns (CallBudget memory) {
         BudgetRecord storage b = _budget(key);
-        return CallBudget(b.balance, b.reserved, b.priceLimit, b.closesAt, b.epoch, _reservedFor(b));
+        // Callers and nodes that know only `priceLimit` must refuse a version that has turned gas into work too.
+        bool isTooDear = key.kind == CallKind.Signed && _workPrice(_shownVersion(_functions[key.id])) > b.workLimit;
+        return CallBudget(b.balance, b.reserved, isTooDear ? 0 : b.priceLimit, b.closesAt, b.epoch, _reservedFor(b));
+    }
+
+    /// @inheritdoc IFunctionBook
+    function workLimitOf(BudgetKey calldata key) external view returns (uint128) {
+        return _budget(key).workLimit;
     }
 
     /// @return version whose nodes alone can settle from the reserve; zero when any can
@@ -113,7 +128,33 @@ abstract contract Budgets is Versions {
     function _credit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) private {
         BudgetRecord storage b = _changed(key);
         b.balance += amount;
-        if (msg.sender == key.payer) b.priceLimit = priceLimit;
+        if (msg.sender != key.payer) return;
+        b.priceLimit = priceLimit;
+        if (key.kind == CallKind.Signed) b.workLimit = _impliedWorkLimit(_functions[key.id], priceLimit);
+    }
+
+    function _impliedWorkLimit(FunctionRecord storage f, uint96 priceLimit) private view returns (uint128) {
+        if (msg.sender == f.owner) return type(uint128).max;
+        // A waiting version costs its owner nothing, and payers do not see its prices.
+        VersionRecord storage v = _shownVersion(f);
+        if (v.maxPrice == 0) return priceLimit;
+        // `maxPrice` counts the share of at least one of 16 nodes, so the quotient has at most 101 bits.
+        // forge-lint: disable-next-line(unsafe-typecast)
+        return uint128(priceLimit * _workPrice(v) / v.maxPrice);
+    }
+
+    /// @dev The version that takes calls, or else the latest. A next version that has started is the latest too.
+    function _shownVersion(FunctionRecord storage f) private view returns (VersionRecord storage) {
+        return _versions[f.current == 0 || _hasStarted(f.next) ? f.latest : f.current];
+    }
+
+    /// @dev A caller's cap is the same for all nodes, so a quorum can pay each of them as a validator.
+    function _workPrice(VersionRecord storage v) private view returns (uint256) {
+        // The amounts have 96 bits, the size has 8, and the fee has 32.
+        unchecked {
+            uint256 forNodes = (uint256(v.terms.maxBill) + v.terms.validationShare) * v.size;
+            return (forNodes * (BP + v.terms.ownerFee) + BP - 1) / BP;
+        }
     }
 
     /// @dev The reserve's share replaces the foundation's fee.

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {
+    BACKING_PERIOD,
     CallKind,
     CallReport,
     CallStatus,
@@ -16,10 +17,11 @@ import {
 import {BP} from "../lib/Bill.sol";
 import {Budgets} from "./Budgets.sol";
 import {FunctionSignatures} from "./FunctionSignatures.sol";
+import {Nodes} from "./Nodes.sol";
 
 /// @title  Calls: the calls of FunctionBook that end in a transaction
 /// @dev Calls and reports are decoded into memory, which needs less code; the book is near the limit of 24,576 bytes.
-abstract contract Calls is Budgets {
+abstract contract Calls is Budgets, Nodes {
     using SafeCast for uint256;
 
     bytes32 private constant REPORT_TYPE = keccak256(
@@ -80,6 +82,7 @@ abstract contract Calls is Budgets {
         }
         uint256 deadline = uint256(call.time) + v.terms.timeout;
         if (block.timestamp > deadline) revert FunctionBook_TooLate(deadline);
+        _renewBacking(v);
         _finish(call, callId, v, report, gasBefore);
     }
 
@@ -101,6 +104,8 @@ abstract contract Calls is Budgets {
     {
         (, VersionRecord storage v) = _requireReport(call, report, quorum);
         _requireCurrentAt(call.version, call.time);
+        // An owner who dislikes a result cannot void it at once by closing the leases.
+        _requireBacking(v, BACKING_PERIOD, v.terms.minStake);
         return v.id;
     }
 

@@ -58,7 +58,7 @@ contract FunctionBudgetsTest is FunctionBase {
         _expect(Book.FunctionBook_TooEarly.selector, 0);
         book.withdraw(_requests(user), stranger);
         book.giveNotice(_requests(user));
-        skip(1 hours - 1);
+        skip(3 days - 1);
         book.giveNotice(_requests(user));
         _expect(Book.FunctionBook_TooEarly.selector, vm.getBlockTimestamp() + 1);
         book.withdraw(_requests(user), stranger);
@@ -113,11 +113,14 @@ contract FunctionBudgetsTest is FunctionBase {
     }
 
     function test_exitsNeedNoMarket() public {
+        _fulfil(_request(user));
         FunctionCall memory call = _request(user);
         vm.etch(address(leases), hex"fe");
         vm.etch(address(registry), hex"fe");
         vm.etch(address(tokens), hex"fe");
-        _fulfil(call);
+        // A report would now have to read leases and stakes again. An open request ends without them.
+        skip(1 days);
+        book.expire(call);
         book.claim(version, 0);
         book.claimFees(id);
         _empty(_requests(user));

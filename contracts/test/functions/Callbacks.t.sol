@@ -113,7 +113,7 @@ contract FunctionCallbacksTest is FunctionBase {
         book.giveNotice(key);
         vm.stopPrank();
         client.set(Callback.Mode.Reenter, abi.encodeCall(Book.withdraw, (key, stranger)));
-        skip(1 hours);
+        vm.warp(book.budgetOf(key).closesAt);
         vm.txGasPrice(1 gwei);
         vm.prank(_node(0));
         book.expire(call);

@@ -80,6 +80,26 @@ contract FunctionSettleTest is FunctionBase {
         assertEq(_earned(0), 9);
     }
 
+    function test_nodesLoseNothingByAHaltOfADayAndAnAbsenceOfADay() public {
+        FunctionCall memory trigger = _call(_triggers(), 0);
+        vm.prank(payer);
+        book.giveNotice(_signedCalls());
+        vm.startPrank(author);
+        book.giveNotice(_triggers());
+        book.close(id);
+        skip(TIMEOUT + 2 days);
+        _expect(Book.FunctionBook_TooEarly.selector);
+        book.withdraw(_triggers(), author);
+        vm.stopPrank();
+        _expect(Book.FunctionBook_TooEarly.selector);
+        vm.prank(payer);
+        book.withdraw(_signedCalls(), payer);
+
+        _settle(call, 0, 9, 9);
+        _settle(trigger, 0, 5, 0);
+        assertEq(_earned(0), 14);
+    }
+
     function test_aWithdrawalEndsAllTotals() public {
         _settle(call, 0, 5, 9);
         _empty(_signedCalls());
@@ -102,11 +122,11 @@ contract FunctionSettleTest is FunctionBase {
         _assertNotOpen(0);
     }
 
-    function test_replacedNodesSettleTriggersForTwoHours() public {
+    function test_replacedNodesSettleTriggersForThreeDays() public {
         call = _call(_triggers(), 0);
         _settle(call, 0, 5, 0);
         _start(4);
-        skip(2 hours);
+        skip(3 days);
         _settle(call, 0, 9, 0);
         assertEq(book.settledOf(call, 0), 9);
         skip(1);
@@ -156,17 +176,17 @@ contract FunctionSettleTest is FunctionBase {
         _join(later.version, 0, 4);
         _settle(earlier, 0, FUNDS, FUNDS);
         _settle(later, 0, FUNDS, FUNDS);
-        vm.warp(book.versionOf(later.version).startsAt + 1 hours);
+        vm.warp(book.versionOf(later.version).startsAt + 3 days);
         _settle(later, 1, FUNDS, FUNDS);
         _assertReserved(_signedCalls(), 32_000, version);
         _settle(call, 1, 7000, FUNDS);
         assertEq(_earned(1), 7000);
     }
 
-    function test_theReservePassesOnAnHourAfterItsVersion() public {
+    function test_theReservePassesOnThreeDaysAfterItsVersion() public {
         _settle(call, 0, 1000, FUNDS);
         _start(4);
-        skip(1 hours + 1);
+        skip(3 days + 1);
         _assertReserved(_signedCalls(), 32_000, 0);
         _settle(call, 1, 5, FUNDS);
         _assertReserved(_signedCalls(), 0, 0);

@@ -21,6 +21,8 @@ import {FunctionSigner} from "../functions/FunctionSigner.sol";
 contract FunctionHandler is FunctionSigner {
     DevDollar private immutable ASSET;
     address private immutable OWNER;
+    /// The nodes' leases last 180 days, so very long runs go on with short waits.
+    uint256 private immutable LONG_WAITS_UNTIL = block.timestamp + 150 days;
 
     BudgetKey[] private _keys;
     uint64[] private _leases;
@@ -70,10 +72,12 @@ contract FunctionHandler is FunctionSigner {
     }
 
     /// Sometimes closes the function first, or leaves a node out.
-    function publish(uint16 maxBill, uint16 ownerFee, uint16 timeout, uint8 choice) external {
+    function publish(uint16 maxBill, uint16 ownerFee, uint16 timeout, uint8 choice) public {
         FunctionTerms memory terms = book.versionOf(_versions[0]).terms;
         (terms.maxBill, terms.ownerFee, terms.timeout) = (maxBill, ownerFee, timeout % 1 hours);
         (terms.gasCap, terms.joinFee, terms.receiver) = (uint96(maxBill) * 10, choice, address(this));
+        terms.validators = uint8(1 + timeout % 4);
+        terms.validationShare = timeout;
         vm.startPrank(OWNER);
         if (choice % 16 == 15) book.close(id);
         bytes32 version = book.publish(id, terms, _leases, "");
@@ -84,7 +88,7 @@ contract FunctionHandler is FunctionSigner {
             vm.prank(_node(i));
             book.join(version, i);
         }
-        if (choice % 4 == 1) skip(1 days);
+        if (choice % 4 == 1) _wait(1 days);
     }
 
     function request() public {
@@ -127,11 +131,43 @@ contract FunctionHandler is FunctionSigner {
         if (!_trySettle(call, node, total, cap)) return;
         _check(call.kind != CallKind.Request, "F5");
         if (call.kind == CallKind.Signed && cap < total) total = cap;
-        bytes32 account = keccak256(abi.encode(call.version, call.kind, call.epoch, node));
-        if (total > _promised[account]) _promised[account] = total;
         uint256 settled = book.settledOf(call, node);
-        _check(settled <= _promised[account], "F5");
+        _check(settled <= _promise(call, node, total), "F5");
         _check(book.versionOf(call.version).nodes[node].earned + 1e30 - settled == before, "F5");
+    }
+
+    /// A caller that knows only `priceLimit` raises its cap by one call, and the quorum takes that for every node.
+    function callOverHttp(uint24 workLimit) external {
+        FunctionCall memory call = _call(2, book.functionOf(id).current, 0);
+        if (call.version == 0) return;
+        FunctionVersion memory v = book.versionOf(call.version);
+        workLimit /= 8;
+        vm.prank(call.payer);
+        book.depositWithLimits(_keys[2], 0, type(uint96).max, workLimit);
+        if (book.budgetOf(_keys[2]).priceLimit < v.maxPrice) return;
+        uint256 before = _holds(2);
+        for (uint8 node; node < 4; ++node) {
+            _collect(call, node, v.terms.maxBill + v.terms.validationShare);
+        }
+        _check(before - _holds(2) <= workLimit, "F9");
+    }
+
+    /// Right after a call its payer gives notice, and its version may end. The chain halts for a day, the node needs
+    /// another day, and the payer tries to be first.
+    function collectLate(bool isTrigger, bool endsVersion) external {
+        uint8 budget = isTrigger ? 1 : 2;
+        FunctionCall memory call = _call(budget, book.functionOf(id).current, 0);
+        if (call.version == 0 || book.budgetOf(_keys[budget]).closesAt != 0) return;
+        deposit(budget, 1000);
+        exit(budget);
+        if (endsVersion) {
+            vm.prank(OWNER);
+            book.close(id);
+            publish(1000, 1000, 300, 0);
+        }
+        _wait(2 days);
+        exit(budget);
+        _check(_collect(call, 0, 100) == 100, "F10");
     }
 
     function claim(uint8 which, uint8 node) external {
@@ -139,8 +175,9 @@ contract FunctionHandler is FunctionSigner {
         if (node % 3 == 0) book.claimFees(id);
     }
 
+    /// No block comes meanwhile, sometimes for a day.
     function pass(uint8 time) external {
-        skip(time % 4 == 0 ? 1 hours : time);
+        _wait(time % 4 == 0 ? 1 days : time);
     }
 
     function handleResult(bytes32 call, CallStatus, bytes calldata) public {
@@ -169,6 +206,24 @@ contract FunctionHandler is FunctionSigner {
             FunctionCall memory call = _requests[i];
             if (call.epoch == epoch && !_ended[_idOf(call)]) sum += book.versionOf(call.version).maxPrice;
         }
+    }
+
+    function _wait(uint256 time) private {
+        skip(vm.getBlockTimestamp() < LONG_WAITS_UNTIL ? time : 1 minutes);
+    }
+
+    /// @dev Settles an amount on top of what the node has got.
+    function _collect(FunctionCall memory call, uint8 node, uint128 amount) private returns (uint256 paid) {
+        uint128 before = book.settledOf(call, node);
+        _promise(call, node, before + amount);
+        _trySettle(call, node, before + amount, before + amount);
+        return book.settledOf(call, node) - before;
+    }
+
+    function _promise(FunctionCall memory call, uint8 node, uint256 total) private returns (uint256 highest) {
+        bytes32 account = keccak256(abi.encode(call.version, call.kind, call.epoch, node));
+        if (total > _promised[account]) _promised[account] = total;
+        return _promised[account];
     }
 
     function _trySettle(FunctionCall memory call, uint8 node, uint128 total, uint128 cap) private returns (bool ok) {

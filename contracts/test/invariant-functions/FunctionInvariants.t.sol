@@ -14,6 +14,8 @@ import {FunctionHandler} from "./FunctionHandler.sol";
 ///         F6 versions take calls one after the other
 ///         F7 no exit is blocked: an open request can be ended, and at last payers and payees empty the wallet
 ///         F8 every other possible call succeeds (fail-on-revert)
+///         F9 in a version that a budget accepts, the cap of one signed call takes at most the limit for work
+///         F10 after a notice and its version's end, a node is paid though the chain halts a day and it is a day late
 contract FunctionInvariants is FunctionBase {
     FunctionHandler private handler;
 
@@ -23,12 +25,14 @@ contract FunctionInvariants is FunctionBase {
         handler = new FunctionHandler(book, dollar, [_requests(user), _triggers(), _signedCalls()], nodeLeases);
         handler.deposit(0, type(uint24).max);
         targetContract(address(handler));
-        bytes4[] memory actions = new bytes4[](9);
+        bytes4[] memory actions = new bytes4[](11);
         (actions[0], actions[1], actions[2]) =
         (handler.deposit.selector, handler.exit.selector, handler.publish.selector);
         (actions[3], actions[4], actions[5]) =
         (handler.request.selector, handler.end.selector, handler.trigger.selector);
         (actions[6], actions[7], actions[8]) = (handler.settle.selector, handler.claim.selector, handler.pass.selector);
+        actions[9] = handler.callOverHttp.selector;
+        actions[10] = handler.collectLate.selector;
         targetSelector(FuzzSelector(address(handler), actions));
     }
 

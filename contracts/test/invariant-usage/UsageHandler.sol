@@ -24,6 +24,8 @@ contract UsageHandler is Test {
 
     uint256 public deposited;
     uint256 public withdrawn;
+    /// What providers were owed at a notice, and did not get two days later.
+    uint256 public lostByDelay;
     /// The highest total that was signed for a channel.
     mapping(bytes32 channel => uint256) public promised;
     mapping(uint256 day => uint256) public reservedByManager;
@@ -69,7 +71,7 @@ contract UsageHandler is Test {
     }
 
     /// Also vouchers over the limit, and with more traffic than their total.
-    function pay(uint256 which, uint96 total, uint96 traffic) external {
+    function pay(uint256 which, uint96 total, uint96 traffic) public {
         if (_keys.length == 0) return;
         Channel memory c = BOOK.channelOf(_keys[which % _keys.length]);
         (total, traffic) = (uint96(bound(total, 0, c.limit * 5 / 4)), uint96(bound(traffic, 0, c.limit)));
@@ -88,13 +90,27 @@ contract UsageHandler is Test {
         BOOK.redeem(twice);
     }
 
-    function end(uint256 which) external {
+    function end(uint256 which) public {
         if (_keys.length == 0) return;
         Channel memory c = BOOK.channelOf(_keys[which % _keys.length]);
         if (c.key.payee == uint160(address(this))) return BOOK.close(c.key);
         vm.prank(BOOK.fundOf(FUND).owner);
         if (c.closesAt != 0 && c.closesAt <= vm.getBlockTimestamp()) BOOK.close(c.key);
         else BOOK.giveNotice(c.key);
+    }
+
+    /// The owner gives notice to a provider. The chain halts for a day, the provider needs another day to redeem its
+    /// voucher, and the owner tries to be first.
+    function redeemLate(uint256 which, uint96 total) external {
+        if (_keys.length == 0) return;
+        Channel memory c = BOOK.channelOf(_keys[which % _keys.length]);
+        if (c.closed || c.closesAt != 0 || c.key.payee == uint160(address(this))) return;
+        total = uint96(bound(total, c.paid, c.limit));
+        end(which);
+        skip(2 days);
+        end(which);
+        pay(which, total, 0);
+        lostByDelay += total - BOOK.channelOf(c.key).paid;
     }
 
     /// Closes a cycle with those providers that the bits name.
@@ -113,6 +129,7 @@ contract UsageHandler is Test {
         BOOK.setPoolShare(share % 9951);
     }
 
+    /// No block comes meanwhile, for up to 42 hours.
     function pass(uint8 time) external {
         skip(uint256(time) * 10 minutes);
     }

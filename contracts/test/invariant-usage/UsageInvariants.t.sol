@@ -14,6 +14,7 @@ import {UsageHandler} from "./UsageHandler.sol";
 ///         U6 the pool holds exactly what providers can still win
 ///         U7 no exit is blocked: after a notice the owner gets all that is left, and providers all their credit
 ///         U8 every possible call succeeds (fail-on-revert)
+///         U9 after a notice, a payee is paid though the chain halts for a day and it is a day late
 contract UsageInvariants is UsageBase {
     UsageHandler private handler;
 
@@ -39,6 +40,7 @@ contract UsageInvariants is UsageBase {
             }
         }
         assertEq(f.reserved, reserved, "U2");
+        assertEq(handler.lostByDelay(), 0, "U9");
         uint256 spent = paid[0] + paid[1] + paid[2];
         assertEq(1000e6 + handler.deposited(), handler.withdrawn() + f.free + f.reserved + spent, "U1");
         assertEq(dollar.balanceOf(address(book)), 0, "U1");
