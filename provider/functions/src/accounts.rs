@@ -77,7 +77,10 @@ impl Accounts {
     /// Admits a call over HTTP, and keeps its cap for the settlement.
     pub(crate) async fn admit_signed(&self, signed: &SignedCall) -> Result<Admission, ApiError> {
         let call = &signed.call;
-        let admission = self.admit(call, Source::Signed { cap: U256::from(signed.cap) }).await?;
+        // Calls can overtake each other, and the highest cap pays for all of them.
+        let known_cap = self.ledgers.read(&call.account, |ledger| ledger.cap).flatten();
+        let highest_cap = known_cap.map_or(signed.cap, |known| known.amount.max(signed.cap));
+        let admission = self.admit(call, Source::Signed { cap: U256::from(highest_cap) }).await?;
         let cap = Cap { amount: signed.cap, signature: signed.signature };
         self.ledgers.change(call, self.version.state().node_count(), |ledger| ledger.note_cap(*call, cap));
         Ok(admission)

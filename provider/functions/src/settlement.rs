@@ -151,6 +151,7 @@ impl Collector {
             is_node_ending: stage.is_ending(),
             has_notice: budget.has_notice(),
             successor: state.next_version().filter(|next| *next != version.id),
+            can_reserve: budget.can_use_reserve(version.id),
             reserve_per_node: reserve / U256::from(state.node_count()),
         };
 

@@ -22,9 +22,13 @@ impl Budget {
     /// What a version can settle from: the balance, and the reserve unless that belongs to another version.
     pub(crate) fn funds_for(&self, version: B256) -> U256 {
         let record = &self.record;
-        let can_use_reserve = record.reservedFor.is_zero() || record.reservedFor == version;
-        let reserve = if can_use_reserve { record.reserved } else { 0 };
+        let reserve = if self.can_use_reserve(version) { record.reserved } else { 0 };
         U256::from(record.balance) + U256::from(reserve)
+    }
+
+    /// Whether the reserve belongs to this version or to none.
+    pub(crate) fn can_use_reserve(&self, version: B256) -> bool {
+        self.record.reservedFor.is_zero() || self.record.reservedFor == version
     }
 
     /// The part of a version's funds that no other version can take.

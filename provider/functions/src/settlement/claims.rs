@@ -2,7 +2,7 @@
 //!
 //! All times are unix seconds.
 
-use iono_time::{DAY, HOUR};
+use iono_time::DAY;
 
 /// The gas of a claim's transaction.
 const CLAIM_GAS: u64 = 120_000;
@@ -10,8 +10,9 @@ const CLAIM_GAS: u64 = 120_000;
 const SERVING_GAS_MULTIPLE: u64 = 10;
 /// How long a node waits after a claim has failed.
 pub(super) const RETRY_SECS: u64 = 20;
-/// How long a node stays after its version has ended. Its peers need its signature to settle.
-const STAY_AFTER_VERSION_SECS: u64 = 3 * HOUR;
+/// How long a node stays after its version has ended. Its peers need its signature to settle, for as long
+/// as the contract's `BUDGET_NOTICE`.
+const STAY_AFTER_VERSION_SECS: u64 = 3 * DAY;
 /// How long a node stays after its lease has ended, while the version goes on with the other nodes.
 const STAY_AFTER_LEASE_SECS: u64 = 30 * DAY;
 

@@ -61,6 +61,8 @@ pub(super) struct Facts {
     pub(super) has_notice: bool,
     /// Another version that is published, and waits to replace this one.
     pub(super) successor: Option<B256>,
+    /// Whether a settlement reserves anything. An earlier version keeps the reserve for three days after its end.
+    pub(super) can_reserve: bool,
     /// One node's part of what the budget has reserved for this version. No other version can spend a reserve.
     pub(super) reserve_per_node: U256,
 }
@@ -70,6 +72,8 @@ pub(super) struct Facts {
 pub(super) enum Urgency {
     /// The node is ending, the payer has given notice, or a successor is new. What is not collected may be lost.
     LastChance,
+    /// An earlier version has the reserve. That lasts for days, so small settlements would spend much on gas.
+    AwaitsReserve,
     /// More than half of the node's reserve is due. A settlement collects that, and makes the reserve larger.
     OutgrowsReserve,
     /// A day has passed since the node last had its total signed, or else since it first looked at the account.
@@ -123,6 +127,8 @@ fn urgency(facts: &Facts, history: &History) -> Urgency {
     let has_new_successor = facts.successor.is_some() && facts.successor != history.handled_successor;
     if facts.is_node_ending || facts.has_notice || has_new_successor {
         Urgency::LastChance
+    } else if !facts.can_reserve {
+        Urgency::AwaitsReserve
     } else if facts.due > facts.reserve_per_node / U256::from(2) {
         Urgency::OutgrowsReserve
     } else if facts.now >= history.signed_or_first_seen_at + DAY {
@@ -142,7 +148,7 @@ pub(super) fn is_worth_gas(due: U256, break_even: U256, urgency: Urgency) -> boo
     let multiple: u64 = match urgency {
         Urgency::LastChance => 1,
         Urgency::OutgrowsReserve => 3,
-        Urgency::Daily => 10,
+        Urgency::AwaitsReserve | Urgency::Daily => 10,
         Urgency::Routine => 50,
     };
     due > break_even * U256::from(multiple)

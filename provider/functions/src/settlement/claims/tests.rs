@@ -4,14 +4,14 @@ use super::*;
 const NOW: u64 = 100 * DAY;
 
 #[test]
-fn a_node_stays_three_hours_after_its_version_and_thirty_days_after_its_lease() {
+fn a_node_stays_three_days_after_its_version_and_thirty_days_after_its_lease() {
     let serving = Lifetime { has_version_started: true, version_ends_at: None, lease_seen_at: NOW };
     let cases = [
         (serving, Serving),
         (Lifetime { has_version_started: false, ..serving }, Serving),
         (Lifetime { version_ends_at: Some(NOW + 60), ..serving }, Ending),
-        (Lifetime { version_ends_at: Some(NOW - 3 * HOUR), ..serving }, Ending),
-        (Lifetime { version_ends_at: Some(NOW - 3 * HOUR - 1), ..serving }, Leaving),
+        (Lifetime { version_ends_at: Some(NOW - 3 * DAY), ..serving }, Ending),
+        (Lifetime { version_ends_at: Some(NOW - 3 * DAY - 1), ..serving }, Leaving),
         (Lifetime { version_ends_at: Some(NOW), has_version_started: false, ..serving }, Leaving),
         (Lifetime { lease_seen_at: NOW - 1, ..serving }, Ending),
         (Lifetime { lease_seen_at: NOW - 30 * DAY, ..serving }, Ending),

@@ -1,5 +1,5 @@
 use super::Decision::{SettleIfLargeEnough, Wait};
-use super::Urgency::{Daily, LastChance, OutgrowsReserve, Routine};
+use super::Urgency::{AwaitsReserve, Daily, LastChance, OutgrowsReserve, Routine};
 use super::*;
 
 /// When the node first looks at the account.
@@ -19,6 +19,7 @@ fn calm() -> Facts {
         is_node_ending: false,
         has_notice: false,
         successor: None,
+        can_reserve: true,
         reserve_per_node: amount(1_000),
     }
 }
@@ -49,6 +50,7 @@ fn the_danger_of_a_loss_gives_the_urgency() {
         (Facts { due: amount(501), ..calm() }, OutgrowsReserve),
         (Facts { due: amount(501), now: next_day, ..calm() }, OutgrowsReserve),
         (Facts { reserve_per_node: U256::ZERO, ..calm() }, OutgrowsReserve),
+        (Facts { can_reserve: false, reserve_per_node: U256::ZERO, ..calm() }, AwaitsReserve),
         (Facts { is_node_ending: true, ..calm() }, LastChance),
         (Facts { has_notice: true, due: amount(501), ..calm() }, LastChance),
         (Facts { successor: Some(SUCCESSOR), ..calm() }, LastChance),
@@ -104,7 +106,8 @@ fn each_successor_is_a_last_chance_once() {
 #[test]
 fn a_sum_has_to_be_above_a_multiple_of_the_gas() {
     let break_even = amount(7);
-    for (urgency, too_small) in [(LastChance, 7), (OutgrowsReserve, 21), (Daily, 70), (Routine, 350)] {
+    let cases = [(LastChance, 7), (OutgrowsReserve, 21), (AwaitsReserve, 70), (Daily, 70), (Routine, 350)];
+    for (urgency, too_small) in cases {
         assert!(!is_worth_gas(amount(too_small), break_even, urgency), "{urgency:?}");
         assert!(is_worth_gas(amount(too_small + 1), break_even, urgency), "{urgency:?}");
     }
