@@ -53,7 +53,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await portal.finish("withdraw budgets");
   await budget.getByText("notice until").waitFor();
   for (const [method, params] of [
-    ["evm_increaseTime", [3_601]],
+    ["evm_increaseTime", [3 * 86_400 + 1]],
     ["evm_mine", []],
   ]) {
     const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });

@@ -77,6 +77,9 @@ pub(crate) enum Function {
         /// For the function's triggers
         #[arg(long, conflicts_with_all = ["chain", "caller"])]
         triggers: bool,
+        /// The most that one call may take, in whole tokens [default: a multiple of the present price]
+        #[arg(long, value_name = "AMOUNT", conflicts_with = "triggers")]
+        max_price: Option<String>,
     },
     /// The log of each node
     #[command(after_help = "Examples:\n  iono fn logs hello --follow")]
@@ -123,7 +126,7 @@ pub(crate) enum Function {
     },
     /// Take your budgets back; as the owner, also end the function and its leases
     ///
-    /// Nodes have an hour to collect what they have earned; then run this again for the rest.
+    /// Nodes have three days to collect what they have earned; then run this again for the rest.
     #[command(after_help = "Examples:\n  iono fn close hello")]
     Close {
         #[command(flatten)]

@@ -10,7 +10,7 @@ import { isSame, nameOf } from "./functions";
 /** The ways in which calls come. */
 export const KINDS: Record<string, string> = { http: "HTTP", chain: "chain", triggers: "triggers" };
 
-const NOTICE = "Your budgets for this function take no more calls. You can withdraw them in an hour.";
+const NOTICE = "Your budgets for this function take no more calls. You can withdraw them in three days.";
 
 export function Budgets(properties: { details: FunctionDetails; info: Info; onChange: () => void }) {
   const { details, info, onChange } = properties;
@@ -69,7 +69,7 @@ export function Budgets(properties: { details: FunctionDetails; info: Info; onCh
 function stateOf(budget: BudgetSummary, price: string): string {
   if (budget.closes_at !== null) return `notice until ${date(budget.closes_at)}`;
   if (budget.kind !== "triggers" && Number(budget.price_limit) < Number(price))
-    return "the price has risen: fill it to accept";
+    return "the price has risen: fill it with a higher limit";
   // Only a request on the chain reserves the highest price.
   return budget.kind === "chain" && Number(budget.balance) < Number(price) ? "too low for a request" : "open";
 }
@@ -86,9 +86,10 @@ function Filling({
   const [kind, setKind] = useState("http");
   const [caller, setCaller] = useState(info.terminal_account ?? "");
   const [tokens, setTokens] = useState("");
+  const [limit, setLimit] = useState("");
   const triggers = kind === "triggers";
   const isAddress = /^0x[\da-fA-F]{40}$/.test(caller);
-  const spender = triggers ? { triggers } : { caller, chain: kind === "chain" };
+  const spender = triggers ? { triggers } : { caller, chain: kind === "chain", max_price: limit || null };
   const fill = () =>
     start(info, { action: "fill_budget", function: summary.id, amount: tokens, ...spender }, onChange);
   return (
@@ -104,6 +105,7 @@ function Filling({
           </select>
         </label>
         <Field label={`Amount in ${summary.token}`} value={tokens} onInput={setTokens} />
+        {!triggers && <Field label="Limit for a call (optional)" value={limit} onInput={setLimit} />}
         {!triggers && (
           <div class="whole">
             <Field label="Key or contract that may spend it" value={caller} onInput={setCaller} />
@@ -115,7 +117,7 @@ function Filling({
       )}
       <ActionButton label="Fill" primary disabled={!tokens || !(triggers || isAddress)} run={fill} />
       <p class="quiet">
-        The budget then accepts calls of up to twice the highest price of the latest version.
+        Without a limit, a new budget accepts twice the present price on the chain, or ten times over HTTP.
       </p>
     </>
   );

@@ -40,7 +40,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let result = caller.call(input.clone().into_bytes().into()).await?.ok()?;
     println!("{}", String::from_utf8_lossy(&result.output));
 
-    // The budget gets an hour's notice, in which the nodes collect their pay. A second close returns the rest.
+    // The budget gets three days' notice, in which the nodes collect their pay. A second close returns the rest.
     let closed = function.close(&progress).await?;
     eprintln!("the call cost {}; {} remain in the budget", result.price, closed.remaining);
     Ok(())

@@ -1,19 +1,19 @@
 //! Budgets: what pays for calls (SS-6).
 
+mod limits;
+
 use alloy::primitives::aliases::U96;
 use alloy::primitives::{Address, U256};
 use iono_bindings::{BudgetKey, CallBudget, IFunctionBook};
 use iono_client::chain::CallContext as _;
-use iono_client::tx::StepReceipt;
+use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result, allowance};
 use iono_rounds::Kind;
 use serde::Serialize;
 use ts_rs::TS;
 
+pub(crate) use self::limits::Limits;
 use crate::function::Function;
-
-/// A budget accepts this many times the highest price that its payer saw, so a new version cannot charge any price.
-const PRICE_LIMIT_MULTIPLE: u64 = 2;
 
 /// Who can spend a budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +57,27 @@ impl OwnBudget {
     }
 }
 
+/// The limit for work of a budget for calls over HTTP.
+pub(crate) struct WorkLimit {
+    /// `None` if the payer has set none.
+    pub(crate) amount: Option<u128>,
+    /// Whether the market's contract knows such limits. If not, the limit is kept under a [`spare_key`].
+    is_known_to_contract: bool,
+}
+
+impl WorkLimit {
+    /// The most that one call may take from the budget.
+    pub(crate) fn within(&self, budget: &CallBudget) -> u128 {
+        self.amount.map_or(budget.priceLimit, |amount| amount.min(budget.priceLimit))
+    }
+}
+
+/// A budget of triggers that names a caller pays for nothing, and only its payer can set its price limit. So on
+/// markets of 0.3.0, that field keeps the limit for work where every machine with the caller's key finds it.
+fn spare_key(key: &BudgetKey) -> BudgetKey {
+    BudgetKey { kind: Kind::Trigger as u8, ..key.clone() }
+}
+
 pub(crate) fn kind_name(kind: Kind) -> &'static str {
     match kind {
         Kind::Request => "chain",
@@ -80,15 +101,84 @@ impl Function {
         Ok(self.own_budgets().await?.into_iter().map(summary).collect())
     }
 
-    /// Adds whole tokens, such as `12.5`, to a budget of the account, and accepts the present price.
+    /// Adds whole tokens, such as `12.5`, to a budget of the account. The first deposit accepts the present price.
+    /// Later ones raise no limit, and fail if the price is above it, unless the account owns the function.
     pub async fn fill(&self, spender: Spender, amount: &str) -> Result<Vec<StepReceipt>> {
         if spender == Spender::Triggers {
             self.require_owner().await?;
         }
         let key = self.budget_key(self.client().address().await?, spender);
         let amount = self.token.parse(amount)?;
-        let latest = self.record(self.info.latest).await?;
-        self.deposit(key, amount, latest.maxPrice).await
+        let former = self.work_limit(&key).await?;
+        let needed = self.needed_limits().await?;
+        let mut limits = needed.with_room(former.amount);
+
+        // Otherwise the owner would only have to wait with a dear version for somebody's routine deposit.
+        let former_limit = match (spender, former.amount) {
+            (Spender::Key(_), Some(work_limit)) => work_limit,
+            _ => self.budget(&key).await?.priceLimit,
+        };
+        if former_limit != 0 && key.payer != self.info.owner {
+            self.require_price_within(former_limit, spender, needed)?;
+            let lacks_work_limit = matches!(spender, Spender::Key(_)) && former.amount.is_none();
+            let kept = if lacks_work_limit { former_limit.min(limits.work) } else { former_limit };
+            limits = needed.with_chosen(spender, kept);
+        }
+        self.deposit(key, amount, limits).await
+    }
+
+    /// As [`Self::fill`], but one call may take at most `max_price` whole tokens, whatever the present price is.
+    pub async fn fill_with_limit(
+        &self,
+        spender: Spender,
+        amount: &str,
+        max_price: &str,
+    ) -> Result<Vec<StepReceipt>> {
+        if spender == Spender::Triggers {
+            return Err(Error::new(ErrorKind::Usage, "triggers have no price limit"));
+        }
+        let limit: u128 = self.token.parse(max_price)?.saturating_to();
+        let needed = self.needed_limits().await?;
+        self.require_price_within(limit, spender, needed)?;
+        let limits = needed.with_chosen(spender, limit);
+        let key = self.budget_key(self.client().address().await?, spender);
+        self.deposit(key, self.token.parse(amount)?, limits).await
+    }
+
+    /// The most that one call over HTTP by this key can take from the account's budget, fees included.
+    pub async fn call_limit(&self, caller: Address) -> Result<Amount> {
+        let key = self.budget_key(self.client().address().await?, Spender::Key(caller));
+        let budget = self.budget(&key).await?;
+        Ok(self.token.amount(U256::from(self.work_limit(&key).await?.within(&budget))))
+    }
+
+    fn require_price_within(&self, limit: u128, spender: Spender, needed: Limits) -> Result<()> {
+        if needed.of(spender) <= limit {
+            return Ok(());
+        }
+        let price = self.token.show(U256::from(needed.of(spender)));
+        let limit = self.token.show(U256::from(limit));
+        Err(Error::new(ErrorKind::Refused, format!("a call can cost {price}, and your limit is {limit}"))
+            .hint("nothing was deposited; name a higher limit with --max-price if the function is worth it"))
+    }
+
+    /// Only the owner accepts a waiting version. Other payers are not shown its prices.
+    async fn needed_limits(&self) -> Result<Limits> {
+        let is_owner = self.client().address().await? == self.info.owner;
+        let version = if is_owner { self.info.latest } else { self.shown_version() };
+        Ok(Limits::needed_by(&self.record(version).await?))
+    }
+
+    pub(crate) async fn work_limit(&self, key: &BudgetKey) -> Result<WorkLimit> {
+        let answer = self.functions.book.workLimitOf(key.clone()).call().await;
+        match answer.or_call("cannot read the budget's limit") {
+            Ok(amount) => Ok(WorkLimit { amount: Some(amount), is_known_to_contract: true }),
+            Err(error) if error.kind == ErrorKind::Refused => {
+                let amount = self.budget(&spare_key(key)).await?.priceLimit;
+                Ok(WorkLimit { amount: (amount != 0).then_some(amount), is_known_to_contract: false })
+            }
+            Err(error) => Err(error),
+        }
     }
 
     pub(crate) fn budget_key(&self, payer: Address, spender: Spender) -> BudgetKey {
@@ -121,12 +211,12 @@ impl Function {
         Ok(budgets)
     }
 
-    /// Adds to a budget, and lets it accept calls that cost up to `max_price`, with room for a later version.
+    /// Adds to a budget, and replaces its limits.
     pub(crate) async fn deposit(
         &self,
         key: BudgetKey,
         amount: U256,
-        max_price: u128,
+        limits: Limits,
     ) -> Result<Vec<StepReceipt>> {
         if self.budget(&key).await?.closesAt != 0 {
             return Err(Error::new(ErrorKind::Refused, "the budget has its notice, and takes no calls")
@@ -138,11 +228,43 @@ impl Function {
         self.token.require_balance(chain, sender.address(), amount).await?;
         allowance::approve(chain, &sender, &self.token, *self.functions.book.address(), amount, &mut sent)
             .await?;
-        let limit = U96::saturating_from(U256::from(max_price) * U256::from(PRICE_LIMIT_MULTIPLE));
-        let call =
-            IFunctionBook::depositCall { key, amount: U96::saturating_from(amount), priceLimit: limit };
-        let doing = format!("deposit {}", self.token.show(amount));
-        sent.push(sender.send_last(self.functions.step("deposit", doing, &call)).await?);
+        for step in self.deposit_steps(key, amount, limits).await? {
+            sent.extend(sender.send(step).await?);
+        }
+        sender.finish()?;
         Ok(sent)
+    }
+
+    async fn deposit_steps(&self, key: BudgetKey, amount: U256, limits: Limits) -> Result<Vec<Step>> {
+        let doing = format!("deposit {}", self.token.show(amount));
+        let amount = U96::saturating_from(amount);
+        // Zero would mean that the payer has set no limit.
+        let price_limit = U96::saturating_from(limits.price.max(1));
+        let work_limit = limits.work.max(1);
+        let mut steps = Vec::new();
+        if key.kind == Kind::Signed as u8 {
+            let former = self.work_limit(&key).await?;
+            if former.is_known_to_contract {
+                let call = IFunctionBook::depositWithLimitsCall {
+                    key,
+                    amount,
+                    priceLimit: price_limit,
+                    workLimit: work_limit,
+                };
+                return Ok(vec![self.functions.step("deposit", doing, &call)]);
+            }
+            // The limit comes first, so that no money is ever without it.
+            if former.amount != Some(work_limit) {
+                let call = IFunctionBook::depositCall {
+                    key: spare_key(&key),
+                    amount: U96::ZERO,
+                    priceLimit: U96::saturating_from(work_limit),
+                };
+                steps.push(self.functions.step("limit_work", "limit the price of a call", &call));
+            }
+        }
+        let call = IFunctionBook::depositCall { key, amount, priceLimit: price_limit };
+        steps.push(self.functions.step("deposit", doing, &call));
+        Ok(steps)
     }
 }

@@ -1,20 +1,22 @@
 //! Calls over HTTP. The caller trusts no single node: it checks each report, and asks all for what it has spent.
 
 mod session;
+mod spending;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256, Bytes, keccak256};
+use alloy::primitives::{Address, Bytes};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 use iono_lease_api::ClientError;
-use iono_rounds::{Call, Outcome, recover, sign, tolerated};
+use iono_rounds::{Outcome, recover, tolerated};
 use iono_runner_api::MAX_BYTES;
 
 use self::session::Session;
+use self::spending::Granted;
 use crate::contract::{shares, with_owner_fee};
 use crate::function::Function;
 use crate::nodes::ANSWER_TIMEOUT;
@@ -62,8 +64,11 @@ impl Caller {
         }
         let mut session = self.session(None).await?;
         let mut attempt = 1;
+        let mut granted = Granted::default();
         loop {
-            let refusals = match self.call_in(&session, input.clone()).await {
+            let signed =
+                session.spending.sign(&self.key, session.time_at_nodes(), input.clone(), &mut granted);
+            let refusals = match self.call_in(&session, &signed).await {
                 Ok(result) => return Ok(result),
                 Err(refusals) => refusals,
             };
@@ -80,22 +85,14 @@ impl Caller {
         }
     }
 
-    async fn call_in(&self, session: &Session, input: Bytes) -> Result<CallResult, Vec<Refusal>> {
+    async fn call_in(&self, session: &Session, signed: &SignedCall) -> Result<CallResult, Vec<Refusal>> {
         let version = &session.version;
-        let call = Call {
-            version: version.id,
-            account: session.account,
-            time: session.time_at_nodes(),
-            nonce: B256::random(),
-            input: keccak256(&input),
-        };
-        let cap = session.next_cap();
-        let signature = sign(&self.key, call.spend_digest(&self.function.functions.domain(), cap));
-        let outcome = self.send(session, &SignedCall { call, input, cap, signature }).await?;
+        let call = signed.call;
+        let outcome = self.send(session, signed).await?;
 
         let report = outcome.report;
         let shares = shares(&version.record, call.id(), report.bill, report.paid);
-        session.note_shares(&shares);
+        session.spending.note_shares(&shares);
         let price = self.function.token.amount(with_owner_fee(&version.record, shares.into_iter().sum()));
         let result =
             CallResult::new(call.id(), version, report.status, report.paid, outcome.output.clone(), price);

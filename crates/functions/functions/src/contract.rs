@@ -80,6 +80,17 @@ pub fn max_share(version: &FunctionVersion) -> U256 {
     U256::from(version.terms.maxBill) + U256::from(version.terms.validationShare)
 }
 
+/// The highest price of a call over HTTP. It has to equal the contract's `_workPrice`.
+pub(crate) fn work_price(version: &FunctionVersion) -> U256 {
+    cost_of_cap(version, max_share(version))
+}
+
+/// What leaves a budget if every node takes this amount. The owner's fee is rounded up.
+pub(crate) fn cost_of_cap(version: &FunctionVersion, cap: U256) -> U256 {
+    let for_nodes = cap * U256::from(version.nodes.len());
+    for_nodes + (for_nodes * U256::from(version.terms.ownerFee)).div_ceil(U256::from(BP))
+}
+
 /// What a budget pays for this payment to nodes.
 #[must_use]
 pub fn with_owner_fee(version: &FunctionVersion, for_nodes: U256) -> U256 {

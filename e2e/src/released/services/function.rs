@@ -4,7 +4,12 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Result, ensure};
+use alloy::primitives::U256;
+use alloy::primitives::aliases::U96;
+use alloy::providers::ext::AnvilApi as _;
+use alloy::sol_types::SolCall as _;
+use anyhow::{Context as _, Result, ensure};
+use iono_bindings::{FunctionTerms, IFunctionBook};
 use iono_testkit::eventually;
 
 use super::USER;
@@ -51,8 +56,51 @@ pub(super) async fn replay(market: &SavedMarket, documents: &mut Documents) -> R
     documents.run_with(&owner, "fn show", &[NAME]).await?;
     documents.run_with(&owner, "fn cost", &["--dir", path(&folder)?]).await?;
     documents.run_with(&owner, "fn budget", &[NAME, "1"]).await?;
+    // The limit for work is kept also where the contract has no field for it.
+    let limited = owner.json(&["fn", "budget", NAME, "0", "--max-price", "0.002"]).await?;
+    ensure!(text(&limited, "/call_limit")? == "0.002", "{limited}");
+    owner.json(&["fn", "call", NAME, "echo limited"]).await?;
     documents.run_with(&owner, "fn deploy", &["--dir", path(&folder)?]).await?;
     documents.run_with(&owner, "fn repair", &[NAME]).await?;
+    refuses_hidden_share(market, &owner).await?;
     documents.run_with(&owner, "fn close", &[NAME]).await?;
+    Ok(())
+}
+
+/// The contract of 0.3.0 leaves a share without validators out of the highest price, so only the caller can refuse it.
+async fn refuses_hidden_share(market: &SavedMarket, caller: &Iono) -> Result<()> {
+    let chain = market.anvil.provider();
+    let book = IFunctionBook::new(market.book.function_book.context("no FunctionBook")?, chain);
+    let mut events = iono_testkit::events::all::<IFunctionBook::Published>(chain, *book.address()).await?;
+    let published = events.pop().context("no version")?.event;
+    let owner = book.functionOf(published.id).call().await?.owner;
+    let honest = book.versionOf(published.version).call().await?;
+    let node = &honest.nodes[0];
+    let terms = FunctionTerms {
+        validators: 0,
+        validationShare: U96::from(100_000_000_000_u64),
+        joinFee: U96::ZERO,
+        ..honest.terms
+    };
+    let publish = IFunctionBook::publishCall {
+        id: published.id,
+        terms,
+        leases: vec![node.lease],
+        definition: published.definition,
+    };
+    chain.anvil_auto_impersonate_account(true).await?;
+    market.anvil.send_unsigned(owner, *book.address(), publish.abi_encode()).await?;
+    let version = book.functionOf(published.id).call().await?.latest;
+    let join = IFunctionBook::joinCall { version, node: U256::ZERO };
+    // This fails if the provider's daemon has joined first.
+    let joined = market.anvil.send_unsigned(node.key, *book.address(), join.abi_encode()).await;
+    let has_started =
+        || async { (book.functionOf(published.id).call().await.ok()?.current == version).then_some(()) };
+    eventually("the version's start", TEST_TIMEOUT, has_started)
+        .await
+        .with_context(|| format!("{joined:?}"))?;
+
+    let (_, message) = caller.expect_failure(&["fn", "call", NAME, "echo dear"]).await?;
+    ensure!(message.contains("does not accept the present prices"), "{message}");
     Ok(())
 }

@@ -6,7 +6,7 @@ use iono_client::Result;
 use iono_client::tx::StepReceipt;
 use iono_rounds::Kind;
 
-use crate::budget::Spender;
+use crate::budget::{Limits, Spender};
 use crate::definition::Code;
 use crate::function::{Function, Version};
 
@@ -21,8 +21,8 @@ struct Target {
 struct Demands {
     /// The fees of all nodes that have not joined. The budget of triggers pays them.
     join_fees: U256,
-    /// The highest price of a call.
-    max_price: u128,
+    /// The lowest limits that accept its calls.
+    limits: Limits,
 }
 
 /// Shares `total` among the budgets that the owner needs, adds the fees for joining, and accepts the new price.
@@ -35,13 +35,15 @@ pub(super) async fn fill_owners_budgets(
     let nodes_to_join = record.nodes.iter().filter(|node| node.provider == 0).count();
     let demands = Demands {
         join_fees: U256::from(record.terms.joinFee) * U256::from(nodes_to_join),
-        max_price: record.maxPrice,
+        limits: Limits::needed_by(record),
     };
     let mut sent = Vec::new();
     for target in targets(function, version, total).await? {
         let budget = function.budget(&target.key).await?;
-        if let Some(amount) = deposit_for(&target, &budget, demands) {
-            sent.extend(function.deposit(target.key, amount, record.maxPrice).await?);
+        let work_limit = function.work_limit(&target.key).await?;
+        if let Some(amount) = deposit_for(&target, &budget, work_limit.within(&budget), demands) {
+            let limits = demands.limits.with_room(work_limit.amount);
+            sent.extend(function.deposit(target.key, amount, limits).await?);
         }
     }
     Ok(sent)
@@ -73,7 +75,7 @@ async fn targets(function: &Function, version: &Version, total: U256) -> Result<
 }
 
 /// What to deposit into a budget, if it needs a transaction. A deposit of zero only accepts the new price.
-fn deposit_for(target: &Target, budget: &CallBudget, demands: Demands) -> Option<U256> {
+fn deposit_for(target: &Target, budget: &CallBudget, work_limit: u128, demands: Demands) -> Option<U256> {
     let kind = Kind::from_number(target.key.kind);
     // Anybody can open a budget of this kind for the owner. Only the one without a caller pays for joining.
     let is_of_triggers = kind == Some(Kind::Trigger) && target.key.caller.is_zero();
@@ -85,7 +87,8 @@ fn deposit_for(target: &Target, budget: &CallBudget, demands: Demands) -> Option
     let missing = (for_calls + for_joining).saturating_sub(U256::from(budget.balance));
 
     let has_money = budget.balance + usable_reserve != 0;
-    let refuses_price = !is_of_triggers && budget.priceLimit < demands.max_price;
+    let refuses_work = kind == Some(Kind::Signed) && work_limit < demands.limits.work;
+    let refuses_price = refuses_work || (!is_of_triggers && budget.priceLimit < demands.limits.price);
     (!missing.is_zero() || (has_money && refuses_price)).then_some(missing)
 }
 

@@ -88,6 +88,8 @@ pub(super) struct FillBudget {
     chain: bool,
     #[serde(default)]
     triggers: bool,
+    /// The most that one call may take, in whole tokens.
+    max_price: Option<String>,
 }
 
 impl FillBudget {
@@ -99,7 +101,10 @@ impl FillBudget {
             (_, true) => Spender::Chain(caller),
             _ => Spender::Key(caller),
         };
-        let transactions = function.fill(spender, &self.amount).await?;
+        let transactions = match &self.max_price {
+            Some(max_price) => function.fill_with_limit(spender, &self.amount, max_price).await?,
+            None => function.fill(spender, &self.amount).await?,
+        };
         let budgets = function.budgets().await?;
         Ok(json!({"budgets": budgets, "transactions": transactions}))
     }

@@ -2,12 +2,14 @@ use alloy::primitives::{Address, B256};
 
 use super::*;
 
+const NEEDED: Limits = Limits { price: 50, work: 5 };
+
 /// The deposit for a version whose nodes need 8 to join, and whose calls cost at most 50.
 fn deposit(kind: Kind, for_calls: u64, budget: &CallBudget) -> Option<u64> {
     let key = BudgetKey { id: B256::ZERO, payer: Address::ZERO, caller: Address::ZERO, kind: kind as u8 };
     let target = Target { key, for_calls: U256::from(for_calls) };
-    let demands = Demands { join_fees: U256::from(8), max_price: 50 };
-    deposit_for(&target, budget, demands).map(|amount| amount.to())
+    let demands = Demands { join_fees: U256::from(8), limits: NEEDED };
+    deposit_for(&target, budget, NEEDED.work, demands).map(|amount| amount.to())
 }
 
 fn budget(balance: u128, reserved: u128, price_limit: u128) -> CallBudget {
@@ -41,6 +43,14 @@ fn a_budget_of_triggers_that_names_a_caller_gets_no_fees_for_joining() {
     let caller = Address::repeat_byte(1);
     let key = BudgetKey { id: B256::ZERO, payer: Address::ZERO, caller, kind: Kind::Trigger as u8 };
     let target = Target { key, for_calls: U256::ZERO };
-    let demands = Demands { join_fees: U256::from(8), max_price: 50 };
-    assert_eq!(deposit_for(&target, &budget(1, 0, 50), demands), None);
+    let demands = Demands { join_fees: U256::from(8), limits: NEEDED };
+    assert_eq!(deposit_for(&target, &budget(1, 0, 50), 0, demands), None);
+}
+
+#[test]
+fn a_budget_for_http_accepts_dearer_work() {
+    let key = BudgetKey { kind: Kind::Signed as u8, ..BudgetKey::default() };
+    let target = Target { key, for_calls: U256::ZERO };
+    let demands = Demands { join_fees: U256::ZERO, limits: NEEDED };
+    assert_eq!(deposit_for(&target, &budget(1, 0, 50), NEEDED.work - 1, demands), Some(U256::ZERO));
 }

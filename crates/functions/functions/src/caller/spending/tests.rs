@@ -1,4 +1,7 @@
-use iono_rounds::Call;
+mod hostile_versions;
+
+use alloy::primitives::aliases::U96;
+use iono_bindings::{FunctionNode, FunctionTerms};
 
 use super::*;
 
@@ -55,4 +58,42 @@ fn a_total_needs_more_nodes_than_may_lie_and_stays_within_the_signed_cap() {
         let found = believed_total(4, &domain(), VERSION, account, &totals.map(stating));
         assert_eq!(found, U256::from(believed), "{totals:?}");
     }
+}
+
+/// Each of four nodes gets up to 10 for a call, and the owner a quarter on top. So a call costs up to 50.
+fn version() -> FunctionVersion {
+    let terms = FunctionTerms {
+        maxBill: U96::from(9),
+        validationShare: U96::from(1),
+        ownerFee: 2_500,
+        ..FunctionTerms::default()
+    };
+    FunctionVersion { terms, nodes: vec![FunctionNode::default(); 4], ..FunctionVersion::default() }
+}
+
+/// Markets of 0.3.0 take such a version, and leave the share out of its highest price.
+#[test]
+fn a_share_without_validators_counts_in_the_price_of_work() {
+    assert_eq!(version().terms.validators, 0);
+    assert_eq!(work_price(&version()), U256::from(50));
+}
+
+#[test]
+fn the_attempts_of_a_call_share_its_limit() {
+    for (limit, expected) in [(500, [50, 75, 87]), (100, [10, 20, 20]), (50, [10, 10, 10])] {
+        let mut caps = Caps::default();
+        let mut granted = Granted::default();
+        for cap in expected {
+            assert_eq!(caps.next(&version(), U256::from(limit), &mut granted), U256::from(cap), "{limit}");
+        }
+    }
+}
+
+#[test]
+fn unused_room_grows_to_64_calls() {
+    let mut caps = Caps { highest_total: U256::from(3), ..Caps::default() };
+    for _ in 0..100 {
+        caps.next(&version(), U256::from(500), &mut Granted::default());
+    }
+    assert_eq!(caps.highest_signed, U256::from(643));
 }

@@ -1,0 +1,51 @@
+//! The limits that a deposit gives a budget, so that a new version cannot charge any price.
+//!
+//! All amounts are in the smallest unit of the function's token.
+
+use iono_bindings::FunctionVersion;
+
+use super::Spender;
+use crate::contract::work_price;
+
+/// A budget accepts this many times the highest price that its payer saw.
+const PRICE_LIMIT_MULTIPLE: u128 = 2;
+/// The same for work alone. It is larger, since a key's first cap has to cover the calls of programs that run at once.
+const WORK_LIMIT_MULTIPLE: u128 = 10;
+
+/// The most that one call may cost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Limits {
+    /// For work and gas together. Nodes compare it with a version's highest price, also for calls over HTTP.
+    pub(crate) price: u128,
+    /// For a call over HTTP, which has no gas.
+    pub(crate) work: u128,
+}
+
+impl Limits {
+    /// The lowest limits that accept a version.
+    pub(crate) fn needed_by(version: &FunctionVersion) -> Self {
+        Self { price: version.maxPrice, work: work_price(version).saturating_to() }
+    }
+
+    /// The limit that binds this spender's calls.
+    pub(crate) fn of(self, spender: Spender) -> u128 {
+        if matches!(spender, Spender::Key(_)) { self.work } else { self.price }
+    }
+
+    /// Replaces that one of the needed limits. Over HTTP, the price limit still needs room for the version's gas.
+    pub(crate) fn with_chosen(self, spender: Spender, limit: u128) -> Self {
+        let least_price = if matches!(spender, Spender::Key(_)) { self.with_room(None).price } else { 0 };
+        Self { price: limit.max(least_price), work: limit }
+    }
+
+    /// Adds room for later versions to the needed limits. A former limit for work is not raised while it is enough.
+    pub(crate) fn with_room(self, former_work_limit: Option<u128>) -> Self {
+        let price = self.price.saturating_mul(PRICE_LIMIT_MULTIPLE).max(self.work);
+        let usual = self.work.saturating_mul(WORK_LIMIT_MULTIPLE).min(price);
+        let kept = former_work_limit.filter(|former| *former >= self.work);
+        Self { price, work: kept.map_or(usual, |kept| kept.min(usual)) }
+    }
+}
+
+#[cfg(test)]
+mod tests;

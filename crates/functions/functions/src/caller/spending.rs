@@ -1,0 +1,157 @@
+//! What a caller signs, and so all that its calls can cost.
+//!
+//! A call has a *cap*: the most that one node may get for all calls of the account in this version. A dishonest quorum
+//! takes the highest cap for every node, with the owner's fee on top. So a call costs at worst what it adds to that
+//! cap, and the caller keeps this within the payer's limit. That needs nothing from the contract but the cap.
+
+use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
+use iono_bindings::FunctionVersion;
+use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
+use iono_rounds::{Account, Call, Domain, Kind, recover, sign};
+use parking_lot::Mutex;
+
+use crate::budget::Spender;
+use crate::contract::{cost_of_cap, max_share, without_owner_fee, work_price};
+use crate::function::Function;
+use crate::wire::{SignedCall, Statement, vouched};
+
+/// Over several calls, a cap gains room for this many calls at their highest price, since many may run at once.
+const CALLS_WITHIN_CAP: u64 = 64;
+
+/// Signs the calls of one account in one version.
+pub(super) struct Spending {
+    pub(super) account: Account,
+    domain: Domain,
+    version: B256,
+    record: FunctionVersion,
+    /// The most that one call may take from the budget, fees included.
+    call_limit: U256,
+    caps: Mutex<Caps>,
+}
+
+#[derive(Debug, Default)]
+struct Caps {
+    /// The most that any one node has earned from the account.
+    highest_total: U256,
+    /// The highest cap that the key is known to have signed.
+    highest_signed: U256,
+}
+
+/// What the attempts of one call have let the nodes take. Nodes can use the signature of an attempt that they refuse.
+#[derive(Debug, Default)]
+pub(super) struct Granted(U256);
+
+impl Spending {
+    /// Fails unless the payer has a budget for this caller that accepts the version's prices.
+    pub(super) async fn open(
+        function: &Function,
+        version: B256,
+        record: &FunctionVersion,
+        payer: Address,
+        caller: Address,
+    ) -> Result<Self> {
+        let key = function.budget_key(payer, Spender::Key(caller));
+        let budget = function.budget(&key).await?;
+        let fill = format!("iono fn budget {}", function.id);
+        if budget.balance == 0 || budget.closesAt != 0 {
+            let why = "this key has no budget for the function";
+            return Err(Error::new(ErrorKind::Funds, why).hint(format!("`{fill} AMOUNT` fills one")));
+        }
+        let call_limit = U256::from(function.work_limit(&key).await?.within(&budget));
+        if budget.priceLimit < record.maxPrice || call_limit < work_price(record) {
+            let price = function.token.show(work_price(record));
+            let why = format!("the budget does not accept the present prices: a call can cost {price}");
+            let hint =
+                format!("if that is worth it, the payer accepts them with `{fill} 0 --max-price AMOUNT`");
+            return Err(Error::new(ErrorKind::Funds, why).hint(hint));
+        }
+        Ok(Self {
+            account: Account { payer, caller, kind: Kind::Signed, epoch: budget.epoch },
+            domain: function.functions.domain(),
+            version,
+            record: record.clone(),
+            call_limit,
+            caps: Mutex::default(),
+        })
+    }
+
+    /// Begins with what the nodes state, and with what the `last` session has signed.
+    pub(super) fn resume(&self, statements: &[Statement], last: Option<&Self>) {
+        let last = last.filter(|last| last.version == self.version && last.account == self.account);
+        let remembered = last.map_or(U256::ZERO, |last| last.caps.lock().highest_signed);
+        let shown = highest_cap(&self.domain, self.version, self.account, statements);
+        let node_count = self.record.nodes.len();
+        *self.caps.lock() = Caps {
+            highest_total: believed_total(node_count, &self.domain, self.version, self.account, statements),
+            highest_signed: remembered.max(shown),
+        };
+    }
+
+    /// Signs one attempt of a call, at this unix time.
+    pub(super) fn sign(
+        &self,
+        key: &PrivateKeySigner,
+        time: u64,
+        input: Bytes,
+        granted: &mut Granted,
+    ) -> SignedCall {
+        let call = Call {
+            version: self.version,
+            account: self.account,
+            time,
+            nonce: B256::random(),
+            input: keccak256(&input),
+        };
+        let cap = self.caps.lock().next(&self.record, self.call_limit, granted).saturating_to();
+        let signature = sign(key, call.spend_digest(&self.domain, cap));
+        SignedCall { call, input, cap, signature }
+    }
+
+    /// Counts what each node has got for a call.
+    pub(super) fn note_shares(&self, shares: &[U256]) {
+        self.caps.lock().highest_total += shares.iter().max().copied().unwrap_or_default();
+    }
+}
+
+impl Caps {
+    /// The cap of an attempt. It leaves half of the call's limit to later attempts, if it can do without that.
+    fn next(&mut self, version: &FunctionVersion, call_limit: U256, granted: &mut Granted) -> U256 {
+        let left = call_limit.saturating_sub(granted.0);
+        let for_attempt = (left / U256::from(2)).max(work_price(version)).min(left);
+        let affordable_raise = without_owner_fee(version, for_attempt) / U256::from(version.nodes.len());
+        let wanted_cap = self.highest_total + max_share(version) * U256::from(CALLS_WITHIN_CAP);
+        let raise = wanted_cap.saturating_sub(self.highest_signed).min(affordable_raise);
+        granted.0 += cost_of_cap(version, raise);
+        self.highest_signed += raise;
+        self.highest_signed
+    }
+}
+
+/// The most that any one node has earned, as far as the caller believes the nodes. It raises its cap by this, so a
+/// false statement would cost it money. More nodes have to state it than may lie, and even then it is at most the
+/// highest cap that the caller has signed.
+fn believed_total(
+    node_count: usize,
+    domain: &Domain,
+    version: B256,
+    account: Account,
+    statements: &[Statement],
+) -> U256 {
+    let highest_of = |statement: &Statement| statement.totals.iter().max().copied().unwrap_or_default();
+    let stated = vouched(node_count, statements.iter().map(highest_of).collect());
+    stated.min(highest_cap(domain, version, account, statements))
+}
+
+/// The highest cap in the statements that the account's caller has really signed for this version.
+fn highest_cap(domain: &Domain, version: B256, account: Account, statements: &[Statement]) -> U256 {
+    let signed_cap = |statement: &Statement| {
+        let (call, cap, signature) = statement.cap?;
+        let signer = recover(call.spend_digest(domain, cap.try_into().ok()?), &signature)?;
+        let is_own = call.version == version && call.account == account && signer == account.caller;
+        is_own.then_some(cap)
+    };
+    statements.iter().filter_map(signed_cap).max().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests;
