@@ -40,7 +40,7 @@ interface IClassRewards {
     function nameProvider(uint256 provider) external;
     /// @notice Anyone may call. Collects for the foundation the fees of the provider and of its exit, and adds half
     ///         their value to its credits. Rent counts from the second call on, and only while eras mint nothing for
-    ///         providers: their rewards return the fees already.
+    ///         providers: their rewards return the fees already. Fees count once, whoever has collected them.
     /// @param exit zero for none
     function countFees(uint256 provider, address exit, uint256 token) external;
     /// @notice Anyone may call. Enters the provider in the classes of the latest closed era, after it has claimed the

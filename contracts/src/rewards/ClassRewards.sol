@@ -54,6 +54,8 @@ contract ClassRewards is IClassRewards, Eras, AccessManaged, Multicall {
     mapping(uint256 provider => ClassStanding) private _standings;
     /// The era of the last count, plus one.
     mapping(uint256 provider => mapping(uint256 token => uint256)) private _countedIn;
+    /// The payee's total fees at its last count. Anybody can collect fees, so the uncollected ones are no measure.
+    mapping(uint256 payee => mapping(uint256 token => uint256)) private _countedFees;
 
     constructor(
         address authority,
@@ -90,7 +92,15 @@ contract ClassRewards is IClassRewards, Eras, AccessManaged, Multicall {
         if (provider == 0 || provider >= PROVIDER_IDS || (exit != address(0) && providerOf[exit] != provider)) {
             revert ClassRewards_NotItsExit(exit, provider);
         }
-        (uint112 vpn, uint112 rent) = (_collect(uint160(exit), token), _collect(provider, token));
+        uint256[] memory payees = new uint256[](2);
+        payees[0] = uint160(exit);
+        payees[1] = provider;
+        // slither-disable-next-line unused-return
+        ESCROW.collectFees(payees, token);
+        // A disabled token may have lost its value. Its fees wait, or a rival could erase them during a pause.
+        if (!TokenWord.isEnabled(PRICES.tokenWord(token))) return;
+        uint112 vpn = _countNewFees(uint160(exit), token);
+        uint112 rent = _countNewFees(provider, token);
         if (!_rentCountsSince(_countedIn[provider][token])) rent = 0;
         _countedIn[provider][token] = _era() + 1;
         ClassStanding storage s = _standings[provider];
@@ -172,14 +182,13 @@ contract ClassRewards is IClassRewards, Eras, AccessManaged, Multicall {
         (_opened, reserved) = (era, held);
     }
 
-    /// @return credit for the payee's fees that were not collected before, in wei of SPON
-    function _collect(uint256 payee, uint256 token) private returns (uint112 credit) {
-        uint256[] memory payees = new uint256[](1);
-        payees[0] = payee;
-        uint256 fee = payee == 0 ? 0 : ESCROW.collectFees(payees, token);
-        (uint256 paidIn, uint256 spon) = (PRICES.tokenWord(token), PRICES.tokenWord(0));
-        // A disabled token may have lost its value.
-        if (!TokenWord.isEnabled(paidIn)) return 0;
+    /// @return credit for the payee's fees that were not counted before, in wei of SPON
+    function _countNewFees(uint256 payee, uint256 token) private returns (uint112 credit) {
+        if (payee == 0) return 0;
+        uint256 fee = ESCROW.totalFeesOf(payee, token) - _countedFees[payee][token];
+        _countedFees[payee][token] += fee;
+        uint256 paidIn = PRICES.tokenWord(token);
+        uint256 spon = PRICES.tokenWord(0);
         uint256 divisor = TokenWord.price(spon) * 10 ** TokenWord.decimals(paidIn) * FEE_DIVISOR;
         return Math.mulDiv(fee, TokenWord.price(paidIn) * 1e18, divisor).toUint112();
     }

@@ -129,6 +129,30 @@ contract ClassRewardsTest is EraBase {
             vm.prank(governor);
             tokens.disableToken(DOLLAR);
         }
+        vm.prank(governor);
+        tokens.enableToken(address(dollar), 1e8);
+        classes.countFees(1, _exit(1), DOLLAR);
+        assertEq(classes.standingOf(1).vpnCredit, 1e18, "a count while it was disabled has erased nothing");
+    }
+
+    function test_feesCountOnceWhoeverCollectsThem() public {
+        uint256[] memory payees = new uint256[](2);
+        payees[0] = uint160(_exit(1));
+        payees[1] = 1;
+        escrow.charge(feeWallet, 0, payees[0], 0, 100e18);
+        escrow.charge(feeWallet, 0, payees[1], 0, 10e18);
+        assertEq(escrow.totalFeesOf(1, 0), 10e18);
+        vm.prank(stranger);
+        escrow.collectFees(payees, 0);
+        _payFees(1, 2e18, 2e18);
+        classes.countFees(1, _exit(1), 0);
+        assertEq(classes.standingOf(1).vpnCredit, 51e18);
+        assertEq(classes.standingOf(1).rentCredit, 6e18);
+
+        vm.prank(_exit(1));
+        classes.nameProvider(2);
+        classes.countFees(2, _exit(1), 0);
+        assertEq(classes.standingOf(2).vpnCredit, 0, "nor again for another provider");
     }
 
     function test_feesOfOthersDoNotCount() public {
