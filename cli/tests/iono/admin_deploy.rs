@@ -78,7 +78,8 @@ async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
     let team = anvil.key(1).address();
     let plan = format!(
-        "parameters.committees = true\n[supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\n\
+        "roles.foundation = 'deployer'\n\
+         parameters.committees = true\n[supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\n\
          ecosystem = 'deployer'\nteam = '{team}'\ninvestors = 'deployer'\ninvestors_over = '730d'\n\
          liquidity_percent = 10\nscheduling_percent = 35"
     );
@@ -123,7 +124,8 @@ async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_later_run_cannot_spoil_a_planned_market() {
-    let plan = "[supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\necosystem = 'deployer'\n\
+    let plan = "roles.foundation = 'deployer'\n\
+                [supply]\npreset = 'spacebook'\ndeposits = 'deployer'\nliquidity = 'deployer'\necosystem = 'deployer'\n\
                 team = 'deployer'\ninvestors = 'deployer'\ninvestors_over = '730d'\n\
                 liquidity_percent = 10\nscheduling_percent = 35";
     let (anvil, deployer) = planner(plan).await;
@@ -161,7 +163,8 @@ async fn a_launch_that_is_interrupted_five_times_ends_as_planned() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
     let [first, admin, guardian, holder] = [0, 1, 2, 3].map(|index| anvil.key(index).address());
     let plan = format!(
-        "roles = {{ admin = '{admin}', guardian = '{guardian}' }}\nbalances = {{ {holder} = 700, deployer = '0.5' }}\n\
+        "roles = {{ admin = '{admin}', guardian = '{guardian}', foundation = 'deployer' }}\n\
+         balances = {{ {holder} = 700, deployer = '0.5' }}\n\
          faucet = {{ spon = 10, dollars = 5, accounts_per_day = 3, days = 10 }}\n\
          licenses = [{{ tier = 2, count = 50, price = 1, token = 'spon' }}]"
     );
@@ -228,7 +231,9 @@ async fn a_plan_that_changes_during_the_launch_leaves_no_rights_behind() {
     let with_plan = |text: String| {
         deploy(&anvil, &deployer, &["--plan", deployer.write("plan.toml", &text).to_str().unwrap()])
     };
-    succeeds(with_plan(format!("roles.admin = '{replaced}'\nbalances.deployer = 5")));
+    succeeds(with_plan(format!(
+        "roles.foundation = 'deployer'\nroles.admin = '{replaced}'\nbalances.deployer = 5"
+    )));
     let (book, chain) = (AddressBook::load(deployer.path("book.json")).unwrap(), anvil.provider());
     // The launch is taken back to the last block before the first balances: their contract has its role by then.
     let minted = events::last::<IERC20::Transfer>(chain, book.spon, |_| true).await.unwrap().block;
@@ -300,7 +305,7 @@ async fn planner(plan: &str) -> (Anvil, Person) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_shows_every_value_with_its_unit() {
-    let plan = "balances.deployer = 5000\ndelays.holdback = '4h'\n\
+    let plan = "roles.foundation = 'deployer'\nbalances.deployer = 5000\ndelays.holdback = '4h'\n\
                 parameters = { emission = '100 SPON', commission = 15, pool_limit = '5 SPON' }";
     let (anvil, deployer) = planner(plan).await;
 
@@ -333,13 +338,14 @@ async fn a_dry_run_shows_every_value_with_its_unit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_plan_that_the_script_refuses_is_explained_by_its_keys() {
-    let (anvil, deployer) = planner("").await;
+    let (anvil, deployer) = planner("balances.deployer = 5").await;
+    assert_refused(deploy(&anvil, &deployer, &["--plan", "plan.toml"]), "`roles.foundation` of the plan");
     for (plan, code, why) in [
         ("parameters.spon_price = 1", 2, "it has to be from $0.00001 to"),
         ("delays.judge_delay = '1d'", 5, "`delays.unbonding` is 7 days"),
         ("parameters.slark_min_operators = 101", 5, "`parameters.slark_capacity` is 100 operators"),
     ] {
-        deployer.write("plan.toml", plan);
+        deployer.write("plan.toml", &format!("roles.foundation = 'deployer'\n{plan}"));
         let run = run(deploy(&anvil, &deployer, &["--plan", "plan.toml"]).output().unwrap());
         assert!(run.code == code && run.stderr.contains(why), "{plan}: {}: {}", run.code, run.stderr);
     }
@@ -348,7 +354,7 @@ async fn a_plan_that_the_script_refuses_is_explained_by_its_keys() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_checkout_plans_what_the_built_in_contracts_plan() {
-    let (anvil, deployer) = planner("balances.deployer = 5").await;
+    let (anvil, deployer) = planner("roles.foundation = 'deployer'\nbalances.deployer = 5").await;
     let dry_run = || deploy(&anvil, &deployer, &["--plan", "plan.toml", "--dry-run", "--json"]);
     let mut from_checkout = dry_run();
     from_checkout.arg("--repository").arg(repository(""));

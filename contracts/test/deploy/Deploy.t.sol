@@ -24,7 +24,7 @@ contract DeployTest is Test {
         vm.setEnv("DEVNET", "false");
         _assertRefused("VOTING_PERIOD", 4 days, 3 days);
         _assertRefused("CHALLENGE_WINDOW", 5 days, 1 days);
-        _assertRefused("JUDGE_DELAY", 7 days, 7 days + 1);
+        _assertRefused("JUDGE_DELAY", 10 days - 1, 10 days);
         _assertRefused("HOLDBACK", 2 hours, 2 hours + 1);
 
         address deployer = tx.origin;
@@ -48,14 +48,27 @@ contract DeployTest is Test {
         manager.renounceRole(0, deployer);
         _deploy(admin);
         _assertRoles(deployer, false);
+
+        // A launch that ended before its governor. The stakes keep their unbonding time, whatever the plan says now.
+        vm.etch(_at(".guardian"), "");
+        vm.etch(_at(".networkGovernor"), "");
+        vm.setEnv("UNBONDING", vm.toString(uint256(60 days)));
+        _assertRefused("VOTING_PERIOD", 4 days, 3 days);
+
+        vm.mockCallRevert(_at(".paymentTokens"), abi.encodeWithSignature("readFeed(uint256)"), "");
+        _assertFailsWith("an earlier release has begun");
     }
 
     function _assertRefused(string memory name, uint256 refused, uint256 accepted) private {
         vm.setEnv(name, vm.toString(refused));
+        _assertFailsWith(name);
+        vm.setEnv(name, vm.toString(accepted));
+    }
+
+    function _assertFailsWith(string memory words) private {
         (bool ok, bytes memory reason) = script.call(abi.encodeWithSignature("run()"));
         vm.stopBroadcast();
-        assertTrue(!ok && vm.contains(vm.toString(reason), vm.replace(vm.toString(bytes(name)), "0x", "")), name);
-        vm.setEnv(name, vm.toString(accepted));
+        assertTrue(!ok && vm.contains(vm.toString(reason), vm.replace(vm.toString(bytes(words)), "0x", "")), words);
     }
 
     function _deploy(address governor) private {

@@ -73,6 +73,7 @@ pub async fn check(chain: &Chain) -> Result<MarketCheck> {
             findings.extend([licenses(chain).await?, judges(chain).await?]);
         }
         findings.extend(speeds(chain).await?);
+        findings.extend(feeds(chain).await?);
     }
     let ok = findings.iter().all(|finding| finding.state != State::Lacks);
     Ok(MarketCheck { ok, findings, roles })
@@ -143,6 +144,20 @@ async fn tokens(chain: &Chain) -> Result<Finding> {
     } else {
         finding("tokens", State::Ok, enabled.join(", "))
     })
+}
+
+/// `None` for a market without price feeds, which needs none.
+async fn feeds(chain: &Chain) -> Result<Option<Finding>> {
+    let feeds = Tokens::load(chain).await?.feeds(chain).await?.by_token;
+    if feeds.is_empty() {
+        return Ok(None);
+    }
+    let silent = feeds.values().filter(|feed| feed.answer.is_zero()).count();
+    if silent == 0 {
+        return Ok(Some(finding("feeds", State::Ok, "all answer")));
+    }
+    let detail = format!("{silent} of {} have no recent answer: `iono admin feed list`", feeds.len());
+    Ok(Some(finding("feeds", State::Lacks, detail)))
 }
 
 async fn bid_window(chain: &Chain) -> Result<Finding> {

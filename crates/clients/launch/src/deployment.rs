@@ -104,6 +104,7 @@ impl<'a> Deployment<'a> {
         if stage == Stage::Launched && parameters.is_devnet() {
             require_devnet(chain, deployer).await?;
         }
+        let foundation_warning = parameters::check_foundation(&parameters, stage)?;
         let mut notes = Vec::from_iter(note_on_stage(stage, options.plan.is_some()).map(str::to_owned));
         if stage != Stage::Launched && !parameters.is_devnet() {
             preflight::wait_for_sample(chain).await?;
@@ -117,6 +118,7 @@ impl<'a> Deployment<'a> {
         values.extend(parameters::resulting_values(&parameters, &simulation.used, stage));
         let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
         warnings.extend(first_state.warnings);
+        warnings.extend(foundation_warning.map(str::to_owned));
         warnings.extend(parameters::consequences(&parameters, &simulation.used, stage));
         Ok(Self {
             client,
@@ -298,6 +300,7 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
         return Err(Error::new(ErrorKind::Refused, message)
             .hint(format!("set the confirm window to {least} or more")));
     }
+    parameters.set_unless_given("BLOCK_MILLISECONDS", time.as_millis(), Origin::BlockTime);
     let blocks = parameters.set_unless_given("BID_BLOCKS", preflight::bid_blocks(time), Origin::BlockTime);
     Ok(format!("a block takes {time:?}; orders take bids for {blocks} blocks"))
 }

@@ -12,7 +12,9 @@ use alloy::primitives::Address;
 use iono_client::Result;
 use toml::Value;
 
-pub(crate) use self::review::{Stage, UsedValues, consequences, explain_refusal, resulting_values};
+pub(crate) use self::review::{
+    Stage, UsedValues, check_foundation, consequences, explain_refusal, resulting_values,
+};
 pub(crate) use self::table::MAX_BID_BLOCKS;
 use self::table::{Parameter, Table};
 use crate::plan::{Plan, account, wrong};

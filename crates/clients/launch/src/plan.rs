@@ -179,6 +179,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_example_adds_no_optional_part() {
+        let plan: Plan = toml::from_str(EXAMPLE).unwrap();
+        for key in ["swap_router", "stb", "committees", "amendments", "council"] {
+            assert!(!plan.parameters.contains_key(key), "{key}");
+        }
+    }
+
+    #[test]
     fn the_example_is_a_plan_for_the_chain_that_is_asked_for() {
         let chain_of = |asked| toml::from_str::<Plan>(&Plan::example(asked)).unwrap().chain_id;
         assert_eq!(chain_of(None), Some(11_155_111));

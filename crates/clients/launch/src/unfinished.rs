@@ -1,5 +1,5 @@
 //! Remembers that a launch has begun with a plan. The chain does not show that, and a run without the plan would finish
-//! the market with defaults that nobody can change: no first balances, and the deployer as the foundation.
+//! the market with defaults that nobody can change, such as no first balances and other delays.
 
 use std::path::{Path, PathBuf};
 

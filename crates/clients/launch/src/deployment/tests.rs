@@ -1,6 +1,6 @@
 use super::*;
 
-/// The values of `BID_BLOCKS` and `CONFIRM_WINDOW` on a chain with this block time.
+/// The values of `BID_BLOCKS`, `BLOCK_MILLISECONDS` and `CONFIRM_WINDOW` on a chain with this block time.
 fn windows(block_seconds: u64, given: &[(&str, &str)]) -> Result<Vec<String>> {
     let mut parameters = Parameters::default();
     for (name, value) in given {
@@ -12,8 +12,8 @@ fn windows(block_seconds: u64, given: &[(&str, &str)]) -> Result<Vec<String>> {
 
 #[test]
 fn windows_that_are_not_given_follow_the_block_time() {
-    assert_eq!(windows(2, &[]).unwrap(), ["5", "60"]);
-    assert_eq!(windows(30, &[("BID_BLOCKS", "3")]).unwrap(), ["3", "120"]);
+    assert_eq!(windows(2, &[]).unwrap(), ["5", "2000", "60"]);
+    assert_eq!(windows(30, &[("BID_BLOCKS", "3")]).unwrap(), ["3", "30000", "120"]);
     assert!(windows(30, &[("CONFIRM_WINDOW", "60")]).unwrap_err().hint.unwrap().contains("120 or more"));
 }
 

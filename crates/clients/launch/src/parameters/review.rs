@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
+use iono_client::Result;
 
 use super::Parameters;
 use super::table::{self, Parameter};
+use crate::plan::wrong;
 use crate::units::{SPON_DECIMALS, Unit};
 use crate::value::{Origin, PlannedValue};
 
@@ -73,6 +75,24 @@ pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, stage: St
         }
     }
     warnings
+}
+
+/// Refuses a new market whose plan names no foundation, since the default is a key that its owner may destroy. A launch
+/// that has begun, or that has no plan, goes on with the returned warning.
+pub(crate) fn check_foundation(parameters: &Parameters, stage: Stage) -> Result<Option<&'static str>> {
+    if parameters.get("FOUNDATION").is_some() || parameters.is_devnet() {
+        return Ok(None);
+    }
+    match stage {
+        Stage::New if parameters.has_plan => Err(wrong(
+            "roles.foundation",
+            "it is missing; name the account that earns the market's fees, or write \"deployer\" and keep that key",
+        )),
+        Stage::New | Stage::Begun => Ok(Some(
+            "no foundation is named, and the default is the deployer: keep its key while `iono admin check` shows it in that role",
+        )),
+        Stage::Launched => Ok(None),
+    }
 }
 
 /// Turns the script's reason for a failure into one that names the user's keys, their values and the bound.

@@ -145,6 +145,30 @@ fn a_new_market_is_warned_of_eras_without_slots_and_of_keys_without_effect() {
 }
 
 #[test]
+fn only_a_new_market_needs_a_foundation_in_its_plan() {
+    let named = read("roles.foundation = 'deployer'").unwrap();
+    let unnamed = read("chain_id = 1").unwrap();
+    let without_plan = Parameters::default();
+    let mut devnet = read("chain_id = 1").unwrap();
+    devnet.set_devnet(true);
+    for (parameters, stage, expected) in [
+        (&named, Stage::New, "accepted"),
+        (&unnamed, Stage::New, "refused"),
+        (&unnamed, Stage::Begun, "warned"),
+        (&unnamed, Stage::Launched, "accepted"),
+        (&without_plan, Stage::New, "warned"),
+        (&devnet, Stage::New, "accepted"),
+    ] {
+        let outcome = match check_foundation(parameters, stage) {
+            Ok(None) => "accepted",
+            Ok(Some(_)) => "warned",
+            Err(_) => "refused",
+        };
+        assert_eq!(outcome, expected, "{parameters:?}, {stage:?}");
+    }
+}
+
+#[test]
 fn a_refusal_of_the_script_names_keys_and_values() {
     let plan = read("chain_id = 1").unwrap();
     let environment = Parameters::default();
