@@ -52,4 +52,12 @@ async fn the_foundation_delegates_and_takes_back_when_the_promise_ends() {
         (&shown["delegations"], &shown["unbonding"]),
         (&serde_json::json!([]), &serde_json::json!([]))
     );
+
+    let successor = ann.address().to_string();
+    let replace = ["admin", "foundation", "replace", &successor];
+    let message = ann.fails(5, &replace);
+    assert!(message.contains("neither the foundation nor an administrator"), "{message}");
+    let changes = admin.json(&replace)["changes"].to_string();
+    assert!(changes.contains(&format!("make {successor} the foundation")), "{changes}");
+    assert_eq!(ann.json(&["admin", "foundation", "show"])["foundation"], serde_json::json!(ann.address()));
 }

@@ -5,12 +5,12 @@ pragma solidity ^0.8.37;
 uint256 constant PROVIDER_IDS = 1 << 32;
 
 /// @title  Escrow: holds all tokens of the market, in numbered wallets and payees' ledgers (SP-17 to SP-19)
-/// @notice Immutable code without administrator, which reads no upgradeable contract. Money inside is moved by
+/// @notice Immutable code, in which governance can only name the account that earns the fees. Money inside is moved by
 ///         OrderBook and LeaseBook (constructor wiring), and by other contracts up to the amount that a wallet's owner
 ///         allowed. Tokens are paid out only for a wallet's owner or to a payee.
 ///         Invariant per token: balance ≥ Σ wallets + Σ reserved (orders) + Σ locked (leases) + Σ ledgers.
 interface IEscrow {
-    /// @notice Cannot be changed after deployment. `foundation` earns the fees; `homeToken` is the cheapest to hold.
+    /// @notice Only `foundation`, which earns the fees, can change; `homeToken` is the cheapest to hold.
     struct Wiring {
         address orderBook;
         address leaseBook;
@@ -32,6 +32,7 @@ interface IEscrow {
         uint256 indexed wallet, address indexed book, uint256 indexed payee, uint256 token, uint256 net, uint256 fee
     );
     event FeesCollected(uint256 indexed payee, uint256 indexed token, uint256 amount);
+    event FoundationSet(address indexed former, address indexed account);
 
     error Escrow_NotOwner(uint256 wallet, address caller);
     error Escrow_NotBook(address caller);
@@ -47,6 +48,9 @@ interface IEscrow {
     error Escrow_LedgerOverflow(uint256 amount);
     /// More of a token than the contract's fields can store.
     error Escrow_TooMuch(uint256 token, uint256 held);
+    error Escrow_NotFoundation(address caller);
+    /// The account is the escrow itself, or so low that it would count as a provider's id.
+    error Escrow_BadFoundation(address account);
 
     /// @notice Opens a wallet for `owner`; ids start at 1.
     function createWallet(address owner) external returns (uint256 wallet);
@@ -108,6 +112,9 @@ interface IEscrow {
     /// @notice Provider's owner only. When the provider changes owner, payments go to its ProviderAccount until the new
     ///         owner sets a payout address.
     function setPayout(uint256 provider, address payout) external;
+    /// @notice The foundation or governance only: replaces the foundation's account for fees, licenses, the emission
+    ///         and new delegations. If the foundation itself calls, its ledgers and its stake go to that account too.
+    function setFoundation(address account) external;
 
     function ownerOf(uint256 wallet) external view returns (address);
     /// @return amount that the contract may still charge
@@ -116,10 +123,17 @@ interface IEscrow {
     /// @return amount free balance in the token's smallest unit
     function balanceOf(uint256 wallet, uint256 token) external view returns (uint256 amount);
     function ledgerOf(uint256 payee, uint256 token) external view returns (uint256 net, uint256 fee);
+    /// @return amount of all fees that the payee's income has ever carried, collected or not
+    function totalFeesOf(uint256 payee, uint256 token) external view returns (uint256 amount);
     function payoutOf(uint256 provider) external view returns (address);
     /// @notice The token's contract: from the first deposit on Escrow's own copy, before that the one in PaymentTokens.
     function assetOf(uint256 token) external view returns (address asset);
     function wiring() external view returns (Wiring memory);
     /// @notice Payee id of the account that receives the collected fees.
     function foundation() external view returns (uint256 payee);
+    /// @notice Number of the present tenure, from 0. A replacement by governance begins a new one, while the
+    ///         foundation's own hand-over continues it.
+    function foundationTenure() external view returns (uint256);
+    /// @notice The last account of a tenure, which owns the stake that was delegated in it.
+    function foundationIn(uint256 tenure) external view returns (address);
 }

@@ -6,7 +6,8 @@ pragma solidity ^0.8.37;
 ///         delegations count from the next era on, earn rewards and can be slashed. In addition it binds the
 ///         foundation: a delegation stays until the provider has leased the threshold of its capacity, or until the
 ///         term has ended. A loss of 5% of the delegation ends the term. Reclaimed stake has to unbond and remains
-///         slashable until then.
+///         slashable until then. A foundation that governance replaces keeps its stake: it alone reclaims it, and is
+///         paid for it.
 interface IFoundationDelegation {
     event FoundationDelegated(uint256 indexed provider, uint256 tokens, uint256 shares, uint256 committedUntil);
     event FoundationReclaimed(uint256 indexed provider, uint256 indexed request, uint256 shares, uint256 utilisation);
@@ -14,6 +15,7 @@ interface IFoundationDelegation {
 
     error FoundationDelegation_BadParameters();
     error FoundationDelegation_NotFoundation(address caller);
+    error FoundationDelegation_HeldByFormer(uint256 provider, address account);
     /// The provider has not leased enough of its capacity, and the term has not ended.
     error FoundationDelegation_Committed(
         uint256 provider, uint256 utilisation, uint256 threshold, uint256 committedUntil

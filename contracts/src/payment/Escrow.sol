@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
+import {IAuthority} from "@openzeppelin/contracts/access/manager/IAuthority.sol";
 import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Permit.sol";
 import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
@@ -26,7 +28,6 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     address private immutable LEASE_BOOK;
     IPaymentTokens private immutable PAYMENT_TOKENS;
     IProviderRegistry private immutable REGISTRY;
-    address private immutable FOUNDATION;
     /// Token that most wallets use: its free balance shares a slot with the owner.
     uint256 private immutable HOME_TOKEN;
 
@@ -42,6 +43,10 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     uint256 private _walletCount;
     /// Remaining allowance, by keccak256(wallet, its owner, allowed contract, token).
     mapping(bytes32 key => uint256) private _allowances;
+    address private _foundation;
+    mapping(uint256 payee => mapping(uint256 token => uint256)) private _collectedFees;
+    /// The foundations that governance has replaced, by tenure.
+    address[] private _dismissed;
 
     modifier onlyBook() {
         if (msg.sender != ORDER_BOOK && msg.sender != LEASE_BOOK) revert Escrow_NotBook(msg.sender);
@@ -57,7 +62,7 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
         LEASE_BOOK = w.leaseBook;
         PAYMENT_TOKENS = IPaymentTokens(w.paymentTokens);
         REGISTRY = IProviderRegistry(w.registry);
-        FOUNDATION = w.foundation;
+        _foundation = w.foundation;
         HOME_TOKEN = w.homeToken;
     }
 
@@ -220,11 +225,23 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
             uint256 fee = slot >> FEE_SHIFT;
             if (fee == 0) continue;
             _ledgers[payees[i]][token] = slot & NET_MASK;
+            _collectedFees[payees[i]][token] += fee;
             amount += fee;
             emit FeesCollected(payees[i], token, fee);
         }
-        uint256 own = _ledgers[uint160(FOUNDATION)][token];
-        _ledgers[uint160(FOUNDATION)][token] = _packLedger((own & NET_MASK) + amount, own >> FEE_SHIFT);
+        _creditLedger(uint160(_foundation), token, amount, 0);
+    }
+
+    /// @inheritdoc IEscrow
+    function setFoundation(address account) external {
+        address former = _foundation;
+        if (msg.sender != former && !_isGovernance()) revert Escrow_NotFoundation(msg.sender);
+        if (uint160(account) < PROVIDER_IDS || account == address(this)) revert Escrow_BadFoundation(account);
+        _foundation = account;
+        emit FoundationSet(former, account);
+        // Governance must not move ledgers: it could name any payee as the foundation, and then itself.
+        if (msg.sender == former) _moveLedgers(uint160(former), uint160(account));
+        else _dismissed.push(former);
     }
 
     /// @inheritdoc IEscrow
@@ -264,18 +281,33 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     }
 
     /// @inheritdoc IEscrow
+    function totalFeesOf(uint256 payee, uint256 token) external view returns (uint256 amount) {
+        return _collectedFees[payee][token] + (_ledgers[payee][token] >> FEE_SHIFT);
+    }
+
+    /// @inheritdoc IEscrow
     function payoutOf(uint256 provider) external view returns (address payout) {
         return _payoutFrom(provider, _payouts[provider]);
     }
 
     /// @inheritdoc IEscrow
     function wiring() external view returns (Wiring memory) {
-        return Wiring(ORDER_BOOK, LEASE_BOOK, address(PAYMENT_TOKENS), address(REGISTRY), FOUNDATION, HOME_TOKEN);
+        return Wiring(ORDER_BOOK, LEASE_BOOK, address(PAYMENT_TOKENS), address(REGISTRY), _foundation, HOME_TOKEN);
     }
 
     /// @inheritdoc IEscrow
     function foundation() external view returns (uint256 payee) {
-        return uint160(FOUNDATION);
+        return uint160(_foundation);
+    }
+
+    /// @inheritdoc IEscrow
+    function foundationTenure() external view returns (uint256) {
+        return _dismissed.length;
+    }
+
+    /// @inheritdoc IEscrow
+    function foundationIn(uint256 tenure) external view returns (address) {
+        return tenure < _dismissed.length ? _dismissed[tenure] : _foundation;
     }
 
     /// @inheritdoc IEscrow
@@ -358,6 +390,21 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     function _creditLedger(uint256 payee, uint256 token, uint256 net, uint256 fee) private {
         uint256 slot = _ledgers[payee][token];
         _ledgers[payee][token] = _packLedger((slot & NET_MASK) + net, (slot >> FEE_SHIFT) + fee);
+    }
+
+    /// @dev A token's issuer may have blocked the former account, which then cannot cash out.
+    function _moveLedgers(uint256 from, uint256 to) private {
+        uint256 count = PAYMENT_TOKENS.tokenCount();
+        for (uint256 token; token < count; ++token) {
+            uint256 net = _ledgers[from][token] & NET_MASK;
+            _ledgers[from][token] -= net;
+            _creditLedger(to, token, net, 0);
+        }
+    }
+
+    function _isGovernance() private view returns (bool) {
+        address authority = IAccessManaged(address(PAYMENT_TOKENS)).authority();
+        return IAuthority(authority).canCall(msg.sender, address(this), msg.sig);
     }
 
     function _allowanceKey(uint256 wallet, address owner, address book, uint256 token) private pure returns (bytes32) {

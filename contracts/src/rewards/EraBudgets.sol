@@ -8,9 +8,11 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {EraSummary, IEraManager} from "../interfaces/IEraManager.sol";
+import {IEscrow} from "../interfaces/IEscrow.sol";
 import {IOperatorSets, Quorum} from "../interfaces/IOperatorSets.sol";
 import {IRewardRules} from "../interfaces/IRewardRules.sol";
 import {BP} from "../lib/Bill.sol";
+import {foundationOf} from "../lib/Foundation.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {Eras} from "../staking/Eras.sol";
 import {SPON} from "../token/SPON.sol";
@@ -38,7 +40,7 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     SPON internal immutable TOKEN;
     IRewardRules internal immutable RULES;
     address internal immutable OPERATORS;
-    address private immutable FOUNDATION;
+    IEscrow private immutable ESCROW;
 
     EraSummary internal _summary;
     /// The closed era before that of `_summary`.
@@ -55,7 +57,7 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
     uint256 public tip;
 
     constructor(Wiring memory w) Eras(EraClock(w.clock)) EIP712("Ionosphere EraManager", "1") {
-        (TOKEN, RULES, OPERATORS, FOUNDATION) = (SPON(w.token), IRewardRules(w.rules), w.operators, w.foundation);
+        (TOKEN, RULES, OPERATORS, ESCROW) = (SPON(w.token), IRewardRules(w.rules), w.operators, IEscrow(w.escrow));
     }
 
     /// @inheritdoc IEraManager
@@ -79,7 +81,7 @@ abstract contract EraBudgets is IEraManager, Eras, EIP712 {
         _addEventBlock(era);
         TOKEN.burn(unpaid);
         TOKEN.mint(address(this), minted);
-        TOKEN.safeTransfer(FOUNDATION, foundation);
+        TOKEN.safeTransfer(foundationOf(ESCROW), foundation);
         _payTips(1);
     }
 

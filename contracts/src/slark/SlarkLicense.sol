@@ -9,8 +9,10 @@ import {Base64} from "@openzeppelin/contracts/utils/Base64.sol";
 import {Strings} from "@openzeppelin/contracts/utils/Strings.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
+import {IEscrow} from "../interfaces/IEscrow.sol";
 import {ISlarkLicense} from "../interfaces/ISlarkLicense.sol";
 import {ISlarkRegistry} from "../interfaces/ISlarkRegistry.sol";
+import {foundationOf} from "../lib/Foundation.sol";
 import {TierCounts} from "../lib/TierCounts.sol";
 
 /// @title  SlarkLicense: licenses to run a Slark node, as ERC-721 tokens (SP-48)
@@ -27,8 +29,7 @@ contract SlarkLicense is ISlarkLicense, ERC721, AccessManaged {
 
     uint256 private constant MAX_LOCK_TIME = 3650 days;
 
-    /// @notice Receives the prices.
-    address public immutable FOUNDATION;
+    IEscrow private immutable ESCROW;
     /// @notice Seconds after its sale in which a license cannot be transferred.
     uint256 public immutable LOCK_TIME;
     /// @notice Where operators use licenses.
@@ -40,14 +41,14 @@ contract SlarkLicense is ISlarkLicense, ERC721, AccessManaged {
     uint256 public licenseCount;
 
     /// @param lockTime seconds, at most ten years
-    constructor(address authority, address foundation, uint256 lockTime, ISlarkRegistry registry)
+    constructor(address authority, address escrow, uint256 lockTime, ISlarkRegistry registry)
         ERC721("Ionosphere Slark License", "SLARK")
         AccessManaged(authority)
     {
-        if (foundation == address(0)) revert SlarkLicense_BadWiring("foundation");
+        if (escrow == address(0)) revert SlarkLicense_BadWiring("escrow");
         if (lockTime > MAX_LOCK_TIME) revert SlarkLicense_BadWiring("lockTime");
         if (address(registry) == address(0)) revert SlarkLicense_BadWiring("registry");
-        (FOUNDATION, LOCK_TIME, REGISTRY) = (foundation, lockTime, registry);
+        (ESCROW, LOCK_TIME, REGISTRY) = (IEscrow(escrow), lockTime, registry);
     }
 
     // ---------------------------------------------------------------- governance
@@ -92,10 +93,16 @@ contract SlarkLicense is ISlarkLicense, ERC721, AccessManaged {
         for (uint256 i; i < count; ++i) {
             _issue(msg.sender, tier, sale.price);
         }
-        IERC20(asset).safeTransferFrom(msg.sender, FOUNDATION, sale.price * count);
+        IERC20(asset).safeTransferFrom(msg.sender, FOUNDATION(), sale.price * count);
     }
 
     // ---------------------------------------------------------------- views
+
+    /// @notice Receives the prices.
+    // forge-lint: disable-next-line(mixed-case-function)
+    function FOUNDATION() public view returns (address) {
+        return foundationOf(ESCROW);
+    }
 
     /// @inheritdoc ISlarkLicense
     function ownerOf(uint256 license) public view override(ISlarkLicense, ERC721) returns (address) {

@@ -99,6 +99,15 @@ contract HostileTokensTest is MarketBase {
         vm.stopPrank();
     }
 
+    function test_blockedEscrow_holdsOnlyThatToken() public {
+        (MoodyToken t, uint256 token) = _moody();
+        t.block_(address(escrow));
+        vm.startPrank(tenant);
+        vm.expectPartialRevert(MoodyToken.Blocked.selector);
+        escrow.withdraw(wallet, token, 1, tenant);
+        escrow.withdraw(wallet, DOLLAR, _free(), tenant);
+    }
+
     function test_blockedAccount_affectsNobodyElse() public {
         (MoodyToken t, uint256 token) = _moody();
         _provider(1);

@@ -41,7 +41,7 @@ abstract contract EraBase is ChallengeBase {
         wiring = bytes.concat(wiring, abi.encode(leases, escrow, tokens, rules, erasAt));
         penalties = IPenalties(Built.make("Penalties", wiring));
         wiring = abi.encode(clock, spon, rules, registry, staking);
-        wiring = bytes.concat(wiring, abi.encode(slark, rewards, licenseRewards, penalties, foundation));
+        wiring = bytes.concat(wiring, abi.encode(slark, rewards, licenseRewards, penalties, escrow));
         eras = IEraManager(Built.make("EraManager", wiring));
         _allow(erasAt, address(spon), spon.mint.selector);
         _allow(erasAt, address(registry), registry.setTrustTier.selector);
@@ -119,7 +119,7 @@ abstract contract EraBase is ChallengeBase {
 
     /// @dev Waits for the release of the latest seizure.
     function _release(address reporter, Harm[] memory harms) internal {
-        skip(7 days);
+        skip(IArbiter(arbiter).window());
         penalties.release(IArbiter(arbiter).seizureCount(), reporter, harms);
     }
 

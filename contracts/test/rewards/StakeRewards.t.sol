@@ -92,10 +92,12 @@ contract StakeRewardsTest is EraBase {
     }
 
     function test_SP4_theFoundationGetsTheRewardsOfItsDelegations() public {
-        address support = Built.make("FoundationDelegation", abi.encode(spon, staking, registry, bob, 5000, 1 days));
+        address support = Built.make("FoundationDelegation", abi.encode(spon, staking, registry, escrow, 5000, 1 days));
         _delegate(support, 2 * SHARES);
         _runEras(_perfect(), 2);
         rewards.claim(1, support);
+        vm.prank(foundation);
+        escrow.setFoundation(bob);
         IFoundationDelegation(support).forwardRewards();
         assertApproxEqAbs(spon.balanceOf(bob), HALF, 1);
     }

@@ -37,7 +37,7 @@ abstract contract ChallengeBase is MarketBase, QuorumSigner {
         bls = IBlsVerifier(Built.make("BlsVerifier", ""));
         _deployArbiter();
         address slarkAt = vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 1);
-        licenses = SlarkLicense(Built.make("SlarkLicense", abi.encode(manager, foundation, 365 days, slarkAt)));
+        licenses = SlarkLicense(Built.make("SlarkLicense", abi.encode(manager, escrow, 365 days, slarkAt)));
         slark = SlarkRegistry(
             Built.make(
                 "SlarkRegistry",

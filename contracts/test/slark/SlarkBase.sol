@@ -35,8 +35,10 @@ abstract contract SlarkBase is Test, QuorumSigner {
         dollar = DevDollar(Built.make("DevDollar", ""));
         clock = EraClock(Built.make("EraClock", abi.encode(block.timestamp, ERA)));
         bls = IBlsVerifier(Built.make("BlsVerifier", ""));
+        address escrow = makeAddr("escrow");
+        vm.mockCall(escrow, abi.encodeWithSignature("foundation()"), abi.encode(foundation));
         address registryAt = vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 1);
-        licenses = SlarkLicense(Built.make("SlarkLicense", abi.encode(manager, foundation, LOCK_TIME, registryAt)));
+        licenses = SlarkLicense(Built.make("SlarkLicense", abi.encode(manager, escrow, LOCK_TIME, registryAt)));
         registry =
             SlarkRegistry(Built.make("SlarkRegistry", bytes.concat(abi.encode(manager, _wiring()), _smallestSet())));
         assertEq(address(registry), registryAt);

@@ -198,7 +198,7 @@ contract SlarkLicenseTest is SlarkBase {
         assertEq(licenses.LOCK_TIME(), LOCK_TIME);
         assertEq(address(licenses.REGISTRY()), address(registry));
         address authority = address(manager);
-        _expectBadWiring("foundation");
+        _expectBadWiring("escrow");
         new SlarkLicense(authority, address(0), LOCK_TIME, registry);
         _expectBadWiring("lockTime");
         new SlarkLicense(authority, foundation, 3650 days + 1, registry);

@@ -29,8 +29,12 @@ abstract contract StakeBase is ProviderBase {
         _fund(otherOwner, 1_000_000e18);
         _fund(alice, 1_000_000e18);
         _fund(bob, 1_000_000e18);
+        address escrow = makeAddr("escrow");
+        vm.mockCall(escrow, abi.encodeWithSignature("foundation()"), abi.encode(foundation));
+        vm.mockCall(escrow, abi.encodeWithSignature("foundationTenure()"), abi.encode(0));
+        vm.mockCall(escrow, abi.encodeWithSignature("foundationIn(uint256)"), abi.encode(foundation));
         support = FoundationDelegation(
-            Built.make("FoundationDelegation", abi.encode(spon, staking, registry, foundation, THRESHOLD, TERM))
+            Built.make("FoundationDelegation", abi.encode(spon, staking, registry, escrow, THRESHOLD, TERM))
         );
         _fund(foundation, 1_000_000e18);
         vm.prank(foundation);

@@ -1,4 +1,4 @@
-//! `iono admin foundation`: what the foundation delegates to new providers (SP-4).
+//! `iono admin foundation`: the foundation's account, and what it delegates to new providers (SP-4).
 
 use alloy::primitives::{Address, U256};
 use iono_admin::foundation::{Delegation, Delegations, Foundation};
@@ -7,6 +7,7 @@ use iono_client::spon::Spon;
 use iono_client::time::format_span;
 use serde::Serialize;
 
+use super::changes_report;
 use crate::args::admin::Foundation as Args;
 use crate::commands::stake::unstaked_report;
 use crate::context::Context;
@@ -52,6 +53,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<Report> {
             let done = foundation.withdraw(request).await?;
             Ok(Report::new(&done, format!("paid {} to the foundation", with_symbol(done.withdrawn))))
         }
+        Args::Replace { account } => Ok(changes_report(&foundation.replace(account).await?)),
         Args::Show => Ok(show(context, &foundation.delegations().await?)),
     }
 }

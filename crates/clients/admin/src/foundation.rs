@@ -5,6 +5,7 @@ mod tests;
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IFoundationDelegation::{self, FoundationDelegated, FoundationRepaid};
+use iono_bindings::{IEscrow, revert_from_call};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::providers::Provider;
 use iono_client::spon::Spon;
@@ -17,6 +18,7 @@ use iono_client::{Client, Error, ErrorKind, Result, allowance};
 use serde::Serialize;
 
 use crate::SPON_ID;
+use crate::described::{Changes, send_described};
 
 /// A new delegation of the foundation.
 #[derive(Debug, Clone, Serialize)]
@@ -75,6 +77,21 @@ impl<'a> Foundation<'a> {
     pub async fn of(client: &'a Client) -> Result<Self> {
         let spon = client.tokens().await?.by_id(SPON_ID)?.clone();
         Ok(Self { client, spon, contract: *client.chain().foundation()?.address() })
+    }
+
+    /// Makes another account the foundation. The client's account is the present one, or an administrator.
+    pub async fn replace(&self, account: Address) -> Result<Changes> {
+        let chain = self.chain();
+        // An escrow has this view exactly if its foundation can change.
+        let probe = chain.escrow().totalFeesOf(U256::ZERO, U256::ZERO).call().await;
+        if probe.is_err_and(|error| revert_from_call(&error).is_some()) {
+            let message =
+                "the foundation cannot be replaced: this market's contracts have fixed it at the launch";
+            return Err(Error::new(ErrorKind::Refused, message));
+        }
+        let call = IEscrow::setFoundationCall { account };
+        let step = Step::new("set_foundation", "replace the foundation", chain.book.escrow, &call);
+        send_described(self.client, vec![step]).await
     }
 
     /// Delegates whole SPON of the account to a provider.
