@@ -5,6 +5,7 @@ mod check;
 mod deploy;
 mod economy;
 mod emission;
+mod feeds;
 mod foundation;
 mod judges;
 mod licenses;
@@ -33,6 +34,7 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Verify(args) => check::verify(context, &args).await,
         Admin::Mint { amount, to } => limits::mint(context, &amount, to).await,
         Admin::Token(args) => tokens::run(context, &args).await,
+        Admin::Feed(args) => feeds::run(context, args).await,
         Admin::AutoApproval { state } => providers::auto_approval(context, state.as_deref()).await,
         Admin::Policy(Policy::List) => policies::list(context).await,
         Admin::Policy(Policy::Add(weights)) => policies::add(context, weights).await,

@@ -8,13 +8,15 @@ import {IEntryPause} from "../interfaces/IEntryPause.sol";
 import {IEventBlocks} from "../interfaces/IEventBlocks.sol";
 import {IMatchPolicy} from "../interfaces/IMatching.sol";
 import {IPaymentTokens} from "../interfaces/IPaymentTokens.sol";
+import {FeedReading, IPriceFeeds, NATIVE_TOKEN} from "../interfaces/IPriceFeeds.sol";
 import {EventBlocks} from "../lib/EventBlocks.sol";
 import {TokenWord} from "../lib/TokenWord.sol";
 import {MarketTerms} from "./MarketTerms.sol";
+import {PriceFeed} from "./PriceFeed.sol";
 
 /// @title  PaymentTokens: payment tokens that governance enabled, and their prices (SP-18)
 /// @notice Disabling a token blocks only deposits and orders; balances can still be withdrawn. Immutable code.
-contract PaymentTokens is IPaymentTokens, IEntryPause, IEventBlocks, MarketTerms, AccessManaged {
+contract PaymentTokens is IPaymentTokens, IPriceFeeds, IEntryPause, IEventBlocks, MarketTerms, AccessManaged {
     uint256 private constant MAX_TOKENS = 48; // number of bits in a profile's token mask
     uint256 private constant MAX_PRICE_FACTOR = 2;
     uint256 private constant PRICE_PERIOD = 1 days;
@@ -32,6 +34,9 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, IEventBlocks, MarketTerms
     mapping(address asset => uint256) private _idOf;
     uint256 private _count;
     EventBlocks.Index private _eventBlocks;
+    mapping(uint256 token => PriceFeed.Feed) private _feeds;
+    /// @inheritdoc IEntryPause
+    address public entryPausedBy;
 
     /// @param spon becomes token 0
     /// @param sponPrice 1e-8 dollars per whole SPON
@@ -68,6 +73,7 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, IEventBlocks, MarketTerms
 
     /// @inheritdoc IEntryPause
     function setEntryPaused(bool paused) external restricted {
+        entryPausedBy = paused ? msg.sender : address(0);
         for (uint256 token; token < _count; ++token) {
             uint256 word = _words[token];
             if (word & (paused ? TokenWord.ENABLED : TokenWord.PAUSED) == 0) continue;
@@ -96,6 +102,24 @@ contract PaymentTokens is IPaymentTokens, IEntryPause, IEventBlocks, MarketTerms
                 _storeToken(token, TokenWord.flags(word), TokenWord.decimals(word), TokenWord.price(word));
             }
         }
+    }
+
+    /// @inheritdoc IPriceFeeds
+    function setFeed(uint256 token, address aggregator, uint32 maxAge) external restricted {
+        uint256 votedPrice = token == NATIVE_TOKEN ? 0 : TokenWord.price(_requireKnown(token));
+        PriceFeed.set(_feeds[token], aggregator, maxAge, votedPrice);
+        emit FeedSet(token, aggregator, maxAge);
+    }
+
+    /// @inheritdoc IPriceFeeds
+    function moveCheckpoint(uint256 token) external {
+        uint256 price = PriceFeed.moveCheckpoint(_feeds[token]);
+        emit FeedCheckpointMoved(token, price);
+    }
+
+    /// @inheritdoc IPriceFeeds
+    function readFeed(uint256 token) external view returns (FeedReading memory) {
+        return PriceFeed.read(_feeds[token]);
     }
 
     /// @inheritdoc IPaymentTokens

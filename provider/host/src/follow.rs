@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::Address;
-use iono_bindings::TokenWord;
 use iono_chain::{ChainError, Follower, Update};
 use iono_primitives::TokenId;
 use iono_telemetry::Check;
@@ -25,6 +23,8 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 const PRUNE_INTERVAL_BLOCKS: u64 = 1_000;
 /// Time without a new block after which the RPC is probed.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
+/// Seconds of the chain's time between two reads of the price feeds, whose answers change without a log of the market.
+const FEED_INTERVAL_SECONDS: u64 = 60;
 
 /// Follows until `token` is cancelled.
 pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, token: CancellationToken) {
@@ -170,14 +170,17 @@ async fn prune(node: &HostNode, pruned: &mut u64) {
 async fn refresh_view(node: &HostNode, pending: PendingRefresh) -> PendingRefresh {
     let mut left = PendingRefresh::default();
     let view = node.view();
+    let are_feeds_old = view.head.timestamp.abs_diff(view.feeds_read_at) >= FEED_INTERVAL_SECONDS;
     if pending.tokens || view.tokens.is_empty() {
-        match read_tokens(node).await {
-            Ok((tokens, assets)) => node.change_view(|view| (view.tokens, view.assets) = (tokens, assets)),
-            Err(error) => {
-                tracing::warn!(%error, "payment tokens cannot be read");
-                left.tokens = true;
-            }
-        }
+        left.tokens = read_tokens(node)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "payment tokens cannot be read"))
+            .is_err();
+    } else if are_feeds_old
+        && !view.feeds.by_token.is_empty()
+        && let Err(error) = read_feeds(node).await
+    {
+        tracing::warn!(%error, "price feeds cannot be read");
     }
     if pending.profile || view.profile.id == 0 {
         left.profile = read_provider(node)
@@ -205,12 +208,26 @@ async fn read_provider(node: &HostNode) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Payment tokens by id, and their ERC-20 contracts.
-async fn read_tokens(node: &HostNode) -> Result<(Vec<TokenWord>, Vec<Address>), ReadError> {
+async fn read_feeds(node: &HostNode) -> Result<(), ReadError> {
+    let feeds = node.reader.price_feeds().await?;
+    node.change_view(|view| {
+        view.feeds = feeds;
+        view.feeds_read_at = view.head.timestamp;
+    });
+    Ok(())
+}
+
+/// Reads the payment tokens into the view. Their feeds come first, since bids begin once the tokens are known.
+async fn read_tokens(node: &HostNode) -> Result<(), ReadError> {
+    read_feeds(node).await?;
     let tokens = node.reader.all_tokens().await?;
     let mut assets = Vec::new();
     for id in 0..tokens.len() {
         assets.push(node.reader.asset_of(TokenId(id as u16)).await?);
     }
-    Ok((tokens, assets))
+    node.change_view(|view| {
+        view.tokens = tokens;
+        view.assets = assets;
+    });
+    Ok(())
 }

@@ -34,7 +34,7 @@ use crate::gateway::{Gateway, LeaseApiRelay};
 use crate::hot_key::HotKeys;
 use crate::speed::Registration;
 use crate::transactor::HotKeyTransactor;
-use crate::{backend, gas, hot_key, pins, registration, settlement, stake, version};
+use crate::{backend, feed_checkpoints, gas, hot_key, pins, registration, settlement, stake, version};
 
 /// Time for open requests and pending transactions when the daemon shuts down.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -280,6 +280,7 @@ fn start_tasks(
         shutdown.spawn("gateway", gateway.run());
     }
     shutdown.spawn("leases", reconciler.run());
+    shutdown.spawn("feeds", feed_checkpoints::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("settlement", settlement::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("stake", stake::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("gas", gas::run(Arc::clone(node), sender.clone(), token()));

@@ -19,6 +19,7 @@ pub mod cli;
 pub mod commands;
 pub mod control;
 pub mod daemon;
+mod feed_checkpoints;
 pub mod gas;
 pub mod gateway;
 pub mod hot_key;

@@ -21,6 +21,7 @@ pub mod minting;
 pub mod payment_tokens;
 pub mod penalties;
 pub mod policies;
+pub mod price_feeds;
 pub mod proposals;
 pub mod reward_rules;
 pub mod roles;

@@ -31,6 +31,7 @@ pub struct Client {
     settings: Arc<Settings>,
     funds: Arc<Mutex<()>>,
     images: Arc<InspectedImages>,
+    attested_only: bool,
 }
 
 /// Configures a [`Client`].
@@ -136,7 +137,13 @@ impl ClientBuilder {
             }
             (reporter.on_event)(Event::ReadingHistory { done, total });
         });
-        Ok(Client { chain: Arc::new(chain), settings, funds: Arc::default(), images: Arc::default() })
+        Ok(Client {
+            chain: Arc::new(chain),
+            settings,
+            funds: Arc::default(),
+            images: Arc::default(),
+            attested_only: false,
+        })
     }
 }
 
@@ -172,6 +179,17 @@ impl Client {
         self.settings.dry_run
     }
 
+    /// A clone whose orders, jobs and quotes behave as if their manifests had `attested: true`.
+    #[must_use]
+    pub fn attested_only(&self) -> Self {
+        Self { attested_only: true, ..self.clone() }
+    }
+
+    /// Whether it comes from [`Client::attested_only`].
+    pub fn is_attested_only(&self) -> bool {
+        self.attested_only
+    }
+
     /// The account's address.
     pub async fn address(&self) -> Result<Address> {
         self.account_source()?.address().await
@@ -196,6 +214,17 @@ impl Client {
     /// The market's payment tokens.
     pub async fn tokens(&self) -> Result<Tokens> {
         Tokens::load(&self.chain).await
+    }
+
+    /// The payment tokens with the prices at which dollars convert for leases: a token's feed goes before its voted
+    /// price. The contracts and billing by use go by the prices of [`Self::tokens`].
+    pub async fn tokens_at_feed_prices(&self) -> Result<Tokens> {
+        let mut tokens = self.tokens().await?;
+        let feeds = tokens.feeds(&self.chain).await?;
+        for token in &mut tokens.0 {
+            token.price = feeds.price_of(token.id).unwrap_or(token.price);
+        }
+        Ok(tokens)
     }
 
     /// The requested payment token, else the configured one, else the only one besides SPON.

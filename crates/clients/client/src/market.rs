@@ -118,7 +118,7 @@ impl Client {
     /// Reads the market. Needs no account.
     pub async fn market(&self, query: &MarketQuery) -> Result<Market> {
         let chain = self.chain();
-        let tokens = self.tokens().await?;
+        let tokens = self.tokens_at_feed_prices().await?;
         let (all, prices) =
             tokio::try_join!(Provider::all(chain), BidPrices::recent(self, &tokens, query.blocks))?;
         let candidates: Vec<&Provider> = all.iter().filter(|provider| may_fit(provider, query)).collect();

@@ -1,5 +1,6 @@
 //! Payment tokens, found by symbol, number or address, and conversion of amounts.
 
+use alloy::eips::BlockId;
 use alloy::network::TransactionBuilder as _;
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
@@ -7,6 +8,7 @@ use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall;
 use futures::future::join_all;
 use iono_bindings::IPaymentTokens::{assetOfCall, tokenWordCall};
+use iono_bindings::price_feeds::PriceFeeds;
 use iono_bindings::{IERC20, TokenWord};
 use iono_primitives::Rate;
 use iono_primitives::money::{format_decimal, parse_decimal};
@@ -61,6 +63,12 @@ impl Tokens {
         let tokens = (0..).zip(assets).zip(words);
         let tokens = tokens.map(|((id, asset), word)| Token::load(chain, id, asset, TokenWord::read([word])));
         Ok(Self(join_all(tokens).await))
+    }
+
+    /// Reads the price feeds of these tokens, and of the chain's native token.
+    pub async fn feeds(&self, chain: &Chain) -> Result<PriceFeeds> {
+        let feeds = PriceFeeds::read(&chain.rpc, chain.book.payment_tokens, self.0.len(), BlockId::latest());
+        feeds.await.or_fail(ErrorKind::Rpc, "cannot read the price feeds")
     }
 
     /// Finds a token by symbol (in any case), number or address.

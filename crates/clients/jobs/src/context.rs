@@ -28,12 +28,12 @@ pub(crate) struct Context {
 
 impl Context {
     pub(crate) async fn new(client: &Client, job: &Job, options: RunOptions) -> Result<Self> {
-        let token = client.tokens().await?.by_id(job.description().token)?.clone();
+        let token = client.tokens_at_feed_prices().await?.by_id(job.description().token)?.clone();
         let whole_tokens = options.budget.as_ref().or(job.spec().terms.budget.as_ref());
         let budget = Budget { limit: whole_tokens.map(|text| token.parse(text)).transpose()? };
         let volume_bytes = manifest::volume_bytes(job.spec())?;
         Ok(Self {
-            client: client.clone(),
+            client: if job.description().attested_only { client.attested_only() } else { client.clone() },
             job: job.clone(),
             options,
             token,

@@ -129,7 +129,7 @@ impl Service {
     /// Makes the service's manifest, and asks for its usual price. Nothing is ordered.
     pub async fn prepare(&self, client: &Client) -> Result<ServiceManifest> {
         let text = self.text()?;
-        let tokens = client.tokens().await?;
+        let tokens = client.tokens_at_feed_prices().await?;
         let token = client.pick_token(&tokens, self.terms.token.as_deref())?;
         let options = order_options(&self.terms, token);
         let listed = client.itemised_prices(&Manifest::from_text(&text), &options).await?;
@@ -145,7 +145,7 @@ impl Service {
     /// Orders the service, and waits until it answers.
     pub async fn start(&self, client: &Client) -> Result<StartedService> {
         let manifest = Manifest::from_text(self.text()?);
-        let tokens = client.tokens().await?;
+        let tokens = client.tokens_at_feed_prices().await?;
         let token = client.pick_token(&tokens, self.terms.token.as_deref())?;
         let max_cost = match &self.terms.budget {
             Some(budget) => token.parse(budget)?,

@@ -3,6 +3,7 @@
 //! Everything that it starts is stopped when its handle is dropped. It writes to temporary folders and to the
 //! cache outside the clone only.
 
+pub mod aggregator;
 pub mod anvil;
 pub mod balances;
 mod clock;

@@ -15,7 +15,8 @@ pub struct Functions {
     /// The program `function-runner`; the one beside this program when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub runner: Option<PathBuf>,
-    /// What one of the chain's native tokens is worth at least. Leases and functions repay gas at this price.
+    /// What one of the chain's native tokens is worth at least. Functions repay gas at this price, and so do leases
+    /// unless the market has a feed for that token.
     pub native_price: Dollars,
     /// Outbound requests a minute of a function that is older than six months; younger ones have ten.
     pub requests_per_minute: u32,

@@ -20,6 +20,7 @@ use iono_settings::SettingsError;
 use iono_telemetry::TelemetryConfig;
 use serde::{Deserialize, Serialize};
 
+use crate::pricing::conversion::PRICE_UNIT;
 use crate::pricing::{AnnouncedPrices, PriceTable, Pricing};
 use crate::values::PortRange;
 pub use acme::Acme;
@@ -221,6 +222,9 @@ impl Config {
                 "pricing.script",
                 "name either this or pricing.expression; the other one would never count",
             );
+        }
+        if self.pricing.spon_price.is_some_and(|price| price < PRICE_UNIT) {
+            return wrong("pricing.spon_price", "name at least 0.00000001 dollars, or leave it out");
         }
         if self.leases.reconcile_every.0.is_zero() || self.money.settle_every.0.is_zero() {
             return wrong("leases.reconcile_every", "this and money.settle_every must be above zero");

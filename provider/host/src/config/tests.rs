@@ -58,6 +58,7 @@ fn values_that_cannot_work_are_named() {
         ("public.attributes=3", "attributes"),
         ("certificate=[{host=\"a b\",chain=\"/c\",key=\"/k\"}]", "certificate.host"),
         ("chain.rpc=[]", "chain.rpc"),
+        ("pricing.spon_price=0", "at least 0.00000001 dollars"),
         ("pricing.expression=tabel * 2", "Undefined variable: tabel (line 1, position 1)"),
         ("pricing.script=[\"price.py\"]", "absolute path"),
         ("pricing={script=[\"/bin/true\"],expression=\"table\"}", "pricing.script: name either"),

@@ -9,6 +9,7 @@ use iono_bindings::ILeaseAccess::ILeaseAccessEvents;
 use iono_bindings::ILeaseBook::ILeaseBookEvents;
 use iono_bindings::IOrderBook::IOrderBookEvents;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents;
+use iono_bindings::IPriceFeeds::IPriceFeedsEvents;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
 use iono_bindings::{AddressBook, BidWord, LeaseWords};
 use iono_primitives::{LeaseId, LightNodeId, OrderId, ProviderId};
@@ -100,7 +101,9 @@ pub fn read(log: &Log, address_book: &AddressBook) -> Option<MarketEvent> {
     } else if address == address_book.provider_registry {
         registry_event(IProviderRegistryEvents::decode_log(log).ok()?.data)
     } else if address == address_book.payment_tokens {
-        IPaymentTokensEvents::decode_log(log).ok().map(|_| MarketEvent::TokensChanged)
+        let is_known =
+            IPaymentTokensEvents::decode_log(log).is_ok() || IPriceFeedsEvents::decode_log(log).is_ok();
+        is_known.then_some(MarketEvent::TokensChanged)
     } else if address == address_book.lease_access {
         ILeaseAccessEvents::decode_log(log).ok().map(|_| MarketEvent::AccessChanged)
     } else if Some(address) == address_book.fizz_registry {

@@ -8,6 +8,7 @@ use iono_primitives::{LeaseId, Rate, TokenId};
 use crate::market::state::MarketState;
 use crate::node::HostNode;
 use crate::order::Order;
+use crate::pricing::conversion;
 use crate::pricing::gas::{AskedPrice, CHARGED_TRANSACTIONS, GasCharge, check_unpaid, wei_to_dollars};
 use crate::reason::Reason;
 use crate::values::Dollars;
@@ -17,12 +18,14 @@ impl HostNode {
     #[must_use]
     pub fn gas_of_lease(&self) -> Option<Dollars> {
         let config = self.config();
-        let mut cost = self.view().transaction_cost;
+        let view = self.view();
+        let mut cost = view.transaction_cost;
         // The base fee can double within a few blocks, and each header has it.
         if let Some(base_fee) = self.reader.base_fee() {
             cost.base_fee = base_fee.into();
         }
-        let dollars = wei_to_dollars(cost.times(CHARGED_TRANSACTIONS), config.functions.native_price);
+        let native_price = conversion::native_price(&view.feeds, config.functions.native_price);
+        let dollars = wei_to_dollars(cost.times(CHARGED_TRANSACTIONS), native_price);
         (config.bidding.charge_gas && !dollars.0.is_zero()).then_some(dollars)
     }
 

@@ -28,6 +28,7 @@ use crate::market::lease::Lease;
 use crate::market::reader::ChainReader;
 use crate::market::stale_light_nodes::StaleLightNodes;
 use crate::market::state::MarketState;
+use crate::pricing::conversion::with_current_price;
 use crate::public_addresses::PublicAddresses;
 use crate::transactor::LeaseTransactor;
 pub use capacity::free_beside_leases;
@@ -242,11 +243,15 @@ impl HostNode {
         }
     }
 
-    /// A payment token and its ERC-20 contract, if it is known and governance enabled it.
+    /// A payment token and its ERC-20 contract, if it is known and governance enabled it. It has the price at which
+    /// this host converts dollars.
     #[must_use]
     pub fn token(&self, token: TokenId) -> Option<(TokenWord, Address)> {
-        let (view, id) = (self.view.read(), usize::from(token.0));
-        let enabled = view.tokens.get(id).copied().filter(|word| word.flags & 1 != 0);
-        enabled.zip(view.assets.get(id).copied())
+        let own_spon_price = self.config().pricing.spon_price;
+        let view = self.view.read();
+        let id = usize::from(token.0);
+        let voted = view.tokens.get(id).copied().filter(|word| word.flags & 1 != 0)?;
+        let word = with_current_price(token, voted, &view.feeds, own_spon_price);
+        Some((word, *view.assets.get(id)?))
     }
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use alloy::primitives::{Address, B256};
+use iono_bindings::price_feeds::PriceFeeds;
 use iono_bindings::{ProfileWord, ProviderRecord, TokenWord};
 use iono_runtime::{Enforcement, Machine};
 
@@ -22,8 +23,12 @@ pub struct View {
     pub caught_up: bool,
     /// The provider's profile in the registry.
     pub profile: ProfileWord,
-    /// Payment tokens by id.
+    /// Payment tokens by id, with their voted prices.
     pub tokens: Vec<TokenWord>,
+    /// The market's price feeds.
+    pub feeds: PriceFeeds,
+    /// The chain's time when they were read.
+    pub feeds_read_at: u64,
     /// The tokens' ERC-20 contracts.
     pub assets: Vec<Address>,
     /// The provider's record in the registry; `None` until it was read.

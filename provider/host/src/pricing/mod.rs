@@ -1,7 +1,8 @@
 //! Prices of leases (SP-27), in dollars an hour: from the owner's price table, from an expression, or from the
-//! owner's script. They are converted to rates with the token's governed price. All rounding is up.
+//! owner's script. They are converted to rates with the token's price, see [`conversion`]. All rounding is up.
 
 mod answer;
+pub mod conversion;
 mod expression;
 pub mod gas;
 mod language;
@@ -37,6 +38,9 @@ pub struct Pricing {
     pub expression: Option<Expression>,
     /// Whether the prices that a light node's owner announces on the chain apply where they are above the table.
     pub announced: bool,
+    /// The owner's own price of a SPON, in place of the market's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spon_price: Option<Dollars>,
 }
 
 /// Why there is no price.

@@ -63,7 +63,7 @@ pub struct Token {
     pub id: TokenId,
     /// Its ERC-20 contract.
     pub address: Address,
-    /// Price of a whole token in dollars, as set by governance.
+    /// Price of a whole token in dollars, at which this host converts.
     pub price: Dollars,
 }
 

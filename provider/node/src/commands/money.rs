@@ -21,6 +21,7 @@ use crate::settlement::{self, CashedOut};
 use crate::tokens;
 use iono_host::config::Config;
 use iono_host::market::host_id::HostId;
+use iono_host::pricing::conversion::{native_price, with_current_price};
 use iono_host::pricing::gas::wei_to_dollars;
 use iono_host::program::{output, sources};
 
@@ -53,7 +54,7 @@ struct Earning {
 struct Gas {
     transactions: u64,
     ether: String,
-    /// At the price in `functions.native_price`.
+    /// At the price of the market's feed, or else of `functions.native_price`.
     dollars: String,
 }
 
@@ -84,16 +85,18 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     let mut tokens: BTreeSet<u16> = by_token.keys().chain(paid.keys()).copied().collect();
     tokens.extend(reader.accepted_tokens(me).await?.iter().map(|token| token.0));
     let spent = GasSpent::read(&store).await?;
+    let feeds = reader.price_feeds().await?;
     let gas = Gas {
         transactions: spent.transactions,
         ether: format_decimal(spent.wei, ETHER_DECIMALS),
-        dollars: wei_to_dollars(spent.wei, config.functions.native_price).to_string(),
+        dollars: wei_to_dollars(spent.wei, native_price(&feeds, config.functions.native_price)).to_string(),
     };
     let mut shown = Vec::new();
     for token in tokens {
         let (unsettled, running_leases) = by_token.remove(&token).unwrap_or_default();
         let paid_out = paid.remove(&token).unwrap_or_default();
-        let (id, word) = (TokenId(token), reader.token(TokenId(token)).await?);
+        let id = TokenId(token);
+        let word = with_current_price(id, reader.token(id).await?, &feeds, config.pricing.spon_price);
         let ledger = reader.ledger_of(me, id).await?;
         let net = paid_out + ledger + unsettled;
         let text = |amount| format_decimal(amount, word.decimals);

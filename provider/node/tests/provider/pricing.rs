@@ -6,12 +6,13 @@ use std::time::Duration;
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolValue as _;
-use iono_bindings::{BidWord, IOrderBook};
+use iono_bindings::{BidWord, IOrderBook, IPriceFeeds};
 use iono_lease_api::{BidAnswer, BidDecision, QuoteRequest, SaltedManifest};
 use iono_primitives::{LeaseState, OrderId, Rate};
 use iono_provider_testkit::{PlacedOrder, hello, spec};
 use iono_testkit::deviations::PRICES_WITHOUT_GAS;
-use iono_testkit::{docker, eventually};
+use iono_testkit::{aggregator, docker, eventually};
+use iono_time::{DAY, HOUR};
 
 use crate::common::{Market, TEST_TIMEOUT};
 
@@ -156,6 +157,34 @@ async fn an_order_whose_script_ran_when_the_daemon_died_is_priced_again() {
     let mut daemon = market.start().await;
     assert_eq!(market.rate(&ordered).await, hourly("0.25"));
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bids_follow_a_feed_whose_checkpoint_the_daemon_moves() {
+    let mut market = Market::open().await;
+    market.set.push(PRICES_WITHOUT_GAS.to_owned());
+    market.set.push("pricing.expression=\"0.006\"".to_owned());
+    let devnet = &market.devnet;
+    let contract = devnet.book.payment_tokens;
+    let token = devnet.dollar_id();
+    aggregator::answer(&devnet.anvil, 100).await.unwrap();
+    let call =
+        IPriceFeeds::setFeedCall { token: token.into(), aggregator: aggregator::ADDRESS, maxAge: DAY as u32 };
+    devnet.send(&devnet.admin(), contract, call).await.unwrap();
+    devnet.anvil.advance(DAY).await.unwrap();
+    aggregator::answer(&devnet.anvil, 150).await.unwrap();
+
+    let _daemon = market.start().await;
+    let has_moved =
+        async || (market.count::<IPriceFeeds::FeedCheckpointMoved>(contract, token).await == 1).then_some(());
+    eventually("the checkpoint", TEST_TIMEOUT, has_moved).await.unwrap();
+    let bids =
+        async |tokens| (market.rate(&market.order("fed", 1).await).await == hourly(tokens)).then_some(());
+    eventually("a bid beyond the first step", TEST_TIMEOUT, || bids("0.004")).await.unwrap();
+
+    aggregator::answer(&devnet.anvil, 120).await.unwrap();
+    devnet.anvil.advance(HOUR).await.unwrap();
+    eventually("a bid at the new answer", TEST_TIMEOUT, || bids("0.005")).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -77,7 +77,7 @@ impl Lease {
     pub async fn extend(&self, seconds: u32) -> Result<Extended> {
         let chain = self.client.chain();
         let words = existing_lease(chain, self.id).await?;
-        let tokens = self.client.tokens().await?;
+        let tokens = self.client.tokens_at_feed_prices().await?;
         let token = tokens.by_id(words.token)?;
         let sender = self.client.sender().await?;
         let (payable, added) = (words.payable_seconds(), u64::from(seconds));

@@ -90,7 +90,7 @@ impl Lease {
     ) -> Result<Updated> {
         let timeout = timeout.unwrap_or_else(|| ROLLOUT_TIMEOUT + manifest.ready_within());
         let chain = self.client.chain();
-        let tokens = self.client.tokens().await?;
+        let tokens = self.client.tokens_at_feed_prices().await?;
         let deployment = manifest.deployable(&self.client)?;
         let sender = self.client.sender().await?;
         let remote = self.connect(Permission::Write).await?;

@@ -20,6 +20,7 @@ use crate::manifest::Manifest;
 use crate::offers::{self, Offers, ProviderOffer};
 use crate::prices::{BidPrices, PriceRange, dollars, per_hour};
 use crate::providers::Provider;
+use crate::screening::Screening;
 
 /// What a quote sets beside its manifest.
 #[derive(Debug, Clone)]
@@ -143,7 +144,7 @@ impl Client {
         deployment: &Deployment,
         options: &QuoteOptions,
     ) -> Result<QuoteWithGas> {
-        let (chain, tokens) = (self.chain(), self.tokens().await?);
+        let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
         let filter = ProviderFilter::from_names(chain, &deployment.providers).await?;
         let draft = OrderDraft::new(deployment, &tokens, self.default_token(), &options.price, None, filter)?;
         for note in &draft.notes {
@@ -152,17 +153,21 @@ impl Client {
         let cost = draft.cost(chain).await?;
         let all = Provider::all(chain).await?;
         let (mut eligible, mut providers) = eligible_providers(&all, &draft);
+        let barred = Screening::read(self, manifest, deployment, &draft.provider_filter).await?.barred;
+        barred.report(self);
+        providers.leave_out(&barred, &eligible);
+        eligible.retain(|provider| !barred.contains(provider.id));
         let (token, resources) = (&draft.token, draft.plan.resources);
         let mut offers = Offers::new();
         if let Some(timeout) = options.timeout {
             eligible.shuffle(&mut rand::rng());
             eligible.truncate(offers::MAX_ASKED);
             self.emit(Event::AskingPrices);
-            offers = offers::fetch(eligible, timeout).await;
+            offers = offers::fetch(eligible.clone(), timeout).await;
             let left_out =
                 ImageNeeds::of(self, manifest, deployment).await.left_out(&offers, deployment.mode);
             left_out.report(self);
-            providers.leave_out(&left_out, &all);
+            providers.leave_out(&left_out, &eligible);
             offers.retain(|id, _| !left_out.contains(*id));
         }
         if providers.eligible == 0 && !all.is_empty() {

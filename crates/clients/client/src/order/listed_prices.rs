@@ -13,6 +13,7 @@ use crate::market::eligibility::eligible_providers;
 use crate::offers;
 use crate::prices::per_hour;
 use crate::providers::Provider;
+use crate::screening::Screening;
 
 /// What a provider says that an order costs.
 #[derive(Debug, Clone, Copy)]
@@ -54,17 +55,23 @@ impl Client {
     ) -> Result<Vec<ListedPrice>> {
         let mut deployment = manifest.parse()?;
         deployment.verified |= options.verified;
-        let (tokens, all) = tokio::try_join!(self.tokens(), Provider::all(self.chain()))?;
+        let (tokens, all) = tokio::try_join!(self.tokens_at_feed_prices(), Provider::all(self.chain()))?;
         let (token, filter) = (self.default_token(), options.providers.clone());
         let draft = OrderDraft::new(&deployment, &tokens, token, &options.price, options.region, filter)?;
         let (mut eligible, counts) = eligible_providers(&all, &draft);
+        let screening = Screening::read(self, manifest, &deployment, &draft.provider_filter).await?;
+        eligible.retain(|provider| !screening.barred.contains(provider.id));
+        let admitted = eligible.len();
+        if counts.eligible > 0 && admitted == 0 {
+            return Err(screening.refusal());
+        }
         eligible.shuffle(&mut rand::rng());
         eligible.truncate(offers::MAX_ASKED);
         self.emit(Event::AskingPrices);
         let images = ImageNeeds::of(self, manifest, &deployment).await;
         let answers = offers::fetch(eligible, offers::ANSWER_TIMEOUT).await;
         let left_out = images.left_out(&answers, deployment.mode);
-        if counts.eligible > 0 && left_out.0.len() == counts.eligible {
+        if admitted > 0 && left_out.0.len() == admitted {
             return Err(left_out.refusal());
         }
         left_out.report(self);
@@ -85,6 +92,11 @@ impl Client {
             })
         });
         let mut prices: Vec<_> = priced.collect();
+        // Otherwise the low price of a doubted provider would set a limit that only it can meet.
+        let is_undoubted = |price: &ListedPrice| !screening.doubted.contains(price.provider);
+        if prices.iter().any(is_undoubted) {
+            prices.retain(is_undoubted);
+        }
         prices.sort_by(|one, other| one.dollars_per_hour().total_cmp(&other.dollars_per_hour()));
         Ok(prices)
     }

@@ -22,6 +22,7 @@ use crate::event::{Event, OrderCost};
 use crate::image_fit::ImageNeeds;
 use crate::manifest::Manifest;
 use crate::permit::SignedPermit;
+use crate::screening::Screening;
 use crate::store::DeploymentRecord;
 use crate::token::Token;
 use crate::tx::{Step, StepReceipt};
@@ -80,7 +81,7 @@ impl Client {
         options: &OrderOptions,
         limit: U256,
     ) -> Result<PendingOrder> {
-        let (chain, tokens) = (self.chain(), self.tokens().await?);
+        let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
         let account = self.account().await?.address();
         let mut deployment = manifest.deployable(self)?;
         deployment.verified |= options.verified;
@@ -92,7 +93,8 @@ impl Client {
             return Err(Error::new(ErrorKind::Usage, "a client with `public_only` cannot lease addresses")
                 .hint("leave `endpoints` out of the manifest"));
         }
-        let filter = filter_providers(chain, &deployment, filter).await?;
+        let screening = Screening::read(self, manifest, &deployment, &filter).await?;
+        let filter = filter_providers(chain, &deployment, filter, &screening).await?;
         let draft_for = |filter| {
             OrderDraft::new(
                 &deployment,
@@ -106,7 +108,8 @@ impl Client {
         let open_draft = draft_for(filter)?;
         let images = ImageNeeds::of(self, manifest, &deployment).await;
         let serving =
-            features::serving_providers(self, &deployment, &open_draft, options.needs, &images).await?;
+            features::serving_providers(self, &deployment, &open_draft, options.needs, &images, &screening)
+                .await?;
         let draft = draft_for(serving)?;
         for note in &draft.notes {
             self.emit(note.clone());

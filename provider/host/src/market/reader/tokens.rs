@@ -2,6 +2,7 @@
 
 use alloy::primitives::Address;
 use alloy::providers::DynProvider;
+use iono_bindings::price_feeds::PriceFeeds;
 use iono_bindings::{IERC20, IPaymentTokens, TermsWord, TokenWord};
 use iono_primitives::TokenId;
 
@@ -40,6 +41,15 @@ impl ChainReader {
             words.push(self.token(id).await?);
         }
         Ok(words)
+    }
+
+    /// The price feeds of all payment tokens and of the native token.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn price_feeds(&self) -> Result<PriceFeeds, ReadError> {
+        let contract = self.address_book.payment_tokens;
+        Ok(PriceFeeds::read(&self.provider, contract, MAX_TOKENS.into(), self.block_id()).await?)
     }
 
     /// The ERC-20 contract of a payment token.
