@@ -59,7 +59,7 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
         figure("gas_confirm", "confirm a lease", confirm, 42_000.0),
         figure("gas_settle", "settle a lease", settle, 46_000.0),
         figure("gas_cash_out", "cash out", cash_out, 50_000.0),
-        figure("gas_close", "close a lease", close, 55_000.0),
+        figure("gas_close", "close a lease", close, 55_500.0),
     ])
 }
 

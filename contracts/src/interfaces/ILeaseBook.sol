@@ -115,6 +115,11 @@ interface ILeaseBook {
     /// @notice Arbiter only: `secs` is the total downtime proven since the last settlement. The tenant gets the part
     ///         that was not refunded before.
     function refund(uint256 lease, uint256 secs) external returns (uint256 amount);
+    /// @notice Provider's hot key only, also after the close: refunds the downtime in [from, to), in unix seconds.
+    ///         Time before `refundedUntil` is left out, so the call can be repeated. Proven hours in the range are not
+    ///         refunded twice, unless a pause has ended after `to`. The money comes from the lease's lock alone: settled
+    ///         seconds are made up for by as many later ones, as far as the lease has any.
+    function refundDowntime(uint256 lease, uint256 from, uint256 to) external returns (uint256 amount);
     /// @notice Arbiter only: marks an hour that has ended as downtime of these providers. Later settlements refund its
     ///         cost to the tenants of all their leases, except for seconds that a pause refunded before.
     /// @param hour unix time ÷ `downtimePeriod`
@@ -128,7 +133,7 @@ interface ILeaseBook {
     /// @notice Tenant only, in any state but Closed: the provider may close this lease as Completed, at any time and
     ///         without a penalty. It is for a workload that ends by itself, and lapses when the manifest changes.
     function allowCompletion(uint256 lease) external;
-    /// @notice Tenant only, in any state but Closed. A lease that was not confirmed in time closes as NotConfirmed.
+    /// @notice Tenant only, in any state but Closed. A lease that was not confirmed in time closes as by `expire`.
     function close(uint256 lease) external;
     /// @notice Provider's hot key only, with ProviderClosed or a fault of the tenant as the reason. A fault of the
     ///         tenant is accepted from `faultDelay` after the start on, and not while the arbiter has paused the lease.
@@ -136,7 +141,8 @@ interface ILeaseBook {
     ///         after `allowCompletion` for a confirmed lease that the arbiter has not paused.
     function closeByProvider(uint256 lease, CloseReason reason) external;
     /// @notice Closes a lease that reached its end (SP-21), was not confirmed in time, or has been paused for longer
-    ///         than `maxPause`; anyone may call.
+    ///         than `maxPause`; anyone may call. A missed confirmation closes as NotConfirmed, or as Expired and without
+    ///         a penalty if the chain had an outage since the match.
     function expire(uint256 lease) external;
 
     function wiring() external view returns (Wiring memory);
@@ -158,6 +164,10 @@ interface ILeaseBook {
         returns (uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore);
     /// @return payee of the light node's share; zero when there is none
     function payeeOf(uint256 lease) external view returns (address);
+    /// @return unix seconds up to which `refundDowntime` has refunded; 0 for never
+    function refundedUntil(uint256 lease) external view returns (uint256);
+    /// @notice Whether the market has a feed of the chain's sequencer, and that shows an outage after this unix time.
+    function wasSequencerDown(uint256 since) external view returns (bool);
     function wasDown(uint256 provider, uint256 hour) external view returns (bool);
     /// @return seconds of an hour of downtime: the 24th part of an era, 3,600 by default
     function downtimePeriod() external view returns (uint256);

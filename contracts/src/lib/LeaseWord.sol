@@ -129,6 +129,16 @@ library LeaseWord {
         return Lease1.wrap(rate_ | (confirmBy << END) | (uint256(LeaseState.Pending) << STATE));
     }
 
+    /// @notice The second word of a pending lease as LeaseBook stores it: with the block of its match in place of
+    ///         `stoppedAt`, since a slot of its own would cost every match 22,100 gas. Views and events have it without.
+    function withMatchBlock(Lease1 w1, uint256 number) internal pure returns (Lease1) {
+        return Lease1.wrap((Lease1.unwrap(w1) & ~(TIME_MASK << STOPPED)) | (number << STOPPED));
+    }
+
+    function matchBlock(Lease1 w1) internal pure returns (uint256) {
+        return stoppedAt(w1);
+    }
+
     /// @return 1e-18 whole tokens per second
     function rate(Lease1 w1) internal pure returns (uint256) {
         return Lease1.unwrap(w1) & RATE_MASK;

@@ -11,6 +11,7 @@ import {Order0, Order1} from "../lib/OrderWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {TermsWord} from "../lib/TermsWord.sol";
 import {Bid, CloseReason, LeaseState, MAX_DURATION, Profile, ProfileFlags, Spec} from "../lib/Types.sol";
+import {ChainOutages} from "./ChainOutages.sol";
 import {LeaseDowntime} from "./LeaseDowntime.sol";
 import {LeaseQuotes} from "./LeaseQuotes.sol";
 import {LeaseWiring} from "./LeaseWiring.sol";
@@ -19,7 +20,7 @@ import {LeaseWiring} from "./LeaseWiring.sol";
 /// @notice See ILeaseBook for the accounting. Every function reads the lease's words, computes how many seconds remain
 ///         payable, writes the words, and moves the difference of two `lockOf` in Escrow. Immutable code, wired by
 ///         constructor. A lease can end even when registry or staking fail.
-contract LeaseBook is LeaseDowntime, LeaseQuotes {
+contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     using BidWord for Bid;
     using ProfileWord for Profile;
 
@@ -43,7 +44,14 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
 
     /// @param faultDelay_ seconds after the start during which the provider cannot blame the tenant
     /// @param downtimePeriod_ seconds of an hour of proven downtime: the 24th part of an era
-    constructor(Wiring memory wiring, uint40 faultDelay_, uint256 downtimePeriod_)
+    constructor(
+        Wiring memory wiring,
+        uint40 faultDelay_,
+        uint256 downtimePeriod_,
+        uint256 blockMilliseconds,
+        address sequencerFeed
+    )
+        ChainOutages(blockMilliseconds, sequencerFeed)
         LeaseWiring(wiring, faultDelay_)
         LeaseDowntime(downtimePeriod_)
         LeaseQuotes(wiring)
@@ -152,6 +160,23 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         emit LeaseRefunded(lease, secs, amount);
     }
 
+    /// @inheritdoc ILeaseBook
+    function refundDowntime(uint256 lease, uint256 from, uint256 to) external returns (uint256 amount) {
+        (Lease0 w0, Lease1 w1) = _load(lease);
+        if (w1.settledTo() == 0) revert LeaseBook_WrongState(lease, w1.state());
+        _onlyProvider(lease, w0);
+        from = Math.max(from, Math.max(w1.end() - w0.duration(), refundedUntil[lease]));
+        to = _billedTo(w1, Math.min(to, block.timestamp));
+        if (from >= to) return 0;
+        _storeRefund(lease, from, to);
+
+        // Settlements have refunded the proven hours that they have passed.
+        uint256 secs = to - from - _markedSeconds(w0.provider(), from, Math.min(to, w1.settledTo()));
+        secs = Math.min(secs, _payableSeconds(w0, w1));
+        amount = _refundSeconds(lease, w0, w1, secs);
+        emit LeaseRefunded(lease, secs, amount);
+    }
+
     // ---------------------------------------------------------------- changes
 
     /// @inheritdoc ILeaseBook
@@ -231,7 +256,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
     function close(uint256 lease) external {
         (Lease0 w0, Lease1 w1) = _load(lease);
         CloseReason reason = CloseReason.TenantClosed;
-        if (w1.isIn(LeaseState.Pending) && block.timestamp > w1.end()) reason = CloseReason.NotConfirmed;
+        if (w1.isIn(LeaseState.Pending) && block.timestamp > w1.end()) reason = _reasonOfMiss(w1);
         // The tenant leaves after proven downtime: the provider's fault.
         else if (w1.pausedBy() == LeaseWord.BY_ARBITER) reason = CloseReason.ProviderLost;
         uint256 amount;
@@ -261,9 +286,10 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
             uint256 from = w1.end() - w0.duration() + FAULT_DELAY;
             if (block.timestamp < from) revert LeaseBook_FaultTooEarly(lease, from);
         } else if (pending && block.timestamp > w1.end()) {
-            reason = CloseReason.NotConfirmed;
+            reason = _reasonOfMiss(w1);
         }
         CloseReason finalReason = _close(lease, w0, w1, reason);
+        if (finalReason == CloseReason.Expired) return;
         // A provider that bids next to nothing and then blames the tenant is penalised as if it had given up the lease.
         bool isFree = reason != CloseReason.ProviderClosed && !pending && !_earnedNothing(lease, w0, w1);
         if (finalReason == reason && !isFree) _punishFor(lease, w0, w1, reason);
@@ -276,7 +302,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         CloseReason reason = CloseReason.Expired;
         if (state == LeaseState.Pending) {
             if (block.timestamp <= w1.end()) revert LeaseBook_ConfirmStillOpen(lease, w1.end());
-            reason = CloseReason.NotConfirmed;
+            reason = _reasonOfMiss(w1);
         } else if (state != LeaseState.None && state != LeaseState.Closed && block.timestamp < w1.end()) {
             if (state != LeaseState.Paused || block.timestamp <= w1.stoppedAt() + MAX_PAUSE) {
                 revert LeaseBook_NotExpired(lease, w1.end());
@@ -292,7 +318,8 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
 
     /// @inheritdoc ILeaseBook
     function leaseWords(uint256 lease) external view returns (Lease0 word0, Lease1 word1) {
-        return _load(lease);
+        (word0, word1) = _load(lease);
+        if (word1.isIn(LeaseState.Pending)) word1 = word1.withMatchBlock(0);
     }
 
     /// @inheritdoc ILeaseBook
@@ -335,7 +362,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         w1 = LeaseWord.packPending(bid.rate(), block.timestamp + CONFIRM_WINDOW).withUnused(orderWord0.unused());
         Lease storage l = _leases[lease];
         l.word0 = w0;
-        l.word1 = w1;
+        l.word1 = w1.withMatchBlock(block.number);
     }
 
     /// @dev Combines the order's terms with the winning bid and subtracts the tier 1 rebate from the fee (SP-6).
@@ -377,6 +404,12 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         if (msg.sender == ARBITER) return LeaseWord.BY_ARBITER;
         _onlyProvider(lease, w0);
         return LeaseWord.BY_PROVIDER;
+    }
+
+    /// @dev Why a lease closes that was not confirmed in time. After an outage of the chain that is nobody's fault.
+    function _reasonOfMiss(Lease1 w1) private view returns (CloseReason) {
+        uint256 matchedAt = w1.end() - CONFIRM_WINDOW;
+        return _hadOutage(matchedAt, w1.matchBlock()) ? CloseReason.Expired : CloseReason.NotConfirmed;
     }
 
     /// @dev Uses the penalty that was valid when the lease began, or when it was matched if it never began.
@@ -480,6 +513,16 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
         if (amount != 0) ESCROW.release(w0.wallet(), w0.token(), amount);
     }
 
+    /// @dev Refunded seconds after a lease's close would not have been billed anyway. If they counted against
+    ///      `paidSeconds`, a provider could hide what it was paid, and so escape a rating.
+    function _dropRefundsAfter(uint256 lease, Lease1 w1, uint256 until) private returns (Lease1) {
+        uint256 kept = until - w1.settledTo();
+        // Refunded seconds have 24 bits.
+        // forge-lint: disable-next-line(unsafe-typecast)
+        _leases[lease].countedFrom -= uint40(w1.unbilled() - kept);
+        return w1.withUnbilled(kept);
+    }
+
     /// @dev Closes a lease that is not closed by its tenant.
     /// @return finalReason reason that was stored
     function _close(uint256 lease, Lease0 w0, Lease1 w1, CloseReason reason) private returns (CloseReason finalReason) {
@@ -508,7 +551,7 @@ contract LeaseBook is LeaseDowntime, LeaseQuotes {
             if (until >= w1.end()) reason = lost ? CloseReason.ProviderLost : CloseReason.Expired;
             until = _billedTo(w1, until);
             if (until != block.timestamp) emit LeaseClosedLate(lease, block.timestamp);
-            w1 = w1.withUnbilled(Math.min(w1.unbilled(), until - w1.settledTo()));
+            if (w1.settledTo() + w1.unbilled() > until) w1 = _dropRefundsAfter(lease, w1, until);
         }
         w1 = w1.toClosed(until, reason);
         amount = _released(w0, w1, before, _payableSeconds(w0, w1));

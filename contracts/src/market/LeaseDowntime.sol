@@ -21,8 +21,10 @@ abstract contract LeaseDowntime is LeaseWiring {
 
     /// Key: provider << 32 | hour >> 8. Each word has bits for 256 hours.
     mapping(uint256 key => uint256) private _down;
-    /// Finished pauses, whose seconds were refunded: from 40 | to 40, in unix seconds.
+    /// Finished pauses, and ranges that the provider refunded: from 40 | to 40, in unix seconds.
     mapping(uint256 lease => uint256[]) private _pauses;
+    /// @inheritdoc ILeaseBook
+    mapping(uint256 lease => uint256) public refundedUntil;
 
     constructor(uint256 hour) {
         HOUR = hour;
@@ -75,8 +77,17 @@ abstract contract LeaseDowntime is LeaseWiring {
         _pauses[lease].push(from | (to << 40));
     }
 
+    /// @dev Stores a range that the provider refunded, so that neither it nor a settlement refunds it again.
+    function _storeRefund(uint256 lease, uint256 from, uint256 to) internal {
+        refundedUntil[lease] = to;
+        uint256[] storage pauses = _pauses[lease];
+        // `_downSeconds` needs the ends in order.
+        if (pauses.length == 0 || pauses[pauses.length - 1] >> 40 <= to) _storePause(lease, from, to);
+    }
+
     /// @dev Seconds of [from, to) in hours of downtime. Its gas grows with the words, not with the hours.
-    function _markedSeconds(uint256 provider, uint256 from, uint256 to) private view returns (uint256 secs) {
+    function _markedSeconds(uint256 provider, uint256 from, uint256 to) internal view returns (uint256 secs) {
+        if (from >= to) return 0;
         (uint256 first, uint256 last) = (from / HOUR, (to - 1) / HOUR);
         // Starts with the first hour, then continues with the first hour of each following word.
         for (uint256 hour = first; hour <= last; hour = (hour | 0xff) + 1) {

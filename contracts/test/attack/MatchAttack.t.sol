@@ -58,7 +58,7 @@ contract MatchAttack is MarketBase {
 
         assertEq(_resolve(order), 1);
         assertTrue(registry.profile(1).flags() & ProfileFlags.OVERBOOKED != 0);
-        vm.warp(vm.getBlockTimestamp() + CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         leases.expire(order);
         vm.prank(address(leases));
         registry.give(1, 16, 4);
@@ -85,7 +85,7 @@ contract MatchAttack is MarketBase {
             abi.encodeWithSelector(IOrderBook.OrderBook_Ineligible.selector, made[3] + 1, 1, "no free units")
         );
         this.bidAgain();
-        vm.warp(vm.getBlockTimestamp() + CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         for (uint256 i; i < 4; ++i) {
             leases.expire(made[i]);
         }
@@ -123,7 +123,7 @@ contract MatchAttack is MarketBase {
     /// The caller of `expire` cannot prevent the bar and the penalty by providing too little gas.
     function test_expire_withLittleGas() public {
         uint256 lease = _pending();
-        vm.warp(vm.getBlockTimestamp() + CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         uint256 state = vm.snapshotState();
         uint256 done;
         for (uint256 gasLimit = 50_000; gasLimit < 1_000_000; gasLimit += 10_000) {
@@ -142,7 +142,7 @@ contract MatchAttack is MarketBase {
 
     function test_barredUntilThePenaltyIsStakedAgain() public {
         uint256 lease = _pending();
-        vm.warp(vm.getBlockTimestamp() + CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         leases.expire(lease);
         vm.prank(governor);
         spon.transfer(_owner(1), 10e18);
@@ -165,7 +165,7 @@ contract MatchAttack is MarketBase {
         vm.prank(tenant);
         leases.close(pending);
         vm.revertToState(state);
-        vm.warp(vm.getBlockTimestamp() + CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         leases.expire(pending);
         assertEq(uint8(_reason(pending)), uint8(CloseReason.NotConfirmed));
         vm.revertToState(state);

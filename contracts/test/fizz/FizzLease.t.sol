@@ -89,7 +89,7 @@ contract FizzLeaseTest is FizzBase {
         assertEq(registry.profile(GATEWAY).stake(), 1100, "includes delegations of light nodes");
         uint256 lease = _bidFor(GATEWAY, fizz);
         _resolve(lease);
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         leases.expire(lease);
         Profile p = registry.profile(GATEWAY);
         assertEq(p.slashes(), 1);

@@ -72,7 +72,8 @@ contract GasTest is MarketBase {
         _checkGas("cash_out", 50_000);
         vm.prank(tenant);
         leases.close(lease);
-        _checkGas("close", 55_000);
+        // The optimiser trades some gas for room in the code.
+        _checkGas("close", 55_500);
     }
 
     function test_permitAndCreate_emptyWallet() public {

@@ -183,7 +183,26 @@ contract FizzHandler is Test {
     }
 
     function wait(uint256 secs) external {
-        vm.warp(block.timestamp + bound(secs, 1 hours, 2 days));
+        secs = bound(secs, 1 hours, 2 days);
+        vm.roll(vm.getBlockNumber() + secs);
+        skip(secs);
+        _recordEraShares();
+    }
+
+    /// @dev The chain halts for a day after a proposal of an expulsion, and its victim notices that another day later.
+    function expelDuringAHalt(uint256 who, uint256 provider, uint8 victim) external {
+        uint256 proposal = VOTES.proposalCount() + 1;
+        // `propose` reads an expulsion from the remainder 1, and its victim from the second byte.
+        uint256 kind = uint256(victim) << 8;
+        this.propose(who, provider, kind + 4 - kind % 3, SubnetTerms(0, 0));
+        skip(2 days);
+        vm.roll(vm.getBlockNumber() + 1 days);
+        uint256 power = proposal > VOTES.proposalCount() ? 0 : VOTES.powerOf(proposal, _actor(victim));
+        if (power != 0) {
+            vm.prank(_actor(victim));
+            VOTES.vote(proposal, false);
+            votesCast[proposal] += power;
+        }
         _recordEraShares();
     }
 

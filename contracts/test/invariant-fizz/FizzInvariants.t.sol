@@ -15,6 +15,7 @@ import {FizzHandler} from "./FizzHandler.sol";
 ///         L5 the votes are the voters' shares at the snapshot, and at most the total
 ///         L6 stakers' shares at the end of an era sum to the pool's shares and never change later
 ///         L7 every possible call succeeds (fail-on-revert)
+///         L8 a member can still vote against its expulsion a day after the chain has halted for a day
 ///         Violations mostly persist and checks are expensive, so only every fifth call and the last one are checked.
 contract FizzInvariants is FizzBase {
     FizzHandler private handler;

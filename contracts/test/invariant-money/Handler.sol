@@ -7,6 +7,7 @@ import {StdCheats} from "forge-std/StdCheats.sol";
 import {StdUtils} from "forge-std/StdUtils.sol";
 
 import {Quote} from "../../src/interfaces/ILeaseBook.sol";
+import {IStakingManager} from "../../src/interfaces/IStakingManager.sol";
 import {Bill} from "../../src/lib/Bill.sol";
 import {Lease0, Lease1, LeaseWord} from "../../src/lib/LeaseWord.sol";
 import {Order0, Order1} from "../../src/lib/OrderWord.sol";
@@ -45,6 +46,8 @@ contract Handler is CommonBase, StdCheats, StdUtils {
     mapping(uint256 lease => uint256) public billableCost;
     /// Deposits minus withdrawals and cash-outs.
     mapping(uint256 token => uint256) public expectedBalance;
+    /// Missed confirmations that cost stake after an outage of the chain, or none without one.
+    uint256 public misjudged;
 
     constructor(
         Escrow escrow_,
@@ -251,6 +254,21 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         lockRemoved[lease] += locked - leases.lockedOf(lease);
     }
 
+    /// @notice Any range, as a thief of the hot key would send it, and then the same again.
+    function refundDowntime(uint256 lease, uint256 from, uint256 secs) external {
+        (Lease0 w0, Lease1 w1) = _pickLease(lease);
+        if (w1.settledTo() == 0) return;
+        lease = _pickOrder(lease);
+        from = bound(from, w1.end() - w0.duration() - 1 hours, vm.getBlockTimestamp());
+        uint256 to = from + secs % 3 days;
+        uint256 earned = _ledgerTotal(w0);
+        vm.startPrank(hotKeys[w0.provider() - 1]);
+        lockRemoved[lease] += leases.refundDowntime(lease, from, to);
+        require(leases.refundDowntime(lease, from, to) == 0, "9: a range was refunded twice");
+        vm.stopPrank();
+        require(_ledgerTotal(w0) == earned, "9: a refund took settled earnings");
+    }
+
     function closeByProvider(uint256 lease, bool fault) external {
         (Lease0 w0, Lease1 w1) = _pickLease(lease);
         if (!_isNotClosed(w1)) return;
@@ -368,6 +386,34 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         uint256[] memory one = new uint256[](1);
         one[0] = provider % PROVIDERS + 1;
         escrow.collectFees(one, token % TOKENS);
+    }
+
+    /// @notice A winner does not confirm, since it is silent or since the chain halts for a day. It does nothing for
+    ///         another day, and at some moment of that day a stranger ends the lease.
+    function missConfirmation(uint256 seed, uint256 lateSeconds) external {
+        uint256 lease = createOrder(seed, 1, 1e12, 1 hours, 1);
+        if (lease == 0) return;
+        _placeBid(lease, seed >> 8, 1e12);
+        uint256 winner = _resolve(lease);
+        if (winner == 0) return;
+        // Silence is rare, since it bars the provider for the rest of the run.
+        bool halts = seed % 8 != 7;
+        if (halts) halt();
+        lateSeconds = bound(lateSeconds, leases.confirmWindow() + 1, 1 days - 1);
+        vm.roll(vm.getBlockNumber() + lateSeconds);
+        skip(lateSeconds);
+
+        IStakingManager staking = IStakingManager(leases.wiring().staking);
+        uint256 stake = staking.slashableOf(winner);
+        lockRemoved[lease] += leases.lockedOf(lease);
+        leases.expire(lease);
+        bool wasPunished = staking.slashableOf(winner) < stake;
+        if (wasPunished == halts) ++misjudged;
+    }
+
+    /// @notice A day without blocks.
+    function halt() public {
+        skip(1 days);
     }
 
     function wait(uint256 blocks, uint256 secs) external {

@@ -52,8 +52,9 @@ contract MoneyInvariants is MarketBase {
         targetContract(address(handler));
     }
 
-    /// Checks 1, 2, 3, 4 and 7 together, since each needs all orders and leases.
+    /// Checks 1 to 5, 7 and 8 together, since most need all orders and leases.
     function invariant_books() public view {
+        assertEq(handler.misjudged(), 0, "8: an outage or a silence");
         uint256[2] memory booked;
         uint256[5] memory units;
         uint256 count = orders.orderCount();

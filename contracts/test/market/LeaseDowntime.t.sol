@@ -149,6 +149,94 @@ contract LeaseDowntimeTest is MarketBase {
         assertEq(_net(1) + _fee(1), paid + paid * 200 / 10_000);
     }
 
+    function test_refundDowntime_worksOnceAfterTheClose() public {
+        uint256 lease = _active();
+        skip(2 hours);
+        _close(lease);
+        skip(1 days);
+        uint256 free = _free();
+        uint256 from = _startOf(lease) + 30 minutes;
+        assertEq(_refund(lease, from, type(uint256).max), _lock(RATE, 90 minutes));
+        assertEq(_refund(lease, from, type(uint256).max), 0);
+        assertEq(_free() - free, _lock(RATE, 90 minutes));
+        _assertPaidInTheEnd(lease, 30 minutes);
+    }
+
+    /// Of ten hours of downtime a stranger has settled seven. One of them was proven, and so is one of the others.
+    function test_refundDowntime_makesUpForSettledTimeAndCountsProvenHoursOnce() public {
+        uint256 lease = _active();
+        uint256 start = _startOf(lease);
+        skip(10 hours);
+        _recordDowntime(start / HOUR + 2);
+        _recordDowntime(start / HOUR + 8);
+        leases.settle(lease);
+        skip(2 hours);
+        assertEq(_refund(lease, 0, start + 10 hours), _lock(RATE, 9 hours));
+        _assertPaidInTheEnd(lease, DURATION - 10 hours);
+    }
+
+    function test_refundDowntime_beforeAPauseLeavesThePauseCountedOnce() public {
+        uint256 lease = _active();
+        uint256 start = _startOf(lease);
+        skip(2 hours);
+        _pauseFor(lease, 3 hours);
+        _recordDowntime(start / HOUR + 3);
+        _refund(lease, start, start + 1 hours);
+        _assertPaidInTheEnd(lease, DURATION - 4 hours);
+    }
+
+    function test_refundDowntime_stopsWhereAPauseBegins() public {
+        uint256 lease = _active();
+        skip(2 hours);
+        uint256 since = _startOf(lease) + 1 hours;
+        vm.prank(arbiter);
+        leases.pause(lease, since);
+        assertEq(_refund(lease, since - 10 minutes, since + 1 hours), _lock(RATE, 10 minutes));
+    }
+
+    /// A thief of the hot key who is also the tenant.
+    function test_refundDowntime_neverTakesSettledEarnings() public {
+        uint256 lease = _active();
+        assertEq(_refund(lease, 0, type(uint256).max), 0, "no time has run");
+        skip(20 hours);
+        leases.settle(lease);
+        _close(lease);
+        assertEq(_refund(lease, 0, type(uint256).max), _lock(RATE, HOLDBACK));
+        _assertPaidInTheEnd(lease, 20 hours - HOLDBACK);
+    }
+
+    function test_refundDowntime_doesNotHideWhatWasPaid() public {
+        uint256 lease = _active();
+        skip(10 hours);
+        leases.settle(lease);
+        _refund(lease, 0, type(uint256).max);
+        _close(lease);
+        _assertPaidInTheEnd(lease, 10 hours - HOLDBACK);
+    }
+
+    function test_refundDowntime_needsTheHotKeyAndAConfirmedLease() public {
+        uint256 lease = _pending();
+        vm.expectPartialRevert(ILeaseBook.LeaseBook_WrongState.selector);
+        _refund(lease, 0, type(uint256).max);
+        _confirm(lease);
+        vm.expectPartialRevert(ILeaseBook.LeaseBook_NotProvider.selector);
+        vm.prank(tenant);
+        leases.refundDowntime(lease, 0, type(uint256).max);
+    }
+
+    function _refund(uint256 lease, uint256 from, uint256 to) private returns (uint256 amount) {
+        vm.prank(_hotKey(1));
+        return leases.refundDowntime(lease, from, to);
+    }
+
+    function _assertPaidInTheEnd(uint256 lease, uint256 secs) private {
+        skip(DURATION + HOLDBACK);
+        _settle(lease);
+        assertEq(leases.lockedOf(lease), 0);
+        assertEq(leases.paidSeconds(lease), secs);
+        assertEq(_net(1) + _fee(1), _lock(RATE, secs));
+    }
+
     function _recordDowntime(uint256 hour) private {
         uint256[] memory one = new uint256[](1);
         one[0] = 1;

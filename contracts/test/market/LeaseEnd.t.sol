@@ -171,7 +171,7 @@ contract LeaseEndTest is MarketBase {
     function test_expire_missedConfirmation() public {
         uint256 lease = _pending();
         uint256 by = _w1(lease).end();
-        skip(CONFIRM_WINDOW);
+        _mine(CONFIRM_WINDOW);
         vm.expectRevert(abi.encodeWithSelector(ILeaseBook.LeaseBook_ConfirmStillOpen.selector, lease, by));
         leases.expire(lease);
         skip(1);
@@ -206,7 +206,7 @@ contract LeaseEndTest is MarketBase {
             uint256 pending = _pending();
             vm.etch(address(registry), hostile[i]);
             vm.etch(address(staking), hostile[i]);
-            skip(CONFIRM_WINDOW + 1);
+            _mine(CONFIRM_WINDOW + 1);
             leases.expire{gas: 1 << 24}(pending);
             vm.prank(tenant);
             leases.close{gas: 1 << 24}(active);
@@ -223,7 +223,7 @@ contract LeaseEndTest is MarketBase {
     /// The caller cannot prevent the provider's penalty by providing too little gas.
     function testFuzz_penaltyCannotBeStarved(uint256 gas) public {
         uint256 lease = _pending();
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         gas = bound(gas, 60_000, 900_000);
         try leases.expire{gas: gas}(lease) {
             assertEq(_slashed(), 5e18);
@@ -236,7 +236,7 @@ contract LeaseEndTest is MarketBase {
 
     function test_penalty_tooLittleGasIsSaid() public {
         uint256 lease = _pending();
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         vm.etch(address(staking), hex"5f5ffd");
         vm.expectPartialRevert(Guarded.Guarded_TooLittleGas.selector);
         leases.expire{gas: 2_000_000}(lease);
@@ -245,7 +245,7 @@ contract LeaseEndTest is MarketBase {
     /// As if each call of registry and staking cost a million gas more.
     function test_penalty_withDearerGas() public {
         uint256 lease = _pending();
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         _makeDearer(address(registry), registry.bar.selector);
         _makeDearer(address(staking), staking.slash.selector);
         leases.expire{gas: 1 << 24}(lease);

@@ -80,7 +80,7 @@ contract LeaseFaultTest is MarketBase {
         for (uint256 i; i < 3; ++i) {
             uint256 state = vm.snapshotState();
             uint256 lease = _pending();
-            skip(CONFIRM_WINDOW + 1);
+            _mine(CONFIRM_WINDOW + 1);
             if (i == 0) leases.expire(lease);
             if (i == 1) _closeByTenant(lease);
             if (i == 2) _closeByProvider(lease, CloseReason.ProviderClosed);

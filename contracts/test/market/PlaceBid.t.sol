@@ -85,7 +85,7 @@ contract PlaceBidTest is MarketBase {
 
     function test_barred() public {
         uint256 lease = _pending();
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         leases.expire(lease);
         _expectIneligible(1, _create(), "barred until its stake is topped up");
     }

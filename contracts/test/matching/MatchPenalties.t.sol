@@ -107,7 +107,7 @@ contract MatchPenaltiesTest is TaskBase {
     /// The provider that did not confirm in time is at fault, not the one with the best bid.
     function test_challenge_OfALeaseThatIsOverdue() public {
         _matchWrongly();
-        skip(CONFIRM_WINDOW + 1);
+        _mine(CONFIRM_WINDOW + 1);
         _expectOwed(0);
         assertEq(_w0(order).provider(), wrong.provider());
         leases.expire(order);

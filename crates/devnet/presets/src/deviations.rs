@@ -103,6 +103,11 @@ pub fn all() -> Vec<Deviation> {
             "on a busy machine a provider can miss two blocks of a second",
         ),
         other(
+            "`block_milliseconds` of a devnet, by which `LeaseBook` tells an outage of the chain",
+            &0,
+            "its blocks come at any pace and its time leaps, which would excuse every missed confirmation",
+        ),
+        other(
             "blocks for bids on Kubernetes",
             &CLUSTER_BID_BLOCKS,
             "the cluster's daemons keep the machine busy",
