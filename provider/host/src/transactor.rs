@@ -23,6 +23,13 @@ pub enum LeaseAction {
     },
     /// Resumes a paused lease; billing continues.
     Resume,
+    /// Gives back past downtime, also of a closed lease. Light nodes do not ask for it.
+    Refund {
+        /// Its first second, in unix seconds.
+        from: u64,
+        /// The second after its last.
+        to: u64,
+    },
     /// Closes the lease before its end.
     Close {
         /// The reason.

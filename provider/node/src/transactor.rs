@@ -100,6 +100,13 @@ impl LeaseTransactor for HotKeyTransactor {
                 tracing::info!(%lease, "the workload is back; billed again");
                 mined
             }
+            LeaseAction::Refund { from, to } => {
+                let call =
+                    ILeaseBook::refundDowntimeCall { lease: id, from: U256::from(from), to: U256::from(to) };
+                let mined = self.send(&format!("refund:{lease}:{from}:{to}"), call).await?;
+                tracing::info!(%lease, from, to, "downtime refunded");
+                mined
+            }
             LeaseAction::Close { reason } => {
                 let call = ILeaseBook::closeByProviderCall { lease: id, reason: reason.code() };
                 fail_point("provider.close.before_send");

@@ -3,7 +3,8 @@
 //! `LeaseBook` gives back the time between the start of a pause and its end, and lets a pause start in the past. So
 //! one mechanism serves both cases: a lease is paused as far back as its tenant is owed, and it is resumed as soon as
 //! the tenant has to pay again. After an outage that is over, that is at once. A debt that is too long for one pause
-//! takes several, since the contract refunds each in full even if they overlap.
+//! takes several, since the contract refunds each in full even if they overlap. The module `refund` takes the debts
+//! that no pause can give back.
 
 use iono_primitives::{CloseReason, LeaseState};
 
@@ -15,6 +16,9 @@ use crate::transactor::LeaseAction;
 /// The change on chain that a lease's billing needs.
 #[must_use]
 pub fn next_action(now: &LeaseSnapshot, timeouts: Timeouts) -> Option<LeaseAction> {
+    if let Some(refund) = now.downtime.refund {
+        return Some(LeaseAction::Refund { from: refund.from, to: refund.to });
+    }
     if is_pause_due(now, timeouts) {
         return Some(LeaseAction::Pause { since: pause_start(now, timeouts) });
     }

@@ -59,6 +59,11 @@ pub fn count(now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime 
         downtime.doubtful_seconds = 0;
         downtime.doubtful_pauses = 0;
     }
+    if now.has_processes {
+        downtime.killed_seconds = 0;
+    } else if now.was_killed && !downtime.is_down && now.state == LeaseState::Active {
+        downtime.killed_seconds += seconds;
+    }
     if now.state == LeaseState::Paused {
         let is_new_pause = now.downtime.owed_seconds > 0;
         let may_be_provoked =

@@ -11,6 +11,7 @@ mod failures;
 pub mod network;
 pub mod next;
 pub mod reconcile;
+mod refund;
 mod reservations;
 pub mod routes;
 pub mod snapshot;

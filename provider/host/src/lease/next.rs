@@ -33,7 +33,7 @@ pub struct LeaseSnapshot {
     pub manifest: ManifestState,
     /// Whether the router has routes for it.
     pub is_routed: bool,
-    /// While it is paused: since when, by the chain's clock.
+    /// While it is paused or closed: since when it is not billed, by the chain's clock.
     pub paused_since: u64,
     /// Whether an arbiter paused it; the provider cannot resume it then.
     pub paused_by_arbiter: bool,

@@ -74,6 +74,10 @@ pub struct Downtime {
     pub owed_until: u64,
     /// Downtime that the present pause does not cover. It is owed again when that pause ends.
     pub deferred_seconds: u64,
+    /// How long a killed workload has been billed, since the contract does not allow its close yet.
+    pub killed_seconds: u64,
+    /// A debt that is being refunded. It is stored first, so that a restart repeats exactly the same call.
+    pub refund: Option<Refund>,
     /// How long the present start has taken. That becomes downtime if it ends in a fault.
     pub starting_seconds: u64,
     /// Downtime that the tenant could have caused, since the last whole day without downtime.
@@ -88,11 +92,35 @@ pub struct Downtime {
     pub has_run: bool,
 }
 
+/// Downtime that is given back without a pause. Times are unix seconds by the chain's clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refund {
+    /// Its first second.
+    pub from: u64,
+    /// The second after its last.
+    pub to: u64,
+}
+
+impl Refund {
+    /// Its length.
+    #[must_use]
+    pub fn seconds(self) -> u64 {
+        self.to.saturating_sub(self.from)
+    }
+}
+
 impl Downtime {
     /// All seconds that are still to be given back.
     #[must_use]
     pub fn unrefunded_seconds(&self) -> u64 {
-        self.owed_seconds + self.deferred_seconds
+        let refund_seconds = self.refund.map_or(0, Refund::seconds);
+        self.owed_seconds + self.deferred_seconds + self.killed_seconds + refund_seconds
+    }
+
+    /// The same count with nothing to give back.
+    #[must_use]
+    pub fn without_debt(self) -> Self {
+        Self { owed_seconds: 0, deferred_seconds: 0, killed_seconds: 0, refund: None, ..self }
     }
 
     /// Whether an active lease may be settled. No pause can give back time that is settled.
@@ -246,7 +274,11 @@ impl Lease {
         match self.state() {
             LeaseState::Active => self.downtime.allows_settlement(host_now),
             LeaseState::Paused => self.downtime.unrefunded_seconds() == 0,
-            _ => true,
+            LeaseState::Closed => {
+                let is_counted = self.removed || self.downtime.allows_settlement(host_now);
+                is_counted && self.downtime.unrefunded_seconds() == 0
+            }
+            LeaseState::None | LeaseState::Pending => true,
         }
     }
 

@@ -54,6 +54,8 @@ impl Gateway {
             LeaseAction::Resume => {
                 state == LeaseState::Paused && self.node.faults.get(Subject::Record).is_none()
             }
+            // This gateway pauses the leases of an absent light node, which would refund the same time again.
+            LeaseAction::Refund { .. } => return Err("a light node gives time back by pauses".to_owned()),
             LeaseAction::Close { .. } | LeaseAction::Expire => true,
         };
         if !fits {

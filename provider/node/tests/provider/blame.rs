@@ -163,7 +163,7 @@ async fn outages_that_could_not_be_reported_are_given_back_afterwards() {
 
     daemon.kill().await.unwrap();
     tokio::time::sleep(OUTAGE).await;
-    let _daemon = market.start().await;
+    let mut daemon = market.start().await;
     until_given_back("the time without a daemon").await;
 
     rpc.cut();
@@ -176,7 +176,18 @@ async fn outages_that_could_not_be_reported_are_given_back_afterwards() {
     assert_eq!(market.words(lease).await.lease_state(), Some(LeaseState::Active));
     market.devnet.anvil.fund(market.hot.address(), 10_u128.pow(18)).await.unwrap();
     until_given_back("the outage without gas").await;
-    market.close_and_wait(lease).await;
+
+    // The tenant gives up on a provider that is away, so that no pause is possible any more.
+    market.until_state(lease, LeaseState::Active).await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    tokio::time::sleep(OUTAGE + LONGEST_PASS).await;
+    market.close(lease).await;
+    let closed = market.words(lease).await;
+    let daemon = market.start().await;
+    daemon.logged("downtime refunded", TEST_TIMEOUT).await.unwrap();
+    let refunded_seconds = closed.payable_seconds() - market.words(lease).await.payable_seconds();
+    assert!(refunded_seconds >= OUTAGE.as_secs(), "{refunded_seconds} s of {closed:?}\n{}", daemon.logs());
+    market.until_removed(lease).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

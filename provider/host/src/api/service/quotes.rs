@@ -26,11 +26,14 @@ impl LeaseApiService {
             return Err(ApiError::conflict("no_quote", message, "wait until it is confirmed"));
         }
         // An update settles all past time, so downtime before it could not be given back any more.
-        let owed_seconds =
+        let unrefunded_seconds =
             self.node.market().leases().get(&lease).map_or(0, |known| known.downtime.unrefunded_seconds());
+        // Free seconds that make up for settled downtime would be free at any new size.
+        let free_until = facts.words.settled_to + u64::from(facts.words.unbilled);
+        let now = self.node.view().head.timestamp.max(unix_now());
+        let owed_seconds = unrefunded_seconds + free_until.saturating_sub(now);
         if owed_seconds >= self.node.config().leases.pause_after.0.as_secs().max(1) {
-            let message =
-                format!("lease {lease} is owed {owed_seconds} s of downtime, which an update would bill");
+            let message = format!("lease {lease} is owed {owed_seconds} s of downtime, at its present terms");
             return Err(ApiError::conflict(
                 "no_quote",
                 message,

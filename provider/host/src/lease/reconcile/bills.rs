@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use iono_lease_api::SaltedManifest;
-use iono_primitives::LeaseId;
+use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{EventKind, ObservedLease};
 
 use super::Reconciler;
@@ -14,7 +14,7 @@ use crate::faults::Subject;
 use crate::lease::downtime::EndingPause;
 use crate::lease::next::{FailureCause, LeaseSnapshot, ManifestState, Timeouts};
 use crate::lease::workload::WorkloadState;
-use crate::lease::{actions, billing, downtime};
+use crate::lease::{actions, billing, downtime, refund};
 use crate::market::lease::{Downtime, Lease, LeaseFacts};
 use crate::transactor::LeaseAction;
 
@@ -31,7 +31,7 @@ impl Reconciler {
     /// Reads the market's rules for closing, once a lease needs them. They never change.
     pub(super) async fn read_close_rules(&self) {
         let needs_rules =
-            |lease: &Lease| lease.downtime.doubtful_seconds > 0 || lease.downtime.owed_seconds > 0;
+            |lease: &Lease| lease.downtime.doubtful_seconds > 0 || lease.downtime.unrefunded_seconds() > 0;
         if self.close_rules.get().is_some() || !self.open_leases().iter().any(needs_rules) {
             return;
         }
@@ -52,8 +52,11 @@ impl Reconciler {
         let timeouts = self.timeouts();
         let this_pass = PassTime { unix_seconds: now.host_now, monotonic: Instant::now() };
         let last_pass_at = self.progress().entry(lease.id).or_default().counted_at.replace(this_pass);
-        if last_pass_at.is_none() {
-            now.downtime = downtime::last_count(now, self.count_file.found(lease.id));
+        let copy = self.count_file.found(lease.id);
+        // The copy has only open leases. Without it, an old database would take a served lease for an abandoned one.
+        let was_left_open = now.state != LeaseState::Closed || copy.is_some();
+        if last_pass_at.is_none() && was_left_open {
+            now.downtime = downtime::last_count(now, copy);
             let services = manifest.iter().flat_map(|sent| &sent.manifest().services);
             let needs_router = services.flat_map(|service| &service.expose).any(|port| port.global);
             now.downtime = downtime::count_absence(now, observed, needs_router, timeouts);
@@ -64,6 +67,9 @@ impl Reconciler {
         if slept_seconds > 0 {
             now.downtime = downtime::count_sleep(now, slept_seconds);
             self.progress().entry(lease.id).or_default().woke_at = Some(this_pass.monotonic);
+        }
+        if last_pass_at.is_none() || slept_seconds > 0 {
+            self.progress().entry(lease.id).or_default().watched_since = Some(now.host_now);
         }
         let seconds = passed_seconds - slept_seconds;
         let ending_pause = self.progress().entry(lease.id).or_default().ending_pause;
@@ -78,6 +84,31 @@ impl Reconciler {
         if has_changed || now.host_now.abs_diff(stored.counted_at) >= STORE_INTERVAL_SECONDS {
             self.node.market().change_lease(lease.id, |lease| lease.downtime = now.downtime);
         }
+    }
+
+    /// Turns a debt that no pause can give back into a refund, in `now` and in the market state.
+    pub(super) fn plan_refund(&self, lease: &Lease, now: &mut LeaseSnapshot) {
+        let Some(rules) = self.close_rules.get() else { return };
+        if now.downtime.unrefunded_seconds() == 0 || self.is_changing(lease) {
+            return;
+        }
+        // A gateway pauses the leases of an absent light node, which would refund the same time again.
+        if rules.has_refunds && !self.node.is_light_node() {
+            let watched_since = self.progress().get(&lease.id).and_then(|progress| progress.watched_since);
+            now.downtime = refund::plan(now, watched_since.unwrap_or(now.host_now), self.timeouts());
+        } else if now.state == LeaseState::Closed {
+            now.downtime = now.downtime.without_debt();
+        }
+        if now.downtime.refund != lease.downtime.refund || now.state == LeaseState::Closed {
+            self.node.market().change_lease(lease.id, |lease| lease.downtime = now.downtime);
+        }
+    }
+
+    /// Whether a pause may be on its way that the lease's facts do not show yet.
+    fn is_changing(&self, lease: &Lease) -> bool {
+        let is_sending = self.progress().get(&lease.id).is_some_and(|progress| progress.billing.busy);
+        let is_outdated = |known: &Lease| known.sent_in.is_some() || known.facts != lease.facts;
+        is_sending || self.node.market().leases().get(&lease.id).is_none_or(is_outdated)
     }
 
     /// Remembers that the present manifest works here. A workload can also recover without a step.
@@ -118,8 +149,7 @@ impl Reconciler {
         // A cluster has other machines for new leases.
         let is_cluster = self.node.view().machines.is_some();
         self.node.faults.set(Subject::Workloads, breakage.filter(|_| !is_cluster));
-        let running = leases.iter().filter(|lease| !lease.removed);
-        let owed_seconds: u64 = running.map(|lease| lease.downtime.unrefunded_seconds()).sum();
+        let owed_seconds: u64 = leases.iter().map(|lease| lease.downtime.unrefunded_seconds()).sum();
         metrics::gauge!("iono_host_owed_seconds").set(owed_seconds as f64);
     }
 
@@ -162,7 +192,10 @@ impl Reconciler {
         // Otherwise a crash after the end of a pause would find its seconds still owed.
         self.save().await;
         let sent = actions::send(&self.node, lease, &facts, action).await;
-        if sent.is_ok() && matches!(action, LeaseAction::Pause { .. }) {
+        if sent.is_ok() && matches!(action, LeaseAction::Refund { .. }) {
+            self.node.market().change_lease(lease, |lease| lease.downtime.refund = None);
+        }
+        if sent.is_ok() && matches!(action, LeaseAction::Pause { .. } | LeaseAction::Refund { .. }) {
             let text = "the provider could not run the workload; that time is not billed";
             self.node.report(lease, EventKind::Failed, text.to_owned());
         }

@@ -25,6 +25,8 @@ pub(super) struct Progress {
     pub(super) ending_pause: Option<EndingPause>,
     /// When this process last counted its downtime.
     pub(super) counted_at: Option<PassTime>,
+    /// Since when this process has counted it without a break, in unix seconds.
+    pub(super) watched_since: Option<u64>,
     /// When this process last found that the machine had been suspended.
     pub(super) woke_at: Option<Instant>,
     /// The error with which it fails, if it has run here before and nothing of it runs now.

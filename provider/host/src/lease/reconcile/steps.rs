@@ -45,10 +45,13 @@ impl Reconciler {
         self.note_breakage(lease, &now);
         if now.state != LeaseState::Closed {
             self.note_ready(lease, &facts, &now);
+        }
+        if now.state != LeaseState::Closed || !lease.removed {
             self.count_downtime(lease, &mut now, manifest.as_deref(), seen);
         }
         let mut step = self.decide(lease, &facts, manifest.as_deref(), &now);
         if chain_reachable {
+            self.plan_refund(lease, &mut now);
             self.start_billing(lease, &facts, &now);
         } else if step != Step::Apply || unix_now() >= facts.words.end {
             step = Step::Idle;

@@ -1,6 +1,6 @@
 //! Reads of leases and of the rights to them.
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, U256};
 use alloy::providers::{DynProvider, Provider as _};
 use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_range};
 use iono_primitives::{LeaseId, LeaseState, WalletId};
@@ -16,6 +16,8 @@ pub struct CloseRules {
     pub fault_delay_seconds: u64,
     /// Not after a longer pause than this.
     pub max_pause_seconds: u64,
+    /// Whether downtime can be refunded without a pause, and so after the end. Markets up to 0.3.0 lack that.
+    pub has_refunds: bool,
 }
 
 impl ChainReader {
@@ -42,7 +44,12 @@ impl ChainReader {
             Some(_) => self.leases().faultDelay().block(self.block_id()).call().await?.saturating_to(),
             None => 0,
         };
-        Ok(CloseRules { fault_delay_seconds, max_pause_seconds })
+        let has_refunds = match self.leases().refundedUntil(U256::ZERO).block(self.block_id()).call().await {
+            Ok(_) => true,
+            Err(error) if iono_bindings::revert_from_call(&error).is_some() => false,
+            Err(error) => return Err(error.into()),
+        };
+        Ok(CloseRules { fault_delay_seconds, max_pause_seconds, has_refunds })
     }
 
     /// A lease's packed words; their state is `None` when the lease does not exist.

@@ -1,0 +1,76 @@
+//! Which downtime is refunded by naming its time, since a pause cannot give it back: a pure function of a lease's
+//! snapshot.
+//!
+//! A pause needs an open lease, cannot begin in settled time, and always reaches up to the present.
+
+use iono_primitives::LeaseState;
+
+use super::next::{LeaseSnapshot, Timeouts};
+use crate::market::lease::{Downtime, Refund};
+
+/// A pause that comes later than this after its downtime covers other time. If Slark nodes have proven that downtime,
+/// the settlement would then refund it again.
+const MAX_PAUSE_DELAY_SECONDS: u64 = 300;
+
+/// The count in which a debt that no pause can give back has become a refund. This process has watched the lease
+/// without a break since `watched_since`, by this machine's clock.
+pub(super) fn plan(now: &LeaseSnapshot, watched_since: u64, timeouts: Timeouts) -> Downtime {
+    if now.downtime.refund.is_some() {
+        return now.downtime;
+    }
+    // After the restore of an old backup, time that was served and settled looks like an absence.
+    let earliest = now.settled_to.min(chain_time(now, watched_since)).max(now.start);
+    let least_seconds = timeouts.pause.as_secs().max(1);
+    match now.state {
+        LeaseState::Active => plan_while_active(now, earliest, least_seconds),
+        LeaseState::Closed => {
+            let debt = debt_at_close(now);
+            let refund = Refund { from: debt.from.max(earliest), ..debt };
+            let refund = (refund.seconds() >= least_seconds).then_some(refund);
+            Downtime { refund, ..now.downtime.without_debt() }
+        }
+        _ => now.downtime,
+    }
+}
+
+fn plan_while_active(now: &LeaseSnapshot, earliest: u64, least_seconds: u64) -> Downtime {
+    let billed_to = now.chain_now.min(now.end);
+    let owed = owed_range(now);
+    let refund = Refund { from: owed.from.max(earliest), to: owed.to.min(billed_to) };
+
+    let is_settled = refund.from + least_seconds <= now.settled_to;
+    let is_late = refund.to + MAX_PAUSE_DELAY_SECONDS < billed_to;
+    // While an earlier refund is made up for, a pause cannot be dated back.
+    let is_prepaid = now.settled_to + now.unbilled_seconds > billed_to;
+    let needs_refund = is_settled || (!now.downtime.is_down && (is_late || is_prepaid));
+    if !needs_refund || refund.seconds() < least_seconds {
+        return now.downtime;
+    }
+    Downtime { refund: Some(refund), owed_seconds: owed.to - refund.to, ..now.downtime }
+}
+
+/// All that a closed lease is owed. Downtime after the end of its billing has cost nothing.
+fn debt_at_close(now: &LeaseSnapshot) -> Refund {
+    let billed_to = now.paused_since;
+    let owed = owed_range(now);
+    let owed = Refund { to: owed.to.min(billed_to), ..owed };
+    let undated_seconds = now.downtime.deferred_seconds + now.downtime.killed_seconds;
+    if undated_seconds == 0 {
+        return owed;
+    }
+    Refund { from: billed_to.saturating_sub(owed.seconds() + undated_seconds), to: billed_to }
+}
+
+/// The owed seconds, as if they had come in one piece.
+fn owed_range(now: &LeaseSnapshot) -> Refund {
+    let to = chain_time(now, now.downtime.owed_until).min(now.end);
+    Refund { from: to.saturating_sub(now.downtime.owed_seconds), to }
+}
+
+/// A chain that seems to be behind this machine only has no new block, so that difference is not applied.
+fn chain_time(now: &LeaseSnapshot, host_time: u64) -> u64 {
+    host_time + now.chain_now.saturating_sub(now.host_now)
+}
+
+#[cfg(test)]
+mod tests;
