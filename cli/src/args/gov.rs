@@ -20,7 +20,7 @@ pub(crate) enum Gov {
         /// What it is about, and why
         #[arg(long)]
         title: String,
-        /// As the next of an amendment's four votes; give the same commands each time
+        /// As the next of an amendment's four votes; give the same commands each time. Remedies take one vote
         #[arg(long)]
         amendment: bool,
         /// A command of `admin`, or `provider approve` or `provider reject`, in quotes

@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {Address} from "@openzeppelin/contracts/utils/Address.sol";
 
 import {IAmendments} from "../interfaces/IAmendments.sol";
+import {Remedies} from "./Remedies.sol";
 
 /// @title  Amendments: calls that need four votes of the network (SS-13)
 /// @notice See IAmendments.
@@ -43,6 +44,7 @@ contract Amendments is IAmendments {
 
     /// @inheritdoc IAmendments
     function nextOf(address[] calldata targets, bytes[] calldata calls) public view returns (uint8, uint256) {
+        if (Remedies.areAll(calls)) return (STEPS, 0);
         Progress memory last = _progress[keccak256(abi.encode(targets, calls))];
         if (last.step == 0 || block.timestamp > last.time + 2 * period) return (1, 0);
         return (last.step + 1, last.time + period);

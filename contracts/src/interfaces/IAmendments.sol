@@ -2,7 +2,8 @@
 pragma solidity ^0.8.37;
 
 /// @title  Amendments: calls that need four votes of the network, each a period after the one before (SS-13)
-/// @notice It binds only as far as it has roles that the timelock has given up.
+/// @notice It binds only as far as it has roles that the timelock has given up. Calls that are all remedies, which the
+///         library Remedies lists, take only the last step.
 interface IAmendments {
     /// Step 4 has made the calls.
     event AmendmentApproved(bytes32 indexed amendment, uint256 step);
