@@ -17,10 +17,10 @@ struct Seizure {
 ///         it may act only after a delay, so that tenants and providers who do not trust it can leave before. Without a
 ///         judge the arbiter does nothing.
 ///
-///         All judges together take at most the slash limit of a provider's stake in any unbonding time; a call that
+///         All judges together take at most the slash limit of a provider's stake in any `window`; a call that
 ///         asks for more takes what is left. Penalties for lost leases have a limit of the same size. A provider with
 ///         less than a quarter of either left is barred for that time. Whatever a judge slashes is seized and held for
-///         an unbonding time, in which the guardian can freeze the judge and governance can give it back.
+///         a window, in which the guardian can freeze the judge and governance can give it back.
 interface IArbiter {
     event JudgeAppointed(address indexed judge, uint256 from);
     event JudgeDismissed(address indexed judge);
@@ -36,7 +36,7 @@ interface IArbiter {
     error Arbiter_NotJudge(address caller, uint256 from);
     error Arbiter_NotLeaseBook(address caller);
     error Arbiter_BadTarget(address target);
-    /// Judges cannot call this function of StakingManager.
+    /// Judges cannot call this function.
     error Arbiter_BadCall(bytes4 selector);
     error Arbiter_BadLimit(uint256 bp);
     /// It does not exist, or was released.
@@ -51,14 +51,16 @@ interface IArbiter {
     function dismiss(address judge) external;
     /// @notice Governance or Guardian: a frozen judge cannot act, and what it has seized is not released.
     function setFrozen(address judge, bool frozen) external;
-    /// @notice Governance only. A lower limit counts at once, a higher one after an unbonding time.
+    /// @notice Governance only: at most half of a stake. A lower limit counts at once, a higher one after a window.
     function setSlashLimit(uint256 bp) external;
     /// @notice Governance only: stakers can claim back these seizures, unless they were released. What nobody has
     ///         claimed a year after the seizure can be burnt.
     function giveBack(uint256 first, uint256 last) external;
 
     /// @notice Judges only: calls one of the three contracts, which see the arbiter as the caller. `releaseSeized`
-    ///         releases those of the provider's 16 latest seizures that are due and fit into its amount.
+    ///         releases those of the provider's 16 latest seizures that are due and fit into its amount. Of ProviderRegistry
+    ///         a judge can call `setSuspended`, `setVerified` and `barUntil`. Of LeaseBook it can call `recordDowntime`,
+    ///         which does nothing once both the holdback and three slots have passed since the slot's end.
     function execute(address target, bytes calldata call) external returns (bytes memory result);
     /// @notice Judges only: pays `wanted`, but at most the seizure's payout, and burns the rest.
     function release(uint256 seizure, address payee, uint256 wanted) external returns (uint256 paid);
@@ -74,9 +76,11 @@ interface IArbiter {
     /// @return unix seconds from which the judge may act; 0 when it is not appointed, the largest number while frozen
     function judgeFrom(address judge) external view returns (uint256);
     function isFrozen(address judge) external view returns (bool);
+    /// @return the caller of the latest freeze; zero if it is not frozen
+    function frozenBy(address judge) external view returns (address);
     /// @return seconds between the appointment and the first possible call
     function delay() external view returns (uint256);
-    /// @return seconds of the slash limit's window, and for which seized stake is held: the unbonding time
+    /// @return seconds of the slash limit's window, and for which seized stake is held: unbonding and three days
     function window() external view returns (uint256);
     /// @return bp of a provider's stake, now
     /// @return nextBp from `from` on

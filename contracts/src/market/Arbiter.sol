@@ -3,19 +3,28 @@ pragma solidity ^0.8.37;
 
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {Address} from "@openzeppelin/contracts/utils/Address.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
 import {IArbiter} from "../interfaces/IArbiter.sol";
+import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
+import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {EraClock} from "../staking/EraClock.sol";
 import {Eras} from "../staking/Eras.sol";
 import {Seizures} from "./Seizures.sol";
 import {SlashLimit} from "./SlashLimit.sol";
 
-/// @title  Arbiter: the address that may pause and refund leases and punish providers for proven faults
+/// @title  Arbiter: the address that may record downtime and punish providers for proven faults
 /// @notice See IArbiter. Immutable code: the contracts that accept its calls have a fixed address for it, and nobody
 ///         can change the code there.
 contract Arbiter is Seizures {
+    /// A report has this many slots to arrive, even in a market with a shorter holdback.
+    uint256 private constant MIN_REPORT_SLOTS = 3;
+
     address private immutable LEASE_BOOK;
+    uint256 private immutable SLOT_SECONDS;
+    /// Seconds after the end of a slot in which it can be recorded as downtime.
+    uint256 private immutable REPORT_SECONDS;
     /// @inheritdoc IArbiter
     uint256 public immutable delay;
 
@@ -36,7 +45,10 @@ contract Arbiter is Seizures {
         EraClock clock,
         uint256 slashLimitBp
     ) AccessManaged(authority) SlashLimit(staking, registry, slashLimitBp) Eras(clock) {
-        (LEASE_BOOK, delay) = (leaseBook, delay_);
+        LEASE_BOOK = leaseBook;
+        SLOT_SECONDS = ILeaseBook(leaseBook).downtimePeriod();
+        REPORT_SECONDS = Math.max(ILeaseBook(leaseBook).holdback(), MIN_REPORT_SLOTS * SLOT_SECONDS);
+        delay = delay_;
     }
 
     /// @inheritdoc IArbiter
@@ -54,15 +66,16 @@ contract Arbiter is Seizures {
 
     /// @inheritdoc IArbiter
     function setFrozen(address judge, bool frozen) external restricted {
-        isFrozen[judge] = frozen;
+        frozenBy[judge] = frozen ? msg.sender : address(0);
         emit JudgeFrozen(judge, frozen);
     }
 
     /// @inheritdoc IArbiter
     function execute(address target, bytes calldata call) external onlyJudge returns (bytes memory result) {
         if (target == address(STAKING)) return _executeOnStake(call);
-        if (target != LEASE_BOOK && target != REGISTRY) revert Arbiter_BadTarget(target);
-        return Address.functionCall(target, call);
+        if (target == LEASE_BOOK) return _executeOnLeases(call);
+        if (target == REGISTRY) return _executeOnRegistry(call);
+        revert Arbiter_BadTarget(target);
     }
 
     /// @inheritdoc IArbiter
@@ -81,7 +94,26 @@ contract Arbiter is Seizures {
     /// @inheritdoc IArbiter
     function judgeFrom(address judge) public view returns (uint256 from) {
         from = _judgeFrom[judge];
-        if (from != 0 && isFrozen[judge]) return type(uint256).max;
+        if (from != 0 && isFrozen(judge)) return type(uint256).max;
+    }
+
+    /// @dev A pause, a refund or the downtime of an old slot would take what the provider has earned and not yet
+    ///      settled. An old slot is ignored and not refused, so that the rest of a late report still counts.
+    function _executeOnLeases(bytes calldata call) private returns (bytes memory) {
+        bytes4 selector = bytes4(call);
+        if (selector != ILeaseBook.recordDowntime.selector) revert Arbiter_BadCall(selector);
+        uint256 slot = abi.decode(call[4:], (uint256));
+        uint256 oldestSlot = (block.timestamp - REPORT_SECONDS) / SLOT_SECONDS;
+        if (slot < oldestSlot) return "";
+        return Address.functionCall(LEASE_BOOK, call);
+    }
+
+    function _executeOnRegistry(bytes calldata call) private returns (bytes memory) {
+        bytes4 selector = bytes4(call);
+        bool isListed = selector == IProviderRegistry.setSuspended.selector
+            || selector == IProviderRegistry.setVerified.selector || selector == IProviderRegistry.barUntil.selector;
+        if (!isListed) revert Arbiter_BadCall(selector);
+        return Address.functionCall(REGISTRY, call);
     }
 
     /// @dev Every kind of slash becomes a seizure, so that it can be given back.

@@ -38,7 +38,7 @@ abstract contract Seizures is SlashLimit, Eras {
     uint256 private constant MAX_RELEASES = 16;
 
     /// @inheritdoc IArbiter
-    mapping(address judge => bool) public isFrozen;
+    mapping(address judge => address) public frozenBy;
     /// @inheritdoc IArbiter
     uint256 public seizureCount;
     /// @inheritdoc IArbiter
@@ -82,6 +82,11 @@ abstract contract Seizures is SlashLimit, Eras {
         (s.provider, s.judge, s.tokens, s.previous) = (r.provider, r.judge, r.tokens, r.previous);
         s.givenBack = _givenBack.get(seizure);
         (s.payout, s.releaseAt) = s.givenBack ? (0, r.time + REFUND_TIME) : (uint256(r.payout), r.time + window);
+    }
+
+    /// @inheritdoc IArbiter
+    function isFrozen(address judge) public view returns (bool) {
+        return frozenBy[judge] != address(0);
     }
 
     /// @dev Before the tokens leave the provider's `stake`.
@@ -156,6 +161,6 @@ abstract contract Seizures is SlashLimit, Eras {
     }
 
     function _heldUntil(Seizure memory s) private view returns (uint256) {
-        return isFrozen[s.judge] ? type(uint256).max : s.releaseAt;
+        return isFrozen(s.judge) ? type(uint256).max : s.releaseAt;
     }
 }

@@ -12,13 +12,18 @@ import {BP} from "../lib/Bill.sol";
 import {Guarded} from "../lib/Guarded.sol";
 import {Limit, RateLimit, Usage} from "../lib/RateLimit.sol";
 
-/// @title  SlashLimit: the part of a provider's stake that can be taken in one unbonding time
+/// @title  SlashLimit: the part of a provider's stake that can be taken before a staker has left
 /// @notice It sums the fractions that slashes took, not their tokens. So it holds for each share, whoever stakes or
 ///         leaves in between.
 abstract contract SlashLimit is IArbiter, AccessManaged {
     using RateLimit for Limit;
     using SafeCast for uint256;
 
+    /// By this much the window outlasts unbonding: a staker unstakes a day late, the chain halts for a day, and the
+    /// staker has a day to withdraw.
+    uint256 private constant REACTION_TIME = 3 days;
+    /// Not even a staker who misses the notice of a raise loses everything at once.
+    uint256 private constant MAX_LIMIT_BP = 5000;
     uint256 private constant PARTS_PER_BP = RateLimit.WHOLE / BP;
     /// A provider is barred when less than a quarter of the limit is left.
     uint256 private constant BAR_DIVISOR = 4;
@@ -34,15 +39,17 @@ abstract contract SlashLimit is IArbiter, AccessManaged {
     mapping(uint256 provider => Usage) internal _byLeases;
 
     constructor(IStakingManager staking, address registry, uint256 bp) {
-        if (bp > BP) revert Arbiter_BadLimit(bp);
-        (STAKING, REGISTRY, window) = (staking, registry, staking.unbondingTime());
+        if (bp > MAX_LIMIT_BP) revert Arbiter_BadLimit(bp);
+        STAKING = staking;
+        REGISTRY = registry;
+        window = staking.unbondingTime() + REACTION_TIME;
         _limit.later = (bp * PARTS_PER_BP).toUint32();
         emit SlashLimitSet(bp, block.timestamp);
     }
 
     /// @inheritdoc IArbiter
     function setSlashLimit(uint256 bp) external restricted {
-        if (bp > BP) revert Arbiter_BadLimit(bp);
+        if (bp > MAX_LIMIT_BP) revert Arbiter_BadLimit(bp);
         emit SlashLimitSet(bp, _limit.set(bp * PARTS_PER_BP, window));
     }
 
@@ -57,7 +64,7 @@ abstract contract SlashLimit is IArbiter, AccessManaged {
     }
 
     /// @dev Counts a slash that is about to happen. A provider that has little left to lose gets no new leases until
-    ///      all that counts has left the window: otherwise a slash of a small stake would buy a week without any.
+    ///      all that counts has left the window: otherwise a slash of a small stake would buy a window without any.
     /// @return tokens that it may take
     /// @return stake of the provider before it
     function _useLimit(mapping(uint256 => Usage) storage usages, uint256 provider, uint256 wanted)

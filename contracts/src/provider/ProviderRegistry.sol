@@ -61,6 +61,10 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
     EventBlocks.Index private _eventBlocks;
     /// @inheritdoc IProviderRegistry
     mapping(uint256 provider => uint256) public firstBlockOf;
+    /// @inheritdoc IProviderRegistry
+    mapping(uint256 provider => mapping(address key => uint256)) public keyReplacedAt;
+    /// @inheritdoc IEntryPause
+    address public entryPausedBy;
 
     modifier onlyPeer(address peer) {
         if (msg.sender != peer) revert ProviderRegistry_NotPeer(msg.sender);
@@ -124,6 +128,7 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
 
     /// @inheritdoc IEntryPause
     function setEntryPaused(bool paused) external restricted {
+        entryPausedBy = paused ? msg.sender : address(0);
         if (!(paused ? autoApproval : _approvalPaused)) return;
         (autoApproval, _approvalPaused) = (!paused, paused);
         emit AutoApprovalSet(!paused);
@@ -183,7 +188,7 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
         }
         if (record_.hotKey != oldKey) {
             _requireKeyAvailable(record_.hotKey, msg.sender);
-            _profiles[oldKey] = Profile.wrap(0);
+            _removeKey(provider, oldKey);
         }
         _records[provider] = record_;
         emit RecordChanged(provider, record_);
@@ -223,7 +228,7 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
         bytes32 hash = keccak256(abi.encode(msg.sender, provider, blockhash(block.number - 1)));
         address placeholder = address(uint160(uint256(hash)));
         _requireKeyAvailable(placeholder, address(0));
-        _profiles[msg.sender] = Profile.wrap(0);
+        _removeKey(provider, msg.sender);
         _records[provider].hotKey = placeholder;
         emit RecordChanged(provider, _records[provider]);
         _store(placeholder, p);
@@ -378,6 +383,11 @@ contract ProviderRegistry is IProviderRegistry, IEntryPause, IEventBlocks, Lease
     function _store(address key, Profile p) private {
         _profiles[key] = p;
         emit ProfileChanged(p.id(), p);
+    }
+
+    function _removeKey(uint256 provider, address key) private {
+        _profiles[key] = Profile.wrap(0);
+        keyReplacedAt[provider][key] = block.timestamp;
     }
 
     function _requireKeyAvailable(address hotKey, address owner) private view {

@@ -62,7 +62,7 @@ contract GasCapTest is EraBase {
         vm.prank(governor);
         penalties.punish(1, 1000, bob, harms, "");
         _checkGas();
-        skip(7 days);
+        skip(10 days);
         penalties.release(1, bob, harms);
         _checkGas();
         assertEq(spon.balanceOf(tenant), 50 * 1 hours * 1e12);

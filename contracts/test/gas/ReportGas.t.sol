@@ -49,7 +49,8 @@ contract ReportGasTest is ChallengeBase {
     function test_down_100() public {
         _measure("down_100", 100, Outcome.Down, 0, 3_000_000);
         _measure("suspended_100", 100, Outcome.Down, 0, 4_500_000);
-        _measure("verified_100", 100, Outcome.Verified, 0, 3_500_000);
+        // Arbiter checks each of 200 calls against its list, and is optimised for room in the code.
+        _measure("verified_100", 100, Outcome.Verified, 0, 3_550_000);
     }
 
     function _measure(string memory name, uint256 count, Outcome outcome, uint256 silent, uint256 budget) private {

@@ -40,8 +40,8 @@ contract SeizuresTest is EraBase {
         return held.release(seizure, stranger, type(uint256).max);
     }
 
-    function test_seizedStakeIsHeldForAnUnbondingTime() public {
-        skip(7 days - 1);
+    function test_seizedStakeIsHeldForTenDays() public {
+        skip(10 days - 1);
         vm.expectPartialRevert(IArbiter.Arbiter_StillHeld.selector);
         _releaseAsJudge(1);
         skip(1);
@@ -58,7 +58,7 @@ contract SeizuresTest is EraBase {
         vm.startPrank(address(penalties));
         held.execute(address(staking), call);
         assertEq(staking.seizedOf(1), 1000e18);
-        skip(7 days);
+        skip(10 days);
         held.execute(address(staking), abi.encodeCall(IStakingManager.releaseSeized, (1, 999e18, stranger, 7e18)));
         assertEq(staking.seizedOf(1), 1000e18);
         held.execute(address(staking), call);
@@ -108,7 +108,7 @@ contract SeizuresTest is EraBase {
 
     /// Alice leaves, and makes the remaining shares dear with a reward.
     function test_aRewardDoesNotRaiseARefund() public {
-        skip(9 days);
+        skip(12 days);
         vm.prank(alice);
         staking.unstake(1, 6000e18);
         vm.startPrank(governor);
@@ -122,7 +122,7 @@ contract SeizuresTest is EraBase {
 
     /// It delegates in an era's last second, adds a reward, and leaves it to the few shares that stay.
     function test_aVisitorGetsNoMoreThanItLost() public {
-        skip(9 days);
+        skip(12 days);
         vm.warp(clock.startOf(clock.current() + 1) - 1);
         _delegate(stranger, 900_000e18);
         vm.startPrank(governor);
@@ -141,7 +141,7 @@ contract SeizuresTest is EraBase {
     function test_aWithdrawnRequestGetsTheRefundsOfItsTime() public {
         _report(1, Outcome.Verified);
         _fail(3);
-        skip(9 days);
+        skip(12 days);
         vm.prank(bob);
         assertEq(staking.withdraw(requests[0]), 2430e18);
         vm.prank(alice);
@@ -156,7 +156,7 @@ contract SeizuresTest is EraBase {
     }
 
     function test_aWithdrawalBetweenTwoSeizuresOfASecondGetsTheFirstRefund() public {
-        skip(9 days);
+        skip(12 days);
         vm.prank(governor);
         penalties.punish(1, 1000, address(0), new Harm[](0), "");
         vm.prank(bob);
@@ -169,7 +169,7 @@ contract SeizuresTest is EraBase {
     }
 
     function test_aRewardDoesNotRaiseTheSecondRefundOfAnEra() public {
-        skip(9 days);
+        skip(12 days);
         _delegate(stranger, 1_000_000e18);
         vm.startPrank(governor);
         spon.approve(address(staking), 500e18);

@@ -8,9 +8,10 @@ import {Harm} from "../../src/interfaces/IPenalties.sol";
 import {IStakingManager} from "../../src/interfaces/IStakingManager.sol";
 import {ProfileWord} from "../../src/lib/ProfileWord.sol";
 import {CloseReason, ProfileFlags} from "../../src/lib/Types.sol";
+import {Built} from "../Built.sol";
 import {EraBase} from "../rewards/EraBase.sol";
 
-/// @title  SlashLimit: all judges and administrators together take at most a fifth in an unbonding time
+/// @title  SlashLimit: all judges and administrators together take at most a fifth in ten days
 contract SlashLimitTest is EraBase {
     address private judge = makeAddr("judge");
 
@@ -80,26 +81,60 @@ contract SlashLimitTest is EraBase {
 
     /// forge-config: default.fuzz.runs = 64
     function testFuzz_theWindowSlides(uint256 start) public {
-        skip(start % 8 days);
+        skip(start % 12 days);
         _slashAll();
-        skip(7 days);
+        skip(10 days);
         assertEq(_slashAll(), 0);
-        skip(1 days);
+        skip(35 hours);
         assertEq(_slashAll(), 160e18);
     }
 
-    function test_aRaiseCountsAfterAnUnbondingTime() public {
-        _setLimit(10_000);
-        skip(7 days - 1);
+    /// The administrator raises the limit at any second, and its judge takes all that it can at any time.
+    /// forge-config: default.fuzz.runs = 64
+    function testFuzz_aLateStakerLosesTheLimitOnce(uint256 start) public {
+        _delegate(alice, 99_000e18);
+        skip(start % 12 days);
+        _setLimit(5000);
+        _slashAll();
+        skip(1 days); // Alice has not looked.
+        _slashAll();
+        skip(1 days); // The chain has halted.
+        vm.prank(alice);
+        uint256 request = staking.unstake(1, 99_000e18);
+        for (uint256 day; day < 8; ++day) {
+            skip(1 days - 1);
+            _slashAll();
+        }
+        vm.prank(alice);
+        assertEq(staking.withdraw(request), 79_200e18);
+    }
+
+    function test_aRaiseCountsAfterTenDays() public {
+        _setLimit(5000);
+        skip(10 days - 1);
         (uint256 bp, uint256 next, uint256 from) = IArbiter(arbiter).slashLimit();
-        assertEq(abi.encode(bp, next, from), abi.encode(2000, 10_000, vm.getBlockTimestamp() + 1));
+        assertEq(abi.encode(bp, next, from), abi.encode(2000, 5000, vm.getBlockTimestamp() + 1));
         assertEq(IArbiter(arbiter).slashableNow(1), 200e18);
         skip(1);
-        assertEq(IArbiter(arbiter).slashableNow(1), STAKE);
+        assertEq(IArbiter(arbiter).slashableNow(1), STAKE / 2);
         _setLimit(100);
         assertEq(_slashAll(), 10e18);
+    }
+
+    function test_theLimitIsAtMostHalf() public {
         vm.expectPartialRevert(IArbiter.Arbiter_BadLimit.selector);
-        _setLimit(10_001);
+        _setLimit(5001);
+        vm.expectPartialRevert(IArbiter.Arbiter_BadLimit.selector);
+        this.makeArbiter(5001);
+    }
+
+    function test_theWindowOutlastsAnyUnbondingTime() public {
+        vm.mockCall(address(staking), abi.encodeCall(IStakingManager.unbondingTime, ()), abi.encode(28 days));
+        assertEq(makeArbiter(5000).window(), 31 days);
+    }
+
+    function makeArbiter(uint256 bp) public returns (IArbiter) {
+        return IArbiter(Built.make("Arbiter", abi.encode(manager, leases, staking, registry, 0, clock, bp)));
     }
 
     function test_aJudgeCannotReturnSeizedStakeToItself() public {
@@ -110,12 +145,13 @@ contract SlashLimitTest is EraBase {
         IArbiter(arbiter).execute(address(staking), abi.encodeCall(IStakingManager.sync, (1)));
     }
 
-    /// Otherwise a slash of a small stake would buy a week in which a large one is safe.
+    /// Otherwise a slash of a small stake would buy ten days in which a large one is safe.
     function test_aProviderWithNothingToLoseGetsNoLeases() public {
         _judge(abi.encodeCall(IStakingManager.slash, (1, 150e18, "")));
         assertFalse(_isBarredAfterATopUp());
         _slashAll();
-        skip(8 days - 1);
+        assertApproxEqAbs(registry.barredUntil(1), vm.getBlockTimestamp() + 80 days / uint256(7), 8);
+        vm.warp(registry.barredUntil(1) - 1);
         assertTrue(_isBarredAfterATopUp());
         skip(1);
         assertFalse(_isBarredAfterATopUp());

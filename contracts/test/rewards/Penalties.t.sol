@@ -172,7 +172,7 @@ contract PenaltiesTest is EraBase {
         r.harms = new Harm[](1);
         r.harms[0] = Harm(uint64(lease), 2 hours);
         _runEra(r);
-        skip(7 days);
+        skip(10 days);
         penalties.release(3, address(eras), new Harm[](0));
         penalties.release(2, address(eras), r.harms);
         assertEq(spon.balanceOf(bob), 36e18);
@@ -187,7 +187,7 @@ contract PenaltiesTest is EraBase {
         _runEras(r, 3);
         (r.outages, r.seized, r.harms) = (0, 100e18, _harm(lease, 1 hours));
         _runEra(r);
-        skip(4 days);
+        skip(7 days);
         penalties.release(1, address(eras), r.harms);
         assertEq(spon.balanceOf(tenant), uint256(RATE) * 1 hours);
     }
@@ -195,7 +195,7 @@ contract PenaltiesTest is EraBase {
     function test_seizedStakeWithoutClaimsIsBurntLater() public {
         Harm[] memory harms = _harm(_active(), 1 hours);
         _fail(3);
-        skip(14 days - 1);
+        skip(20 days - 1);
         vm.expectPartialRevert(IArbiter.Arbiter_StillHeld.selector);
         penalties.release(1, address(0), new Harm[](0));
         skip(1);

@@ -242,6 +242,14 @@ contract StandingsTest is ChallengeBase {
         _assertStanding(2, 0, 0, false, false);
     }
 
+    function test_aReportAfterAHaltCountsWithoutItsDowntime() public {
+        uint256 slot = _endSlot();
+        skip(1 days);
+        _report(slot, bytes.concat(_result(1, Outcome.Down), _result(2, Outcome.Failed)));
+        assertFalse(leases.wasDown(1, slot));
+        _assertStanding(2, 1, 0, false, false);
+    }
+
     // ---------------------------------------------------------------- many providers
 
     /// Providers on both sides of the border between two storage slots keep their own standing.
