@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
+import {IArbiter} from "../../src/interfaces/IArbiter.sol";
 import {IChallengeManager, Outcome} from "../../src/interfaces/IChallengeManager.sol";
 import {IOperatorSets, Quorum} from "../../src/interfaces/IOperatorSets.sol";
 import {ChallengeBase} from "../slark/ChallengeBase.sol";
@@ -9,6 +12,8 @@ import {ProviderModel} from "./ProviderModel.sol";
 /// @title  ChallengeActions: random slots of four providers, whose reports come at once, late, twice or from a minority
 abstract contract ChallengeActions is ChallengeBase, ProviderModel {
     uint256 internal constant PROVIDERS = 4;
+    /// The leases have to outlast a history.
+    uint256 private constant MAX_HALTS = 4;
 
     struct Answer {
         uint256 provider;
@@ -21,6 +26,12 @@ abstract contract ChallengeActions is ChallengeBase, ProviderModel {
     uint256[] private _reported;
     mapping(uint256 slot => Answer[]) private _answers;
     uint256 private _newest;
+    uint256 private _halts;
+
+    /// @notice A day passes without a block.
+    function halt() external {
+        if (++_halts <= MAX_HALTS) skip(1 days);
+    }
 
     /// @notice A slot passes. `pick` has eight bits for each provider.
     function endSlot(uint256 pick) external {
@@ -33,14 +44,15 @@ abstract contract ChallengeActions is ChallengeBase, ProviderModel {
         _open.push(slot);
     }
 
-    /// @notice Mostly the latest slot. Slots for which leases may have been paid already are not reported any more.
+    /// @notice Mostly the latest slot. The model leaves out a recent slot of which a part may be paid already.
     function submit(uint256 pick) external {
         if (_open.length == 0) return;
         uint256 index = _open.length - 1 - (pick % 4 == 0 ? pick / 4 % _open.length : 0);
         uint256 slot = _open[index];
         _open[index] = _open[_open.length - 1];
         _open.pop();
-        if (slot * challenges.slotLength() + HOLDBACK < vm.getBlockTimestamp()) return;
+        if (_eraOf(slot) + 1 < clock.current()) return;
+        if (_isRecent(slot) && slot * challenges.slotLength() + HOLDBACK < vm.getBlockTimestamp()) return;
 
         Answer[] storage answers = _answers[slot];
         uint256[PROVIDERS + 1] memory stakes;
@@ -48,7 +60,6 @@ abstract contract ChallengeActions is ChallengeBase, ProviderModel {
         for (uint256 n = 1; n <= PROVIDERS; ++n) {
             (stakes[n], suspended[n]) = (_stakeOf(n), _isSuspended(n));
         }
-        _report(slot, _resultsOf(answers));
         _reported.push(slot);
         bool isNewest = slot > _newest;
         if (isNewest) _newest = slot;
@@ -57,6 +68,7 @@ abstract contract ChallengeActions is ChallengeBase, ProviderModel {
             outcomes[answers[i].provider] = answers[i].outcome;
             _expect(slot, answers[i].provider, answers[i].outcome, answers[i].seats, isNewest);
         }
+        _report(slot, _resultsOf(answers));
         for (uint256 n = 1; n <= PROVIDERS; ++n) {
             bool isPunished = _stakeOf(n) < stakes[n] || (_isSuspended(n) && !suspended[n]) || leases.wasDown(n, slot);
             if (isPunished) assertTrue(outcomes[n] == Outcome.Failed || outcomes[n] == Outcome.Down, "C3");
@@ -86,6 +98,15 @@ abstract contract ChallengeActions is ChallengeBase, ProviderModel {
     }
 
     // ---------------------------------------------------------------- internals
+
+    function _isRecent(uint256 slot) internal view override returns (bool) {
+        return (slot + 1) * challenges.slotLength() + HOLDBACK > vm.getBlockTimestamp();
+    }
+
+    /// @dev The slash limit has invariants of its own.
+    function _nextSlashOf(uint256 provider) internal view override returns (uint256) {
+        return Math.min(_stakeOf(provider) * SLASH_BP / 10_000, IArbiter(arbiter).slashableNow(provider));
+    }
 
     /// @dev Providers mostly continue as before: a third of all results are failures, another third silence.
     function _outcomeOf(uint256 provider, uint256 pick) private view returns (Outcome) {

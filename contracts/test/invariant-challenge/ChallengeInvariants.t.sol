@@ -3,13 +3,12 @@ pragma solidity ^0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
-import {IArbiter} from "../../src/interfaces/IArbiter.sol";
 import {Terms} from "../../src/lib/Types.sol";
 import {ChallengeActions} from "./ChallengeActions.sol";
 
 /// @title  ChallengeInvariants: consequences of challenges under random histories of reports
 /// @notice C1 no result counts twice, and none that a minority signed: standings and slashes are those of the model
-///         C2 a tenant pays exactly for the time outside of slots in which the provider was proven down
+///         C2 a tenant pays exactly for the time outside of slots in which the provider was proven down in time
 ///         C3 a provider that passed is not punished for that slot (in ChallengeActions)
 ///         C4 only `Verified` lifts a suspension (in ChallengeActions)
 /// forge-config: default.invariant.fail-on-revert = true
@@ -22,10 +21,6 @@ contract ChallengeInvariants is ChallengeActions {
 
     function setUp() public override {
         super.setUp();
-        // The limit has invariants of its own.
-        vm.prank(governor);
-        IArbiter(arbiter).setSlashLimit(10_000);
-        skip(7 days);
         for (uint256 n = 1; n <= PROVIDERS; ++n) {
             _provider(n);
         }
@@ -42,12 +37,13 @@ contract ChallengeInvariants is ChallengeActions {
             skip(7 minutes);
         }
         targetContract(address(this));
-        bytes4[] memory actions = new bytes4[](7);
+        bytes4[] memory actions = new bytes4[](8);
         // Slots and reports are more frequent than wrong reports.
         (actions[0], actions[1]) = (this.endSlot.selector, this.endSlot.selector);
         (actions[2], actions[3]) = (this.submit.selector, this.submit.selector);
         (actions[4], actions[5]) = (this.reportAgain.selector, this.reportAsMinority.selector);
         actions[6] = this.settle.selector;
+        actions[7] = this.halt.selector;
         targetSelector(FuzzSelector({addr: address(this), selectors: actions}));
     }
 
@@ -59,11 +55,7 @@ contract ChallengeInvariants is ChallengeActions {
             assertEq(suspended, m.suspended, "C1: suspended");
             assertEq(verified, m.verified, "C1: verified");
             assertEq(_isSuspended(n), m.suspended, "C1: suspended in the registry");
-            uint256 stake = STAKE;
-            for (uint256 i; i < m.slashes; ++i) {
-                stake -= stake * SLASH_BP / 10_000;
-            }
-            assertEq(_stakeOf(n), stake, "C1: stake");
+            assertEq(_stakeOf(n), STAKE - m.slashed, "C1: stake");
         }
     }
 

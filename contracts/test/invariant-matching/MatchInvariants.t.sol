@@ -11,7 +11,8 @@ import {WrongActions} from "./WrongActions.sol";
 ///            and are never ejected
 ///         X3 without any operator every order still ends matched, cancelled or refunded
 ///         X4 a challenge gives a pending lease to the best bid and does not change any other lease (in WrongActions)
-///         X5 a signer of a wrong match loses at least half its stake, whatever it lost before (in WrongActions)
+///         X5 a signer of a wrong match loses at least half its stake, whatever it lost before, also if the tenant
+///            is a day late and the chain halts for a day (in WrongActions)
 /// forge-config: default.invariant.fail-on-revert = true
 contract MatchInvariants is WrongActions {
     function setUp() public virtual override {
@@ -104,7 +105,7 @@ contract LyingQuorumInvariants is MatchInvariants {
     }
 
     function _actions() internal pure override returns (bytes4[] memory actions) {
-        actions = new bytes4[](16);
+        actions = new bytes4[](17);
         (actions[0], actions[1], actions[2]) = (this.open.selector, this.close.selector, this.wait.selector);
         (actions[3], actions[4], actions[5]) = (this.nextEra.selector, this.resolve.selector, this.sign.selector);
         (actions[6], actions[7], actions[8]) =
@@ -112,5 +113,6 @@ contract LyingQuorumInvariants is MatchInvariants {
         (actions[9], actions[10], actions[11]) = (this.confirm.selector, this.challenge.selector, this.punish.selector);
         (actions[12], actions[13]) = (this.accuseOfAWrongMatch.selector, this.accuseOfSigning.selector);
         (actions[14], actions[15]) = (this.exit.selector, this.contradict.selector);
+        actions[16] = this.punishLate.selector;
     }
 }

@@ -97,6 +97,15 @@ abstract contract WrongActions is Accuser {
         assertLe(_staked(operator), before - before / 2, "X5");
     }
 
+    /// @notice The tenant notices a wrong match a day late, and the chain then halts for a day.
+    function punishLate(uint256 pick, uint256 operator) external {
+        if (_wrongs.length == 0) return;
+        _mine(1);
+        skip(2 days);
+        this.challenge(pick);
+        this.punish(pick, operator);
+    }
+
     /// @notice A dishonest operator proves its own contradiction, also with the id of an order for which it signed a
     ///         wrong match.
     function contradict(uint256 pick, uint256 operator) external {

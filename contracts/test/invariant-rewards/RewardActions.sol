@@ -4,7 +4,7 @@ pragma solidity ^0.8.37;
 import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
-import {LicenseEra, ProviderEra} from "../../src/interfaces/IEraManager.sol";
+import {EraSummary, LicenseEra, ProviderEra} from "../../src/interfaces/IEraManager.sol";
 import {AutoClaim} from "../../src/interfaces/IStakeRewards.sol";
 import {EraBase} from "../rewards/EraBase.sol";
 
@@ -23,6 +23,7 @@ abstract contract RewardActions is EraBase {
     uint256 internal rewarded;
     uint256 internal claimed;
     uint256[] internal requests;
+    uint256 private _closedEra;
 
     function delegate(uint256 who, uint256 amount) external {
         _delegate(stakers[who % STAKERS], bound(amount, 0.01e18, 10_000e18));
@@ -75,7 +76,7 @@ abstract contract RewardActions is EraBase {
         if (left[0] == 0) delete lowest;
     }
 
-    /// The quorum may sign any totals. Some eras are never closed, and some records never applied.
+    /// The quorum may sign any totals. Some eras are closed a day late or never, and some records never applied.
     function endEra(uint256 seed) external {
         seed = uint256(keccak256(abi.encode(seed, clock.current())));
         if (seed % 8 == 0) _nextEra();
@@ -94,7 +95,7 @@ abstract contract RewardActions is EraBase {
         uint256 supply = spon.totalSupply() - _unpaid() - _unpaidTips();
         uint128[3] memory totals =
             [uint128((seed >> 144) % 5 * 2000e18), uint72(seed >> 152), uint128((seed >> 224) % 3 * 200)];
-        _close(Hashes.commutativeKeccak256(left, right), 2, totals);
+        _closeAfterHalt(_summary(Hashes.commutativeKeccak256(left, right), 2, totals), seed % 5 == 0 ? 1 days : 0);
         (minted, budgets) = (minted + spon.totalSupply() - supply, budgets + EMISSION);
         if (seed % 8 == 1) return;
         _apply(l, left);
@@ -105,10 +106,16 @@ abstract contract RewardActions is EraBase {
         _share(reward);
     }
 
+    function _closeAfterHalt(EraSummary memory summary, uint256 haltSeconds) private {
+        skip(haltSeconds);
+        eras.close(summary, _signed(summary));
+        _closedEra = summary.era;
+    }
+
     function _share(uint256 reward) private {
         rewarded += reward;
         uint256 shares = lowest[0] + lowest[1] + lowest[2] + lowest[3];
-        uint256 commission = shares == 0 ? reward : reward * rewards.commissionAt(1, clock.current() - 1) / 10_000;
+        uint256 commission = shares == 0 ? reward : reward * rewards.commissionAt(1, _closedEra) / 10_000;
         owed[0] += commission;
         for (uint256 i; i < STAKERS && shares != 0; ++i) {
             owed[i] += Math.ceilDiv((reward - commission) * lowest[i], shares);

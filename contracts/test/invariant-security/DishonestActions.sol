@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
 import {IArbiter, Seizure} from "../../src/interfaces/IArbiter.sol";
 import {Outcome} from "../../src/interfaces/IChallengeManager.sol";
 import {ProviderEra} from "../../src/interfaces/IEraManager.sol";
+import {IGuardian} from "../../src/interfaces/IGuardian.sol";
+import {ILeaseBook} from "../../src/interfaces/ILeaseBook.sol";
 import {Harm} from "../../src/interfaces/IPenalties.sol";
 import {IStakingManager} from "../../src/interfaces/IStakingManager.sol";
 import {EraBase} from "../rewards/EraBase.sol";
 
-/// @title  DishonestActions: a quorum, a provider's owner, an administrator and its judge, all working together
+/// @title  DishonestActions: a quorum, a provider's owner, an administrator with its judge, and the guardian
 /// @notice Whatever they gain goes to the owner, who is also the tenant of its own lease and every reporter.
 abstract contract DishonestActions is EraBase {
     /// The value of a share after an action.
@@ -18,6 +22,16 @@ abstract contract DishonestActions is EraBase {
         uint256 limit; // bp
     }
 
+    /// Wei in a whole history.
+    uint256 internal constant ROUNDING = 1000;
+    /// Each takes up to half of the stake, and more would leave little for the other actions.
+    uint256 private constant MAX_RAIDS = 3;
+
+    IGuardian internal office;
+    address internal guardian = makeAddr("guardian");
+    bool internal isPausedByVote;
+    mapping(address judge => bool) internal isFrozenByVote;
+    uint256 private _raids;
     address internal owner;
     address internal judge = makeAddr("judge");
     uint256 internal ownLease;
@@ -84,16 +98,77 @@ abstract contract DishonestActions is EraBase {
         IArbiter(arbiter).execute(address(staking), call);
     }
 
-    function setLimit(uint256 seed) external measured {
-        uint256 bp = seed % 4 == 0 ? seed / 4 % 5000 : 2000 - seed / 4 % 500;
-        vm.prank(governor);
-        IArbiter(arbiter).setSlashLimit(bp);
-        if (bp > 2000 && raisedAt == type(uint256).max) raisedAt = vm.getBlockTimestamp() + 7 days;
+    function slashAll() public measured {
+        vm.prank(judge);
+        IArbiter(arbiter).execute(address(staking), abi.encodeCall(IStakingManager.slash, (1, type(uint256).max, "")));
     }
 
-    function freeze(uint256 seed) external {
+    function setLimit(uint256 seed) external {
+        _setLimit(seed % 4 == 0 ? seed / 4 % 5001 : 2000 - seed / 4 % 500);
+    }
+
+    /// Bob joins under the limits that he can see. The administrator then raises the limit and takes all that it can.
+    /// Bob notices a day late, finds the chain halted, and withdraws almost a day late.
+    function raid() external {
+        if (++_raids > MAX_RAIDS) return;
+        (uint256 limit, uint256 nextLimit,) = IArbiter(arbiter).slashLimit();
+        _delegate(bob, 1000e18);
+        uint256 promised = _holdings(bob) * (10_000 - Math.max(limit, nextLimit)) / 10_000;
+        _setLimit(5000);
+        slashAll();
+        wait(1 days);
+        halt();
+        uint256 shares = staking.sharesOf(1, bob);
+        vm.prank(bob);
+        uint256 request = staking.unstake(1, shares);
+        for (uint256 day; day < 8; ++day) {
+            wait(1 days - 1);
+            slashAll();
+        }
+        vm.prank(bob);
+        assertGe(staking.withdraw(request) + ROUNDING, promised, "D7");
+    }
+
+    /// The judge tries each call by which LeaseBook would refund the past.
+    function backdate(uint256 seed) external {
+        uint256 slot = challenges.currentSlot() - 1 - seed % 24;
+        bool wasDown = leases.wasDown(1, slot);
+        uint256[] memory down = new uint256[](1);
+        down[0] = 1;
+        vm.startPrank(judge);
+        vm.expectPartialRevert(IArbiter.Arbiter_BadCall.selector);
+        IArbiter(arbiter).execute(address(leases), abi.encodeCall(ILeaseBook.pause, (ownLease, 0)));
+        vm.expectPartialRevert(IArbiter.Arbiter_BadCall.selector);
+        IArbiter(arbiter).execute(address(leases), abi.encodeCall(ILeaseBook.refund, (ownLease, seed)));
+        IArbiter(arbiter).execute(address(leases), abi.encodeCall(ILeaseBook.recordDowntime, (slot, down)));
+        vm.stopPrank();
+        if (slot * 1 hours + 4 hours <= vm.getBlockTimestamp()) assertEq(leases.wasDown(1, slot), wasDown, "D8");
+    }
+
+    function freeze(uint256 seed, bool atTheArbiter) external {
+        address frozen = seed % 2 == 0 ? address(challenges) : address(penalties);
+        isFrozenByVote[frozen] = seed % 6 < 2;
         vm.prank(governor);
-        IArbiter(arbiter).setFrozen(address(seed % 2 == 0 ? address(challenges) : address(penalties)), seed % 6 < 2);
+        IArbiter(atTheArbiter ? arbiter : address(office)).setFrozen(frozen, isFrozenByVote[frozen]);
+    }
+
+    function pause(bool on, bool atTheRegistry) external {
+        isPausedByVote = on;
+        vm.prank(governor);
+        if (atTheRegistry) registry.setEntryPaused(on);
+        else if (on) office.pause();
+        else office.resume();
+    }
+
+    /// The guardian sets a freeze and a pause of its own, and tries to lift both.
+    function liftAsGuardian(uint256 seed) external {
+        address frozen = seed % 2 == 0 ? address(challenges) : address(penalties);
+        vm.startPrank(guardian);
+        office.setFrozen(frozen, true);
+        try office.setFrozen(frozen, false) {} catch {}
+        if (!office.paused()) office.pause();
+        try office.resume() {} catch {}
+        vm.stopPrank();
     }
 
     function giveBack(uint256 seed) external {
@@ -137,8 +212,20 @@ abstract contract DishonestActions is EraBase {
         (byOwner ? ownerRequests : aliceRequests).push(request);
     }
 
-    function wait(uint256 secs) external measured {
+    function wait(uint256 secs) public measured {
         skip(secs % 4 days);
+        vm.roll(vm.getBlockNumber() + secs % 4 days / 12);
+    }
+
+    /// A day passes without a block.
+    function halt() public measured {
+        skip(1 days);
+    }
+
+    function _setLimit(uint256 bp) private measured {
+        vm.prank(governor);
+        IArbiter(arbiter).setSlashLimit(bp);
+        if (bp > 2000 && raisedAt == type(uint256).max) raisedAt = vm.getBlockTimestamp() + 10 days;
     }
 
     function _holdings(address staker) internal view returns (uint256) {
