@@ -43,6 +43,8 @@ Examples:
     /// Payment tokens: enable, disable, price, list
     #[command(subcommand)]
     Token(Token),
+    #[command(subcommand)]
+    Feed(Feed),
     /// Switch auto-approval of providers on or off
     #[command(after_help = "Examples:\n  iono admin auto-approval on\n  iono admin auto-approval off")]
     AutoApproval {
@@ -70,7 +72,7 @@ Examples:
     /// A provider's trust tier, audits and misconduct
     #[command(subcommand)]
     Provider(Provider),
-    /// What the foundation delegates to newcomers
+    /// The foundation's account, and what it delegates to newcomers
     #[command(subcommand)]
     Foundation(Foundation),
     /// Who may pause, refund and punish for faults that it proves
@@ -189,7 +191,7 @@ pub(crate) enum Judge {
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
-    /// Let a frozen judge act again (guardian)
+    /// Let a frozen judge act again (governance, or the guardian for its own freeze)
     #[command(
         after_help = "Examples:\n  iono admin judge unfreeze 0x5FbDB2315678afecb367f032d93F642f64180aa3"
     )]
@@ -198,7 +200,7 @@ pub(crate) enum Judge {
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
-    /// Part of a stake that all judges together can take in an unbonding time; a raise counts after that time
+    /// Part of a stake that all judges together can take in ten days, by default; a raise counts after that time
     #[command(after_help = "Examples:\n  iono admin judge limit\n  iono admin judge limit 15")]
     Limit {
         /// Shows the limit if left out
@@ -253,6 +255,15 @@ pub(crate) enum Foundation {
     Withdraw {
         /// The request
         request: Option<u64>,
+    },
+    /// Make another account the foundation; only its own call moves its stake too (foundation, or governance)
+    #[command(
+        after_help = "Examples:\n  iono admin foundation replace 0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+    )]
+    Replace {
+        /// The new account
+        #[arg(value_parser = parse_address)]
+        account: Address,
     },
     /// Where the foundation delegates, how well those providers are used, what unbonds
     #[command(after_help = "Examples:\n  iono admin foundation show\n  iono admin foundation show --json")]
@@ -390,6 +401,40 @@ pub(crate) enum Token {
     },
     /// All tokens with price and state
     #[command(after_help = "Examples:\n  iono admin token list\n  iono admin token list --json")]
+    List,
+}
+
+/// Price feeds, at which tenants and providers convert dollars
+#[derive(Debug, Subcommand)]
+pub(crate) enum Feed {
+    /// Price a token by a feed with Chainlink's interface (governance)
+    #[command(after_help = "\
+Examples:
+  iono admin feed set native 0x694AA1769357215DE4FAC081bf1f309aDC325306 --max-age 2h")]
+    Set {
+        /// Symbol, number or address; `native` for the token of gas
+        token: String,
+        /// The feed's proxy contract, which has to answer in dollars
+        #[arg(value_parser = parse_address)]
+        aggregator: Address,
+        /// For how long an answer counts: more than the feed's heartbeat, up to two days
+        #[arg(long, value_name = "TIME", value_parser = super::seconds)]
+        max_age: u32,
+    },
+    /// Take a token's feed away, so that its voted price counts again (governance)
+    #[command(after_help = "Examples:\n  iono admin feed remove SPON")]
+    Remove {
+        /// Symbol, number, address or `native`
+        token: String,
+    },
+    /// Let a price take its next step, once a day; providers do this by themselves (anyone)
+    #[command(after_help = "Examples:\n  iono admin feed checkpoint SPON")]
+    Checkpoint {
+        /// Symbol, number, address or `native`
+        token: String,
+    },
+    /// All feeds with their prices
+    #[command(after_help = "Examples:\n  iono admin feed list\n  iono admin feed list --json")]
     List,
 }
 

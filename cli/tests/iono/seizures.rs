@@ -17,9 +17,11 @@ async fn seized_stake_is_limited_frozen_and_given_back() {
     ann.json(&["stake", "undelegate", "1", "4000"]);
     devnet.anvil.advance(DAY).await.unwrap();
 
+    assert!(admin.fails(5, &["admin", "judge", "limit", "51"]).contains("at most 50%"));
     admin.json(&["admin", "judge", "limit", "50"]);
     let limit = ann.json(&["admin", "judge", "limit"]);
     assert_eq!((&limit["present"], &limit["next"]), (&json!(2_000), &json!(5_000)));
+    assert_eq!(limit["window_seconds"], 10 * DAY);
     let punished = admin.run(&["admin", "provider", "punish", "1", "100", "--evidence", "none"]).stdout;
     assert!(punished.contains("lost 2000 SPON") && punished.contains("slash limit"), "{punished}");
 
@@ -39,6 +41,16 @@ async fn seized_stake_is_limited_frozen_and_given_back() {
     let held = &ann.json(&["admin", "judge", "seizures"])[0];
     assert_eq!((&held["tokens"], &held["given_back"]), (&json!("200"), &json!(true)));
     admin.json(&["admin", "judge", "unfreeze", &judge]);
+
+    // Ann becomes the guardian, and governance confirms her freeze and her pause.
+    admin.json(&["admin", "guardian", "set", &key(7).address().to_string()]);
+    for (person, is_governance) in [(&ann, false), (&admin, true)] {
+        assert_eq!(person.json(&["admin", "judge", "freeze", &judge])["frozen_by_governance"], is_governance);
+        person.json(&["admin", "guardian", "pause"]);
+        assert_eq!(ann.json(&["admin", "guardian", "show"])["paused_by_governance"], is_governance);
+    }
+    assert!(ann.fails(5, &["admin", "judge", "unfreeze", &judge]).contains("what governance has set"));
+    assert!(ann.fails(5, &["admin", "guardian", "resume"]).contains("what governance has set"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,4 @@
-//! `iono admin judge`: accounts that may pause and refund leases and punish providers for proven faults.
+//! `iono admin judge`: accounts that may record downtime and punish providers for proven faults.
 
 use alloy::primitives::Address;
 use iono_admin::judges::{self, JudgeStatus};
@@ -49,9 +49,11 @@ async fn changed(chain: &Chain, judge: Address, receipt: StepReceipt) -> Result<
     Ok(sent::report(receipt, status, describe(chain, status).await?))
 }
 
-async fn describe(chain: &Chain, JudgeStatus { judge, from, frozen }: JudgeStatus) -> Result<String> {
+async fn describe(chain: &Chain, status: JudgeStatus) -> Result<String> {
+    let JudgeStatus { judge, from, frozen, frozen_by_governance } = status;
     let (_, now) = chain.head().await?;
     Ok(match from {
+        None if frozen_by_governance => format!("{judge} is a judge, and frozen by governance"),
         None if frozen => format!("{judge} is a judge, and frozen"),
         None => format!("{judge} is no judge"),
         Some(from) if from <= now => format!("{judge} may judge providers"),

@@ -16,12 +16,16 @@ use crate::output::Report;
 pub(super) async fn slash_limit(context: &Context, next: Option<u16>) -> Result<Report> {
     let client = context.client().await?;
     let limit = judges::slash_limit(client.chain()).await?;
-    let show = |bp: u16| format!("judges take at most {}% of a stake in an unbonding time", hundredths(bp));
+    let window_seconds = judges::slash_window_seconds(client.chain()).await?;
+    let window = format_span(window_seconds);
+    let show = |bp: u16| format!("judges take at most {}% of a stake in {window}", hundredths(bp));
     let Some(next) = next else {
-        return Ok(Report::new(&limit, describe(client.chain(), limit, show).await?));
+        let mut document = json!(limit);
+        document["window_seconds"] = json!(window_seconds);
+        return Ok(Report::new(&document, describe(client.chain(), limit, show).await?));
     };
     let receipt = judges::set_slash_limit(client, next).await?;
-    let when = if next > limit.present { "after an unbonding time" } else { "from now on" };
+    let when = if next > limit.present { format!("after {window}") } else { "from now on".to_owned() };
     Ok(sent::report(receipt, json!({"next": next}), format!("{when}, {}", show(next))))
 }
 

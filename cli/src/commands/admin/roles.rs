@@ -32,7 +32,8 @@ pub(super) async fn guardian(context: &Context, args: Guardian) -> Result<Report
         Guardian::Show => {
             let state = guardian::state(client.chain()).await?;
             let entry = if state.paused { PAUSED } else { OPEN };
-            Ok(Report::new(&state, format!("the guardian is {}; {entry}", state.guardian)))
+            let note = if state.paused_by_governance { "; only governance can resume" } else { "" };
+            Ok(Report::new(&state, format!("the guardian is {}; {entry}{note}", state.guardian)))
         }
         Guardian::Set { account } => {
             let receipt = guardian::name(client, account).await?;

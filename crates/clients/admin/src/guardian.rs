@@ -5,7 +5,7 @@ use iono_bindings::IGuardian;
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::eras::deployed;
 use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Result};
+use iono_client::{Client, ErrorKind, Result};
 use serde::Serialize;
 
 /// Who the guardian is, and what it has done.
@@ -15,6 +15,8 @@ pub struct GuardianState {
     pub guardian: Address,
     /// Whether entry to the market is paused.
     pub paused: bool,
+    /// Whether governance has set a pause, which the guardian cannot lift.
+    pub paused_by_governance: bool,
 }
 
 /// Reads who the guardian is, and whether entry is paused.
@@ -22,7 +24,24 @@ pub async fn state(chain: &Chain) -> Result<GuardianState> {
     let contract = IGuardian::new(contract(chain)?, &chain.rpc);
     let guardian = contract.guardian().call().await.or_call("cannot read the guardian")?;
     let paused = contract.paused().call().await.or_call("cannot read the guardian")?;
-    Ok(GuardianState { guardian, paused })
+    let answer = contract.isPausedByGovernance().call().await.or_call("cannot read who has paused entry");
+    let paused_by_governance = false_if_lacking(answer)?;
+    Ok(GuardianState { guardian, paused: paused || paused_by_governance, paused_by_governance })
+}
+
+/// Whether governance has frozen a judge, so that the guardian cannot unfreeze it.
+pub(crate) async fn is_frozen_by_governance(chain: &Chain, judge: Address) -> Result<bool> {
+    let contract = IGuardian::new(contract(chain)?, &chain.rpc);
+    let answer = contract.isFrozenByGovernance(judge).call().await;
+    false_if_lacking(answer.or_call("cannot read who has frozen the judge"))
+}
+
+/// A contract of an earlier release refuses these questions. Its guardian can lift everything.
+fn false_if_lacking(answer: Result<bool>) -> Result<bool> {
+    match answer {
+        Err(error) if error.kind == ErrorKind::Refused => Ok(false),
+        other => other,
+    }
 }
 
 /// Names the guardian.

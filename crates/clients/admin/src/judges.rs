@@ -1,4 +1,4 @@
-//! Judges: accounts that may pause and refund leases, and punish providers for proven faults.
+//! Judges: accounts that may record downtime, and punish providers for proven faults.
 
 #[cfg(test)]
 mod tests;
@@ -11,7 +11,7 @@ use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Client, Result};
 use serde::Serialize;
 
-use crate::Limit;
+use crate::{Limit, guardian};
 
 /// What the arbiter has as the start of a frozen judge.
 const FROZEN: U256 = U256::MAX;
@@ -23,22 +23,28 @@ pub struct JudgeStatus {
     pub judge: Address,
     /// Unix seconds from which it may act; `None` if it is no judge, or frozen.
     pub from: Option<u64>,
-    /// Whether the guardian has stopped it.
+    /// Whether the guardian or governance has stopped it.
     pub frozen: bool,
+    /// Whether only governance can unfreeze it.
+    pub frozen_by_governance: bool,
 }
 
 impl JudgeStatus {
     fn new(judge: Address, start: U256) -> Self {
         let frozen = start == FROZEN;
         let has_start = !start.is_zero() && !frozen;
-        Self { judge, from: has_start.then(|| start.saturating_to()), frozen }
+        Self { judge, from: has_start.then(|| start.saturating_to()), frozen, frozen_by_governance: false }
     }
 }
 
 /// Reads whether an account may judge.
 pub async fn status(chain: &Chain, judge: Address) -> Result<JudgeStatus> {
     let start = chain.arbiter()?.judgeFrom(judge).call().await.or_call("cannot read who judges")?;
-    Ok(JudgeStatus::new(judge, start))
+    let mut status = JudgeStatus::new(judge, start);
+    if status.frozen {
+        status.frozen_by_governance = guardian::is_frozen_by_governance(chain, judge).await?;
+    }
+    Ok(status)
 }
 
 /// Appoints a judge, who may act after the deployment's delay.
@@ -75,7 +81,7 @@ pub async fn give_back(client: &Client, first: u64, last: u64) -> Result<StepRec
     client.send(Step::new("give_back", "give seized stake back", *arbiter.address(), &call)).await
 }
 
-/// The basis points of a stake that all judges together can take in an unbonding time.
+/// The basis points of a stake that all judges together can take in [`slash_window_seconds`].
 pub async fn slash_limit(chain: &Chain) -> Result<Limit<u16>> {
     let limit = chain.arbiter()?.slashLimit().call().await.or_lacking("limit on slashes")?;
     Ok(Limit {
@@ -85,7 +91,13 @@ pub async fn slash_limit(chain: &Chain) -> Result<Limit<u16>> {
     })
 }
 
-/// Sets the limit on slashes. A raise counts after an unbonding time.
+/// The time in which slashes count against the limit.
+pub async fn slash_window_seconds(chain: &Chain) -> Result<u64> {
+    let window = chain.arbiter()?.window().call().await.or_lacking("limit on slashes")?;
+    Ok(window.saturating_to())
+}
+
+/// Sets the limit on slashes. A raise counts after [`slash_window_seconds`].
 pub async fn set_slash_limit(client: &Client, bp: u16) -> Result<StepReceipt> {
     let arbiter = *client.chain().arbiter()?.address();
     let call = IArbiter::setSlashLimitCall { bp: U256::from(bp) };

@@ -265,6 +265,13 @@ mod tests {
     }
 
     #[test]
+    fn a_report_names_at_most_six_thousand_providers_that_did_not_pass() {
+        let mut fixture = Fixture::new(&[[1; 6]], 6_001);
+        fixture.announce_rules_2();
+        assert_eq!(silence(&fixture).len(), 6_000);
+    }
+
+    #[test]
     fn a_pass_after_growth_verifies_again() {
         let mut fixture = Fixture::new(&[[1; 6]], 1);
         fixture.report(1_000, &crate::fixture::result(Outcome::Verified, 5));

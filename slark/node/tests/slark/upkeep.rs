@@ -1,5 +1,7 @@
 //! A node continues a large report, releases seized stake, and removes a silent operator.
 
+use std::time::Duration;
+
 use alloy::consensus::Transaction as _;
 use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
@@ -53,6 +55,8 @@ async fn a_node_finishes_what_anybody_may_send() {
     // The node waits for the turn of the silent operator first.
     let pass_a_minute = || market.clock.set(market.clock.now().unwrap() + 60).unwrap();
     let is_down = async || {
+        // Downtime is recorded for three hours. At this pace they last three minutes.
+        tokio::time::sleep(Duration::from_secs(1)).await;
         pass_a_minute();
         leases.wasDown(U256::from(900), slot).call().await.ok()?.then_some(())
     };

@@ -9,12 +9,15 @@ use alloy::sol_types::{SolCall as _, SolInterface as _};
 use iono_bindings::IAccessManager::IAccessManagerCalls as Roles;
 use iono_bindings::IArbiter::IArbiterCalls as Judges;
 use iono_bindings::IChallengeRules::IChallengeRulesCalls as ChallengeRules;
+use iono_bindings::IEscrow::setFoundationCall;
 use iono_bindings::IGuardian::IGuardianCalls as Guardian;
 use iono_bindings::IPaymentTokens::{IPaymentTokensCalls as Payments, TermsSet, setTermsCall};
+use iono_bindings::IPriceFeeds::IPriceFeedsCalls as Feeds;
 use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, ProviderProposed};
 use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet, setRulesCall};
 use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
+use iono_bindings::price_feeds::NATIVE_TOKEN;
 use iono_bindings::{
     AddressBook, IMatchPolicy, IMintLimit, IMintable, IPenalties, IStakingManager, TermsWord,
 };
@@ -94,7 +97,14 @@ impl Changes {
             return None;
         }
         Some(match self.book.name_of(to)? {
-            "paymentTokens" => self.payments(Payments::abi_decode(data).ok()?, block)?,
+            "paymentTokens" => match Feeds::abi_decode(data) {
+                Ok(call) => self.feeds(&call)?,
+                Err(_) => self.payments(Payments::abi_decode(data).ok()?, block)?,
+            },
+            "escrow" => format!(
+                "make {} the foundation, which gets the fees and a part of the emission",
+                setFoundationCall::abi_decode(data).ok()?.account
+            ),
             "providerRegistry" => self.providers(Providers::abi_decode(data).ok()?)?,
             "rewardRules" => self.rules(Rules::abi_decode(data).ok()?, block)?,
             "challengeRules" => challenge_rules(&ChallengeRules::abi_decode(data).ok()?)?,
@@ -131,7 +141,7 @@ impl Changes {
                 Judges::appoint(c) => format!("appoint {} as a judge, who can slash any provider", c.judge),
                 Judges::dismiss(c) => format!("dismiss {} as a judge", c.judge),
                 Judges::setSlashLimit(c) => {
-                    format!("let judges take {}% of a stake in an unbonding time", format_decimal(c.bp, 2))
+                    format!("set the slash limit of judges to {}% of a stake", format_decimal(c.bp, 2))
                 }
                 Judges::giveBack(c) => {
                     format!("give the seizures {} to {} back to their stakers", c.first, c.last)
@@ -183,6 +193,24 @@ impl Changes {
                 format!("change the terms of new orders: {}", list(terms::differences(&before, &after)))
             }
             _ => return None,
+        })
+    }
+
+    fn feeds(&self, call: &Feeds) -> Option<String> {
+        let token = |id: U256| match u16::try_from(id).ok()? {
+            NATIVE_TOKEN => Some("the native token".to_owned()),
+            id => Some(format!("token {id} ({})", self.tokens.by_id(id).ok()?.symbol)),
+        };
+        Some(match call {
+            Feeds::setFeed(c) if c.aggregator.is_zero() => format!("remove the feed of {}", token(c.token)?),
+            Feeds::setFeed(c) => format!(
+                "price {} by the feed {}, whose answers count for {}",
+                token(c.token)?,
+                c.aggregator,
+                format_span(c.maxAge.into())
+            ),
+            Feeds::moveCheckpoint(c) => format!("move the checkpoint of {}", token(c.token)?),
+            Feeds::readFeed(_) => return None,
         })
     }
 
