@@ -61,9 +61,9 @@ async fn sp49_sp50_sp51_hours_outages_and_harms() {
     }
     let cheat = &era.providers[7].record;
     assert_eq!((cheat.seized, &cheat.harms[..]), (100 * SPON, &[Harm { lease: 4, secs: 2 * 3_600 }][..]));
-    net.anvil.advance(7 * DAY).await.unwrap();
+    net.anvil.advance(10 * DAY).await.unwrap();
     let ledger = quorum.ledger().await.unwrap();
-    for release in ledger.seizures.due(net.anvil.now().await.unwrap(), 7 * 86_400) {
+    for release in ledger.seizures.due(net.anvil.now().await.unwrap(), 10 * DAY) {
         net.send(&net.admin(), net.book.penalties.unwrap(), release).await.unwrap();
     }
     assert_eq!(quorum.ledger().await.unwrap().seizures.due(u64::MAX, 0).count(), 0);
