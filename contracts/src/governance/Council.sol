@@ -15,7 +15,6 @@ import {Elections} from "./Elections.sol";
 contract Council is Elections {
     using SafeCast for uint256;
 
-    uint8 private constant GENERAL = 5;
     uint8 private constant UPGRADE = 7;
     uint256 private constant GRACE = 14 days;
     uint256 private constant MAX_TITLE_BYTES = 2000;
@@ -52,7 +51,7 @@ contract Council is Elections {
         }
         motion = ++motionCount;
         CouncilMotion storage m = _motions[motion];
-        (m.term, m.needed, m.until) = (_term, GENERAL, (block.timestamp + GRACE).toUint40());
+        (m.term, m.needed, m.until) = (_term, MAJORITY, (block.timestamp + GRACE).toUint40());
         (m.title, m.targets) = (title, targets);
         for (uint256 i; i < targets.length; ++i) {
             m.calls.push(calls[i]);

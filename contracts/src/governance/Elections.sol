@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {AccessManaged} from "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {Election, ICouncil} from "../interfaces/ICouncil.sol";
@@ -25,6 +26,7 @@ abstract contract Elections is ICouncil, AccessManaged {
         uint96 voted;
     }
 
+    uint8 internal constant MAJORITY = 5;
     uint256 private constant SEATS = 9;
     /// 21 operators of Slark nodes, six of the foundation, and ten developers.
     uint256 private constant MAX_NOMINEES = 37;
@@ -117,19 +119,26 @@ abstract contract Elections is ICouncil, AccessManaged {
         if (e.endsAt == 0 || e.isFinished) revert Council_WrongPhase();
         if (block.timestamp < e.endsAt) revert Council_TooEarly(e.endsAt);
         e.isFinished = true;
-        if (e.turnout == 0 || e.turnout < e.quorum) {
+        uint256 seats = Math.min(_countEligible(e), SEATS);
+        if (seats < MAJORITY) {
             emit ElectionFinished(electionCount, new address[](0));
             return;
         }
         delete _members;
         ++_term;
         nextElectionAt = e.votingFrom - PHASE + TERM;
-        while (_members.length < SEATS) {
-            address next = _best(e.preElected, _best(e.nominees, address(0)));
-            if (next == address(0)) break;
-            _members.push(next);
+        while (_members.length < seats) {
+            _members.push(_best(e.preElected, _best(e.nominees, address(0))));
         }
         emit ElectionFinished(electionCount, _members);
+    }
+
+    /// @inheritdoc ICouncil
+    function dissolve() external restricted {
+        delete _members;
+        ++_term;
+        nextElectionAt = 0;
+        emit CouncilDissolved();
     }
 
     /// @inheritdoc ICouncil
@@ -151,6 +160,11 @@ abstract contract Elections is ICouncil, AccessManaged {
         return _elections[election];
     }
 
+    /// @inheritdoc ICouncil
+    function seatMinimum(uint256 election) public view returns (uint256) {
+        return Math.max(Math.ceilDiv(_elections[election].quorum, MAJORITY), 1);
+    }
+
     function _has(address[] storage list, address account) internal view returns (bool) {
         for (uint256 i; i < list.length; ++i) {
             if (list[i] == account) return true;
@@ -169,6 +183,19 @@ abstract contract Elections is ICouncil, AccessManaged {
             if (tallies[best[i]].support <= tallies[best[weakest]].support) weakest = i;
         }
         if (support > tallies[best[weakest]].support) best[weakest] = candidate;
+    }
+
+    /// @return count of the latest election's candidates that have enough votes for a seat
+    function _countEligible(Election storage e) private view returns (uint256 count) {
+        mapping(address => Tally) storage tallies = tallyOf[electionCount];
+        uint256 minimum = seatMinimum(electionCount);
+        for (uint256 i; i < e.nominees.length; ++i) {
+            if (tallies[e.nominees[i]].votes >= minimum) ++count;
+        }
+        for (uint256 i; i < e.preElected.length; ++i) {
+            address candidate = e.preElected[i];
+            if (tallies[candidate].votes >= minimum && !_has(e.nominees, candidate)) ++count;
+        }
     }
 
     /// @return the candidate without a seat that has the most votes, if that is more than `best` has

@@ -7,7 +7,7 @@ enum CouncilMotionState {
     Ready,
     Executed,
     Cancelled,
-    Expired // it was not passed or executed within 14 days, or another council was elected
+    Expired // it was not passed or executed within 14 days, or its council was replaced or dissolved
 }
 
 /// @notice Nominations and the holders' pre-election take 14 days, and so does the vote after them.
@@ -44,6 +44,7 @@ interface ICouncil {
     );
     /// `members` is empty if the council stays.
     event ElectionFinished(uint256 indexed election, address[] members);
+    event CouncilDissolved();
     event CouncilMotionChanged(uint256 indexed motion, CouncilMotionState state, uint256 approvals);
 
     /// A nominator has at most 6 names, and all have 37.
@@ -69,7 +70,10 @@ interface ICouncil {
     ///         has not locked in this election yet, after an approval; those of the pre-election can vote again.
     function vote(address candidate, uint96 tokens) external;
     /// @notice Anyone may call after the vote. The nine with the most votes get seats; in a tie the earlier nominee does.
+    ///         Each needs the `seatMinimum`. If fewer than five have it, the council stays.
     function finish() external;
+    /// @notice Governance only: empties the seats, ends all motions, and lets an election begin at once.
+    function dissolve() external;
     /// @notice Returns the caller's SPON seven days after the election has ended.
     function withdraw(uint256 election) external;
 
@@ -92,6 +96,8 @@ interface ICouncil {
     function namesOf(address nominator) external view returns (uint8);
     function members() external view returns (address[] memory);
     function electionOf(uint256 election) external view returns (Election memory);
+    /// @return wei of votes that a seat needs: a fifth of the quorum, so that any five members have a quorum behind them
+    function seatMinimum(uint256 election) external view returns (uint256);
     function tallyOf(uint256 election, address candidate) external view returns (uint96 support, uint96 votes);
     /// @return locked wei in this contract
     /// @return supported wei of them in the pre-election

@@ -2,6 +2,7 @@
 pragma solidity ^0.8.37;
 
 import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
+import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 import {Test} from "forge-std/Test.sol";
 
@@ -14,6 +15,9 @@ import {Built} from "../Built.sol";
 
 /// @title  Council: elections, motions and amendments, with a supply of 100 million SPON
 contract CouncilTest is Test {
+    /// The votes that a seat needs.
+    uint96 private constant SEAT = 400_000e18;
+
     AccessManager private manager;
     SPON private spon;
     TimelockController private timelock;
@@ -61,9 +65,9 @@ contract CouncilTest is Test {
         _expect(C.Council_BadCandidate.selector);
         council.vote(address(50), 1);
         for (uint160 n = 1; n <= 42; ++n) {
-            council.vote(address(n), uint96(n) * 10_000e18);
+            council.vote(address(n), uint96(n) * 20_000e18);
         }
-        assertEq(spon.balanceOf(address(council)), 903 * 10_000e18, "those of the pre-election vote again");
+        assertEq(spon.balanceOf(address(council)), 903 * 20_000e18, "those of the pre-election vote again");
         _expect(C.Council_TooEarly.selector);
         council.withdraw(1);
         _expect(C.Council_TooEarly.selector);
@@ -87,7 +91,7 @@ contract CouncilTest is Test {
     }
 
     function test_aTieGoesToTheEarlierNominee() public {
-        _elect(300_000e18);
+        _elect(SEAT);
         assertEq(council.members()[8], address(9));
     }
 
@@ -95,6 +99,66 @@ contract CouncilTest is Test {
         _elect(200_000e18 - 1);
         assertEq(council.members().length, 0);
         assertEq(council.openElection(), 2);
+    }
+
+    /// Four nominees bring the quorum, and five other candidates have one wei too little.
+    function test_aSeatNeedsAFifthOfTheQuorum() public {
+        council.openElection();
+        assertEq(council.seatMinimum(1), SEAT);
+        council.setNominator(address(this), 4);
+        for (uint160 n = 1; n <= 9; ++n) {
+            if (n <= 4) council.nominate(address(n));
+            else council.vote(address(n), 10_000e18);
+        }
+        skip(14 days);
+        for (uint160 n = 1; n <= 9; ++n) {
+            council.vote(address(n), n <= 4 ? 2 * SEAT : SEAT - 1);
+        }
+        uint256 state = vm.snapshotState();
+        skip(14 days);
+        council.finish();
+        assertEq(council.members().length, 0, "four could pass nothing");
+        assertEq(council.openElection(), 2);
+
+        vm.revertToState(state);
+        council.vote(address(7), 1);
+        skip(14 days);
+        council.finish();
+        assertEq(council.members().length, 5);
+        assertEq(council.members()[4], address(7));
+    }
+
+    function test_aNomineeThatIsAlsoPreElectedCountsOnce() public {
+        council.openElection();
+        council.setNominator(address(this), 4);
+        for (uint160 n = 1; n <= 4; ++n) {
+            council.nominate(address(n));
+            council.vote(address(n), 10_000e18);
+        }
+        skip(14 days);
+        for (uint160 n = 1; n <= 4; ++n) {
+            council.vote(address(n), 2 * SEAT);
+        }
+        skip(14 days);
+        council.finish();
+        assertEq(council.members().length, 0);
+    }
+
+    function test_governanceDissolvesTheCouncilWithItsMotions() public {
+        _elect(SEAT);
+        uint256 motion = _pass(5);
+        _expect(IAccessManaged.AccessManagedUnauthorized.selector);
+        vm.prank(address(1));
+        council.dissolve();
+        council.dissolve();
+        _assertState(motion, State.Expired);
+        _expect(C.Council_NotMember.selector);
+        vm.prank(address(1));
+        council.propose("title", targets, calls);
+        _elect(SEAT);
+        assertEq(council.members().length, 9);
+        council.withdraw(1);
+        assertEq(spon.balanceOf(address(council)), 10 * SEAT, "only the second election's votes are left");
     }
 
     function test_eachStepHasItsPhase() public {
@@ -117,7 +181,7 @@ contract CouncilTest is Test {
     }
 
     function test_SB10_fivePassAMotionAndSevenAnUpgrade() public {
-        _elect(300_000e18);
+        _elect(SEAT);
         FeeTerms memory terms;
         terms.reserve = fees;
         calls[0] = abi.encodeCall(ICallFees.setTerms, (terms));
@@ -140,7 +204,7 @@ contract CouncilTest is Test {
     }
 
     function test_governanceCancelsAndOnlyMembersApprove() public {
-        _elect(300_000e18);
+        _elect(SEAT);
         _expect(C.Council_NotMember.selector);
         council.propose("title", targets, calls);
         _expect(C.Council_BadCalls.selector);
@@ -159,9 +223,9 @@ contract CouncilTest is Test {
     }
 
     function test_aNewCouncilEndsTheMotionsOfTheOld() public {
-        _elect(300_000e18);
+        _elect(SEAT);
         skip(365 days);
-        _vote(300_000e18);
+        _vote(SEAT);
         uint256 motion = _pass(5);
         council.finish();
         _assertState(motion, State.Expired);
