@@ -33,7 +33,7 @@ abstract contract Cases is ICases, AccessManaged {
     uint96 public deposit;
     /// @inheritdoc ICases
     uint256 public held;
-    mapping(uint256 motion => Case) private _cases;
+    mapping(uint256 motion => Case) internal _cases;
     mapping(uint256 motion => mapping(address voter => bool)) private _collected;
 
     constructor(Wiring memory w) AccessManaged(w.authority) {
@@ -48,8 +48,13 @@ abstract contract Cases is ICases, AccessManaged {
         if (state == MotionState.Passed || state == MotionState.Rejected) {
             (c.fee, c.votes) = (c.deposit / FEE_DIVISOR, votes.toUint96());
         }
-        _release(state == MotionState.Rejected ? INSURANCE : c.filer, c.deposit - c.fee);
-        if (state == MotionState.Passed) c.result = _uphold(c).toUint96();
+        uint96 rest = c.deposit - c.fee;
+        if (state == MotionState.Passed) {
+            _refundUpheld(motion, rest);
+            c.result = _uphold(c).toUint96();
+        } else {
+            _release(state == MotionState.Rejected ? INSURANCE : c.filer, rest);
+        }
         emit CaseClosed(motion, state, c.result);
     }
 
@@ -57,10 +62,7 @@ abstract contract Cases is ICases, AccessManaged {
     function collect(uint256 motion, address voter) external returns (uint256 tokens) {
         tokens = feeOf(motion, voter);
         if (tokens == 0) revert Cases_NothingToCollect(voter);
-        Case storage c = _cases[motion];
-        _collected[motion][voter] = true;
-        c.fee -= tokens.toUint96();
-        c.votes -= COMMITTEES.votesOf(motion, voter).toUint96();
+        _recordCollection(motion, voter);
         emit FeeCollected(motion, voter, tokens);
         _release(voter, tokens);
     }
@@ -77,10 +79,22 @@ abstract contract Cases is ICases, AccessManaged {
     }
 
     /// @inheritdoc ICases
-    function feeOf(uint256 motion, address voter) public view returns (uint256) {
+    function feeOf(uint256 motion, address voter) public view virtual returns (uint256) {
+        return _voterFee(motion, voter);
+    }
+
+    /// @dev Gives the filer of an upheld case the rest of its deposit.
+    function _refundUpheld(uint256 motion, uint96 tokens) internal virtual {
+        _release(_cases[motion].filer, tokens);
+    }
+
+    /// @dev Afterwards `feeOf` is zero for this account.
+    function _recordCollection(uint256 motion, address account) internal virtual {
+        if (_collected[motion][account]) return;
         Case storage c = _cases[motion];
-        if (c.votes == 0 || _collected[motion][voter]) return 0;
-        return c.fee * COMMITTEES.votesOf(motion, voter) / c.votes;
+        c.fee -= _voterFee(motion, account).toUint96();
+        c.votes -= COMMITTEES.votesOf(motion, account).toUint96();
+        _collected[motion][account] = true;
     }
 
     /// @dev Must not revert, since the deposit waits for it.
@@ -111,5 +125,11 @@ abstract contract Cases is ICases, AccessManaged {
     function _release(address to, uint256 tokens) internal {
         held -= tokens;
         TOKEN.safeTransfer(to, tokens);
+    }
+
+    function _voterFee(uint256 motion, address voter) private view returns (uint256) {
+        Case storage c = _cases[motion];
+        if (c.votes == 0 || _collected[motion][voter]) return 0;
+        return c.fee * COMMITTEES.votesOf(motion, voter) / c.votes;
     }
 }

@@ -28,6 +28,9 @@ contract Committees is Delegations, AccessManaged {
     uint256 private constant MAX_DELAY = 30 days;
 
     IGuardian private immutable GUARDIAN;
+    /// A vote locks the voter's tokens, so governance must not choose who votes in another's name. The code of AppMining
+    /// passes on only the vote of its own caller.
+    address private immutable APP_MINING;
 
     /// @inheritdoc ICommittees
     uint256 public motionCount;
@@ -36,11 +39,12 @@ contract Committees is Delegations, AccessManaged {
     mapping(address power => Power) private _powers;
     mapping(uint256 motion => Motion) private _motions;
 
-    constructor(address authority, SPON token, IGuardian guardian, Founding[] memory first)
+    constructor(address authority, SPON token, IGuardian guardian, Founding[] memory first, address appMining)
         Delegations(token)
         AccessManaged(authority)
     {
         GUARDIAN = guardian;
+        APP_MINING = appMining;
         for (uint256 i; i < first.length; ++i) {
             _setPower(first[i].power, found(first[i].name).toUint32(), first[i].delay);
         }
@@ -80,7 +84,7 @@ contract Committees is Delegations, AccessManaged {
 
     /// @inheritdoc ICommittees
     function voteFor(uint256 motion, address voter) external returns (uint256) {
-        if (_motions[motion].power != msg.sender || !_motions[motion].isBallot) revert Committees_NotPower(msg.sender);
+        if (msg.sender != APP_MINING || _motions[motion].power != msg.sender) revert Committees_NotPower(msg.sender);
         return _vote(motion, voter, true);
     }
 

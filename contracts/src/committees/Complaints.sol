@@ -10,10 +10,15 @@ import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IStakingManager} from "../interfaces/IStakingManager.sol";
 import {BP} from "../lib/Bill.sol";
 import {Cases} from "./Cases.sol";
+import {HeldDeposits} from "./HeldDeposits.sol";
+import {RecentSum} from "./RecentSum.sol";
 
 /// @title  Complaints about providers (SS-14)
 /// @notice See IComplaints.
-contract Complaints is IComplaints, Cases {
+contract Complaints is IComplaints, HeldDeposits {
+    using RecentSum for RecentSum.Sum;
+
+    uint256 private constant MARK_LIFE = 180 days;
     uint256 private constant MAX_SLASH_BP = 2000;
 
     IFunctionBook private immutable BOOK;
@@ -21,8 +26,7 @@ contract Complaints is IComplaints, Cases {
     IArbiter private immutable ARBITER;
     IStakingManager private immutable STAKING;
 
-    /// @inheritdoc IComplaints
-    mapping(uint256 provider => uint256) public marksOf;
+    mapping(uint256 provider => RecentSum.Sum) private _marks;
 
     constructor(
         Wiring memory w,
@@ -46,10 +50,27 @@ contract Complaints is IComplaints, Cases {
         return _file(CaseKind.Complaint, bytes32(provider), version, bp, evidence);
     }
 
+    /// @inheritdoc IComplaints
+    function eraseMarks(uint256 provider) external restricted {
+        _marks[provider].clear();
+        emit MarksErased(provider);
+        _overrule(bytes32(provider));
+    }
+
+    /// @inheritdoc IComplaints
+    function marksOf(uint256 provider) external view returns (uint256) {
+        return _marks[provider].youngerThan(MARK_LIFE);
+    }
+
+    /// @inheritdoc IComplaints
+    function markLife() external pure returns (uint256) {
+        return MARK_LIFE;
+    }
+
     /// @dev A judge that is frozen or dismissed leaves only the mark.
     function _uphold(Case storage c) internal override returns (uint256) {
         uint256 provider = uint256(c.subject);
-        ++marksOf[provider];
+        _marks[provider].add(1);
         uint256 from = ARBITER.judgeFrom(address(this));
         if (c.amount == 0 || from == 0 || block.timestamp < from) return 0;
         uint256 wanted = STAKING.slashableOf(provider) * c.amount / BP;

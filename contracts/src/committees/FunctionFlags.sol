@@ -7,10 +7,11 @@ import {Case, CaseKind, FunctionStanding, IFunctionFlags} from "../interfaces/IC
 import {FunctionVersion, IFunctionBook} from "../interfaces/IFunctionBook.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {Cases} from "./Cases.sol";
+import {HeldDeposits} from "./HeldDeposits.sol";
 
 /// @title  FunctionFlags: banned activities, and flags, bonds, source and ratings of functions (SS-10, SS-11)
 /// @notice See IFunctionFlags. Bonds count as `held`.
-contract FunctionFlags is IFunctionFlags, Cases {
+contract FunctionFlags is IFunctionFlags, HeldDeposits {
     using EnumerableSet for EnumerableSet.Bytes32Set;
 
     /// Longer than a case, and than a vote of the network that lifts a wrong flag.
@@ -56,6 +57,7 @@ contract FunctionFlags is IFunctionFlags, Cases {
     /// @inheritdoc IFunctionFlags
     function lift(bytes32 id) external restricted {
         _setFlag(id, 0);
+        _overrule(id);
     }
 
     /// @inheritdoc IFunctionFlags

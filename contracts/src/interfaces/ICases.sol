@@ -46,7 +46,7 @@ interface ICases {
 
     /// @notice Anyone may call, when the motion is neither open nor waits. Carries out a case that was upheld.
     function close(uint256 motion) external;
-    /// @notice Pays a voter of a closed case its part. Anyone may call.
+    /// @notice Pays a voter of a closed case its part, and its filer a held deposit that is due. Anyone may call.
     function collect(uint256 motion, address voter) external returns (uint256 tokens);
     /// @notice Governance only, for new cases.
     function setDeposit(uint96 tokens) external;
@@ -59,10 +59,24 @@ interface ICases {
     function feeOf(uint256 motion, address voter) external view returns (uint256);
 }
 
+/// @title  HeldDeposits: what Complaints and FunctionFlags add to ICases
+/// @notice The filer's part of the deposit of an upheld complaint or flag is held for 14 days, and then `collect` pays it.
+///         Insurance gets it if governance erases that provider's marks or lifts that function's flag in this time.
+interface IHeldDeposits {
+    event DepositsForfeited(bytes32 indexed subject, uint256 tokens);
+
+    /// @return tokens wei that the filer has not collected
+    /// @return until unix seconds
+    /// @return isLost whether insurance has got them
+    function heldDepositOf(uint256 motion) external view returns (uint256 tokens, uint256 until, bool isLost);
+}
+
 /// @title  Complaints about providers (SS-14)
 /// @notice An upheld one leaves a mark. Its slash goes through Arbiter, within the slash limit, and has no claims, so
 ///         `Penalties.release` burns it whole.
 interface IComplaints {
+    event MarksErased(uint256 indexed provider);
+
     /// Only a node of WebAssembly without secrets and outbound requests can be slashed, and by at most a fifth.
     error Complaints_NotSlashable();
 
@@ -70,8 +84,12 @@ interface IComplaints {
     function complain(uint256 provider, bytes32 version, bytes calldata definition, uint16 bp, string calldata evidence)
         external
         returns (uint256 motion);
+    /// @notice Governance only. The deposits that are held for these marks are lost.
+    function eraseMarks(uint256 provider) external;
 
-    /// @return upheld complaints
+    /// @return seconds for which a mark counts
+    function markLife() external view returns (uint256);
+    /// @return upheld complaints whose marks have neither expired nor been erased
     function marksOf(uint256 provider) external view returns (uint256);
 }
 
@@ -110,7 +128,8 @@ interface IFunctionFlags {
     function claimSource(bytes32 version, string calldata evidence) external returns (uint256 motion);
     /// @notice Files a case to change the list of banned activities.
     function proposeBan(bytes32 activity, bool banned, string calldata evidence) external returns (uint256 motion);
-    /// @notice Governance only.
+    /// @notice Governance only. The deposits that are held for the function's flags are lost, even if the committee
+    ///         has lifted those itself.
     function lift(bytes32 id) external;
 
     /// @notice The function's owner only, unless it is flagged: adds SPON to its bond, and takes a notice back.

@@ -40,7 +40,7 @@ struct Motion {
 /// @title  Committees: holders delegate SPON to one committee each, and vote on its motions (SS-13)
 /// @notice It holds the delegated SPON, and calls no contract but the token. Contracts with a power open motions here
 ///         and act on their results. Tokens vote that an account had delegated before the motion, unless it has
-///         withdrawn any since; a vote locks them for five days. Invariant: its balance ≥ Σ delegations.
+///         withdrawn any since; its own vote locks them for five days. Invariant: its balance ≥ Σ delegations.
 interface ICommittees {
     event CommitteeFounded(uint256 indexed committee, bytes32 name);
     /// `tokens` is the account's new delegation.
@@ -82,7 +82,7 @@ interface ICommittees {
 
     /// @notice Powers only, while their committee is active.
     function open(bool isBallot) external returns (uint256 motion);
-    /// @notice The power of a ballot only: counts the voter's tokens for it.
+    /// @notice AppMining only, for the account that has called it: counts the voter's tokens for one of its ballots.
     function voteFor(uint256 motion, address voter) external returns (uint256 votes);
     /// @notice The motion's power only, once, when it is neither open nor waits. Its state then stays.
     /// @return state at the end

@@ -1,8 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
+
 import {IArbiter} from "../../src/interfaces/IArbiter.sol";
-import {ICases, IComplaints, IFunctionFlags as Flags, IFund, IPool} from "../../src/interfaces/ICases.sol";
+import {
+    ICases,
+    IComplaints,
+    IFunctionFlags as Flags,
+    IFund,
+    IHeldDeposits,
+    IPool
+} from "../../src/interfaces/ICases.sol";
 import {CommitteeBase} from "./CommitteeBase.sol";
 
 /// @title  Cases: complaints, flags and claims, each from filing to payment
@@ -24,6 +33,8 @@ contract CasesTest is CommitteeBase {
                 ICases(complaints).collect(motion, ann);
                 ICases(complaints).collect(motion, bob);
             }
+            skip(14 days);
+            if (rows[i][0] == 1) ICases(complaints).collect(motion, address(this));
             _expect(ICases.Cases_NothingToCollect.selector);
             ICases(complaints).collect(motion, bob);
             uint256[4] memory got = [
@@ -39,6 +50,81 @@ contract CasesTest is CommitteeBase {
             assertEq(spon.balanceOf(complaints), 0);
             vm.revertToState(state);
         }
+    }
+
+    function test_eachMarkExpiresAfter180Days() public {
+        assertEq(IComplaints(complaints).markLife(), 180 days);
+        _uphold(complaints, _complain(1, "", 0));
+        _uphold(complaints, _complain(1, "", 0));
+        skip(180 days - WAIT - 1);
+        assertEq(IComplaints(complaints).marksOf(1), 2);
+        skip(1);
+        assertEq(IComplaints(complaints).marksOf(1), 1);
+        skip(WAIT);
+        assertEq(IComplaints(complaints).marksOf(1), 0);
+    }
+
+    function test_erasedMarksCostTheirDeposits() public {
+        _uphold(complaints, _complain(1, "", 0));
+        _uphold(complaints, _complain(1, "", 0));
+        _uphold(complaints, _complain(2, "", 0));
+        _expect(IAccessManaged.AccessManagedUnauthorized.selector);
+        vm.prank(ann);
+        IComplaints(complaints).eraseMarks(1);
+        vm.prank(governor);
+        IComplaints(complaints).eraseMarks(1);
+        assertEq(IComplaints(complaints).marksOf(1), 0);
+        assertEq(IComplaints(complaints).marksOf(2), 1);
+        assertEq(IPool(insurance).free(), 160e18);
+        _uphold(complaints, _complain(1, "", 0));
+        assertEq(IComplaints(complaints).marksOf(1), 1, "later marks count");
+    }
+
+    function test_aLiftedFlagCostsItsDepositEvenIfTheCommitteeLiftsItFirst() public {
+        uint256 motion = Flags(flags).report(id, "ddos", "evidence");
+        _uphold(flags, motion);
+        _uphold(flags, Flags(flags).report(id, 0, "never mind"));
+        assertEq(spon.balanceOf(address(this)), 99 * DEPOSIT - 20e18, "only the flag's deposit is held");
+        skip(14 days - WAIT - 1);
+        assertEq(ICases(flags).feeOf(motion, address(this)), 0);
+        _lift();
+        _lift();
+        assertEq(IPool(insurance).free(), 80e18);
+        skip(1);
+        (,, bool isLost) = IHeldDeposits(flags).heldDepositOf(motion);
+        assertTrue(isLost);
+        _expect(ICases.Cases_NothingToCollect.selector);
+        ICases(flags).collect(motion, address(this));
+    }
+
+    function test_aLiftBeforeOrAfterTheHoldingTimeTakesNoDeposit() public {
+        uint256 motion = Flags(flags).report(id, "ddos", "evidence");
+        _vote(ann, motion, true);
+        skip(WAIT);
+        _lift();
+        ICases(flags).close(motion);
+        skip(14 days);
+        _lift();
+        assertEq(IPool(insurance).free(), 0);
+        assertEq(ICases(flags).feeOf(motion, stranger), 0);
+        assertEq(ICases(flags).collect(motion, address(this)), 80e18);
+        assertEq(ICases(flags).feeOf(motion, address(this)), 0);
+        assertEq(ICases(flags).collect(motion, ann), 20e18);
+    }
+
+    function test_aFilerThatVotedCollectsItsFeeAndLaterItsDeposit() public {
+        _mintSpon(ann, DEPOSIT);
+        vm.startPrank(ann);
+        spon.approve(complaints, DEPOSIT);
+        uint256 motion = _complain(1, "", 0);
+        vm.stopPrank();
+        _vote(bob, motion, false);
+        _uphold(complaints, motion);
+        assertEq(ICases(complaints).collect(motion, ann), 12e18);
+        skip(14 days);
+        assertEq(ICases(complaints).collect(motion, ann), 80e18);
+        assertEq(ICases(complaints).collect(motion, bob), 8e18);
+        assertEq(ICases(complaints).held(), 0);
     }
 
     function test_slashesStayWithinTheLimitAndAreHeld() public {
@@ -111,7 +197,7 @@ contract CasesTest is CommitteeBase {
         Flags(flags).unbond(id);
         _uphold(flags, Flags(flags).report(id, "ddos", "evidence"));
         _empty(_signedCalls());
-        skip(13 days);
+        skip(10 days);
         _expect(Flags.FunctionFlags_Flagged.selector);
         vm.prank(author);
         Flags(flags).withdrawBond(id);
@@ -130,8 +216,7 @@ contract CasesTest is CommitteeBase {
     function test_governanceLiftsAWrongFlag() public {
         _bond();
         _uphold(flags, Flags(flags).report(id, "ddos", "evidence"));
-        vm.prank(governor);
-        Flags(flags).lift(id);
+        _lift();
         _expect(Flags.FunctionFlags_NotOwner.selector);
         Flags(flags).unbond(id);
         vm.startPrank(author);
@@ -175,6 +260,11 @@ contract CasesTest is CommitteeBase {
         Flags(flags).rate(version, 1, 1);
         _expect(Flags.FunctionFlags_NotNode.selector);
         Flags(flags).rate(version, 4, 1);
+    }
+
+    function _lift() private {
+        vm.prank(governor);
+        Flags(flags).lift(id);
     }
 
     function _bond() private {

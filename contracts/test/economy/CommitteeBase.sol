@@ -30,13 +30,14 @@ abstract contract CommitteeBase is FunctionBase {
             "out/Arbiter.sol/Arbiter.json", abi.encode(manager, leases, staking, registry, 0, clock, 2000), arbiter
         );
         address office = Built.make("Guardian", abi.encode(manager, tokens, registry, guardian, arbiter));
-        committees = ICommittees(Built.make("Committees", abi.encode(manager, spon, office, new bytes32[](0))));
+        mining = IAppMining(vm.computeCreateAddress(address(this), vm.getNonce(address(this)) + 4));
+        committees = ICommittees(Built.make("Committees", abi.encode(manager, spon, office, new bytes32[](0), mining)));
         insurance = vm.computeCreateAddress(address(this), vm.getNonce(address(this)));
         bytes memory cases = abi.encode(manager, spon, committees, insurance, DEPOSIT);
         assertEq(Built.make("Fund", bytes.concat(cases, abi.encode(LIMIT))), insurance);
         complaints = Built.make("Complaints", bytes.concat(cases, abi.encode(book, registry, arbiter, staking)));
         flags = Built.make("FunctionFlags", bytes.concat(cases, abi.encode(book, registry)));
-        mining = IAppMining(Built.make("AppMining", abi.encode(manager, spon, committees, book, LIMIT)));
+        assertEq(Built.make("AppMining", abi.encode(manager, spon, committees, book, LIMIT)), address(mining));
         vm.prank(governor);
         IArbiter(arbiter).appoint(complaints);
         address[4] memory powers = [insurance, complaints, flags, address(mining)];

@@ -63,6 +63,30 @@ contract CommitteesTest is CommitteeBase {
         _vote(stranger, motion, true);
     }
 
+    function test_nobodyElseLocksADelegation() public {
+        vm.prank(governor);
+        committees.setPower(stranger, 2, 1 hours);
+        vm.startPrank(stranger);
+        uint256 ballot = committees.open(true);
+        _expect(C.Committees_NotPower.selector);
+        committees.voteFor(ballot, ann);
+        vm.startPrank(ann);
+        committees.withdraw(2, 60 * UNIT);
+        assertEq(spon.balanceOf(ann), 60 * UNIT);
+    }
+
+    function test_aVoteInAppMiningLocksItsSenderAndCountsOnce() public {
+        uint256 round = mining.open();
+        vm.startPrank(ann);
+        mining.vote(round, id);
+        _expect(C.Committees_NoVotes.selector);
+        mining.vote(round, id);
+        _expect(C.Committees_Locked.selector, vm.getBlockTimestamp() + 5 days);
+        committees.withdraw(4, 1);
+        vm.startPrank(bob);
+        committees.withdraw(4, 40 * UNIT);
+    }
+
     function test_aTieLapses() public {
         _delegate(bob, 2, 20 * UNIT);
         skip(1);
@@ -126,7 +150,7 @@ contract CommitteesTest is CommitteeBase {
         _expect(C.Committees_NotPower.selector);
         ICases(flags).close(motion);
         _expect(C.Committees_NotPower.selector);
-        vm.prank(complaints);
+        vm.prank(address(mining));
         committees.voteFor(motion, ann);
         vm.startPrank(governor);
         _expect(C.Committees_Unknown.selector, 5);

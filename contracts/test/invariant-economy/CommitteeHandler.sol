@@ -9,11 +9,14 @@ import {ICommittees, Motion, MotionState} from "../../src/interfaces/ICommittees
 import {SPON} from "../../src/token/SPON.sol";
 
 /// @title  CommitteeHandler: two holders move their SPON between committees and each other, file, vote and close
+/// @notice It also has a power of its own, with which it tries to vote in their names.
 contract CommitteeHandler is Test {
     SPON private immutable TOKEN;
     ICommittees private immutable COMMITTEES;
     bytes32 private immutable ID;
 
+    /// Unix seconds of the latest vote that a holder has sent itself.
+    mapping(uint256 committee => mapping(address holder => uint256)) public votedAt;
     address[2] private _holders;
     /// Insurance, complaints and app mining, which have the committees 1, 2 and 4.
     address[3] private _powers;
@@ -50,20 +53,30 @@ contract CommitteeHandler is Test {
         uint256 count = COMMITTEES.motionCount();
         if (count == 0) return;
         uint256 motion = count - age % (count < 3 ? count : 3);
-        bool isBallot = COMMITTEES.motionOf(motion).isBallot;
+        Motion memory m = COMMITTEES.motionOf(motion);
+        votedAt[m.committee][_holders[who & 1]] = block.timestamp;
         vm.prank(_holders[who & 1]);
-        if (isBallot) {
+        if (m.isBallot) {
             try IAppMining(_powers[2]).vote(motion, ID) {} catch {}
         } else {
             try COMMITTEES.vote(motion, support) {} catch {}
         }
     }
 
+    function voteInAnothersName(uint8 who) external {
+        if (!COMMITTEES.committeeOf(COMMITTEES.powerOf(address(this)).committee).isActive) return;
+        uint256 ballot = COMMITTEES.open(true);
+        try COMMITTEES.voteFor(ballot, _holders[who & 1]) {} catch {}
+    }
+
     /// Closes what can be closed, and pays all that is due.
     function close() public {
         for (uint256 motion = COMMITTEES.motionCount(); motion != 0; --motion) {
             Motion memory m = COMMITTEES.motionOf(motion);
-            if (m.isClosed || m.state <= MotionState.Waiting) continue;
+            if (m.power == _powers[1] && ICases(m.power).feeOf(motion, address(this)) != 0) {
+                ICases(m.power).collect(motion, address(this));
+            }
+            if (m.isClosed || m.state <= MotionState.Waiting || m.power == address(this)) continue;
             ICases(m.power).close(motion);
             if (m.isBallot && IAppMining(m.power).dueOf(motion, ID) != 0) IAppMining(m.power).pay(motion, ID);
             for (uint256 i; i < 2 && !m.isBallot; ++i) {
@@ -72,7 +85,13 @@ contract CommitteeHandler is Test {
         }
     }
 
+    /// The chain makes no block for a day.
+    function halt() external {
+        skip(1 days);
+    }
+
     function pass(uint8 time) external {
         skip(time % 3 == 0 ? 2 days : time % 3);
+        vm.roll(vm.getBlockNumber() + 1);
     }
 }

@@ -11,6 +11,7 @@ import {CommitteeHandler} from "./CommitteeHandler.sol";
 ///         C2 no token counts twice: a motion's votes are at most its total, and stay in its committee while it is open
 ///         C3 no exit is blocked: at last every case closes, and all delegations, deposits and fees leave
 ///         C4 every other possible call succeeds (fail-on-revert)
+///         C5 a delegation is locked only in the five days after its holder's own vote
 contract CommitteeInvariants is CommitteeBase {
     CommitteeHandler private handler;
 
@@ -20,10 +21,14 @@ contract CommitteeInvariants is CommitteeBase {
         _mintSpon(address(handler), 1000 * DEPOSIT);
         _mintSpon(insurance, 2 * LIMIT + 1);
         _mintSpon(address(mining), LIMIT + 1);
+        vm.prank(governor);
+        committees.setPower(address(handler), 2, WAIT);
         targetContract(address(handler));
-        bytes4[] memory actions = new bytes4[](5);
+        bytes4[] memory actions = new bytes4[](7);
         (actions[0], actions[1], actions[2]) = (handler.move.selector, handler.file.selector, handler.vote.selector);
         (actions[3], actions[4]) = (handler.close.selector, handler.pass.selector);
+        actions[5] = handler.voteInAnothersName.selector;
+        actions[6] = handler.halt.selector;
         targetSelector(FuzzSelector(address(handler), actions));
     }
 
@@ -32,6 +37,8 @@ contract CommitteeInvariants is CommitteeBase {
         uint256 delegated;
         for (uint256 committee = 1; committee <= 4; ++committee) {
             assertEq(committees.committeeOf(committee).tokens, _held(committee, ann) + _held(committee, bob), "C1");
+            _assertOwnLock(committee, ann);
+            _assertOwnLock(committee, bob);
             delegated += committees.committeeOf(committee).tokens;
         }
         assertEq(spon.balanceOf(address(committees)), delegated, "C1");
@@ -49,6 +56,8 @@ contract CommitteeInvariants is CommitteeBase {
     function afterInvariant() public {
         skip(5 days + WAIT);
         handler.close();
+        skip(14 days);
+        handler.close();
         for (uint256 i; i < 8; ++i) {
             address holder = i < 4 ? ann : bob;
             uint256 held = _held(i % 4 + 1, holder);
@@ -57,6 +66,11 @@ contract CommitteeInvariants is CommitteeBase {
         }
         assertEq(spon.balanceOf(address(committees)) + spon.balanceOf(complaints) + ICases(insurance).held(), 0, "C3");
         assertEq(IPool(address(mining)).free(), spon.balanceOf(address(mining)), "C3");
+    }
+
+    function _assertOwnLock(uint256 committee, address holder) private view {
+        (, uint256 until) = committees.delegationOf(committee, holder);
+        assertLe(until, handler.votedAt(committee, holder) + 5 days, "C5");
     }
 
     function _held(uint256 committee, address account) private view returns (uint256 tokens_) {
