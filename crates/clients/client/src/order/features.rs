@@ -112,10 +112,13 @@ impl Wanted<'_> {
         if offer.missing_capacity(&self.resources).is_some() {
             return Some(Prospect::Full);
         }
-        let gas = per_hour(offer.gas_dollars(), self.duration_seconds);
-        let is_dear =
-            offer.estimate(&self.resources).is_some_and(|rent| rent + gas > self.max_dollars_per_hour);
+        let is_dear = self.dollars_per_hour(offer).is_some_and(|price| price > self.max_dollars_per_hour);
         Some(if is_dear { Prospect::Dear } else { Prospect::Likely })
+    }
+
+    /// The published price of the order, with the provider's gas.
+    fn dollars_per_hour(&self, offer: &ProviderOffer) -> Option<f64> {
+        Some(offer.estimate(&self.resources)? + per_hour(offer.gas_dollars(), self.duration_seconds))
     }
 
     /// Asks one sample after the other, until one has a provider that is likely to bid.
@@ -123,20 +126,25 @@ impl Wanted<'_> {
         let started = Instant::now();
         let mut found = Found::default();
         let mut prospects = BTreeMap::new();
+        let mut likely_prices = BTreeMap::new();
         for sample in samples {
             let offers = sample.await;
             found.left_out.0.extend(self.images.left_out(&offers, self.mode).0);
             let fitting = offers.iter().filter(|(id, _)| !found.left_out.contains(**id));
             prospects.extend(fitting.filter_map(|(id, answer)| Some((*id, self.prospect(answer)?))));
+            let likely = offers.iter().filter(|(id, _)| prospects.get(*id) == Some(&Prospect::Likely));
+            likely_prices.extend(
+                likely.filter_map(|(id, answer)| Some((*id, self.dollars_per_hour(answer.as_ref().ok()?)?))),
+            );
             found.has_likely_bidder = prospects.values().any(|prospect| *prospect == Prospect::Likely);
             if found.has_likely_bidder || started.elapsed() > SEARCH_TIME {
                 break;
             }
         }
-        // Equal prospects are in random order, and not by price: a list price binds nobody.
         found.serving = prospects.keys().copied().collect();
         found.serving.shuffle(&mut rand::rng());
         found.serving.sort_by_key(|id| prospects[id]);
+        put_cheapest_first(&mut found.serving, &likely_prices);
         found
     }
 
@@ -150,6 +158,16 @@ impl Wanted<'_> {
         }
         found
     }
+}
+
+/// Gives half of a list's places to the cheapest providers, so that forcing such a list on others hardly raises their
+/// prices. The other half stays random, since a list price binds nobody.
+fn put_cheapest_first(serving: &mut [u32], dollars_per_hour: &BTreeMap<u32, f64>) {
+    let mut cheapest: Vec<u32> =
+        serving.iter().copied().filter(|id| dollars_per_hour.contains_key(id)).collect();
+    cheapest.sort_by(|one, other| dollars_per_hour[one].total_cmp(&dollars_per_hour[other]));
+    cheapest.truncate(MAX_LISTED_PROVIDERS / 2);
+    serving.sort_by_key(|id| !cheapest.contains(id));
 }
 
 /// Who may bid for a draft.
@@ -349,6 +367,14 @@ mod tests {
         assert_eq!(deny_in_spare_places(Anyone, &[5]), Denied(vec![5]));
         assert_eq!(deny_in_spare_places(Anyone, &[]), Anyone);
         assert_eq!(deny_in_spare_places(Allowed(vec![1, 5]), &[5]), Allowed(vec![1]));
+    }
+
+    #[test]
+    fn half_of_the_allowed_providers_are_the_cheapest() {
+        let mut serving: Vec<u32> = (1..=20).collect();
+        let prices = (2..=19).map(|id| (id, 1.0 / f64::from(id))).collect();
+        put_cheapest_first(&mut serving, &prices);
+        assert_eq!(allow_best(serving), Allowed(vec![16, 17, 18, 19, 1, 2, 3, 4]));
     }
 
     #[test]
