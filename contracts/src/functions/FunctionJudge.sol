@@ -6,7 +6,13 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {IArbiter, Seizure} from "../interfaces/IArbiter.sol";
-import {FunctionCall, FunctionNode, FunctionVersion, IFunctionBook} from "../interfaces/IFunctionBook.sol";
+import {
+    BACKING_PERIOD,
+    FunctionCall,
+    FunctionNode,
+    FunctionVersion,
+    IFunctionBook
+} from "../interfaces/IFunctionBook.sol";
 import {IFunctionJudge, SignedReveal} from "../interfaces/IFunctionJudge.sol";
 import {IPenalties} from "../interfaces/IPenalties.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
@@ -25,7 +31,10 @@ contract FunctionJudge is IFunctionJudge, AccessManaged {
     uint256 private constant FIRST_RATE = 500;
     uint256 private constant MAX_DOUBLINGS = 4;
     uint256 private constant WINDOW = 730 days;
-    uint256 private constant RETIREMENT = 1 days;
+    /// @dev A replaced key and a withdrawn pledge answer for further calls as long as the book may count their stake.
+    uint256 private constant NOTICE = BACKING_PERIOD;
+    /// @dev Leaves time for a proof that comes a day late, after a day without blocks.
+    uint256 private constant EVIDENCE_LIFE = 3 days;
 
     struct Record {
         uint40 slashedAt;
@@ -42,7 +51,8 @@ contract FunctionJudge is IFunctionJudge, AccessManaged {
     /// @inheritdoc IFunctionJudge
     address public insurance;
     mapping(uint256 provider => Record) private _records;
-    mapping(uint256 provider => mapping(address key => uint256)) private _retiredFrom;
+    /// @inheritdoc IFunctionJudge
+    mapping(uint256 provider => uint256) public pledgedUntil;
 
     constructor(
         address authority,
@@ -62,10 +72,7 @@ contract FunctionJudge is IFunctionJudge, AccessManaged {
         FunctionNode memory n = version.nodes[node];
         bytes32 callId = keccak256(abi.encode(call));
         _requireFalse(callId, n.key, reveal);
-        // Faults from before the latest slash do not count again, so one bug climbs one step.
-        if (call.time <= _records[n.provider].slashedAt || call.time > block.timestamp || _isRetired(n)) {
-            revert FunctionJudge_DoesNotCount();
-        }
+        if (!_counts(n, call.time)) revert FunctionJudge_DoesNotCount();
 
         uint256 doublings = _doublings(n.provider);
         _records[n.provider] = Record(block.timestamp.toUint40(), Math.min(doublings + 1, MAX_DOUBLINGS).toUint8());
@@ -77,11 +84,18 @@ contract FunctionJudge is IFunctionJudge, AccessManaged {
     }
 
     /// @inheritdoc IFunctionJudge
+    function setPledged(uint256 provider, bool pledged) external {
+        if (REGISTRY.ownerOf(provider) != msg.sender) revert FunctionJudge_NotOwner(msg.sender);
+        uint256 until = pledged ? type(uint256).max : Math.min(pledgedUntil[provider], block.timestamp + NOTICE);
+        pledgedUntil[provider] = until;
+        emit PledgeSet(provider, until);
+    }
+
+    /// @inheritdoc IFunctionJudge
     function retire(uint256 provider, address key) external {
         if (REGISTRY.ownerOf(provider) != msg.sender) revert FunctionJudge_NotOwner(msg.sender);
         if (REGISTRY.hotKeyOf(provider) == key) revert FunctionJudge_KeyInUse(key);
-        _retiredFrom[provider][key] = block.timestamp + RETIREMENT;
-        emit KeyRetired(provider, key, block.timestamp + RETIREMENT);
+        emit KeyRetired(provider, key, _retiredFrom(provider, key));
     }
 
     /// @inheritdoc IFunctionJudge
@@ -122,9 +136,18 @@ contract FunctionJudge is IFunctionJudge, AccessManaged {
         }
     }
 
-    function _isRetired(FunctionNode memory n) private view returns (bool) {
-        uint256 from = _retiredFrom[n.provider][n.key];
-        return from != 0 && block.timestamp >= from && REGISTRY.hotKeyOf(n.provider) != n.key;
+    /// @dev Pledge and key count as of the call's time, so a liar gains nothing by ending them afterwards. A thief can
+    ///      sign any time, and is stopped by the expiry of evidence.
+    function _counts(FunctionNode memory n, uint256 callTime) private view returns (bool) {
+        if (callTime > block.timestamp || block.timestamp > callTime + EVIDENCE_LIFE) return false;
+        // Faults from before the latest slash do not count again, so one bug climbs one step.
+        if (callTime <= _records[n.provider].slashedAt) return false;
+        if (callTime >= pledgedUntil[n.provider]) return false;
+        return REGISTRY.hotKeyOf(n.provider) == n.key || callTime < _retiredFrom(n.provider, n.key);
+    }
+
+    function _retiredFrom(uint256 provider, address key) private view returns (uint256) {
+        return REGISTRY.keyReplacedAt(provider, key) + NOTICE;
     }
 
     function _doublings(uint256 provider) private view returns (uint256) {

@@ -5,13 +5,13 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {
-    BUDGET_NOTICE,
     FunctionInfo,
     FunctionNode,
     FunctionTerms,
     FunctionVersion,
     IFunctionBook,
     MAX_CALLBACK_GAS,
+    MAX_CALL_TIMEOUT,
     MAX_FUNCTION_NODES
 } from "../interfaces/IFunctionBook.sol";
 import {BP} from "../lib/Bill.sol";
@@ -46,11 +46,12 @@ abstract contract Versions is IFunctionBook {
     struct VersionRecord {
         bytes32 id;
         uint96 maxPrice;
-        uint40 startsAt; // its earliest start while nodes are missing
+        uint40 startsAt; // 0 while nodes are missing
         uint40 endsAt;
         uint8 size;
         uint8 missing;
         uint24 number;
+        uint40 backedUntil; // reports are delivered until then without a look at leases and stakes
         uint40 publishedIn;
         FunctionTerms terms;
         bytes32 previous;
@@ -96,9 +97,11 @@ abstract contract Versions is IFunctionBook {
         FunctionRecord storage f = _own(id);
         uint256 size = leases.length;
         if (
-            size == 0 || size > MAX_FUNCTION_NODES || terms.validators > size || terms.timeout >= BUDGET_NOTICE
+            size == 0 || size > MAX_FUNCTION_NODES || terms.validators > size || terms.timeout > MAX_CALL_TIMEOUT
                 || terms.callbackGas > MAX_CALLBACK_GAS
         ) revert FunctionBook_BadTerms();
+        // Such a share would count in what callers sign for, but not in the highest price.
+        if (terms.validators == 0 && terms.validationShare != 0) revert FunctionBook_BadTerms();
         _advance(f);
         _end(f.next);
 
@@ -107,11 +110,7 @@ abstract contract Versions is IFunctionBook {
         (v.id, v.previous, v.definition, v.terms) = (id, f.latest, keccak256(definition), terms);
         // forge-lint: disable-next-line(unsafe-typecast)
         (v.size, v.missing, v.publishedIn) = (uint8(size), uint8(size), uint40(block.number));
-        // A time and a delay fit into 40 bits, and nothing depends on the number.
-        unchecked {
-            v.startsAt = _now() + (f.latest == 0 ? 0 : f.delay);
-            v.number = ++f.count;
-        }
+        v.number = ++f.count;
         uint256 forNodes = size * terms.maxBill + uint256(terms.validators) * terms.validationShare;
         v.maxPrice = (forNodes + forNodes * terms.ownerFee / BP + terms.gasCap).toUint96();
         for (uint256 i; i < size; ++i) {
@@ -156,7 +155,7 @@ abstract contract Versions is IFunctionBook {
         VersionRecord storage v = _versions[version];
         (shown.id, shown.number, shown.previous, shown.definition) = (v.id, v.number, v.previous, v.definition);
         (shown.publishedIn, shown.maxPrice, shown.terms) = (v.publishedIn, v.maxPrice, v.terms);
-        (shown.startsAt, shown.endsAt) = (v.missing == 0 ? v.startsAt : 0, _endOf(version));
+        (shown.startsAt, shown.endsAt) = (v.startsAt, _endOf(version));
         shown.nodes = new FunctionNode[](v.size);
         for (uint256 i; i < shown.nodes.length; ++i) {
             NodeRecord storage n = v.nodes[i];
@@ -193,7 +192,7 @@ abstract contract Versions is IFunctionBook {
         return uint40(block.timestamp);
     }
 
-    function _hasStarted(bytes32 version) private view returns (bool) {
+    function _hasStarted(bytes32 version) internal view returns (bool) {
         return version != 0 && _versions[version].missing == 0 && _versions[version].startsAt <= block.timestamp;
     }
 

@@ -105,6 +105,8 @@ interface IProviderRegistry is IStakeRegistry {
     function barredUntil(uint256 provider) external view returns (uint256);
     /// @return 0 when none was announced
     function versionOf(uint256 provider) external view returns (uint32);
+    /// @return unix seconds at which the key last ceased to be the provider's hot key; 0 if it never did
+    function keyReplacedAt(uint256 provider, address key) external view returns (uint256);
     function hotKeyOf(uint256 provider) external view returns (address);
     /// @notice Deterministic: the same before and after registration.
     function accountOf(uint256 provider) external view returns (address);

@@ -39,8 +39,18 @@ contract FunctionJoinTest is FunctionBase {
     }
 
     function test_theLeaseIsActive() public {
-        vm.prank(tenant);
+        vm.prank(author);
         leases.close(nodeLeases[0]);
+        _assertNotEligible();
+    }
+
+    function test_theLeaseHasNotRunOut() public {
+        vm.warp(_w1(nodeLeases[0]).end());
+        _assertNotEligible();
+    }
+
+    function test_theFunctionsOwnerIsTheTenant() public {
+        nodeLeases[0] = _leaseFor(stranger, 1);
         _assertNotEligible();
     }
 

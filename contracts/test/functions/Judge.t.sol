@@ -25,6 +25,8 @@ contract FunctionJudgeTest is FunctionBase {
         judge = Judge(Built.make("FunctionJudge", abi.encode(manager, book, arbiter, staking, registry, penalties)));
         vm.prank(governor);
         IArbiter(arbiter).appoint(address(judge));
+        _setPledged(1, true);
+        _setPledged(2, true);
         call = _request(user);
     }
 
@@ -32,11 +34,11 @@ contract FunctionJudgeTest is FunctionBase {
     /// The paper's sixth slash would take 160% of the stake, so the rate stops at 80%.
     function test_SS12_theRateDoublesAndHalves() public {
         uint16[3][12] memory rows = [
-            [uint16(9), 5, 5],
-            [uint16(9), 10, 10],
-            [uint16(9), 20, 20],
-            [uint16(9), 40, 20],
-            [uint16(9), 80, 20],
+            [uint16(12), 5, 5],
+            [uint16(12), 10, 10],
+            [uint16(12), 20, 20],
+            [uint16(12), 40, 20],
+            [uint16(12), 80, 20],
             [uint16(729), 80, 20],
             [uint16(730), 40, 20],
             [uint16(3 * 730), 10, 10],
@@ -53,7 +55,7 @@ contract FunctionJudgeTest is FunctionBase {
         }
     }
 
-    function test_SS12_aWeekTakesAFifthAtMost() public {
+    function test_SS12_aBurstOfLiesTakesAFifthAtMost() public {
         for (uint256 i; i < 6; ++i) {
             skip(1);
             _lieNow();
@@ -62,13 +64,13 @@ contract FunctionJudgeTest is FunctionBase {
         assertEq(judge.rateOf(1), 8000);
     }
 
-    function test_SS12_aHigherLimitAllowsEveryStep() public {
+    function test_SS12_theHighestLimitAllowsStepsUpToHalf() public {
         vm.prank(governor);
-        IArbiter(arbiter).setSlashLimit(10_000);
+        IArbiter(arbiter).setSlashLimit(5000);
         for (uint256 percent = 5; percent <= 80; percent *= 2) {
-            skip(9 days);
+            skip(12 days);
             uint256 stake = staking.slashableOf(1);
-            assertEq(_lieNow(), stake * percent / 100);
+            assertEq(_lieNow(), stake * (percent < 50 ? percent : 50) / 100);
         }
     }
 
@@ -133,6 +135,8 @@ contract FunctionJudgeTest is FunctionBase {
         _expect(Judge.FunctionJudge_KeyInUse.selector);
         judge.retire(1, _node(0));
         registry.setRecord(1, _record(stranger));
+        vm.expectEmit(address(judge));
+        emit Judge.KeyRetired(1, _node(0), vm.getBlockTimestamp() + 1 days);
         judge.retire(1, _node(0));
         skip(1 days - 1);
         assertGt(_lieNow(), 0);
@@ -143,11 +147,65 @@ contract FunctionJudgeTest is FunctionBase {
         assertGt(_lieNow(), 0);
     }
 
+    function test_aReplacedKeyCostsStakeForFourDaysAtMost() public {
+        vm.prank(_owner(1));
+        registry.setRecord(1, _record(stranger));
+        _assertLiabilityEnds();
+    }
+
+    function test_aKeyThatLeavesItsProviderRetiresToo() public {
+        vm.prank(_node(0));
+        registry.admit(stranger);
+        _assertLiabilityEnds();
+    }
+
+    function test_aWithdrawnPledgeCostsStakeForFourDaysAtMost() public {
+        vm.expectEmit(address(judge));
+        emit Judge.PledgeSet(1, vm.getBlockTimestamp() + 1 days);
+        _setPledged(1, false);
+        _assertLiabilityEnds();
+    }
+
+    function test_aLiarDoesNotEscapeByANewKeyOrByEndingItsPledge() public {
+        _setPledged(1, false);
+        vm.startPrank(_owner(1));
+        registry.setRecord(1, _record(stranger));
+        judge.retire(1, _node(0));
+        vm.stopPrank();
+        skip(3 days);
+        judge.slash(call, 0, _lie(0));
+        assertEq(staking.slashableOf(1), 950e18);
+    }
+
+    function test_evidenceExpiresAfterThreeDays() public {
+        skip(3 days + 1);
+        _assertRefused(0, _lie(0), Judge.FunctionJudge_DoesNotCount.selector);
+    }
+
+    /// The thief has the present hot key of provider 3, and rents a lease there for a function of its own.
+    function test_aStakeWithoutAPledgeIsNeverSlashedForAReveal() public {
+        uint64[] memory list = new uint64[](1);
+        list[0] = _leaseFor(stranger, 3);
+        terms.validators = 1;
+        vm.startPrank(stranger);
+        call.version = book.publish(book.create("bait", uint16(DOLLAR), 0), terms, list, "");
+        vm.startPrank(_node(2));
+        book.join(call.version, 0);
+        _expect(Judge.FunctionJudge_NotOwner.selector);
+        judge.setPledged(3, true);
+        vm.stopPrank();
+        _assertRefused(0, _lie(2), Judge.FunctionJudge_DoesNotCount.selector);
+
+        // Taking back a pledge that was not made begins no notice.
+        _setPledged(3, false);
+        _assertRefused(0, _lie(2), Judge.FunctionJudge_DoesNotCount.selector);
+    }
+
     function test_release_burnsAllWithoutInsurance() public {
         _lieNow();
         _expect(IArbiter.Arbiter_StillHeld.selector);
         judge.release(1);
-        skip(7 days);
+        skip(10 days);
         uint256 supply = spon.totalSupply();
         judge.release(1);
         assertEq(spon.totalSupply(), supply - 50e18);
@@ -159,7 +217,7 @@ contract FunctionJudgeTest is FunctionBase {
         vm.prank(governor);
         judge.setInsurance(stranger);
         _lieNow();
-        skip(7 days);
+        skip(10 days);
         judge.release(1);
         assertEq(spon.balanceOf(stranger), 25e18);
     }
@@ -168,20 +226,42 @@ contract FunctionJudgeTest is FunctionBase {
         vm.prank(governor);
         IArbiter(arbiter).appoint(address(this));
         IArbiter(arbiter).execute(address(staking), abi.encodeCall(IStakingManager.slash, (1, 1e18, "")));
-        skip(7 days);
+        skip(10 days);
         _expect(Judge.FunctionJudge_OtherJudge.selector, 1);
         judge.release(1);
     }
 
     function test_release_leavesWhatTenantsHaveClaimed() public {
         _lieNow();
-        skip(7 days);
+        skip(10 days);
         vm.etch(penalties, hex"00");
         vm.mockCall(penalties, abi.encodeCall(IPenalties.claimsOf, (1)), abi.encode(1));
         _expect(Judge.FunctionJudge_OtherJudge.selector, 1);
         judge.release(1);
         vm.mockCall(penalties, abi.encodeCall(IPenalties.claimsOf, (1)), abi.encode(0));
         judge.release(1);
+    }
+
+    function _setPledged(uint256 provider, bool pledged) private {
+        vm.prank(_owner(provider));
+        judge.setPledged(provider, pledged);
+    }
+
+    /// @dev Node 0 answers for the calls of one more day, and each of them can be proven for three.
+    function _assertLiabilityEnds() private {
+        uint64 lastCall = uint64(vm.getBlockTimestamp() + 1 days - 1);
+        skip(4 days - 1);
+        uint256 lastSecond = vm.snapshotState();
+        call.time = lastCall;
+        judge.slash(call, 0, _lie(0));
+
+        vm.revertToState(lastSecond);
+        skip(1);
+        uint64[3] memory times = [lastCall, lastCall + 1, uint64(vm.getBlockTimestamp())];
+        for (uint256 i; i < times.length; ++i) {
+            call.time = times[i];
+            _assertRefused(0, _lie(0), Judge.FunctionJudge_DoesNotCount.selector);
+        }
     }
 
     /// @dev A true one of node 0, without its signature.

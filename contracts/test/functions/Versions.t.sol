@@ -88,7 +88,20 @@ contract FunctionVersionsTest is FunctionBase {
         _request(user);
         assertEq(book.versionOf(next).startsAt, 0);
         _join(next, 3, 4);
-        assertEq(book.versionOf(next).startsAt, vm.getBlockTimestamp());
+        assertEq(book.versionOf(next).startsAt, vm.getBlockTimestamp() + DELAY);
+    }
+
+    function test_theDelayCountsFromTheLastJoin() public {
+        uint64[] memory list = _leases(4);
+        list[3] = uint64(orders.orderCount() + 1);
+        bytes32 next = _publish(list);
+        _join(next, 0, 3);
+        skip(100 days);
+        assertEq(_leaseOf(4), list[3], "a lease that did not exist at the publication");
+        _join(next, 3, 4);
+        skip(DELAY - 1);
+        assertEq(book.functionOf(id).current, version);
+        skip(1);
         assertEq(book.functionOf(id).current, next);
     }
 

@@ -40,11 +40,11 @@ contract FunctionGas is FunctionBase {
         assertLe(vm.snapshotGasLastCall("functions", "fulfil_10"), 150_000);
     }
 
-    /// The fee is another slot to write.
+    /// The fee is another slot to write. The bound has 1,000 gas for the fewer optimiser runs that keep the code small.
     function test_fulfilWithAnOwnerFee() public {
         _warmUp(10);
         _send(_request(client));
-        assertLe(vm.snapshotGasLastCall("functions", "fulfil_10_with_owner_fee"), 155_000);
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_10_with_owner_fee"), 156_000);
     }
 
     /// Of 260 bytes.
@@ -87,6 +87,15 @@ contract FunctionGas is FunctionBase {
             report.paid = ~uint16(1);
             _assertRepaid(_call(_triggers(), keccak256(abi.encode(size, 1))), SURPLUS);
         }
+    }
+
+    function test_theDailyLookAtLeasesAndStakesIsRepaid() public {
+        skip(1 days);
+        _assertRepaid(_request(client), SURPLUS);
+        skip(1 days);
+        _send(_request(client));
+        // The cap on gas is twice what `report_gas` of iono-functions expects, which is 140,000 without a callback.
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_4_first_of_a_day"), 150_000);
     }
 
     function test_aCallbackIsRepaid() public {
