@@ -41,21 +41,18 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
             };
             calls::print_output(context, result)
         }
-        Command::Budget { function, amount, chain, caller, triggers } => {
+        Command::Budget { function, amount, chain, caller, triggers, max_price } => {
             let function = find(context, &function.name).await?;
             let own_address = context.address().await?;
             let spender = spender(caller.unwrap_or(own_address), chain, triggers);
-            fill_budget(&function, spender, &amount).await
+            fill_budget(&function, spender, &amount, max_price.as_deref()).await
         }
         Command::Logs { function, follow, tail } => {
             let function = find(context, &function.name).await?;
             logs::print(context, &function, follow, tail).await
         }
         Command::Show { function: None } => view::list(context).await,
-        Command::Show { function: Some(name) } => {
-            let summary = find(context, &name).await?.summary().await?;
-            Ok(view::details(&summary))
-        }
+        Command::Show { function: Some(name) } => view::show(&find(context, &name).await?).await,
         Command::Repair { function, rollout } => {
             let function = find(context, &function.name).await?;
             versions::repair(context, &function, rollout).await
@@ -90,10 +87,25 @@ fn spender(caller: Address, on_chain: bool, for_triggers: bool) -> Spender {
     }
 }
 
-async fn fill_budget(function: &Function, spender: Spender, amount: &str) -> Result<Report> {
-    let transactions = function.fill(spender, amount).await?;
+async fn fill_budget(
+    function: &Function,
+    spender: Spender,
+    amount: &str,
+    max_price: Option<&str>,
+) -> Result<Report> {
+    let transactions = match max_price {
+        Some(max_price) => function.fill_with_limit(spender, amount, max_price).await?,
+        None => function.fill(spender, amount).await?,
+    };
     let budgets = function.budgets().await?;
-    Ok(Report::new(&json!({"budgets": budgets, "transactions": transactions}), view::budgets(&budgets)))
+    let mut document = json!({"budgets": budgets, "transactions": transactions});
+    let mut text = view::budgets(&budgets);
+    if let Spender::Key(caller) = spender {
+        let limit = function.call_limit(caller).await?;
+        text = format!("{text}\na call over HTTP takes at most {limit}");
+        document["call_limit"] = json!(limit);
+    }
+    Ok(Report::new(&document, text))
 }
 
 async fn close(context: &Context, name: &str) -> Result<Report> {

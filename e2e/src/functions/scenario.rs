@@ -44,6 +44,9 @@ pub struct FunctionFigures {
 /// # Errors
 /// When a step fails.
 pub async fn run(net: &FunctionNetwork, report: &mut dyn FnMut(&str, &str, &str)) -> Result<FunctionFigures> {
+    for provider in &net.providers {
+        provider.as_owner(&["pledge", "on"]).await?;
+    }
     let function = net.deploy_container("price", "fee: 10%\n", &[0, 0, 0, 7]).await?;
     report("owner", "deploy a function with four nodes", "the fourth adds 7 to each price");
     let (consumer, mut figures) = (net.consumer(function).await?, FunctionFigures::default());
@@ -91,7 +94,7 @@ pub async fn run(net: &FunctionNetwork, report: &mut dyn FnMut(&str, &str, &str)
         .await?;
     }
     let held = unaccounted(net, function).await?;
-    net.network.anvil.advance(3_600).await?;
+    net.network.anvil.advance(3 * iono_time::DAY).await?;
     let closed = net.run(&["fn", "close", "price"]).await?;
     ensure!(text(&closed, "/remaining")? == "0", "{closed}");
     report(

@@ -90,6 +90,35 @@ async fn a_node_goes_on_after_its_hot_key_was_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_least_stake_needs_a_pledge_and_the_present_hot_key() {
+    let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
+    let settings = "code: hello.wasm\ncpu: 0.5\nmemory: 16\nnodes: 1\nmin_stake: 500\n";
+    let folder = net.project("hello", settings, &[("hello.wasm", &hello_wasm().unwrap())]).unwrap();
+    let deploy = ["fn", "deploy", "--dir", folder.to_str().unwrap(), "--budget", "60"];
+    let (_, refusal) = net.owner.expect_failure(&deploy).await.unwrap();
+    assert!(refusal.contains("0 offer functions"), "{refusal}");
+    net.providers[0].as_owner(&["pledge", "on"]).await.unwrap();
+    net.run(&deploy).await.unwrap();
+    assert_eq!(net.run(&["fn", "show", "hello"]).await.unwrap()["pledged_providers"], json!([1]));
+
+    let provider = &mut net.providers[0];
+    provider.as_owner(&["replace-hot-key", &provider.hot_key.address().to_string()]).await.unwrap();
+    provider.daemon().unwrap().wait(TEST_TIMEOUT).await.unwrap();
+    provider.run().await.unwrap();
+    fails(&net, &["fn", "call", "hello", "Ada"], 8, "0 of 1 nodes have their lease and stake").await;
+    let shown = net.run(&["fn", "show", "hello"]).await.unwrap();
+    assert_eq!(shown["nodes"][0]["state"], "has no lease or too little stake behind its key");
+    assert_eq!(shown["pledged_providers"], json!([]));
+
+    assert_eq!(net.run(&["fn", "repair", "hello"]).await.unwrap()["number"], 2);
+    assert_eq!(net.run(&["fn", "call", "hello", "Ada"]).await.unwrap()["text"], "Hello, Ada!");
+    net.providers[0].as_owner(&["pledge", "off"]).await.unwrap();
+    let (_, refusal) = net.owner.expect_failure(&["fn", "repair", "hello"]).await.unwrap();
+    assert!(refusal.contains("1 more providers"), "{refusal}");
+    assert_eq!(net.run(&["fn", "show", "hello"]).await.unwrap()["pledged_providers"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn calls_end_despite_random_answers_a_killed_node_and_a_reorg() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
     let function = net.deploy_container("price", "deviation: 5\n", &[0, 1, 2, 3]).await.unwrap();

@@ -107,6 +107,15 @@ A new configuration also gets the values of --set. One that is there stays as it
         #[command(flatten)]
         owner: OwnerArgs,
     },
+    /// Lets the stake be slashed for false reveals of function nodes, which functions with a `min_stake` ask for.
+    #[command(after_help = "Example:\n  provider pledge on --owner-key owner.json")]
+    Pledge {
+        /// Whether the stake is pledged.
+        state: OnOff,
+        /// Whose provider it is.
+        #[command(flatten)]
+        owner: OwnerArgs,
+    },
     /// Bids, runs workloads, serves the lease API, settles; until SIGTERM, which leaves the workloads running.
     #[command(
         after_help = "Example:\n  provider run --set bidding.enabled=false\n\nSIGHUP reads prices and shares again."

@@ -5,6 +5,7 @@ use iono_client::{ErrorKind, Result};
 use iono_functions::local::{Run, Trial};
 use iono_functions::summary::{CallSummary, FunctionReputation, FunctionSummary, NodeSummary};
 use iono_functions::{BudgetSummary, CallResult, Function, Functions};
+use serde::Serialize;
 
 use crate::commands::text::{date, or_dash, or_none};
 use crate::context::Context;
@@ -28,7 +29,21 @@ pub(super) async fn list(context: &Context) -> Result<Report> {
     Ok(Report::new(&rows, table(&["NAME", "STATE", "REQUESTS", "ID"], cells)))
 }
 
-pub(super) fn details(function: &FunctionSummary) -> Report {
+/// The document of `show` for one function.
+#[derive(Serialize)]
+struct Details<'a> {
+    #[serde(flatten)]
+    function: &'a FunctionSummary,
+    pledged_providers: &'a [u32],
+}
+
+pub(super) async fn show(function: &Function) -> Result<Report> {
+    let summary = function.summary().await?;
+    let pledged_providers = function.pledged_providers(summary.version).await?;
+    Ok(details(&summary, &pledged_providers))
+}
+
+fn details(function: &FunctionSummary, pledged_providers: &[u32]) -> Report {
     let facts = format_pairs(&[
         ("function", format!("{}, {}", function.row.name, function.row.state)),
         ("id", function.row.id.to_string()),
@@ -38,6 +53,7 @@ pub(super) fn details(function: &FunctionSummary) -> Report {
         ("highest price", function.max_price.to_string()),
         ("paid on chain", function.spent.to_string()),
         ("owner's fees", function.fees.to_string()),
+        ("pledged stake", format!("{} of {} nodes", pledged_providers.len(), function.nodes.len())),
         ("reputation", describe_reputation(&function.reputation)),
     ]);
     let node_head =
@@ -55,7 +71,7 @@ pub(super) fn details(function: &FunctionSummary) -> Report {
     if !function.budgets.is_empty() {
         paragraphs.push(budgets(&function.budgets));
     }
-    Report::new(function, paragraphs.join("\n\n"))
+    Report::new(&Details { function, pledged_providers }, paragraphs.join("\n\n"))
 }
 
 fn node_row(node: &NodeSummary) -> Vec<String> {

@@ -26,6 +26,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod backing;
 mod budget;
 mod caller;
 mod close;

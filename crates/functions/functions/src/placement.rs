@@ -12,6 +12,7 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_lease_api::Hosting;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 
+use crate::backing::Pledge;
 use crate::function::Function;
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
 
@@ -39,11 +40,16 @@ pub(crate) async fn draw_providers(
     }
 
     let wanted = if named.is_empty() { orders * BIDDERS_PER_NODE } else { orders };
+    // An owner who asks for stake wants it at risk, unless it chooses the providers itself.
+    let needs_pledge = !terms.minStake.is_zero() && named.is_empty();
     let mut chosen = Vec::new();
     for batch in candidates.chunks(ASKED_AT_ONCE) {
         let answers = join_all(batch.iter().map(offers_functions)).await;
         for (provider, offers_functions) in batch.iter().zip(answers) {
             if !offers_functions || chosen.len() == wanted {
+                continue;
+            }
+            if needs_pledge && function.pledge_of(provider.id).await? != Pledge::Stands {
                 continue;
             }
             let is_new_owner = owners.insert(owner_of(function, provider.id).await?);
@@ -59,7 +65,11 @@ pub(crate) async fn draw_providers(
         let found = chosen.len();
         let why =
             format!("{orders} more providers of different owners are needed, and {found} offer functions");
-        return Err(Error::new(ErrorKind::NoMatch, why).hint("lower `nodes`, `min_stake` or `trust_tier`"));
+        let mut hint = "lower `nodes`, `min_stake` or `trust_tier`".to_owned();
+        if needs_pledge {
+            hint += "; only pledged stake counts, unless you name the providers with --providers";
+        }
+        return Err(Error::new(ErrorKind::NoMatch, why).hint(hint));
     }
 
     // The providers are dealt out in turn, so that each order gets one of the first.

@@ -22,6 +22,7 @@ impl Function {
     /// another `payer` has one for it. If the call becomes overdue, this ends it, which frees its reserve.
     pub async fn request(&self, payer: Option<Address>, input: Bytes) -> Result<CallResult> {
         let version = self.version(self.info.current).await?;
+        self.require_backing(&version).await?;
         let payer = match payer {
             Some(payer) => payer,
             None => self.client().address().await?,

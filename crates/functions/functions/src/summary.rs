@@ -57,7 +57,7 @@ pub struct FunctionSummary {
     pub code: String,
     /// What it may connect to.
     pub hosts: Vec<String>,
-    /// Seconds from the publication of a later version to its start.
+    /// Seconds from the last join of a later version to its start.
     pub delay: u32,
     /// What a request on the chain reserves.
     pub max_price: Amount,
@@ -266,11 +266,13 @@ async fn node_summaries(
             });
             matching.count() as u32
         };
+        let has_joined = version.record.nodes[node].provider != 0;
+        let has_lost_backing = has_joined && !function.is_backed(version.id, node).await?;
         summaries.push(NodeSummary {
             provider: words.provider,
             lease,
             ends_at: words.end,
-            state: node_state(leases::state_name(&words), status.as_ref()),
+            state: node_state(leases::state_name(&words), has_lost_backing, status.as_ref()),
             stake: profile.stake,
             slashes: profile.slashes,
             agreed: count_calls(true, true),
@@ -287,9 +289,12 @@ async fn node_summaries(
     Ok(summaries)
 }
 
-fn node_state(lease_state: &str, status: Option<&NodeStatus>) -> String {
+fn node_state(lease_state: &str, has_lost_backing: bool, status: Option<&NodeStatus>) -> String {
     if lease_state != "active" {
         return format!("its lease is {lease_state}");
+    }
+    if has_lost_backing {
+        return "has no lease or too little stake behind its key".to_owned();
     }
     let Some(status) = status else { return "does not answer".to_owned() };
     let state = status.refusal.as_deref().or(status.waiting.as_deref()).unwrap_or("ready");

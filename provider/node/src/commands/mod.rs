@@ -10,6 +10,7 @@ mod gpu_trial;
 pub mod init;
 pub mod money;
 pub mod owner;
+mod pledge;
 pub mod price;
 pub mod remove_ended;
 mod replace_hot_key;
@@ -67,6 +68,7 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::SetRecord(owner) => owner::set_record(common, config, &owner).await,
         Command::ReplaceHotKey(args) => replace_hot_key::run(common, config, &args).await,
         Command::Stake { amount, owner } => owner::stake(common, config, amount, &owner).await,
+        Command::Pledge { state, owner } => pledge::run(common, config, state == OnOff::On, &owner).await,
         Command::Drain { state } => {
             daemon::run_request(common, config, &Request::Drain(state == OnOff::On)).await
         }

@@ -113,7 +113,7 @@ pub async fn stake(common: &Common, config: &Config, amount: Dollars, args: &Own
 }
 
 /// Ends a command of an owner who signs elsewhere.
-fn hand_over(common: &Common, owner: &Owner) -> Result<()> {
+pub(super) fn hand_over(common: &Common, owner: &Owner) -> Result<()> {
     print_unsigned(common, &owner.write_unsigned()?.context("there is nothing to sign")?)
 }
 

@@ -7,6 +7,7 @@
 #[cfg(test)]
 mod tests;
 
+use alloy::eips::BlockId;
 use alloy::primitives::{Address, U256, keccak256};
 use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
@@ -28,7 +29,7 @@ use super::owner::print_unsigned;
 use crate::cli::{Common, ReplaceHotKeyArgs};
 use crate::hot_key::{self, KeyFile};
 
-/// The slot of `FunctionJudge._retiredFrom`, which has no getter: see docs/reference/contracts.md.
+/// The slot of `FunctionJudge._retiredFrom` in markets of 0.3.0, which has no getter.
 const RETIRED_FROM_SLOT: u64 = 3;
 /// The gas for which the old key keeps ether: several times that of a transfer, since fees may rise meanwhile.
 const TRANSFER_GAS: u64 = 100_000;
@@ -179,6 +180,7 @@ async fn change_contracts(
         }
     }
     if let Some(judge) = book.function_judge
+        && !retires_by_itself(client, provider, old).await?
         && !is_retired(reader, judge, provider, old).await?
     {
         let call = IFunctionJudge::retireCall { provider: provider.into(), key: old };
@@ -187,6 +189,13 @@ async fn change_contracts(
         }
     }
     Ok(sender.finish()?)
+}
+
+/// Whether the registry notes when a key is replaced, so that the judge needs no transaction.
+async fn retires_by_itself(client: &Client, provider: ProviderId, key: Address) -> Result<bool> {
+    let chain = client.chain();
+    let call = IProviderRegistry::keyReplacedAtCall { provider: provider.into(), key };
+    Ok(chain.view_if_present(chain.book.provider_registry, call, BlockId::latest()).await?.is_some())
 }
 
 /// A key must be retired only once, since each call lets its signatures count for another day.

@@ -4,7 +4,7 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolCall as _;
-use iono_bindings::{IFunctionJudge, ILeaseBook, IProviderAccount, IProviderRegistry, ProviderRecord};
+use iono_bindings::{ILeaseBook, IProviderAccount, IProviderRegistry, ProviderRecord};
 use iono_identity::keystore;
 use iono_primitives::LeaseState;
 use iono_provider_testkit::write_keystore;
@@ -28,8 +28,10 @@ async fn owner_options(market: &Market) -> [String; 2] {
     [format!("--owner-key={dir}/owner.json"), format!("--owner-passphrase-file={dir}/passphrase")]
 }
 
-async fn retirements(market: &Market) -> usize {
-    market.count::<IFunctionJudge::KeyRetired>(market.devnet.book.function_judge.unwrap(), market.me).await
+async fn is_retiring(market: &Market, key: Address) -> bool {
+    let registry =
+        IProviderRegistry::new(market.devnet.book.provider_registry, market.devnet.anvil.provider());
+    !registry.keyReplacedAt(market.me.into(), key).call().await.unwrap().is_zero()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -41,14 +43,14 @@ async fn a_replacement_that_is_killed_after_each_step_leaves_the_lease_untouched
     let [key, passphrase] = owner_options(&market).await;
     let replace = ["replace-hot-key", &market.hot.address().to_string(), &key, &passphrase];
 
-    for step in ["keystore", "gas", "record", "retirement", "the old key's ether"] {
+    for step in ["keystore", "gas", "record", "the old key's ether"] {
         assert!(market.command_dies("setup.after_step", &replace).await, "{step}");
     }
     let new = stored_key(&market);
     market.succeeds(&replace).await;
     assert_ne!(new, market.hot.address());
     assert_eq!(record(&market).await.hotKey, new);
-    assert_eq!(retirements(&market).await, 1);
+    assert!(is_retiring(&market, market.hot.address()).await);
     let chain = market.devnet.anvil.provider();
     let left_wei = chain.get_balance(market.hot.address()).await.unwrap();
     assert!(left_wei * U256::from(1_000) < chain.get_balance(new).await.unwrap(), "{left_wei}");
@@ -88,7 +90,7 @@ async fn the_old_key_serves_until_a_contract_has_sent_the_replacement() {
     let mut daemon = market.start().await;
     assert_eq!(market.succeeds(&["status"]).await["hot_key"], serde_json::json!(market.hot.address()));
 
-    assert_eq!(safe.execute(&file).await.unwrap(), "send_ether, set_record, retire");
+    assert_eq!(safe.execute(&file).await.unwrap(), "send_ether, set_record");
     assert!(daemon.wait(TEST_TIMEOUT).await.unwrap().success());
     assert_eq!(market.succeeds(&replace).await["hot_key"], serde_json::json!(stored_key(&market)));
     assert!(!file.exists());
@@ -130,6 +132,7 @@ async fn a_lease_goes_on_after_a_replacement_by_hand_and_after_a_lost_key() {
     market.until_state(ordered.lease, LeaseState::Paused).await;
     market.serve(&ordered).await;
     assert_eq!(market.read_file(&ordered).await, "precious");
-    assert_eq!(retirements(&market).await, 2);
+    assert!(is_retiring(&market, market.hot.address()).await);
+    assert!(is_retiring(&market, second.address()).await);
     market.close_and_wait(ordered.lease).await;
 }

@@ -154,7 +154,7 @@ impl Chain {
     }
 
     /// One call; `None` if it reverts, as a function does that a contract of an earlier release lacks.
-    pub(crate) async fn view_if_present<C: SolCall>(
+    pub async fn view_if_present<C: SolCall>(
         &self,
         contract: Address,
         call: C,

@@ -10,6 +10,7 @@ use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
 use iono_primitives::LeaseState;
 
 use super::Rollout;
+use crate::backing::Pledge;
 use crate::leases::OpenLease;
 use crate::manifest;
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
@@ -48,8 +49,13 @@ async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Vec<Option<Rented>
         let has_node_there = nodes.iter().flatten().any(|rented| rented.provider == provider);
         if has_node_there
             || options.replace.contains(&provider)
-            || !is_serving(function.client(), &lease.words).await
+            || !can_serve(function.client(), &lease.words, plan.terms.minStake.to()).await
         {
+            continue;
+        }
+        // Otherwise a provider would pledge only until it is drawn.
+        let needs_pledge = !plan.terms.minStake.is_zero() && !options.providers.contains(&provider);
+        if needs_pledge && function.pledge_of(provider).await? == Pledge::Withdrawn {
             continue;
         }
         let Some(secrets) = function.node_leases().secrets(lease.id, &plan.definition).await else {
@@ -140,12 +146,15 @@ async fn extend(client: &Client, lease: &OpenLease, duration: u32) -> Result<()>
     Ok(())
 }
 
-/// Whether a lease is active and its provider answers.
-async fn is_serving(client: &Client, lease: &LeaseWords) -> bool {
+/// Whether a lease is active, and its provider has the stake and answers.
+async fn can_serve(client: &Client, lease: &LeaseWords, min_stake_spon: u32) -> bool {
     if lease.lease_state() != Some(LeaseState::Active) {
         return false;
     }
     let Ok(provider) = Provider::load(client.chain(), lease.provider).await else { return false };
+    if provider.profile.stake < min_stake_spon {
+        return false;
+    }
     let Some(api) = api_of(&provider) else { return false };
     for _ in 0..PROBES {
         if let Ok(Ok(_)) = tokio::time::timeout(ANSWER_TIMEOUT, api.provider()).await {

@@ -48,7 +48,8 @@ impl Rollout<'_> {
             && latest.definition == keccak256(&definition)
             && latest.nodes.iter().map(|node| node.lease).eq(leases.iter().copied())
             && are_terms_close_enough(&latest.terms, &self.plan.terms);
-        if is_unchanged {
+        // A replaced key may be a stolen one, and only a new version ends its power to sign.
+        if is_unchanged && function.providers_with_replaced_key(&latest).await?.is_empty() {
             return Ok(function.info.latest);
         }
 

@@ -53,7 +53,7 @@ pub(crate) struct Plan {
     pub(crate) callers: Option<Vec<Address>>,
     /// The most that one node's lease may cost, in whole tokens.
     pub(crate) max_hourly_rent: String,
-    /// The seconds from the publication of a later version to its start.
+    /// The seconds from the last join of a later version to its start.
     pub(crate) delay: u32,
 }
 

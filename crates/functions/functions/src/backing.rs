@@ -1,0 +1,83 @@
+//! What stands behind a version's nodes: their leases, their stakes, and their providers' pledges (SS-6, SS-12).
+
+use alloy::eips::BlockId;
+use alloy::primitives::{B256, U256};
+use futures::future::try_join_all;
+use iono_bindings::{FunctionVersion, IFunctionBook, IFunctionJudge};
+use iono_client::chain::CallContext as _;
+use iono_client::{Error, ErrorKind, Result};
+use iono_rounds::quorum;
+
+use crate::function::{Function, Version};
+
+/// Whether a provider's stake answers for false reveals.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pledge {
+    NeverMade,
+    Stands,
+    Withdrawn,
+}
+
+impl Function {
+    /// The providers of a version's nodes that lose stake for a false reveal, and have not begun to end that.
+    pub async fn pledged_providers(&self, version: B256) -> Result<Vec<u32>> {
+        let record = self.record(version).await?;
+        let with_replaced_key = self.providers_with_replaced_key(&record).await?;
+        let mut pledged = Vec::new();
+        for provider in record.nodes.iter().map(|node| node.provider) {
+            if provider != 0
+                && !with_replaced_key.contains(&provider)
+                && self.pledge_of(provider).await? == Pledge::Stands
+            {
+                pledged.push(provider);
+            }
+        }
+        Ok(pledged)
+    }
+
+    /// Reads a provider's pledge. The judge of an earlier release slashes without one.
+    pub(crate) async fn pledge_of(&self, provider: u32) -> Result<Pledge> {
+        let chain = self.client().chain();
+        let Some(judge) = chain.book.function_judge else { return Ok(Pledge::NeverMade) };
+        let call = IFunctionJudge::pledgedUntilCall { provider: U256::from(provider) };
+        let until = chain.view_if_present(judge, call, BlockId::latest()).await?;
+        Ok(match until {
+            None | Some(U256::MAX) => Pledge::Stands,
+            Some(U256::ZERO) => Pledge::NeverMade,
+            Some(_) => Pledge::Withdrawn,
+        })
+    }
+
+    /// The providers that have another hot key than the one with which they have joined this version.
+    pub(crate) async fn providers_with_replaced_key(&self, version: &FunctionVersion) -> Result<Vec<u32>> {
+        let registry = self.client().chain().registry();
+        let mut providers = Vec::new();
+        for node in version.nodes.iter().filter(|node| node.provider != 0) {
+            let hot_key = registry.hotKeyOf(U256::from(node.provider)).call().await;
+            if hot_key.or_call("cannot read a provider's hot key")? != node.key {
+                providers.push(node.provider);
+            }
+        }
+        Ok(providers)
+    }
+
+    /// Whether a node still has its lease and stake. The book of an earlier release counts every node.
+    pub(crate) async fn is_backed(&self, version: B256, node: usize) -> Result<bool> {
+        let call = IFunctionBook::isBackedCall { version, node: U256::from(node) };
+        let book = *self.functions.book.address();
+        Ok(self.client().chain().view_if_present(book, call, BlockId::latest()).await?.unwrap_or(true))
+    }
+
+    /// Fails unless enough of the version's nodes are backed for a new call.
+    pub(crate) async fn require_backing(&self, version: &Version) -> Result<()> {
+        let nodes = version.record.nodes.len();
+        let reads: Vec<_> = (0..nodes).map(|node| self.is_backed(version.id, node)).collect();
+        let backed = try_join_all(reads).await?.into_iter().filter(|is_backed| *is_backed).count();
+        let needed = quorum(nodes);
+        if backed >= needed {
+            return Ok(());
+        }
+        let why = format!("{backed} of {nodes} nodes have their lease and stake, and {needed} are needed");
+        Err(Error::new(ErrorKind::Provider, why).hint("the owner replaces lost nodes with `iono fn repair`"))
+    }
+}
