@@ -2,9 +2,11 @@
 pragma solidity ^0.8.37;
 
 import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
+import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 
 import {FizzRegistry} from "../src/fizz/FizzRegistry.sol";
 import {SubnetGovernor} from "../src/fizz/SubnetGovernor.sol";
+import {NetworkGovernor} from "../src/governance/NetworkGovernor.sol";
 import {IEscrow} from "../src/interfaces/IEscrow.sol";
 import {ILeaseBook} from "../src/interfaces/ILeaseBook.sol";
 import {IMatchTaskManager} from "../src/interfaces/IMatchTaskManager.sol";
@@ -49,7 +51,12 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
         vm.startBroadcast();
         _setUpDeployer();
         bool wasBegun = _addr("AccessManager").code.length != 0;
-        if (_addr("Escrow").code.length == 0) checkDelays();
+        // A market of the first release has no Guardian either, but gets no further contracts.
+        if (!_exists("Guardian") && _canSeize()) {
+            _requireSameRelease();
+            _keepDeployedDelays();
+            checkDelays();
+        }
         _deployAll();
         _deployUsage();
         _setUpDevnet();
@@ -67,6 +74,38 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
         vm.stopBroadcast();
         _printRoles();
         _writeAddressBook(wasBegun);
+    }
+
+    /// @dev Guardian and others call functions that the contracts of earlier releases lack, and would fail only when
+    ///      they are needed. The call also succeeds if PaymentTokens is still to be deployed.
+    function _requireSameRelease() private view {
+        (bool isSame,) = _addr("PaymentTokens").staticcall(abi.encodeCall(PaymentTokens.readFeed, (0)));
+        require(isSame, "an earlier release has begun this launch: finish it with that one, or deploy with another key");
+    }
+
+    /// @dev The plan may have changed since an interrupted run, whose contracts keep their delays.
+    function _keepDeployedDelays() private {
+        if (_exists("EraClock")) keep("ERA_LENGTH", EraClock(_addr("EraClock")).LENGTH());
+        if (_exists("StakingManager")) keep("UNBONDING", IStakingManager(_addr("StakingManager")).unbondingTime());
+        if (_exists("LeaseBook")) keep("HOLDBACK", ILeaseBook(_addr("LeaseBook")).holdback());
+        if (_exists("Arbiter")) keep("JUDGE_DELAY", Arbiter(_addr("Arbiter")).delay());
+        if (_exists("OperatorRegistry")) {
+            keep("RESPONSE_ERAS", IOperatorRegistry(_addr("OperatorRegistry")).wiring().responseEras);
+        }
+        if (_exists("MatchTaskManager")) {
+            keep("CHALLENGE_WINDOW", IMatchTaskManager(_addr("MatchTaskManager")).wiring().challengeWindow);
+        }
+        if (_exists("Timelock")) keep("TIMELOCK_DELAY", TimelockController(payable(_addr("Timelock"))).getMinDelay());
+        if (_exists("NetworkGovernor")) {
+            NetworkGovernor governor = NetworkGovernor(payable(_addr("NetworkGovernor")));
+            keep("VOTING_DELAY", governor.votingDelay());
+            keep("VOTING_PERIOD", governor.votingPeriod());
+            keep("OBJECTION_PERIOD", governor.objectionPeriod());
+        }
+    }
+
+    function _exists(string memory name) private view returns (bool) {
+        return _addr(name).code.length != 0;
     }
 
     /// @dev Contracts whose constructors call others are deployed after them. The rest only need addresses.
@@ -98,7 +137,8 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
         _deployQuorum(authority);
     }
 
-    /// @dev A StakingManager of an earlier release lacks what challenges and rewards need.
+    /// @dev A StakingManager of an earlier release lacks what challenges and rewards need. One that is still to be
+    ///      deployed has it.
     function _canSeize() private view returns (bool ok) {
         (ok,) = _addr("StakingManager").staticcall(abi.encodeCall(IStakingManager.seizedOf, (0)));
     }
@@ -138,7 +178,7 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
                 _addr("Spon"),
                 _addr("StakingManager"),
                 _addr("ProviderRegistry"),
-                foundation(_deployer),
+                _addr("Escrow"),
                 foundationThreshold(),
                 foundationTerm()
             )
@@ -163,7 +203,7 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
         );
         if (isDrand()) _deployOnce("Randomness", type(DrandRandomness).name, abi.encode(drand()));
         else _deployOnce("Randomness", type(BlockHashRandomness).name, "");
-        _deployOnce("LeaseBook", type(LeaseBook).name, abi.encode(_leaseWiring(), faultDelay(), slotLength()));
+        _deployOnce("LeaseBook", type(LeaseBook).name, _leaseArguments());
         _deployOnce("OrderBook", type(OrderBook).name, abi.encode(_orderWiring()));
     }
 
@@ -263,6 +303,10 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
             abi.encode(eigenLayer(), _addr("PaymentTokens"), eigenStrategies())
         );
         return _addr("RestakingSource");
+    }
+
+    function _leaseArguments() private view returns (bytes memory) {
+        return abi.encode(_leaseWiring(), faultDelay(), slotLength(), blockMilliseconds(), sequencerFeed());
     }
 
     function _leaseWiring() private view returns (ILeaseBook.Wiring memory) {

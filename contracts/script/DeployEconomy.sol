@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
 import {AppMining} from "../src/committees/AppMining.sol";
 import {Committees} from "../src/committees/Committees.sol";
 import {Complaints} from "../src/committees/Complaints.sol";
@@ -41,7 +43,11 @@ abstract contract DeployEconomy is DeployLaunch {
         first[2] = Committees.Founding("insurance", _addr("InsuranceFund"), paymentDelay());
         first[3] = Committees.Founding("complaints", _addr("Complaints"), verdictDelay());
         first[4] = Committees.Founding("app-mining", _addr("AppMining"), paymentDelay());
-        _deployOnce("Committees", type(Committees).name, abi.encode(authority, spon, _addr("Guardian"), first));
+        _deployOnce(
+            "Committees",
+            type(Committees).name,
+            abi.encode(authority, spon, _addr("Guardian"), first, _addr("AppMining"))
+        );
         bytes memory cases = abi.encode(authority, spon, _addr("Committees"), _addr("InsuranceFund"), caseDeposit());
         bytes memory market = abi.encode(_addr("FunctionBook"), _addr("ProviderRegistry"));
         bytes memory stakes = abi.encode(_addr("Arbiter"), _addr("StakingManager"));
@@ -102,9 +108,16 @@ abstract contract DeployEconomy is DeployLaunch {
             general[i] = _addr(names[i]);
         }
         bytes memory args = abi.encode(
-            _addr("AccessManager"), _addr("Spon"), voting().quorumBp, _addr("Timelock"), paymentDelay(), general
+            _addr("AccessManager"), _addr("Spon"), voting().quorumBp, _addr("Timelock"), _councilDelay(), general
         );
         _deployOnce("Council", type(Council).name, args);
+    }
+
+    /// @dev Half as long again as the longest vote, so that a vote which begins late can still cancel a motion.
+    function _councilDelay() private view returns (uint256) {
+        uint256 longestVote =
+            uint256(voting().votingDelay) + voting().votingPeriod + voting().objectionPeriod + timelockDelay();
+        return Math.max(paymentDelay(), longestVote * 3 / 2);
     }
 
     /// @dev By default the market's own test dollar.

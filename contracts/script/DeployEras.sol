@@ -103,7 +103,7 @@ abstract contract DeployEras is DeployRoles {
             stakeRewards: _addr("StakeRewards"),
             licenseRewards: _addr("LicenseRewards"),
             penalties: _addr("Penalties"),
-            foundation: foundation(_deployer)
+            escrow: _addr("Escrow")
         });
     }
 }

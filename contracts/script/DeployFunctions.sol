@@ -4,6 +4,7 @@ pragma solidity ^0.8.37;
 import {CallFees} from "../src/exchange/CallFees.sol";
 import {FunctionBook} from "../src/functions/FunctionBook.sol";
 import {FunctionJudge} from "../src/functions/FunctionJudge.sol";
+import {IProviderRegistry} from "../src/interfaces/IProviderRegistry.sol";
 import {Arbiter} from "../src/market/Arbiter.sol";
 import {DeployRoles} from "./DeployRoles.sol";
 
@@ -20,6 +21,9 @@ abstract contract DeployFunctions is DeployRoles {
         bytes memory market = abi.encode(_addr("Escrow"), _addr("LeaseBook"), registry, _addr("CallFees"));
         _deployOnce("FunctionBook", type(FunctionBook).name, market);
         if (judge.code.length != 0) return;
+        // An earlier release may have begun this market, with a registry that forgets replaced keys.
+        (bool knowsKeys,) = registry.staticcall(abi.encodeCall(IProviderRegistry.keyReplacedAt, (0, address(0))));
+        if (!knowsKeys) return;
         if (_governs()) Arbiter(arbiter).appoint(judge);
         bytes memory wiring = abi.encode(
             authority, _addr("FunctionBook"), arbiter, _addr("StakingManager"), registry, _addr("Penalties")

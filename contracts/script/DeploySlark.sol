@@ -33,7 +33,7 @@ abstract contract DeploySlark is Deployer, Parameters {
         _deployOnce(
             "SlarkLicense",
             type(SlarkLicense).name,
-            abi.encode(authority, foundation(_deployer), slarkLock(), _addr("SlarkRegistry"))
+            abi.encode(authority, _addr("Escrow"), slarkLock(), _addr("SlarkRegistry"))
         );
         _deployOnce(
             "SlarkRegistry",

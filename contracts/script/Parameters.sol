@@ -14,7 +14,19 @@ import {EigenLayerSource} from "../src/operator/EigenLayerSource.sol";
 /// @title  Parameters: settings of a deployment from the environment, with their defaults
 /// @notice Times in seconds, fees in basis points, sums in cents of a dollar, prices in 1e-8 dollars.
 abstract contract Parameters is CommonBase {
+    struct Kept {
+        bool isSet;
+        uint256 value;
+    }
+
     uint256 private constant ANVIL = 31_337;
+
+    mapping(string name => Kept) private _kept;
+
+    /// @notice Lets the value that a deployed contract has count instead of the environment's.
+    function keep(string memory name, uint256 value) internal {
+        _kept[name] = Kept(true, value);
+    }
 
     /// @notice Whether to deploy a test dollar with a faucet, and SPON for the deployer.
     function isDevnet() internal view returns (bool) {
@@ -35,7 +47,10 @@ abstract contract Parameters is CommonBase {
             "or an operator can withdraw its stake before a wrong match is challenged"
         );
         if (isDevnet()) return;
-        require(judgeDelay() > unbonding(), "JUDGE_DELAY must exceed UNBONDING, so that stakers can leave before");
+        require(
+            judgeDelay() >= unbonding() + 3 days,
+            "JUDGE_DELAY must exceed UNBONDING by three days, so that stakers can leave before"
+        );
         require(
             holdback() > 2 * slotLength(),
             "HOLDBACK must exceed a twelfth of ERA_LENGTH, or leases are paid before downtime is reported"
@@ -70,6 +85,16 @@ abstract contract Parameters is CommonBase {
         return uint40(_number("CONFIRM_WINDOW", 60));
     }
 
+    /// @notice The usual time of a block, by which LeaseBook tells an outage. A devnet's time can leap, so it has none.
+    function blockMilliseconds() internal view returns (uint256) {
+        return _number("BLOCK_MILLISECONDS", isDevnet() ? 0 : 12_000);
+    }
+
+    /// @notice Chainlink's uptime feed of a rollup's sequencer; zero for none.
+    function sequencerFeed() internal view returns (address) {
+        return _account("SEQUENCER_FEED", address(0));
+    }
+
     /// @notice Time after a lease's start in which the provider cannot close it as the tenant's fault.
     function faultDelay() internal view returns (uint40) {
         return uint40(_number("FAULT_DELAY", isDevnet() ? 0 : 5 minutes));
@@ -80,7 +105,7 @@ abstract contract Parameters is CommonBase {
         return _number("JUDGE_DELAY", isDevnet() ? 0 : Math.max(14 days, 2 * unbonding()));
     }
 
-    /// @notice Part of a provider's stake, in basis points, that judges can take in one unbonding time.
+    /// @notice Part of a provider's stake, in basis points, that judges can take in an unbonding time and three days.
     function slashLimit() internal view returns (uint256) {
         return _number("SLASH_LIMIT", 2000);
     }
@@ -346,7 +371,7 @@ abstract contract Parameters is CommonBase {
     }
 
     function _number(string memory name, uint256 standard) private view returns (uint256 value) {
-        value = vm.envOr(name, standard);
+        value = _kept[name].isSet ? _kept[name].value : vm.envOr(name, standard);
         _show(name, vm.toString(value));
     }
 

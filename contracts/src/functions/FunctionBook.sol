@@ -10,18 +10,15 @@ import {BUDGET_NOTICE, CallKind, FunctionCall, IFunctionBook, NodeSignatures} fr
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {BP} from "../lib/Bill.sol";
-import {Lease0, Lease1} from "../lib/LeaseWord.sol";
-import {ProfileWord} from "../lib/ProfileWord.sol";
-import {LeaseState, Profile} from "../lib/Types.sol";
 import {Budgets} from "./Budgets.sol";
 import {Calls} from "./Calls.sol";
 import {FunctionSignatures} from "./FunctionSignatures.sol";
+import {Nodes} from "./Nodes.sol";
 import {Versions} from "./Versions.sol";
 
 /// @title  FunctionBook: nodes join a version, and are paid for calls that need no transaction (SS-6)
-/// @notice See IFunctionBook. Only `join` reads the market, so nothing there can stop a payment or an exit.
+/// @notice See IFunctionBook. Only Nodes reads the market, and no exit depends on it.
 contract FunctionBook is Calls {
-    using ProfileWord for Profile;
     using SafeCast for uint256;
 
     bytes32 private constant TOTAL_TYPE =
@@ -31,18 +28,14 @@ contract FunctionBook is Calls {
     /// @dev A settlement reserves this many times its amount for each node.
     uint256 private constant RESERVE_FACTOR = 8;
 
-    ILeaseBook private immutable LEASES;
-    IProviderRegistry private immutable REGISTRY;
-
     /// @dev By the hash that a quorum signs for a total of 0.
     mapping(bytes32 => uint128) private _settled;
 
     constructor(IEscrow escrow, ILeaseBook leases, IProviderRegistry registry, ICallFees fees)
         Versions(escrow)
         Budgets(fees)
-    {
-        (LEASES, REGISTRY) = (leases, registry);
-    }
+        Nodes(leases, registry)
+    {}
 
     /// @inheritdoc IFunctionBook
     function join(bytes32 version, uint256 node) external {
@@ -60,7 +53,8 @@ contract FunctionBook is Calls {
         unchecked {
             --v.missing;
         }
-        if (v.missing == 0 && v.startsAt < _now()) v.startsAt = _now();
+        // The delay runs only once callers can see all nodes.
+        if (v.missing == 0) v.startsAt = _now() + (v.number == 1 ? 0 : _functions[v.id].delay);
         emit Joined(v.id, version, provider, node);
     }
 
@@ -88,9 +82,9 @@ contract FunctionBook is Calls {
             // No signature limits this budget, so nodes that were replaced lose their access to it.
             _requireCurrentAt(call.version, call.time);
             uint256 end = _endOf(call.version);
-            if (end != 0 && block.timestamp > end + 2 * BUDGET_NOTICE) {
-                revert FunctionBook_TooLate(end + 2 * BUDGET_NOTICE);
-            }
+            if (end != 0 && block.timestamp > end + BUDGET_NOTICE) revert FunctionBook_TooLate(end + BUDGET_NOTICE);
+            // So do nodes whose leases have ended. Collecting what they have earned needs no stake.
+            _requireBacking(v, BUDGET_NOTICE, 0);
         }
 
         bytes32 account = _totalHash(call, node, 0);
@@ -132,21 +126,5 @@ contract FunctionBook is Calls {
 
     function _totalHash(FunctionCall memory call, uint8 node, uint128 total) private view returns (bytes32) {
         return keccak256(abi.encode(TOTAL_TYPE, call.version, _budgetIdOf(call), call.epoch, node, total));
-    }
-
-    /// @dev The caller's provider. Two nodes of one provider have the same owner too.
-    function _eligibleProvider(VersionRecord storage v, uint256 lease) private view returns (uint256 provider) {
-        Profile profile = REGISTRY.profileOf(msg.sender);
-        provider = profile.id();
-        (Lease0 word0, Lease1 word1) = LEASES.leaseWords(lease);
-        if (
-            !word1.isIn(LeaseState.Active) || word0.provider() != provider || word0.fizz() != 0
-                || profile.stake() < v.terms.minStake || profile.trustTier() > v.terms.trustTier
-        ) revert FunctionBook_NotEligible(provider);
-        address owner = REGISTRY.ownerOf(provider);
-        for (uint256 i; i < v.size; ++i) {
-            uint256 other = v.nodes[i].provider;
-            if (other != 0 && REGISTRY.ownerOf(other) == owner) revert FunctionBook_NotEligible(provider);
-        }
     }
 }

@@ -6,8 +6,13 @@ uint256 constant MAX_FUNCTION_NODES = 16;
 // Most bytes of an input or an output on the chain.
 uint256 constant MAX_CALL_BYTES = 8192;
 uint256 constant MAX_CALLBACK_GAS = 5_000_000;
-// How long nodes can be paid after a payer's notice. Every call ends sooner.
-uint256 constant BUDGET_NOTICE = 1 hours;
+// Most seconds from a call's time to its deadline.
+uint256 constant MAX_CALL_TIMEOUT = 1 hours - 1;
+// How long nodes can be paid after a payer's notice, and after their version's end. It outlasts the longest call, a
+// day without blocks, and a day in which the nodes are away.
+uint256 constant BUDGET_NOTICE = 3 days;
+// How long `fulfil` relies on one look at the leases and stakes of a version's nodes.
+uint40 constant BACKING_PERIOD = 1 days;
 
 enum CallKind {
     Request, // a transaction of a contract or an account
@@ -43,7 +48,7 @@ struct FunctionInfo {
     address owner; // zero if there is no such function
     bytes32 name;
     uint16 token;
-    uint32 delay; // seconds from the publication of a later version to its start
+    uint32 delay; // seconds from the last join of a later version to its start
     uint64 createdAt; // unix seconds
     uint64 createdIn; // block
     uint128 earned; // fees that the owner can claim
@@ -85,10 +90,10 @@ struct BudgetKey {
 struct CallBudget {
     uint128 balance;
     uint128 reserved; // for open requests; in other budgets, for the settlements of one version
-    uint128 priceLimit; // calls of a version with a higher `maxPrice` are refused
+    uint128 priceLimit; // calls of a version with a higher `maxPrice` are refused; see also `workLimitOf`
     uint64 closesAt; // unix seconds at which its notice ends; 0 without one
     uint32 epoch; // counts withdrawals
-    bytes32 reservedFor; // that version, until an hour after its end; zero if any version can settle from the reserve
+    bytes32 reservedFor; // that version, until BUDGET_NOTICE after its end; zero if any can settle from the reserve
 }
 
 /// @notice A call. Its id is `keccak256(abi.encode(call))`, so a re-org cannot give it another input.
@@ -148,8 +153,8 @@ interface IFunctionBook {
     error FunctionBook_BadTerms();
     /// The version does not wait for this node.
     error FunctionBook_CannotJoin(bytes32 version, uint256 node);
-    /// The lease is not an active one of the caller's own machines, stake or tier are too low, or another node has
-    /// the same owner.
+    /// The lease is not an active one of the caller's own machines, its tenant is not the function's owner, stake or
+    /// tier are too low, or another node has the same owner.
     error FunctionBook_NotEligible(uint256 provider);
     /// The function has no version that takes calls, or another one than the call names.
     error FunctionBook_WrongVersion(bytes32 current);
@@ -165,6 +170,8 @@ interface IFunctionBook {
     /// It has ended, was never requested, or is not for this function of the contract.
     error FunctionBook_NotOpen(bytes32 call);
     error FunctionBook_NoQuorum();
+    /// A third or more of the version's nodes lack their lease or stake.
+    error FunctionBook_NotBacked();
     error FunctionBook_BadReport();
     error FunctionBook_BadSignature();
     /// The transaction leaves less gas than the callback is promised.
@@ -176,7 +183,7 @@ interface IFunctionBook {
     function publish(bytes32 id, FunctionTerms calldata terms, uint64[] calldata leases, bytes calldata definition)
         external
         returns (bytes32 version);
-    /// @notice Hot key of the lease's provider only. The version starts when all have joined and its delay is over.
+    /// @notice Hot key of the lease's provider only. The version's delay begins when all have joined.
     function join(bytes32 version, uint256 node) external;
     /// @notice Owner only: takes no more calls, until another version starts. Open calls go on.
     function close(bytes32 id) external;
@@ -184,7 +191,11 @@ interface IFunctionBook {
     function allow(bytes32 id, address caller, bool allowed) external;
 
     /// @notice Moves the caller's tokens into anybody's budget. `priceLimit` counts only if the caller is the payer.
+    ///         The limit for work then becomes that multiple of the current version's price of work which `priceLimit`
+    ///         is of its `maxPrice`. The function's owner, who sets the prices, gets no limit for work.
     function deposit(BudgetKey calldata key, uint96 amount, uint96 priceLimit) external;
+    /// @notice Payer only: `deposit` with a limit for work that depends on no version.
+    function depositWithLimits(BudgetKey calldata key, uint96 amount, uint96 priceLimit, uint128 workLimit) external;
     /// @notice `deposit` from the caller's escrow wallet, after `Escrow.allowBook`.
     function depositFrom(uint256 wallet, BudgetKey calldata key, uint96 amount, uint96 priceLimit) external;
     /// @notice Payer only: the budget takes no more calls. A second notice changes nothing.
@@ -237,8 +248,16 @@ interface IFunctionBook {
     /// @return names in the order of creation
     function namesOf(address owner) external view returns (bytes32[] memory names);
     function versionOf(bytes32 version) external view returns (FunctionVersion memory);
+    /// @notice Whether a node has joined, still has its lease, and has `minStake` behind its key. `verify` asks that
+    ///         of more than two thirds of the nodes, and so does `fulfil` once in a `BACKING_PERIOD`.
+    function isBacked(bytes32 version, uint256 node) external view returns (bool);
     function isAllowed(bytes32 id, address caller) external view returns (bool);
     function budgetOf(BudgetKey calldata key) external view returns (CallBudget memory);
+    /// @notice A signed call needs no gas, so its budget has a limit for work alone. A version's price of work is
+    ///         `maxBill` and `validationShare` for every node, with the owner's fee. While that of the current version
+    ///         is above the limit, `budgetOf` shows a `priceLimit` of 0, so that callers sign nothing.
+    /// @return the most that a caller may let one signed call take from the budget, fees included
+    function workLimitOf(BudgetKey calldata key) external view returns (uint128);
     /// @return whether `fulfil` or `expire` can still end it, apart from its deadline
     function isOpen(FunctionCall calldata call) external view returns (bool);
     /// @return what `settle` has paid the node from the call's budget

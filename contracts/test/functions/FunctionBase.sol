@@ -11,6 +11,7 @@ import {
     FunctionTerms,
     IFunctionBook
 } from "../../src/interfaces/IFunctionBook.sol";
+import {MAX_DURATION, Terms} from "../../src/lib/Types.sol";
 import {Built} from "../Built.sol";
 import {MarketBase} from "../market/MarketBase.sol";
 import {FunctionSigner} from "./FunctionSigner.sol";
@@ -40,8 +41,6 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
 
     function setUp() public virtual override {
         super.setUp();
-        vm.prank(tenant);
-        escrow.deposit(wallet, DOLLAR, 100_000e6);
         fees = ICallFees(Built.make("CallFees", abi.encode(manager)));
         book = IFunctionBook(Built.make("FunctionBook", abi.encode(escrow, leases, registry, fees)));
         (terms.maxBill, terms.validationShare, terms.validators, terms.ownerFee) = (1000, 100, 2, 1000);
@@ -58,7 +57,20 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
     // ---------------------------------------------------------------- versions
 
     function _leaseOf(uint256 provider) internal returns (uint64) {
-        uint256 lease = _create();
+        return _leaseFor(author, provider);
+    }
+
+    /// @dev An active lease of 180 days, from a new wallet of `renter`.
+    function _leaseFor(address renter, uint256 provider) internal returns (uint64) {
+        Terms memory order = _terms();
+        order.wallet = uint48(escrow.createWallet(renter));
+        order.duration = uint32(MAX_DURATION);
+        dollar.mint(renter, 200_000e6);
+        vm.startPrank(renter);
+        dollar.approve(address(escrow), 200_000e6);
+        escrow.deposit(order.wallet, DOLLAR, 200_000e6);
+        uint256 lease = orders.createOrder(order, _spec());
+        vm.stopPrank();
         _bid(provider, lease, RATE);
         _resolve(lease);
         vm.prank(_node(provider - 1));
@@ -122,7 +134,7 @@ abstract contract FunctionBase is MarketBase, FunctionSigner {
     function _empty(BudgetKey memory key) internal {
         vm.startPrank(key.payer);
         book.giveNotice(key);
-        skip(1 hours);
+        vm.warp(book.budgetOf(key).closesAt);
         book.withdraw(key, key.payer);
         vm.stopPrank();
     }

@@ -58,6 +58,10 @@ abstract contract MarketBase is Test {
     address internal tenant = makeAddr("tenant");
     address internal stranger = makeAddr("stranger");
 
+    /// `_mine` keeps this pace, so `skip` is an outage of the chain.
+    uint256 internal blockMilliseconds = 1000;
+    address internal sequencerFeed;
+
     AccessManager internal manager;
     SPON internal spon;
     DevDollar internal dollar;
@@ -142,7 +146,7 @@ abstract contract MarketBase is Test {
                 )
             )
         );
-        leases = LeaseBook(Built.make("LeaseBook", abi.encode(_leaseWiring(ordersAt), FAULT_DELAY, _eraLength() / 24)));
+        leases = LeaseBook(Built.make("LeaseBook", _leaseArguments(ordersAt)));
         orders = OrderBook(
             Built.make(
                 "OrderBook",
@@ -162,6 +166,10 @@ abstract contract MarketBase is Test {
             )
         );
         assertEq(address(orders), ordersAt);
+    }
+
+    function _leaseArguments(address ordersAt) private view returns (bytes memory) {
+        return abi.encode(_leaseWiring(ordersAt), FAULT_DELAY, _eraLength() / 24, blockMilliseconds, sequencerFeed);
     }
 
     function _leaseWiring(address ordersAt) private view returns (ILeaseBook.Wiring memory) {

@@ -23,7 +23,7 @@ use crate::interfaces::{
     IClassRewards, ICommittees, IComplaints, ICouncil, IDrandRandomness, IEraManager, IEscrow, IFaucet,
     IFizzRegistry, IFoundationDelegation, IFunctionBook, IFunctionFlags, IFunctionJudge, IGuardian,
     ILeaseAccess, ILeaseBook, ILicenseRewards, ILimitOrders, IMatchPolicy, IMatchTaskManager, IMeasurements,
-    IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IPool,
+    IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties, IPool, IPriceFeeds,
     IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules, ISlarkLicense, ISlarkRegistry,
     IStakeRewards, IStakingManager, ISubnetGovernor, ISwapReserve, ITrafficPool, IUsageBook,
 };
@@ -178,6 +178,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IRandomness::IRandomnessErrors => other::randomness,
         IRatings::IRatingsErrors => other::ratings,
         IPaymentTokens::IPaymentTokensErrors => |_| None,
+        IPriceFeeds::IPriceFeedsErrors => |error| Some(market::feeds(error)),
         ILeaseAccess::ILeaseAccessErrors => |_| None,
         IMatchPolicy::IMatchPolicyErrors => |_| None,
         IProviderAccount::IProviderAccountErrors => |_| None,

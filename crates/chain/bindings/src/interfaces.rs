@@ -164,6 +164,15 @@ alloy::sol! {
         FeeSplit split;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct FeedReading {
+        address aggregator;
+        uint32 maxAge;
+        uint80 answer;
+        uint80 checkpoint;
+        uint40 checkpointFrom;
+        uint80 price;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct Fizz {
         address owner;
         uint32 provider;
@@ -571,6 +580,11 @@ alloy::sol! {
         uint16 below;
     }
     #[sol(rpc)]
+    interface IAggregatorV3 {
+        function decimals() external view returns (uint8);
+        function latestRoundData() external view returns (uint80 roundId, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound);
+    }
+    #[sol(rpc)]
     interface IAmendments {
         error Amendments_BadCalls();
         error Amendments_NotTimelock(address caller);
@@ -621,6 +635,7 @@ alloy::sol! {
         function delay() external view returns (uint256);
         function dismiss(address judge) external;
         function execute(address target, bytes memory call) external returns (bytes memory result);
+        function frozenBy(address judge) external view returns (address);
         function giveBack(uint256 first, uint256 last) external;
         function isFrozen(address judge) external view returns (bool);
         function judgeFrom(address judge) external view returns (uint256);
@@ -790,7 +805,10 @@ alloy::sol! {
     #[sol(rpc)]
     interface IComplaints {
         error Complaints_NotSlashable();
+        event MarksErased(uint256 indexed provider);
         function complain(uint256 provider, bytes32 version, bytes memory definition, uint16 bp, string memory evidence) external returns (uint256 motion);
+        function eraseMarks(uint256 provider) external;
+        function markLife() external view returns (uint256);
         function marksOf(uint256 provider) external view returns (uint256);
     }
     #[sol(rpc)]
@@ -805,6 +823,7 @@ alloy::sol! {
         error Council_WrongPhase();
         error Council_WrongState(uint8 state);
         event CandidateVoted(uint256 indexed election, address indexed voter, address indexed candidate, uint256 tokens, bool isPreElection);
+        event CouncilDissolved();
         event CouncilMotionChanged(uint256 indexed motion, uint8 state, uint256 approvals);
         event ElectionFinished(uint256 indexed election, address[] members);
         event ElectionOpened(uint256 indexed election);
@@ -813,6 +832,7 @@ alloy::sol! {
         function approve(uint256 motion) external;
         function ballotOf(uint256 election, address voter) external view returns (uint96 locked, uint96 supported, uint96 voted);
         function cancel(uint256 motion) external;
+        function dissolve() external;
         function electionCount() external view returns (uint256);
         function electionOf(uint256 election) external view returns (Election memory);
         function execute(uint256 motion) external;
@@ -825,6 +845,7 @@ alloy::sol! {
         function nominate(address candidate) external;
         function openElection() external returns (uint256 election);
         function propose(string memory title, address[] memory targets, bytes[] memory calls) external returns (uint256 motion);
+        function seatMinimum(uint256 election) external view returns (uint256);
         function setNominator(address nominator, uint8 names) external;
         function tallyOf(uint256 election, address candidate) external view returns (uint96 support, uint96 votes);
         function vote(address candidate, uint96 tokens) external;
@@ -848,6 +869,7 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IEntryPause {
+        function entryPausedBy() external view returns (address);
         function setEntryPaused(bool paused) external;
     }
     #[sol(rpc)]
@@ -868,6 +890,7 @@ alloy::sol! {
         function applyProviders(ProviderEra[] memory records, bytes32[][] memory proofs) external;
         function carried(uint256 class) external view returns (uint128);
         function close(EraSummary memory summary, Quorum memory quorum) external;
+        function exemptsUnrated() external pure returns (bool);
         function latest() external view returns (EraSummary memory summary, uint128[3] memory funds, uint128[3] memory left, uint256 pending);
         function licenseProgress(uint256 license) external view returns (TierProgress memory);
         function providerProgress(uint256 provider) external view returns (TierProgress memory);
@@ -886,10 +909,12 @@ alloy::sol! {
             address foundation;
             uint256 homeToken;
         }
+        error Escrow_BadFoundation(address account);
         error Escrow_Insufficient(uint256 wallet, uint256 token, uint256 free, uint256 needed);
         error Escrow_LedgerOverflow(uint256 amount);
         error Escrow_NotAllowed(uint256 wallet, address book, uint256 allowed, uint256 needed);
         error Escrow_NotBook(address caller);
+        error Escrow_NotFoundation(address caller);
         error Escrow_NotOwner(uint256 wallet, address caller);
         error Escrow_NotProviderOwner(uint256 provider, address caller);
         error Escrow_NothingToCashOut(uint256 payee, uint256 token);
@@ -903,6 +928,7 @@ alloy::sol! {
         event Charged(uint256 indexed wallet, address indexed book, uint256 indexed payee, uint256 token, uint256 net, uint256 fee);
         event Deposited(uint256 indexed wallet, uint256 indexed token, address from, uint256 amount);
         event FeesCollected(uint256 indexed payee, uint256 indexed token, uint256 amount);
+        event FoundationSet(address indexed former, address indexed account);
         event PayoutSet(uint256 indexed provider, address payout);
         event WalletCreated(uint256 indexed wallet, address indexed owner);
         event WalletTransferred(uint256 indexed wallet, address indexed from, address indexed to);
@@ -920,6 +946,8 @@ alloy::sol! {
         function depositFrom(uint256 wallet, uint256 token, uint256 amount, address from) external returns (uint256 id);
         function depositTo(address owner, uint256 wallet, uint256 token, uint256 amount) external returns (uint256 id);
         function foundation() external view returns (uint256 payee);
+        function foundationIn(uint256 tenure) external view returns (address);
+        function foundationTenure() external view returns (uint256);
         function ledgerOf(uint256 payee, uint256 token) external view returns (uint256 net, uint256 fee);
         function ownerOf(uint256 wallet) external view returns (address);
         function payoutOf(uint256 provider) external view returns (address);
@@ -928,7 +956,9 @@ alloy::sol! {
         function release(uint256 wallet, uint256 token, uint256 amount) external;
         function releaseTo(uint256 wallet, uint256 token, uint256 amount, address caller) external;
         function reserve(uint256 wallet, uint256 token, uint256 amount, address caller) external returns (uint256 free);
+        function setFoundation(address account) external;
         function setPayout(uint256 provider, address payout) external;
+        function totalFeesOf(uint256 payee, uint256 token) external view returns (uint256 amount);
         function transferWallet(uint256 wallet, address to) external;
         function walletCount() external view returns (uint256);
         function wiring() external view returns (Wiring memory);
@@ -1000,6 +1030,7 @@ alloy::sol! {
     interface IFoundationDelegation {
         error FoundationDelegation_BadParameters();
         error FoundationDelegation_Committed(uint256 provider, uint256 utilisation, uint256 threshold, uint256 committedUntil);
+        error FoundationDelegation_HeldByFormer(uint256 provider, address account);
         error FoundationDelegation_NotFoundation(address caller);
         event FoundationDelegated(uint256 indexed provider, uint256 tokens, uint256 shares, uint256 committedUntil);
         event FoundationReclaimed(uint256 indexed provider, uint256 indexed request, uint256 shares, uint256 utilisation);
@@ -1026,6 +1057,7 @@ alloy::sol! {
         error FunctionBook_Insufficient(uint256 balance, uint256 needed);
         error FunctionBook_NoQuorum();
         error FunctionBook_NotAllowed(address caller);
+        error FunctionBook_NotBacked();
         error FunctionBook_NotEligible(uint256 provider);
         error FunctionBook_NotOpen(bytes32 call);
         error FunctionBook_NotOwner(address caller);
@@ -1055,11 +1087,13 @@ alloy::sol! {
         function create(bytes32 name, uint16 token, uint32 delay) external returns (bytes32 id);
         function deposit(BudgetKey memory key, uint96 amount, uint96 priceLimit) external;
         function depositFrom(uint256 wallet, BudgetKey memory key, uint96 amount, uint96 priceLimit) external;
+        function depositWithLimits(BudgetKey memory key, uint96 amount, uint96 priceLimit, uint128 workLimit) external;
         function expire(FunctionCall memory call) external;
         function fulfil(FunctionCall memory call, CallReport memory report, NodeSignatures memory quorum) external;
         function functionOf(bytes32 id) external view returns (FunctionInfo memory);
         function giveNotice(BudgetKey memory key) external;
         function isAllowed(bytes32 id, address caller) external view returns (bool);
+        function isBacked(bytes32 version, uint256 node) external view returns (bool);
         function isOpen(FunctionCall memory call) external view returns (bool);
         function join(bytes32 version, uint256 node) external;
         function namesOf(address owner) external view returns (bytes32[] memory names);
@@ -1072,6 +1106,7 @@ alloy::sol! {
         function versionOf(bytes32 version) external view returns (FunctionVersion memory);
         function wallet() external view returns (uint256);
         function withdraw(BudgetKey memory key, address to) external;
+        function workLimitOf(BudgetKey memory key) external view returns (uint128);
     }
     #[sol(rpc)]
     interface IFunctionFlags {
@@ -1111,11 +1146,14 @@ alloy::sol! {
         event InsuranceSet(address insurance);
         event KeyRetired(uint256 indexed provider, address key, uint256 from);
         event NodeSlashed(uint256 indexed provider, bytes32 indexed id, bytes32 call, uint256 bp, uint256 tokens);
+        event PledgeSet(uint256 indexed provider, uint256 until);
         function insurance() external view returns (address);
+        function pledgedUntil(uint256 provider) external view returns (uint256);
         function rateOf(uint256 provider) external view returns (uint256 bp);
         function release(uint256 seizure) external;
         function retire(uint256 provider, address key) external;
         function setInsurance(address insurance) external;
+        function setPledged(uint256 provider, bool pledged) external;
         function slash(FunctionCall memory call, uint256 node, SignedReveal memory reveal) external;
         function slashedAt(uint256 provider) external view returns (uint256);
     }
@@ -1131,16 +1169,24 @@ alloy::sol! {
     #[sol(rpc)]
     interface IGuardian {
         error Guardian_NotAllowed(address caller);
+        error Guardian_SetByGovernance();
         error Guardian_WrongState(bool paused);
         event EntryPaused(address by);
         event EntryResumed(address by);
         event GuardianSet(address guardian);
         function guardian() external view returns (address);
+        function isFrozenByGovernance(address judge) external view returns (bool);
+        function isPausedByGovernance() external view returns (bool);
         function pause() external;
         function paused() external view returns (bool);
         function resume() external;
         function setFrozen(address judge, bool frozen) external;
         function setGuardian(address account) external;
+    }
+    #[sol(rpc)]
+    interface IHeldDeposits {
+        event DepositsForfeited(bytes32 indexed subject, uint256 tokens);
+        function heldDepositOf(uint256 motion) external view returns (uint256 tokens, uint256 until, bool isLost);
     }
     #[sol(rpc)]
     interface ILeaseAccess {
@@ -1225,6 +1271,8 @@ alloy::sol! {
         function quoteHash(Quote memory quote) external view returns (bytes32);
         function recordDowntime(uint256 hour, uint256[] memory providers) external;
         function refund(uint256 lease, uint256 secs) external returns (uint256 amount);
+        function refundDowntime(uint256 lease, uint256 from, uint256 to) external returns (uint256 amount);
+        function refundedUntil(uint256 lease) external view returns (uint256);
         function reopen(uint256 lease, uint256 orderWord0, uint256 orderWord1, uint256 bid) external returns (bool stands);
         function resume(uint256 lease) external;
         function setManifestHash(uint256 lease, bytes32 manifestHash) external;
@@ -1232,6 +1280,7 @@ alloy::sol! {
         function settleMany(uint256[] memory leases) external;
         function update(Quote memory quote, Spec memory spec, bytes memory signature) external;
         function wasDown(uint256 provider, uint256 hour) external view returns (bool);
+        function wasSequencerDown(uint256 since) external view returns (bool);
         function wiring() external view returns (Wiring memory);
     }
     #[sol(rpc)]
@@ -1553,6 +1602,17 @@ alloy::sol! {
         function withdraw(address to, uint256 tokens) external;
     }
     #[sol(rpc)]
+    interface IPriceFeeds {
+        error PriceFeeds_BadMaxAge(uint256 maxAge);
+        error PriceFeeds_NoAnswer(address aggregator);
+        error PriceFeeds_TooEarly(uint256 from);
+        event FeedCheckpointMoved(uint256 indexed token, uint256 price);
+        event FeedSet(uint256 indexed token, address aggregator, uint256 maxAge);
+        function moveCheckpoint(uint256 token) external;
+        function readFeed(uint256 token) external view returns (FeedReading memory);
+        function setFeed(uint256 token, address aggregator, uint32 maxAge) external;
+    }
+    #[sol(rpc)]
     interface IProviderAccount {
         error ProviderAccount_NotOffered(address caller);
         error ProviderAccount_NotOwner(address caller);
@@ -1603,6 +1663,7 @@ alloy::sol! {
         function give(uint256 provider, uint256 units, uint256 gpus) external;
         function grownAt(uint256 provider) external view returns (uint256);
         function hotKeyOf(uint256 provider) external view returns (address);
+        function keyReplacedAt(uint256 provider, address key) external view returns (uint256);
         function lowerTrustTier(uint256 provider, uint256 tier) external;
         function nextPin(uint256 provider) external view returns (bytes32);
         function ownerOf(uint256 id) external view returns (address);
@@ -1633,15 +1694,26 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface IRatings {
+        error Ratings_AlreadyMarked(uint256 lease);
         error Ratings_AlreadyRated(uint256 lease);
         error Ratings_BadStars(uint256 stars);
+        error Ratings_NotMarkable(uint256 lease);
         error Ratings_NotTenant(uint256 lease, address caller);
+        error Ratings_RecentMark(uint256 provider, uint256 until);
         error Ratings_RecentRating(uint256 provider, address tenant);
         error Ratings_TooShort(uint256 lease, uint256 billedSeconds, uint256 minimum);
         error Ratings_TooSmall(uint256 lease, uint256 paidCents, uint256 minimumCents);
+        event FalseEndMarked(uint256 indexed lease, uint256 indexed provider, address indexed owner, uint256 weightCents, uint256 until);
         event Rated(uint256 indexed lease, uint256 indexed provider, address indexed tenant, uint256 stars, uint256 average);
         function averageOf(uint256 provider) external view returns (uint256 average, uint256 count);
+        function falseEndsOf(uint256 provider) external view returns (uint256 owners, uint256 weightCents);
+        function markFalseEnd(uint256 lease, uint256[] memory paidLeases) external;
+        function markedProviders(uint256 from) external view returns (uint32[] memory providers);
+        function markedUntil(address owner, uint256 provider) external view returns (uint256 time);
+        function praiseOf(uint256 provider) external view returns (uint256 cents);
         function rate(uint256 lease, uint256 stars) external;
+        function uncountedFeesOf(uint256 lease) external view returns (uint256 cents);
+        function unusedFeesOf(address owner) external view returns (uint256 cents);
     }
     #[sol(rpc)]
     interface IRestakingSource {

@@ -7,6 +7,7 @@ mod event_blocks;
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 mod governance;
 pub mod light_nodes;
+pub mod price_feeds;
 mod view_many;
 pub mod view_range;
 pub mod words;

@@ -51,6 +51,9 @@ pub(super) fn arbiter(error: &IArbiter::IArbiterErrors) -> Option<Message> {
         E::Arbiter_StillHeld(e) => {
             (format!("seizure {} is held until {} (unix seconds)", e.seizure, e.until), "")
         }
+        E::Arbiter_BadLimit(e) => {
+            (format!("a slash limit of {} basis points is too high", e.bp), "choose at most 50%")
+        }
         E::Arbiter_NoRefund(e) => (format!("nothing of seizure {} is given back", e.seizure), list),
         _ => return None,
     })
@@ -92,6 +95,10 @@ pub(super) fn guardian(error: &IGuardian::IGuardianErrors) -> Option<Message> {
     use IGuardian::IGuardianErrors as E;
     Some(match error {
         E::Guardian_NotAllowed(e) => (format!("{} is not the guardian", e.caller), "use the guardian's key"),
+        E::Guardian_SetByGovernance(_) => (
+            "the guardian cannot lift what governance has set".to_owned(),
+            "ask an administrator, or propose this command with `iono gov propose`",
+        ),
         E::Guardian_WrongState(e) if e.paused => ("entry is paused already".to_owned(), ""),
         E::Guardian_WrongState(_) => ("entry is not paused".to_owned(), ""),
     })

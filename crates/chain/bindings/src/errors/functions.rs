@@ -32,9 +32,13 @@ pub(super) fn book(error: &IFunctionBook::IFunctionBookErrors) -> Option<Message
         E::FunctionBook_Closing(_) => {
             ("the budget has its notice".to_owned(), "finish `iono fn close`, then fill it again")
         }
+        E::FunctionBook_NotBacked(_) => (
+            "too few of the function's nodes have their lease and stake".to_owned(),
+            "its owner replaces them with `iono fn repair`",
+        ),
         E::FunctionBook_NotEligible(e) => (
             format!(
-                "provider {} lacks the lease, stake or tier, or shares its owner with a node",
+                "provider {} lacks stake, tier or a lease of the function's owner, or shares its owner with a node",
                 e.provider
             ),
             "",

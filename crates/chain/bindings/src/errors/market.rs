@@ -1,11 +1,11 @@
-//! Messages for errors of the order book, the lease book and the escrow.
+//! Messages for errors of the order book, the lease book, the escrow and price feeds.
 
 use std::fmt;
 
 use iono_primitives::{CloseReason, LeaseState, OrderState};
 
 use super::Message;
-use crate::interfaces::{IEscrow, ILeaseBook, IOrderBook};
+use crate::interfaces::{IEscrow, ILeaseBook, IOrderBook, IPriceFeeds};
 
 fn order_state(code: u8) -> String {
     OrderState::from_code(code)
@@ -162,11 +162,38 @@ pub(super) fn escrow(error: &IEscrow::IEscrowErrors) -> Option<Message> {
             format!("{} does not own provider {}", e.caller, e.provider),
             "use the owner's key, not the hot key",
         ),
+        E::Escrow_NotFoundation(e) => (
+            format!("{} is neither the foundation nor an administrator", e.caller),
+            "use the foundation's key, or propose it with `iono gov propose`",
+        ),
+        E::Escrow_BadFoundation(e) => {
+            (format!("{} cannot receive the fees", e.account), "name an account that you control")
+        }
         E::Escrow_NothingToCashOut(e) => {
             (format!("the ledger of payee {} in token {} is empty", e.payee, e.token), "settle first")
         }
         _ => return None,
     })
+}
+
+pub(super) fn feeds(error: &IPriceFeeds::IPriceFeedsErrors) -> Message {
+    use IPriceFeeds::IPriceFeedsErrors as E;
+    match error {
+        E::PriceFeeds_BadMaxAge(e) => (
+            format!("a feed's answer cannot count for {} seconds", e.maxAge),
+            "name an age from a minute to two days",
+        ),
+        E::PriceFeeds_NoAnswer(e) if e.aggregator.is_zero() => {
+            ("this token has no feed".to_owned(), "`iono admin feed list` shows those that have one")
+        }
+        E::PriceFeeds_NoAnswer(e) => (
+            format!("the feed {} has no recent price", e.aggregator),
+            "check its address, and that the maximum age exceeds its heartbeat",
+        ),
+        E::PriceFeeds_TooEarly(e) => {
+            (format!("a feed's checkpoint moves once a day, next at unix time {}", e.from), "try again then")
+        }
+    }
 }
 
 fn dollars(cents: impl fmt::Display) -> String {

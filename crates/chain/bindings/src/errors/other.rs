@@ -49,6 +49,19 @@ pub(super) fn ratings(error: &IRatings::IRatingsErrors) -> Option<Message> {
             ),
             "",
         ),
+        E::Ratings_NotTenant(e) => (
+            format!("{} does not own the escrow account of lease {}", e.caller, e.lease),
+            "use the key of its owner",
+        ),
+        E::Ratings_NotMarkable(e) => (
+            format!("lease {} has not ended, or the contracts have dealt with its end", e.lease),
+            "if it still runs, close it first",
+        ),
+        E::Ratings_AlreadyMarked(e) => (format!("the end of lease {} is marked already", e.lease), ""),
+        E::Ratings_RecentMark(e) => (
+            format!("your earlier mark of provider {} still counts", e.provider),
+            "mark this lease when that one has expired, 30 to 60 days after it was made",
+        ),
         E::Ratings_BadStars(e) => (format!("{} is no number of stars", e.stars), "give 0 to 5"),
         E::Ratings_AlreadyRated(e) => (format!("lease {} is rated already", e.lease), ""),
         _ => return None,

@@ -49,6 +49,10 @@ pub(super) fn staking(error: &IStakingManager::IStakingManagerErrors) -> Option<
 pub(super) fn foundation(error: &IFoundationDelegation::IFoundationDelegationErrors) -> Option<Message> {
     use IFoundationDelegation::IFoundationDelegationErrors as E;
     Some(match error {
+        E::FoundationDelegation_HeldByFormer(e) => (
+            format!("the stake at provider {} belongs to the former foundation {}", e.provider, e.account),
+            "only that account can reclaim it; until then, use `iono stake delegate`",
+        ),
         E::FoundationDelegation_NotFoundation(e) => {
             (format!("{} is not the foundation", e.caller), "others delegate with `iono stake delegate`")
         }
