@@ -11,4 +11,5 @@ mod levels;
 mod manifests;
 mod manual;
 mod modules;
+mod promises;
 mod units;
