@@ -164,6 +164,7 @@ async fn bids_follow_a_feed_whose_checkpoint_the_daemon_moves() {
     let mut market = Market::open().await;
     market.set.push(PRICES_WITHOUT_GAS.to_owned());
     market.set.push("pricing.expression=\"0.006\"".to_owned());
+    market.set.push("bidding.max_clock_skew=7d".to_owned());
     let devnet = &market.devnet;
     let contract = devnet.book.payment_tokens;
     let token = devnet.dollar_id();
