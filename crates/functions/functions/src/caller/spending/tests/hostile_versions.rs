@@ -68,6 +68,8 @@ impl Market {
 
     async fn send(&self, key: &PrivateKeySigner, call: impl SolCall) {
         self.devnet.send(key, *self.function.functions.book.address(), call).await.unwrap();
+        // The client reads at the newest block that it has heard of.
+        self.function.client().chain().block_number().await.unwrap();
     }
 
     async fn publish(&mut self, terms: FunctionTerms, size: usize) {
