@@ -273,6 +273,9 @@ pub(crate) struct Rate {
     /// 0 to 5
     #[arg(value_parser = clap::value_parser!(u8).range(0..=5))]
     pub(crate) stars: u8,
+    /// First pay the provider what is due; it may then be unable to refund downtime
+    #[arg(long)]
+    pub(crate) settle: bool,
 }
 
 /// Say that a provider ended a lease for a false reason

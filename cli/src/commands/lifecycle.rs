@@ -52,7 +52,9 @@ pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
 }
 
 pub(crate) async fn rate(context: &Context, args: &Rate) -> Result<Report> {
-    let rated = context.client().await?.lease(args.lease).rate(args.stars).await?;
+    let lease = context.client().await?.lease(args.lease);
+    let rated =
+        if args.settle { lease.settle_and_rate(args.stars).await? } else { lease.rate(args.stars).await? };
     let text = format!(
         "rated provider {} with {} stars; its average is {:.2}",
         rated.provider, rated.stars, rated.average

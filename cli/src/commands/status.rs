@@ -1,6 +1,6 @@
 //! `iono status`: one lease with its funds, services, URLs and ports, or an order that has no lease.
 
-use iono_client::lease::{LeaseDetails, OrderDetails, Status};
+use iono_client::lease::{Lease, LeaseDetails, OrderDetails, Status};
 use iono_client::{Result, time};
 use iono_lease_api::PausedReason;
 
@@ -22,7 +22,14 @@ pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result
             if lease.close_reason.is_some() {
                 handle.suggest_mark().await;
             }
-            format_lease(lease, verbose) + &format_services(lease)
+            let state = match lease.close_reason {
+                None => lease.state.to_owned(),
+                Some(_) if handle.has_ended_by_outage().await == Ok(true) => {
+                    format!("closed: {}", Lease::OUTAGE_REASON)
+                }
+                Some(reason) => format!("closed: {reason}"),
+            };
+            format_lease(lease, state, verbose) + &format_services(lease)
         }
     };
     Ok(Report::new(&status, text))
@@ -42,9 +49,7 @@ fn format_order(order: &OrderDetails, verbose: bool) -> String {
     format_pairs(&pairs)
 }
 
-fn format_lease(lease: &LeaseDetails, verbose: bool) -> String {
-    let state =
-        lease.close_reason.map_or_else(|| lease.state.to_owned(), |reason| format!("closed: {reason}"));
+fn format_lease(lease: &LeaseDetails, state: String, verbose: bool) -> String {
     let mut pairs = vec![
         ("lease", lease.lease.to_string()),
         ("state", state),

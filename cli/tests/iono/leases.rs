@@ -401,3 +401,38 @@ async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
         assert!(message.contains("does not own escrow account 1"), "{message}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_provider_that_does_not_settle_can_be_rated() {
+    let devnet = quick_market().await;
+    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let ann = Person::funded(&devnet);
+    let file = ann.write("hello.yaml", HELLO);
+    ann.json(&["deploy", file.to_str().unwrap()]);
+    ann.json(&["extend", "1", "5d"]);
+    devnet.anvil.advance(4 * iono_time::DAY).await.unwrap();
+    let refusal = ann.run(&["rate", "1", "2"]).stderr;
+    assert!(refusal.contains("--settle"), "{refusal}");
+    assert_eq!(ann.json(&["rate", "1", "2", "--settle"])["stars"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_outage_of_the_chain_is_not_blamed_on_the_provider() {
+    let anvil = iono_testkit::Anvil::start().await.unwrap();
+    let parameters = [("BLOCK_MILLISECONDS", "1000".to_owned())];
+    let devnet = iono_testkit::Devnet::deployed_on(anvil, &parameters).await.unwrap();
+    let _provider =
+        TestProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
+    let ann = Person::funded(&devnet);
+    let file = ann.write("hello.yaml", HELLO);
+    let mut deploy = ann.command(&["deploy", file.to_str().unwrap()]);
+    let child = deploy.stderr(std::process::Stdio::piped()).spawn().unwrap();
+    let pending = async || (ann.json(&["ps"])[0]["state"] == "pending").then_some(());
+    iono_testkit::eventually("the match", std::time::Duration::from_secs(60), pending).await.unwrap();
+    devnet.anvil.advance(iono_time::DAY).await.unwrap();
+
+    let failure = crate::person::run(child.wait_with_output().unwrap()).stderr;
+    for text in [failure, ann.run(&["status", "1"]).stdout, ann.fails(5, &["mark", "1"])] {
+        assert!(text.contains("an outage of the chain") && !text.contains("--deny"), "{text}");
+    }
+}

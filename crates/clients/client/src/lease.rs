@@ -10,6 +10,7 @@ mod list;
 mod logs;
 pub(crate) mod manifest;
 mod mark;
+mod outage;
 mod payment;
 pub(crate) mod problems;
 mod replica;

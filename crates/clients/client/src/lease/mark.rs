@@ -52,6 +52,10 @@ impl Lease {
             return Err(Error::new(ErrorKind::Setup, "this market's contracts have no marks of false ends")
                 .hint(format!("--deny {provider} keeps the provider out of an order")));
         }
+        if self.has_ended_by_outage().await? {
+            let why = format!("lease {} has no false end: {}", self.id, Self::OUTAGE_REASON);
+            return Err(Error::new(ErrorKind::Refused, why).hint("nothing was marked; order again"));
+        }
         let counted = worth_counting(self.paid_leases().await?);
         let call = markFalseEndCall { lease: U256::from(self.id), paidLeases: counted };
         let doing = format!("mark the end of lease {}", self.id);

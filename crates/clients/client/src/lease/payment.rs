@@ -183,19 +183,42 @@ impl Lease {
 
     /// Gives the provider 0 to 5 stars.
     pub async fn rate(&self, stars: u8) -> Result<Rated> {
+        self.rate_after(Vec::new(), stars).await
+    }
+
+    /// As [`Self::rate`], but first pays the provider what is due, since only settled time counts for a rating. The
+    /// provider may then be unable to refund downtime.
+    pub async fn settle_and_rate(&self, stars: u8) -> Result<Rated> {
+        // Unlike `settle`, this call succeeds if nothing is due.
+        let call = ILeaseBook::settleManyCall { leases: vec![U256::from(self.id)] };
+        let lease_book = self.client.chain().book.lease_book;
+        let step = Step::new("settle", format!("settle lease {}", self.id), lease_book, &call);
+        self.rate_after(vec![step], stars).await
+    }
+
+    async fn rate_after(&self, first_steps: Vec<Step>, stars: u8) -> Result<Rated> {
         let chain = self.client.chain();
         let words = existing_lease(chain, self.id).await?;
         let sender = self.client.sender().await?;
+        let mut transactions = sender.send_each(first_steps).await?;
         let call = IRatings::rateCall { lease: U256::from(self.id), stars: U256::from(stars) };
         let step = Step::new("rate", format!("rate lease {}", self.id), chain.book.ratings, &call);
-        let sent = sender.send_last(step).await?;
+        let sent = sender.send_last(step).await.map_err(|error| {
+            let may_lack_settlement = transactions.is_empty() && words.payable_seconds() > 0;
+            if error.kind == ErrorKind::Refused && error.hint.is_none() && may_lack_settlement {
+                error.hint("only settled time counts; if the provider is late with that, add --settle")
+            } else {
+                error
+            }
+        })?;
         let average: u16 = sent.event::<IRatings::Rated>().map_or(0, |event| event.average.saturating_to());
+        transactions.push(sent);
         Ok(Rated {
             lease: self.id,
             provider: words.provider,
             stars,
             average: f64::from(average) / 100.0,
-            transactions: vec![sent],
+            transactions,
         })
     }
 }

@@ -15,6 +15,7 @@ use super::pending::PendingOrder;
 use crate::chain::{CallContext, topic};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
+use crate::lease::Lease;
 use crate::leases::{lease_words, not_found, order_words};
 use crate::tx::Step;
 
@@ -156,6 +157,10 @@ impl PendingOrder {
         } else {
             "; what was not used is back in the escrow account".to_owned()
         };
+        if self.client.lease(lease).has_ended_by_outage().await == Ok(true) {
+            let why = format!("lease {lease} is closed: {}{refund_note}", Lease::OUTAGE_REASON);
+            return Error::new(ErrorKind::NoMatch, why).hint("order again");
+        }
         Error::new(ErrorKind::NoMatch, format!("lease {lease} is closed: {reason}{refund_note}"))
             .hint(format!("order again; --deny {} keeps this provider out", words.provider))
     }

@@ -1,0 +1,58 @@
+//! Recognises a lease whose confirmation was missed through an outage of the chain. The contract closes it as expired.
+
+use iono_bindings::ILeaseBook::{LeaseConfirmed, LeaseCreated};
+use iono_bindings::LeaseWords;
+use iono_primitives::CloseReason;
+
+use super::Lease;
+use crate::chain::topic;
+use crate::error::Result;
+use crate::leases::existing_lease;
+
+impl Lease {
+    /// Why a lease is closed if it [ended by an outage](Self::has_ended_by_outage).
+    pub const OUTAGE_REASON: &str = "an outage of the chain kept the provider from confirming it";
+
+    /// Whether the lease never began, and the market has excused its provider.
+    pub async fn has_ended_by_outage(&self) -> Result<bool> {
+        let chain = self.client.chain();
+        if !has_expired_at_its_start(&existing_lease(chain, self.id).await?) {
+            return Ok(false);
+        }
+        // A lease that its provider paused from the first second has the same words, and no excuse.
+        let topics = [topic(self.id), None, None];
+        let confirmations = chain.all_events::<LeaseConfirmed>(chain.book.lease_book, topics).await?;
+        // A missing confirmation shows nothing if the RPC has dropped the logs of that time.
+        let creations = chain.all_events::<LeaseCreated>(chain.book.lease_book, topics).await?;
+        Ok(confirmations.is_empty() && !creations.is_empty())
+    }
+}
+
+fn has_expired_at_its_start(words: &LeaseWords) -> bool {
+    words.close_reason() == Some(CloseReason::Expired)
+        && words.stopped_at + u64::from(words.duration) == words.end
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_expiry_at_the_start_can_be_an_outage() {
+        for (reason, stopped_at, expected) in [
+            (CloseReason::Expired, 400, true),
+            (CloseReason::Expired, 1_000, false),
+            (CloseReason::NotConfirmed, 400, false),
+            (CloseReason::TenantClosed, 400, false),
+        ] {
+            let words = LeaseWords {
+                reason: reason.code(),
+                stopped_at,
+                duration: 600,
+                end: 1_000,
+                ..LeaseWords::default()
+            };
+            assert_eq!(has_expired_at_its_start(&words), expected, "{reason} at {stopped_at}");
+        }
+    }
+}
