@@ -105,6 +105,10 @@ async fn fill_budget(
         text = format!("{text}\na call over HTTP takes at most {limit}");
         document["call_limit"] = json!(limit);
     }
+    if let Spender::Chain(caller) = spender {
+        let limit = function.request_limit(caller).await?;
+        text = format!("{text}\na call on the chain takes at most {limit}");
+    }
     Ok(Report::new(&document, text))
 }
 

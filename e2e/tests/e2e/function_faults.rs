@@ -96,7 +96,7 @@ async fn a_least_stake_needs_a_pledge_and_the_present_hot_key() {
     let folder = net.project("hello", settings, &[("hello.wasm", &hello_wasm().unwrap())]).unwrap();
     let deploy = ["fn", "deploy", "--dir", folder.to_str().unwrap(), "--budget", "60"];
     let (_, refusal) = net.owner.expect_failure(&deploy).await.unwrap();
-    assert!(refusal.contains("0 offer functions"), "{refusal}");
+    assert!(refusal.contains("0 offer functions with a pledged stake"), "{refusal}");
     net.providers[0].as_owner(&["pledge", "on"]).await.unwrap();
     net.run(&deploy).await.unwrap();
     assert_eq!(net.run(&["fn", "show", "hello"]).await.unwrap()["pledged_providers"], json!([1]));
@@ -113,8 +113,10 @@ async fn a_least_stake_needs_a_pledge_and_the_present_hot_key() {
     assert_eq!(net.run(&["fn", "repair", "hello"]).await.unwrap()["number"], 2);
     assert_eq!(net.run(&["fn", "call", "hello", "Ada"]).await.unwrap()["text"], "Hello, Ada!");
     net.providers[0].as_owner(&["pledge", "off"]).await.unwrap();
-    let (_, refusal) = net.owner.expect_failure(&["fn", "repair", "hello"]).await.unwrap();
+    let (_, refusal) = net.owner.expect_failure(&["fn", "repair", "hello", "--for", "40d"]).await.unwrap();
     assert!(refusal.contains("1 more providers"), "{refusal}");
+    let lease = net.run(&["status", &shown["nodes"][0]["lease"].to_string()]).await.unwrap();
+    assert!(lease["seconds_left"].as_u64().unwrap() > 39 * 86_400, "the node was not extended: {lease}");
     assert_eq!(net.run(&["fn", "show", "hello"]).await.unwrap()["pledged_providers"], json!([]));
 }
 

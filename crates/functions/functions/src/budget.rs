@@ -114,10 +114,7 @@ impl Function {
         let mut limits = needed.with_room(former.amount);
 
         // Otherwise the owner would only have to wait with a dear version for somebody's routine deposit.
-        let former_limit = match (spender, former.amount) {
-            (Spender::Key(_), Some(work_limit)) => work_limit,
-            _ => self.budget(&key).await?.priceLimit,
-        };
+        let former_limit = self.accepted_price(&key).await?;
         if former_limit != 0 && key.payer != self.info.owner {
             self.require_price_within(former_limit, spender, needed)?;
             let lacks_work_limit = matches!(spender, Spender::Key(_)) && former.amount.is_none();
@@ -139,17 +136,36 @@ impl Function {
         }
         let limit: u128 = self.token.parse(max_price)?.saturating_to();
         let needed = self.needed_limits().await?;
-        self.require_price_within(limit, spender, needed)?;
-        let limits = needed.with_chosen(spender, limit);
         let key = self.budget_key(self.client().address().await?, spender);
-        self.deposit(key, self.token.parse(amount)?, limits).await
+        let amount = self.token.parse(amount)?;
+        // A payer can always take its consent back, even if that stops its calls.
+        let only_lowers_limit = amount.is_zero() && limit < self.accepted_price(&key).await?;
+        if !only_lowers_limit {
+            self.require_price_within(limit, spender, needed)?;
+        }
+        self.deposit(key, amount, needed.with_chosen(spender, limit)).await
+    }
+
+    /// The limit that binds a budget's calls, or 0 before its first deposit.
+    async fn accepted_price(&self, key: &BudgetKey) -> Result<u128> {
+        if key.kind == Kind::Signed as u8
+            && let Some(work_limit) = self.work_limit(key).await?.amount
+        {
+            return Ok(work_limit);
+        }
+        Ok(self.budget(key).await?.priceLimit)
+    }
+
+    /// The most that one request on the chain by this caller can take from the account's budget, gas included.
+    pub async fn request_limit(&self, caller: Address) -> Result<Amount> {
+        let key = self.budget_key(self.client().address().await?, Spender::Chain(caller));
+        Ok(self.token.amount(U256::from(self.accepted_price(&key).await?)))
     }
 
     /// The most that one call over HTTP by this key can take from the account's budget, fees included.
     pub async fn call_limit(&self, caller: Address) -> Result<Amount> {
         let key = self.budget_key(self.client().address().await?, Spender::Key(caller));
-        let budget = self.budget(&key).await?;
-        Ok(self.token.amount(U256::from(self.work_limit(&key).await?.within(&budget))))
+        Ok(self.token.amount(U256::from(self.accepted_price(&key).await?)))
     }
 
     fn require_price_within(&self, limit: u128, spender: Spender, needed: Limits) -> Result<()> {
@@ -158,8 +174,10 @@ impl Function {
         }
         let price = self.token.show(U256::from(needed.of(spender)));
         let limit = self.token.show(U256::from(limit));
-        Err(Error::new(ErrorKind::Refused, format!("a call can cost {price}, and your limit is {limit}"))
-            .hint("nothing was deposited; name a higher limit with --max-price if the function is worth it"))
+        Err(Error::new(ErrorKind::Refused, format!("a call can cost {price}, which is more than {limit}"))
+            .hint(
+                "the budget is unchanged; name a higher limit with --max-price if the function is worth it",
+            ))
     }
 
     /// Only the owner accepts a waiting version. Other payers are not shown its prices.

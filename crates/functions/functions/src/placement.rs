@@ -63,10 +63,11 @@ pub(crate) async fn draw_providers(
     }
     if chosen.len() < orders {
         let found = chosen.len();
-        let why =
+        let mut why =
             format!("{orders} more providers of different owners are needed, and {found} offer functions");
         let mut hint = "lower `nodes`, `min_stake` or `trust_tier`".to_owned();
         if needs_pledge {
+            why += " with a pledged stake";
             hint += "; only pledged stake counts, unless you name the providers with --providers";
         }
         return Err(Error::new(ErrorKind::NoMatch, why).hint(hint));

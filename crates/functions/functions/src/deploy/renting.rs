@@ -29,21 +29,50 @@ struct Rented {
     provider: u32,
 }
 
+/// The open leases that fit a plan.
+struct Fitting {
+    /// The lease that each node keeps.
+    nodes: Vec<Option<Rented>>,
+    /// Those that are to be replaced only because their provider has withdrawn its pledge.
+    unpledged: Vec<OpenLease>,
+}
+
 /// The leases of the plan's nodes, in their order. If a node gets none, the leases that no version needs are closed.
 pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
-    let mut nodes = keep_fitting_leases(rollout).await?;
+    let Fitting { mut nodes, unpledged } = keep_fitting_leases(rollout).await?;
     let failure = order_missing_leases(rollout, &mut nodes).await;
     if nodes.iter().all(Option::is_some) {
         return Ok(nodes.iter().flatten().map(|rented| rented.lease).collect());
     }
     rollout.function.node_leases().close_unused(rollout.options.progress).await?;
-    Err(failure.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider takes a node")))
+    let failure = failure.unwrap_or_else(|| Error::new(ErrorKind::NoMatch, "no provider takes a node"));
+    let providers = extend_serving_leases(rollout, &unpledged).await?;
+    if providers.is_empty() {
+        return Err(failure);
+    }
+    let providers = providers.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
+    Err(failure.hint(format!("nodes whose pledge is withdrawn were extended; repeat this later, or accept them with --providers {providers}")))
+}
+
+/// Keeps the current version's nodes alive while nobody replaces them. Returns their providers.
+async fn extend_serving_leases(rollout: &Rollout<'_>, leases: &[OpenLease]) -> Result<Vec<u32>> {
+    let function = rollout.function;
+    let current = function.record(function.info.current).await?;
+    let mut providers = Vec::new();
+    for lease in leases {
+        if current.nodes.iter().any(|node| node.lease == lease.id) {
+            extend(function.client(), lease, rollout.options.duration).await?;
+            providers.push(lease.words.provider);
+        }
+    }
+    Ok(providers)
 }
 
 /// Gives each node an open lease with its code and its secrets, if there is one, and extends that.
-async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Vec<Option<Rented>>> {
+async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Fitting> {
     let Rollout { function, plan, options } = rollout;
     let mut nodes: Vec<Option<Rented>> = vec![None; plan.secrets.len()];
+    let mut unpledged = Vec::new();
     for lease in function.node_leases().open().await? {
         let provider = lease.words.provider;
         let has_node_there = nodes.iter().flatten().any(|rented| rented.provider == provider);
@@ -53,21 +82,22 @@ async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Vec<Option<Rented>
         {
             continue;
         }
-        // Otherwise a provider would pledge only until it is drawn.
-        let needs_pledge = !plan.terms.minStake.is_zero() && !options.providers.contains(&provider);
-        if needs_pledge && function.pledge_of(provider).await? == Pledge::Withdrawn {
-            continue;
-        }
         let Some(secrets) = function.node_leases().secrets(lease.id, &plan.definition).await else {
             continue;
         };
+        // Otherwise a provider would pledge only until it is drawn.
+        let needs_pledge = !plan.terms.minStake.is_zero() && !options.providers.contains(&provider);
+        if needs_pledge && function.pledge_of(provider).await? == Pledge::Withdrawn {
+            unpledged.push(lease);
+            continue;
+        }
         let fits = |node: &usize| nodes[*node].is_none() && plan.secrets[*node] == secrets;
         if let Some(node) = (0..nodes.len()).find(fits) {
             nodes[node] = Some(Rented { lease: lease.id, provider });
             extend(function.client(), &lease, options.duration).await?;
         }
     }
-    Ok(nodes)
+    Ok(Fitting { nodes, unpledged })
 }
 
 /// Orders leases for the nodes without one. Returns the error that best explains why a node may still have none.

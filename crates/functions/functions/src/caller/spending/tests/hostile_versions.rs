@@ -202,3 +202,17 @@ async fn no_call_takes_more_than_its_payers_limit() {
     }
     assert!(most_taken > LIMIT / 2, "seed {seed}: no call came near the limit");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_limit_can_be_lowered_below_the_price() {
+    let mut market = Market::start().await;
+    market.start_version(terms(15_000), 1).await;
+    let payer = market.payer.address();
+    for spender in [Spender::Key(payer), Spender::Chain(payer)] {
+        market.function.fill_with_limit(spender, "10", "1").await.unwrap();
+        market.function.fill_with_limit(spender, "0", "0.001").await.unwrap();
+    }
+    assert_eq!(market.function.request_limit(payer).await.unwrap().plain(), "0.001");
+    assert_eq!(market.function.call_limit(payer).await.unwrap().plain(), "0.001");
+    assert!(market.attempt(None, &mut Granted::default()).await.is_none(), "a call was signed");
+}
