@@ -341,6 +341,7 @@ async fn a_plan_that_the_script_refuses_is_explained_by_its_keys() {
     let (anvil, deployer) = planner("balances.deployer = 5").await;
     assert_refused(deploy(&anvil, &deployer, &["--plan", "plan.toml"]), "`roles.foundation` of the plan");
     for (plan, code, why) in [
+        ("parameters.sequencer_feed = '0x1111111111111111111111111111111111111111'", 2, "sequencer_feed"),
         ("parameters.spon_price = 1", 2, "it has to be from $0.00001 to"),
         ("delays.judge_delay = '1d'", 5, "`delays.unbonding` is 7 days"),
         ("parameters.slark_min_operators = 101", 5, "`parameters.slark_capacity` is 100 operators"),

@@ -46,4 +46,9 @@ async fn a_tenants_dollars_convert_at_the_feed_and_its_fees_at_the_vote() {
     assert_price(1.5);
     admin.json(&["admin", "feed", "remove", "SPON"]);
     assert_price(1.0);
+
+    aggregator::answer(&devnet.anvil, 200_000).await.unwrap();
+    for output in [admin.run(&set("SPON")).stderr, admin.run(&["admin", "check"]).stdout] {
+        assert!(output.contains("answers $2000, but the voted price is $1"), "{output}");
+    }
 }

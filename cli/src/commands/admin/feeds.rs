@@ -13,7 +13,12 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<Report> {
     let client = context.client().await?;
     let done = match args {
         Args::Set { token, aggregator, max_age } => {
-            price_feeds::set(client, &token, aggregator, max_age).await?
+            let done = price_feeds::set(client, &token, aggregator, max_age).await?;
+            // The feed is set, so a failure to read it must not fail the command.
+            for doubt in price_feeds::doubts(client.chain()).await.unwrap_or_default() {
+                context.output.warn(&doubt);
+            }
+            done
         }
         Args::Remove { token } => price_feeds::remove(client, &token).await?,
         Args::Checkpoint { token } => price_feeds::move_checkpoint(client, &token).await?,

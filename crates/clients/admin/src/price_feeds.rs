@@ -55,6 +55,12 @@ pub async fn list(chain: &Chain) -> Result<Vec<Feed>> {
     Ok(feeds)
 }
 
+/// Warnings about feeds that are far from the voted prices.
+pub async fn doubts(chain: &Chain) -> Result<Vec<String>> {
+    let tokens = Tokens::load(chain).await?;
+    Ok(tokens.doubts_about(&tokens.feeds(chain).await?))
+}
+
 /// Gives a token a feed, or replaces the one that it has.
 pub async fn set(client: &Client, token: &str, aggregator: Address, max_age_seconds: u32) -> Result<Changes> {
     let chain = client.chain();

@@ -26,7 +26,7 @@ use crate::tx::{Step, StepReceipt};
 use crate::{Client, Error, ErrorKind, Event, Result};
 
 /// Decimals of a governed price.
-pub const PRICE_DECIMALS: u8 = 8;
+pub const PRICE_DECIMALS: u8 = crate::token::PRICE_DECIMALS;
 /// Names of the weights in the order of a policy's packed word, 16 bits each.
 pub const WEIGHT_NAMES: [&str; 8] =
     ["price", "region", "rating", "availability", "slashes", "tier", "stake", "random"];

@@ -22,6 +22,8 @@ use crate::error::{Error, ErrorContext, ErrorKind, Result};
 const MAX_TOKENS: u64 = 48;
 /// One dollar in the unit of a token's price.
 pub(crate) const DOLLAR: u128 = 100_000_000;
+/// The decimals of that unit.
+pub(crate) const PRICE_DECIMALS: u8 = 8;
 /// Bits of a token word's flags.
 const ENABLED: u8 = 1;
 const SPON: u8 = 2;
@@ -89,16 +91,34 @@ impl Tokens {
         }
     }
 
+    /// A warning for each feed whose answer is so far from the voted price that it may be another token's feed.
+    pub fn doubts_about(&self, feeds: &PriceFeeds) -> Vec<String> {
+        const MAX_FACTOR: u128 = 2;
+        let dollars = |price: u128| format_decimal(U256::from(price), PRICE_DECIMALS);
+        let mut doubts = Vec::new();
+        for token in &self.0 {
+            let answer: u128 = feeds.by_token.get(&token.id).map_or(0, |feed| feed.answer.to());
+            if answer != 0 && answer.max(token.price) > answer.min(token.price) * MAX_FACTOR {
+                doubts.push(format!(
+                    "the feed of {} answers ${}, but the voted price is ${}: correct one of them",
+                    token.symbol,
+                    dollars(answer),
+                    dollars(token.price)
+                ));
+            }
+        }
+        doubts
+    }
+
     /// The only enabled token besides SPON; SPON when there is no other.
     pub fn default(&self) -> Result<&Token> {
         let others: Vec<&Token> = self.0.iter().filter(|token| token.enabled && !token.spon).collect();
         match others.as_slice() {
             [token] => Ok(token),
-            [] => self
-                .0
-                .iter()
-                .find(|token| token.enabled)
-                .ok_or_else(|| Error::new(ErrorKind::NotFound, "no payment token is enabled")),
+            [] => self.0.iter().find(|token| token.enabled).ok_or_else(|| {
+                Error::new(ErrorKind::NotFound, "no payment token is enabled")
+                    .hint("the market may be paused: `iono admin guardian show` tells")
+            }),
             _ => Err(Error::new(
                 ErrorKind::Usage,
                 format!("there are several payment tokens: {}", self.names()),

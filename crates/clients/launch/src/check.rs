@@ -148,12 +148,18 @@ async fn tokens(chain: &Chain) -> Result<Finding> {
 
 /// `None` for a market without price feeds, which needs none.
 async fn feeds(chain: &Chain) -> Result<Option<Finding>> {
-    let feeds = Tokens::load(chain).await?.feeds(chain).await?.by_token;
+    let tokens = Tokens::load(chain).await?;
+    let readings = tokens.feeds(chain).await?;
+    let feeds = &readings.by_token;
     if feeds.is_empty() {
         return Ok(None);
     }
     let silent = feeds.values().filter(|feed| feed.answer.is_zero()).count();
     if silent == 0 {
+        let doubts = tokens.doubts_about(&readings);
+        if !doubts.is_empty() {
+            return Ok(Some(finding("feeds", State::Later, doubts.join("; "))));
+        }
         return Ok(Some(finding("feeds", State::Ok, "all answer")));
     }
     let detail = format!("{silent} of {} have no recent answer: `iono admin feed list`", feeds.len());

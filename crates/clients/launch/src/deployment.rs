@@ -106,17 +106,21 @@ impl<'a> Deployment<'a> {
         }
         let foundation_warning = parameters::check_foundation(&parameters, stage)?;
         let mut notes = Vec::from_iter(note_on_stage(stage, options.plan.is_some()).map(str::to_owned));
+        let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
+        if stage != Stage::Launched {
+            check_sequencer_feed(chain, &parameters).await?;
+        }
         if stage != Stage::Launched && !parameters.is_devnet() {
             preflight::wait_for_sample(chain).await?;
             let block_time = preflight::block_time(chain).await?;
             notes.push(follow_block_time(&mut parameters, block_time)?);
+            warnings.extend(block_time.and_then(|time| doubt_about_block_time(&parameters, time)));
         }
         let simulation = simulate(options.contracts, chain, deployer, &parameters).await?;
         let cost = cost_of(chain, deployer, &simulation.transactions).await?;
 
         let mut values = if stage == Stage::Launched { Vec::new() } else { first_state.values };
         values.extend(parameters::resulting_values(&parameters, &simulation.used, stage));
-        let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
         warnings.extend(first_state.warnings);
         warnings.extend(foundation_warning.map(str::to_owned));
         warnings.extend(parameters::consequences(&parameters, &simulation.used, stage));
@@ -303,6 +307,33 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
     parameters.set_unless_given("BLOCK_MILLISECONDS", time.as_millis(), Origin::BlockTime);
     let blocks = parameters.set_unless_given("BID_BLOCKS", preflight::bid_blocks(time), Origin::BlockTime);
     Ok(format!("a block takes {time:?}; orders take bids for {blocks} blocks"))
+}
+
+/// The market sees an outage when half of the expected blocks are missing, so a wrong block time misleads it.
+fn doubt_about_block_time(parameters: &Parameters, measured: Duration) -> Option<String> {
+    let given = Duration::from_millis(parameters.get("BLOCK_MILLISECONDS")?.parse().ok()?);
+    let consequence = if !given.is_zero() && given <= measured / 2 {
+        "no missed confirmation would be penalised"
+    } else if given >= measured * 2 {
+        "providers could be penalised for an outage of the chain"
+    } else {
+        return None;
+    };
+    Some(format!(
+        "`parameters.block_milliseconds` is {given:?}, but a block takes {measured:?}: {consequence}"
+    ))
+}
+
+/// The constructor of `LeaseBook` refuses such a feed too, but does not say why.
+async fn check_sequencer_feed(chain: &Chain, parameters: &Parameters) -> Result<()> {
+    let feed = parameters.get("SEQUENCER_FEED").and_then(|text| text.parse::<Address>().ok());
+    let Some(feed) = feed.filter(|feed| !feed.is_zero()) else { return Ok(()) };
+    let code =
+        chain.rpc.get_code_at(feed).await.or_fail(ErrorKind::Rpc, "cannot read the sequencer's feed")?;
+    if code.is_empty() {
+        return Err(wrong("parameters.sequencer_feed", format!("this chain has no contract at {feed}")));
+    }
+    Ok(())
 }
 
 /// The last transaction of an interrupted run may still be on its way.

@@ -26,6 +26,14 @@ pub fn with_current_price(
     TokenWord { price, ..voted }
 }
 
+/// Says what the owner's price of a SPON does to its bids.
+#[must_use]
+pub fn describe_own_price(own: Dollars, voted: TokenWord, feeds: &PriceFeeds) -> String {
+    let market = Dollars(U256::from(with_current_price(SPON, voted, feeds, None).price) * PRICE_UNIT.0);
+    let percent = (market.0 * U256::from(100)).checked_div(own.0).unwrap_or_default();
+    format!("yours is ${own} and the market's ${market}, so bids in SPON ask {percent}% of your prices")
+}
+
 /// What a whole native token is worth: the feed's price, else the configured one.
 #[must_use]
 pub fn native_price(feeds: &PriceFeeds, configured: Dollars) -> Dollars {
@@ -57,6 +65,12 @@ mod tests {
             let word = with_current_price(TokenId(token), voted, &feed_of_two_dollars(token_with_feed), own);
             assert_eq!(word.price, dollars * DOLLAR, "token {token}, feed of {token_with_feed}, {own:?}");
         }
+    }
+
+    #[test]
+    fn the_owners_price_is_compared_with_the_markets() {
+        let text = describe_own_price(Dollars::whole(100), TokenWord::default(), &feed_of_two_dollars(0));
+        assert_eq!(text, "yours is $100 and the market's $2, so bids in SPON ask 2% of your prices");
     }
 
     #[test]

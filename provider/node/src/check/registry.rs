@@ -8,7 +8,7 @@ use iono_client::token::Tokens;
 use iono_identity::{Pin, ServerIdentity};
 use iono_matching::eligibility::MachineKind;
 use iono_primitives::money::format_decimal;
-use iono_primitives::{Attributes, ProviderId, Region, Resources};
+use iono_primitives::{Attributes, ProviderId, Region, Resources, TokenId};
 use iono_time::unix_now;
 
 use crate::{pins, tokens};
@@ -17,6 +17,7 @@ use iono_host::capacity::MachineOffer;
 use iono_host::config::Config;
 use iono_host::machine::MachineInspection;
 use iono_host::market::reader::ChainReader;
+use iono_host::pricing::conversion::describe_own_price;
 use iono_host::program::checks::{CheckResult, failed, passed};
 
 /// Balance that the hot key should have, in wei: enough for some hundred leases.
@@ -103,6 +104,10 @@ async fn registration(
     let compared =
         tokens::of_market(config).await.map(|market| accepted_tokens(config, &registered, &market));
     checks.push(compared.unwrap_or_else(|error| failed("record: tokens", format!("{error:#}"))));
+    if let Some(own) = config.pricing.spon_price {
+        let voted = reader.token(TokenId(0)).await?;
+        checks.push(passed("SPON price", describe_own_price(own, voted, &reader.price_feeds().await?)));
+    }
     payout(reader, me, checks).await?;
     let (current, next) = reader.pins(me).await?;
     checks.push(match ServerIdentity::load_or_create(&pins::key_path(&config.data_dir)) {

@@ -24,3 +24,13 @@ fn the_start_block_comes_from_the_logs_or_the_simulation_or_the_earlier_book() {
         assert_eq!(start_block(in_logs, simulated, in_earlier_book), expected);
     }
 }
+
+#[test]
+fn a_block_time_far_from_the_measured_one_gets_a_warning() {
+    for (milliseconds, is_doubted) in [(0, false), (1, true), (500, true), (900, false), (12_000, true)] {
+        let mut parameters = Parameters::default();
+        parameters.set("BLOCK_MILLISECONDS", milliseconds, Origin::Plan);
+        let doubt = doubt_about_block_time(&parameters, Duration::from_secs(1));
+        assert_eq!(doubt.is_some(), is_doubted, "{milliseconds}: {doubt:?}");
+    }
+}
