@@ -27,6 +27,7 @@ async fn seized_stake_is_limited_frozen_and_given_back() {
 
     let judge = devnet.book.penalties.unwrap().to_string();
     assert!(ann.fails(5, &["admin", "judge", "freeze", &judge]).contains("not the guardian"));
+    admin.fails(7, &["admin", "judge", "freeze", &devnet.book.escrow.to_string()]);
     admin.json(&["admin", "judge", "freeze", &judge]);
     assert_eq!(ann.json(&["admin", "judge", "show", &judge])["frozen"], true);
     assert!(
@@ -63,4 +64,22 @@ async fn the_hand_over_limits_minting() {
     // 2% of the supply, and 45 days of emission.
     assert_eq!((&limit["present"], &limit["next"]), (&json!("2388800"), &json!("5000000")));
     assert_eq!(admin.json(&["admin", "hand-over"])["transactions"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_foundation_claims_the_refund_of_its_delegation() {
+    let devnet = quick_market().await;
+    let setup =
+        ProviderSetup { stake: 1_000, ..ProviderSetup::new(devnet.anvil.key(1), devnet.anvil.key(2)) };
+    devnet.provider(&setup).await.unwrap();
+    let admin = Person::admin(&devnet);
+    admin.json(&["admin", "foundation", "delegate", "1", "500"]);
+    devnet.anvil.advance(DAY).await.unwrap();
+    admin.json(&["admin", "provider", "punish", "1", "100", "--evidence", "none"]);
+    admin.json(&["admin", "judge", "give-back", "1"]);
+
+    let claimed = admin.json(&["stake", "refund"]);
+    assert_eq!(claimed["refunded"], "100", "{claimed}");
+    assert_eq!(claimed["transactions"][1]["step"], "forward_rewards", "{claimed}");
+    admin.fails(7, &["stake", "refund"]);
 }

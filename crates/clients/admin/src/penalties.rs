@@ -66,10 +66,40 @@ pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished>
         evidence: punishment.evidence,
     };
     let doing = format!("slash provider {provider}");
-    let receipt = client.send(Step::new("punish", doing, deployed(chain.book.penalties)?, &call)).await?;
+    let judge = deployed(chain.book.penalties)?;
+    let start = chain.arbiter()?.judgeFrom(judge).call().await.or_call("cannot read who judges")?;
+    let (_, now) = chain.head().await?;
+    let sent = client.send(Step::new("punish", doing, judge, &call)).await;
+    let receipt = sent.map_err(|error| with_wait_for_judge(error, start, now))?;
 
     let slashed = receipt.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
     let least_without_limit = stake * bp / U256::from(ABOVE_WHOLE_BP);
     let is_limited = U256::from(slashed.0) < least_without_limit;
     Ok(Punished { provider, slashed, is_limited, transactions: vec![receipt] })
+}
+
+/// Says how long a new judge still has to wait. The start of a frozen one is too large for a time.
+fn with_wait_for_judge(error: Error, start: U256, now: u64) -> Error {
+    match u64::try_from(start) {
+        Ok(start) if start > now && error.kind == ErrorKind::Refused => {
+            let wait = iono_client::time::format_span(start - now);
+            error.hint(format!("a new judge has to wait, so penalties are possible in {wait}"))
+        }
+        _ => error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_judge_that_waits_is_told_its_start() {
+        for (start, waits) in
+            [(U256::ZERO, false), (U256::from(100), false), (U256::from(101), true), (U256::MAX, false)]
+        {
+            let error = with_wait_for_judge(Error::new(ErrorKind::Refused, "no judge"), start, 100);
+            assert_eq!(error.hint.is_some(), waits, "{start}");
+        }
+    }
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use alloy::primitives::{Address, U256};
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use iono_bindings::IArbiter::{self, Seized, SeizureReleased, SeizuresGivenBack};
+use iono_bindings::IERC20;
+use iono_bindings::IFoundationDelegation::forwardRewardsCall;
 use iono_bindings::IStakingManager::UnbondingStarted;
 use serde::Serialize;
 
@@ -63,25 +65,13 @@ pub async fn held(chain: &Chain) -> Result<Vec<HeldStake>> {
 }
 
 impl Client {
-    /// Claims what the account lost in all seizures that were given back.
+    /// Claims what the account lost in all seizures that were given back. The foundation claims for its delegations too.
     pub async fn claim_refunds(&self) -> Result<StakeRefunded> {
-        let (chain, sender) = (self.chain(), self.sender().await?);
-        let (arbiter, staker) = (chain.arbiter()?, sender.address());
-        let by_staker = [None, Some(staker.into_word()), None];
-        let unbonding = chain.all_events::<UnbondingStarted>(chain.book.staking_manager, by_staker).await?;
-        let mut steps = Vec::new();
-        for Seized { seizure, provider, .. } in given_back_to(chain, staker).await? {
-            let own = unbonding.iter().filter(|(event, _)| event.provider == provider);
-            let requests = own.map(|(event, _)| event.request).collect();
-            let call = IArbiter::claimRefundCall { seizure, staker, requests };
-            let left = arbiter.seizureOf(seizure).call().await.or_call("cannot read a seizure")?.tokens;
-            if !left.is_zero()
-                && !arbiter.call_builder(&call).call().await.or_call("cannot read a refund")?.is_zero()
-            {
-                let doing = format!("claim the refund of seizure {seizure}");
-                steps.push(Step::new("claim_refund", doing, *arbiter.address(), &call));
-            }
-        }
+        let chain = self.chain();
+        let sender = self.sender().await?;
+        let staker = sender.address();
+        let mut steps = refund_steps(chain, staker).await?;
+        steps.extend(foundations_refund_steps(chain, staker).await?);
         if steps.is_empty() {
             return Err(Error::new(ErrorKind::NotFound, format!("no refund waits for {staker}"))
                 .hint("`iono admin judge seizures` shows what a vote has given back"));
@@ -91,6 +81,44 @@ impl Client {
         let paid = transactions.iter().filter_map(StepReceipt::event::<IArbiter::StakeRefunded>);
         Ok(StakeRefunded { refunded: paid.map(|event| event.tokens).sum::<U256>().into(), transactions })
     }
+}
+
+/// The claims that would pay a staker something.
+async fn refund_steps(chain: &Chain, staker: Address) -> Result<Vec<Step>> {
+    let arbiter = chain.arbiter()?;
+    let by_staker = [None, Some(staker.into_word()), None];
+    let unbonding = chain.all_events::<UnbondingStarted>(chain.book.staking_manager, by_staker).await?;
+    let mut steps = Vec::new();
+    for Seized { seizure, provider, .. } in given_back_to(chain, staker).await? {
+        let own = unbonding.iter().filter(|(event, _)| event.provider == provider);
+        let requests = own.map(|(event, _)| event.request).collect();
+        let call = IArbiter::claimRefundCall { seizure, staker, requests };
+        let left = arbiter.seizureOf(seizure).call().await.or_call("cannot read a seizure")?.tokens;
+        if !left.is_zero()
+            && !arbiter.call_builder(&call).call().await.or_call("cannot read a refund")?.is_zero()
+        {
+            let doing = format!("claim the refund of seizure {seizure}");
+            steps.push(Step::new("claim_refund", doing, *arbiter.address(), &call));
+        }
+    }
+    Ok(steps)
+}
+
+/// A contract holds the foundation's delegations. So it gets their refunds, and has to pass them on.
+async fn foundations_refund_steps(chain: &Chain, account: Address) -> Result<Vec<Step>> {
+    let Ok(contract) = chain.foundation() else { return Ok(Vec::new()) };
+    if contract.foundation().call().await.or_call("cannot read the foundation")? != account {
+        return Ok(Vec::new());
+    }
+    let holder = *contract.address();
+    let mut steps = refund_steps(chain, holder).await?;
+    // An interrupted run may have claimed without passing on.
+    let spon = IERC20::new(chain.book.spon, &chain.rpc);
+    let waiting = spon.balanceOf(holder).call().await.or_call("cannot read the foundation's refunds")?;
+    if !steps.is_empty() || !waiting.is_zero() {
+        steps.push(Step::new("forward_rewards", "pay the foundation", holder, &forwardRewardsCall {}));
+    }
+    Ok(steps)
 }
 
 /// Seizures that were given back, of the providers with which the account has staked.

@@ -119,7 +119,7 @@ impl fmt::Display for Standing {
         f.write_str(match self {
             Self::Inactive => "not approved",
             Self::Understaked => "the stake is below its tier's",
-            Self::Barred => "barred after a missed confirmation until the stake is topped up",
+            Self::Barred => "barred after a missed confirmation or a slash, until the stake is topped up",
             Self::Suspended => "suspended for faults that were proven",
             Self::Draining => "draining: no new leases are taken",
             Self::NoMachines => "the record offers no machines of its own",
