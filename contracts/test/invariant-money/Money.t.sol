@@ -24,6 +24,8 @@ contract MoneyInvariants is MarketBase {
 
     function setUp() public override {
         super.setUp();
+        // The penalty for a missed confirmation counts from the second after the deployment.
+        skip(1);
         vm.prank(tenant);
         escrow.withdraw(wallet, DOLLAR, 10_000e6, tenant);
         for (uint256 n = 1; n <= 4; ++n) {
