@@ -22,6 +22,8 @@ library Remedies {
     }
 
     function _isRemedy(bytes calldata call) private pure returns (bool) {
+        // A call begins with its selector.
+        // forge-lint: disable-next-line(unsafe-typecast)
         bytes4 selector = bytes4(call);
         if (selector == ICommittees.setPower.selector) {
             // Committee 0 takes the power away. Giving it to a committee is a change of the rules.

@@ -100,6 +100,8 @@ contract Arbiter is Seizures {
     /// @dev A pause, a refund or the downtime of an old slot would take what the provider has earned and not yet
     ///      settled. An old slot is ignored and not refused, so that the rest of a late report still counts.
     function _executeOnLeases(bytes calldata call) private returns (bytes memory) {
+        // A call begins with its selector.
+        // forge-lint: disable-next-line(unsafe-typecast)
         bytes4 selector = bytes4(call);
         if (selector != ILeaseBook.recordDowntime.selector) revert Arbiter_BadCall(selector);
         uint256 slot = abi.decode(call[4:], (uint256));
@@ -109,6 +111,8 @@ contract Arbiter is Seizures {
     }
 
     function _executeOnRegistry(bytes calldata call) private returns (bytes memory) {
+        // A call begins with its selector.
+        // forge-lint: disable-next-line(unsafe-typecast)
         bytes4 selector = bytes4(call);
         bool isListed = selector == IProviderRegistry.setSuspended.selector
             || selector == IProviderRegistry.setVerified.selector || selector == IProviderRegistry.barUntil.selector;
