@@ -18,11 +18,15 @@ impl Market {
         .unwrap();
     }
 
-    /// Whether the metric names this reason.
-    async fn is_counted_as(&self, dimension: &str) -> bool {
-        let text =
-            iono_testkit::http::get(format!("{}/metrics", self.health)).await.unwrap().text().await.unwrap();
-        text.contains(&format!("iono_provider_not_bidding{{dimension=\"{dimension}\"}} 1"))
+    /// Waits until the metric names this reason. The bidding loop sets it, so the status can be ahead of it.
+    async fn until_counted_as(&self, dimension: &str) {
+        let line = format!("iono_provider_not_bidding{{dimension=\"{dimension}\"}} 1");
+        eventually(&line, TEST_TIMEOUT, || async {
+            let response = iono_testkit::http::get(format!("{}/metrics", self.health)).await.unwrap();
+            response.text().await.unwrap().contains(&line).then_some(())
+        })
+        .await
+        .unwrap();
     }
 }
 
@@ -40,7 +44,7 @@ async fn a_provider_with_too_little_stake_bids_after_a_delegation() {
     }
     let daemon = market.start().await;
     market.until_bidding("no: the stake is below").await;
-    assert!(market.is_counted_as("standing").await);
+    market.until_counted_as("standing").await;
     drop(daemon);
 
     devnet.delegate(&devnet.anvil.key(7), staking, me, 400).await.unwrap();
