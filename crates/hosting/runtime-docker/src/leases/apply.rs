@@ -19,9 +19,9 @@ use crate::network::{FreeAddresses, NetworkPlan};
 
 /// Attempts when another provider on the same engine takes the chosen addresses, or when the engine is still
 /// creating a network for an earlier run that was killed.
-const MAX_ATTEMPTS: usize = 20;
-/// Delay between two attempts.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
+const MAX_ATTEMPTS: u32 = 20;
+/// Each delay between attempts is this much longer than the last, since a busy engine takes seconds for a network.
+const RETRY_STEP: Duration = Duration::from_millis(100);
 
 impl Leases {
     /// See [`iono_runtime::Runtime::apply`].
@@ -52,7 +52,7 @@ impl Leases {
         self.verify_data(workload, &existing).await?;
         let images = self.find_images(workload, &existing).await?;
         existing = self.remove_outdated(workload, existing).await?;
-        for _ in 0..MAX_ATTEMPTS {
+        for attempt in 1..=MAX_ATTEMPTS {
             // Twice the replicas: during an update both versions exist.
             let max_containers: u32 =
                 workload.services.iter().map(|service| service.replicas.saturating_mul(2)).sum();
@@ -64,7 +64,7 @@ impl Leases {
                 return self.roll_out_all(workload, plan, &images, &existing, endpoints).await;
             }
             self.networks.forget(lease);
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(RETRY_STEP * attempt).await;
         }
         Err(RuntimeError::Engine(
             "other networks keep taking the addresses of this one; try again".to_owned(),
