@@ -27,7 +27,8 @@ async fn seized_stake_is_limited_frozen_and_given_back() {
 
     let judge = devnet.book.penalties.unwrap().to_string();
     assert!(ann.fails(5, &["admin", "judge", "freeze", &judge]).contains("not the guardian"));
-    admin.fails(7, &["admin", "judge", "freeze", &devnet.book.escrow.to_string()]);
+    let mistaken = admin.run(&["admin", "judge", "freeze", &devnet.book.escrow.to_string()]).stdout;
+    assert!(mistaken.contains("is no judge"), "{mistaken}");
     admin.json(&["admin", "judge", "freeze", &judge]);
     assert_eq!(ann.json(&["admin", "judge", "show", &judge])["frozen"], true);
     assert!(

@@ -8,7 +8,7 @@ use iono_bindings::{IArbiter, IGuardian};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::eras::deployed;
 use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result, seizures};
+use iono_client::{Client, Result};
 use serde::Serialize;
 
 use crate::{Limit, guardian};
@@ -66,31 +66,10 @@ pub async fn set_frozen(client: &Client, judge: Address, frozen: bool) -> Result
     let chain = client.chain();
     // This read only finds out whether the arbiter is new enough.
     chain.arbiter()?.isFrozen(judge).call().await.or_lacking("way to freeze a judge")?;
-    if frozen {
-        require_something_to_freeze(chain, judge).await?;
-    }
     let verb = if frozen { "freeze" } else { "unfreeze" };
     let doing = format!("{verb} the judge {judge}");
     let call = IGuardian::setFrozenCall { judge, frozen };
     client.send(Step::new("set_frozen", doing, deployed(chain.book.guardian)?, &call)).await
-}
-
-/// A guardian who names the wrong address must not believe that the danger is over.
-async fn require_something_to_freeze(chain: &Chain, judge: Address) -> Result<()> {
-    let status = status(chain, judge).await?;
-    if status.from.is_some() || status.frozen {
-        return Ok(());
-    }
-    // A dismissed judge can still hold stake, and an RPC without old logs must not stop its freeze.
-    let held = seizures::held(chain).await;
-    if held.is_ok_and(|held| held.iter().all(|stake| stake.judge != judge)) {
-        return Err(Error::new(
-            ErrorKind::NotFound,
-            format!("{judge} is no judge, and holds no seized stake"),
-        )
-        .hint("nothing was frozen; `iono admin judge seizures` names the judge of each seizure"));
-    }
-    Ok(())
 }
 
 /// Lets stakers claim the seizures from `first` to `last` back.
