@@ -128,7 +128,7 @@ async fn voters_read_what_would_be_executed() {
         ("admin slark sale 2 --count 6 --price 25", "6 licenses of tier 2 at 25 DUSD"),
         ("admin judge appoint 0x1111111111111111111111111111111111111111", "can slash any provider"),
         ("admin guardian pause", "pause deposits"),
-        ("admin judge limit 15", "take 15% of a stake"),
+        ("admin judge limit 15", "slash limit of judges to 15% of a stake"),
         ("admin judge freeze 0x1111111111111111111111111111111111111111", "freeze the judge"),
         ("admin mint-limit 900000", "limit minting to 900000 SPON"),
         ("admin min-version 3", "older than version 3"),
