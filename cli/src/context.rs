@@ -56,7 +56,7 @@ impl Context {
         // The key of the devnet's tenant has a passphrase of its own, whichever the user has for other keys.
         let devnet_passphrase = home.devnet_passphrase().filter(|_| global.key.is_none());
         let names_account = global.key.is_some() || account.is_some();
-        let credential = if names_account { None } else { keys::credential_from_environment()? };
+        let credential: Option<Credential> = if names_account { None } else { keys::SPENDING_KEY.read()? };
         let key = Arc::new(ChosenKey {
             home: home.clone(),
             name: global.key.clone(),
@@ -190,9 +190,15 @@ impl Context {
             client,
             wallet,
             name,
-            folder: self.home.root().join("storage"),
-            slice_mib: 16,
+            folder: self.vault_caches(),
+            slice_mib: crate::args::storage::DEFAULT_SLICE_MIB,
         })
+    }
+
+    /// The folder that has the caches of vaults.
+    #[cfg(feature = "storage")]
+    pub(crate) fn vault_caches(&self) -> PathBuf {
+        self.home.root().join("storage")
     }
 
     /// The passes of this machine.

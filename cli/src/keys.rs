@@ -1,6 +1,7 @@
 //! The keystore and the secrets of spending keys: finds the key that signs and its passphrase. The command never prompts.
 
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 
 use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
@@ -146,30 +147,46 @@ pub(crate) fn address(key: &KeyFile) -> Result<Option<Address>> {
     keystore::address(&key.path).or_fail(ErrorKind::Setup, format_args!("cannot read the key `{}`", key.name))
 }
 
-/// The spending key of the environment. An empty variable is an error: CI gives one for a secret that it lacks, and the
-/// command must not then spend from another key without a limit.
-pub(crate) fn credential_from_environment() -> Result<Option<Credential>> {
-    let line = std::env::var_os(SPENDING_KEY_VARIABLE);
-    let file = std::env::var_os(SPENDING_KEY_FILE_VARIABLE);
-    let (variable, credential) = match (line, file) {
-        (None, None) => return Ok(None),
-        (Some(line), None) => (SPENDING_KEY_VARIABLE, line.to_string_lossy().parse()),
-        (None, Some(file)) => (SPENDING_KEY_FILE_VARIABLE, read_named_credential(Path::new(&file))),
-        (Some(_), Some(_)) => {
-            let why = format!("both {SPENDING_KEY_VARIABLE} and {SPENDING_KEY_FILE_VARIABLE} are set");
-            return Err(Error::new(ErrorKind::Usage, why).hint("unset one of them"));
-        }
-    };
-    credential.map(Some).map_err(|error| Error { message: format!("{variable}: {error}"), ..error })
+/// A secret of one line that the environment can give in place of the user's key.
+pub(crate) struct SecretVariables {
+    /// What messages call the secret.
+    pub(crate) what: &'static str,
+    /// The variable that holds the line.
+    pub(crate) line: &'static str,
+    /// The variable that names a file with the line.
+    pub(crate) file: &'static str,
 }
 
-/// The path is not shown unless it exists, since it may be the secret itself.
-fn read_named_credential(path: &Path) -> Result<Credential> {
-    if !path.exists() {
-        return Err(Error::new(ErrorKind::Setup, "there is no such file")
-            .hint(format!("it takes a path; the secret itself belongs into {SPENDING_KEY_VARIABLE}")));
+pub(crate) const SPENDING_KEY: SecretVariables = SecretVariables {
+    what: "the spending key",
+    line: SPENDING_KEY_VARIABLE,
+    file: SPENDING_KEY_FILE_VARIABLE,
+};
+
+impl SecretVariables {
+    /// An empty variable is an error: CI gives one for a secret that it lacks, and the command must not then use another
+    /// key, which has no limit.
+    pub(crate) fn read<T: FromStr<Err = Error>>(&self) -> Result<Option<T>> {
+        let (variable, secret) = match (std::env::var_os(self.line), std::env::var_os(self.file)) {
+            (None, None) => return Ok(None),
+            (Some(line), None) => (self.line, line.to_string_lossy().parse()),
+            (None, Some(file)) => (self.file, self.read_file(Path::new(&file))),
+            (Some(_), Some(_)) => {
+                let why = format!("both {} and {} are set", self.line, self.file);
+                return Err(Error::new(ErrorKind::Usage, why).hint("unset one of them"));
+            }
+        };
+        secret.map(Some).map_err(|error: Error| Error { message: format!("{variable}: {error}"), ..error })
     }
-    read_secret(path, "the spending key")?.parse()
+
+    /// The path is not shown unless it exists, since it may be the secret itself.
+    fn read_file<T: FromStr<Err = Error>>(&self, path: &Path) -> Result<T> {
+        if !path.exists() {
+            return Err(Error::new(ErrorKind::Setup, "there is no such file")
+                .hint(format!("it takes a path; the secret itself belongs into {}", self.line)));
+        }
+        read_secret(path, self.what)?.parse()
+    }
 }
 
 /// Writes the secret of a spending key's signer, and returns its file.
@@ -183,7 +200,7 @@ pub(crate) fn save_credential(home: &Home, key: &SpendingKey, credential: &Crede
 /// The secret that [`save_credential`] has written for a key, if it is on this machine.
 pub(crate) fn saved_credential(home: &Home, key: &SpendingKey) -> Result<Option<Credential>> {
     let path = home.spending_key_file(key);
-    path.exists().then(|| read_named_credential(&path)).transpose()
+    path.exists().then(|| SPENDING_KEY.read_file(&path)).transpose()
 }
 
 /// Keeps the secret of a former signer under a name of its own, and returns that file.

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use clap::{Args, Subcommand, ValueEnum};
-use iono_storage::{Endpoint, Filter, ObjectName, Price};
+use iono_storage::{Endpoint, Filter, Moment, ObjectName, Price, UndoTime};
+
+pub(crate) const DEFAULT_SLICE_MIB: u8 = 16;
 
 /// Keep files at providers, encrypted and replicated
 #[derive(Debug, Args)]
@@ -15,7 +17,7 @@ pub(crate) struct Storage {
     #[arg(long, global = true, default_value = "default", value_name = "NAME")]
     pub(crate) vault: String,
     /// The size of new slices, 2 to 16; smaller ones need less memory
-    #[arg(long, global = true, default_value_t = 16, value_name = "MIB", value_parser = clap::value_parser!(u8).range(2..=16))]
+    #[arg(long, global = true, default_value_t = DEFAULT_SLICE_MIB, value_name = "MIB", value_parser = clap::value_parser!(u8).range(2..=16))]
     pub(crate) slice_mib: u8,
     #[command(subcommand)]
     pub(crate) command: StorageCommand,
@@ -59,6 +61,18 @@ Examples:
         /// Dismiss the standby
         #[arg(long, conflicts_with = "standby")]
         no_standby: bool,
+        /// Days for which removed and replaced data can be read with --at, and is billed [default: 7]
+        #[arg(long, value_name = "DAYS", value_parser = undo_days)]
+        undo_days: Option<u16>,
+    },
+    /// Write the vault's credential, for a machine that is not to have your key
+    ///
+    /// It reads and writes this vault, and cannot be revoked. It cannot withdraw, raise limits or shorten the undo time.
+    /// Commands use it when IONO_VAULT_CREDENTIAL_FILE names its file, or IONO_VAULT_CREDENTIAL holds its line.
+    #[command(after_help = "Examples:\n  iono storage --vault web credential web.credential")]
+    Credential {
+        /// A new file, or - for stdout
+        to: PathBuf,
     },
     /// Store a file, the files of a folder, or stdin
     ///
@@ -99,18 +113,25 @@ Examples:
         /// Restore the links, modes, owners and times that `put --archive` has stored
         #[arg(long, short)]
         archive: bool,
-        /// As the vault was at this time in UTC, or so long ago, such as 1d; up to seven days
-        #[arg(long, value_name = "TIME", value_parser = past_time)]
-        at: Option<u64>,
+        /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
+        #[arg(long, value_name = "WHEN", value_parser = moment)]
+        at: Option<Moment>,
     },
     /// List objects
     #[command(after_help = "Examples:\n  iono storage ls\n  iono storage ls backup/photos/ --json")]
     Ls {
         /// A bucket, or the beginning of BUCKET/KEY
         prefix: Option<String>,
-        /// As the vault was at this time in UTC, or so long ago, such as 1d; up to seven days
-        #[arg(long, value_name = "TIME", value_parser = past_time)]
-        at: Option<u64>,
+        /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
+        #[arg(long, value_name = "WHEN", value_parser = moment)]
+        at: Option<Moment>,
+    },
+    /// List the latest changes, to find the state that --at should read
+    #[command(after_help = "Examples:\n  iono storage log\n  iono storage log --limit 500")]
+    Log {
+        /// Most commits to show
+        #[arg(long, default_value_t = 50, value_name = "N")]
+        limit: usize,
     },
     /// Remove objects
     #[command(
@@ -265,13 +286,20 @@ fn scope(text: &str) -> Result<ObjectName, String> {
     folder.parse::<ObjectName>().map_err(|error| error.to_string())
 }
 
-/// Returns unix seconds.
-fn past_time(text: &str) -> Result<u64, String> {
+fn undo_days(text: &str) -> Result<u16, String> {
+    let days = text.parse().ok().filter(|days| UndoTime::DAYS.contains(days));
+    days.ok_or_else(|| format!("write a number from {} to {}", UndoTime::DAYS.start(), UndoTime::DAYS.end()))
+}
+
+fn moment(text: &str) -> Result<Moment, String> {
+    if let Ok(number) = text.parse() {
+        return Ok(Moment::Commit(number));
+    }
     let time = match humantime::parse_duration(text) {
         Ok(ago) => SystemTime::now().checked_sub(ago),
         Err(_) => humantime::parse_rfc3339_weak(text).ok(),
     };
     let since_epoch = time.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
-    let expected = "write a time in UTC such as 2026-01-05T09:30:00Z, or how long ago, such as 1d or 90m";
-    since_epoch.map(|span| span.as_secs()).ok_or_else(|| expected.to_owned())
+    let expected = "write a time in UTC such as 2026-01-05T09:30:00Z, how long ago such as 1d, or the number of a commit";
+    since_epoch.map(|span| Moment::Time(span.as_secs())).ok_or_else(|| expected.to_owned())
 }

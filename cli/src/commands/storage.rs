@@ -1,6 +1,7 @@
 //! `iono storage`: vaults and their objects.
 
 mod advice;
+mod credential;
 mod keys;
 mod lists;
 pub(super) mod money;
@@ -19,9 +20,10 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Access, InitOptions, Vault};
 
 use self::advice::{name_vault, name_vault_in_failure};
+use self::credential::ChosenAccess;
 use self::progress::show_progress;
 use self::upload::STANDARD_STREAM;
-use crate::args::storage::{Storage, StorageCommand as Command};
+use crate::args::storage::{DEFAULT_SLICE_MIB, Storage, StorageCommand as Command};
 use crate::context::Context;
 use crate::output::{Output, Report};
 
@@ -46,17 +48,20 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
         return sharing::run(context, name, command).await;
     }
     let output = &context.output;
-    let access = Access { slice_mib, ..context.vault_access(name).await? };
-    if matches!(command, Command::Vaults) {
-        return Ok(lists::vaults(output, &Vault::all(&access).await?));
+    let access = ChosenAccess::of(context, &name, slice_mib).await?;
+    match command {
+        Command::Vaults => return Ok(lists::vaults(output, &Vault::all(access.wallet()?).await?)),
+        Command::Credential { to } => return credential::write(access.wallet()?, &to).await,
+        Command::Log { limit } => return past::log(output, &access.resolve().await?, limit).await,
+        Command::Ls { at: Some(moment), .. } | Command::Get { at: Some(moment), .. } => {
+            return past::run(output, &access.resolve().await?, moment, command).await;
+        }
+        _ => {}
     }
-    if let Command::Ls { at: Some(time), .. } | Command::Get { at: Some(time), .. } = command {
-        return past::run(output, &access, time, command).await;
-    }
-    let vault = Arc::new(open_for(&command, &access, output).await?);
-    show_warning(&vault, &access, output);
+    let vault = Arc::new(open_for(&command, &access, &name, output).await?);
+    show_warning(&vault, &name, output);
     let adds_data = (is_upload && !context.global.dry_run) || matches!(command, Command::Serve(_));
-    let report = perform(context, &access, Arc::clone(&vault), command).await;
+    let report = perform(context, &access, &name, Arc::clone(&vault), command).await;
     // This also follows a failure, which may have come from the limit.
     if adds_data {
         money::fit_daily_limit(&vault, output).await;
@@ -68,13 +73,20 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
 /// Opens a vault that exists, and shows its warning if it has one.
 pub(super) async fn open(access: &Access, output: &Output) -> Result<Arc<Vault>> {
     let vault = Vault::open(access).await?;
-    show_warning(&vault, access, output);
+    show_warning(&vault, &access.name, output);
     Ok(Arc::new(vault))
 }
 
-fn show_warning(vault: &Vault, access: &Access, output: &Output) {
+/// [`open`] by the credential of the environment if there is one, and otherwise by the wallet's key.
+pub(super) async fn open_named(context: &Context, name: String) -> Result<Arc<Vault>> {
+    let vault = ChosenAccess::of(context, &name, DEFAULT_SLICE_MIB).await?.open().await?;
+    show_warning(&vault, &name, &context.output);
+    Ok(Arc::new(vault))
+}
+
+fn show_warning(vault: &Vault, name: &str, output: &Output) {
     if let Some(warning) = vault.warning() {
-        output.warn(&name_vault(warning, &access.name));
+        output.warn(&name_vault(warning, name));
     }
     if let Some(alarm) = vault.alarm() {
         output.warn(&alarm.to_string());
@@ -82,8 +94,8 @@ fn show_warning(vault: &Vault, access: &Access, output: &Output) {
 }
 
 /// `init` and `recover` do their work while they open the vault.
-async fn open_for(command: &Command, access: &Access, output: &Output) -> Result<Vault> {
-    let note = |text: &str| output.note(&name_vault(text, &access.name));
+async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: &Output) -> Result<Vault> {
+    let note = |text: &str| output.note(&name_vault(text, name));
     match command {
         Command::Init {
             indexer,
@@ -96,6 +108,7 @@ async fn open_for(command: &Command, access: &Access, output: &Output) -> Result
             code,
             standby,
             no_standby,
+            undo_days,
         } => {
             let changes_standby = *no_standby || standby.is_some();
             let options = InitOptions {
@@ -109,27 +122,41 @@ async fn open_for(command: &Command, access: &Access, output: &Output) -> Result
                 max_price: *max_price,
                 max_traffic_price: *max_traffic_price,
             };
-            Vault::init(access, &options, &note).await
+            let vault = Vault::init(access.wallet()?, &options, &note).await?;
+            if let Some(days) = undo_days {
+                vault.set_undo_days(access.wallet()?, *days).await?;
+            }
+            Ok(vault)
         }
-        Command::Recover { force } => Vault::recover(access, *force, &note).await,
-        _ => Vault::open(access).await,
+        Command::Recover { force } => access.recover(*force, &note).await,
+        _ => access.open().await,
     }
 }
 
-async fn perform(context: &Context, access: &Access, vault: Arc<Vault>, command: Command) -> Result<Report> {
+async fn perform(
+    context: &Context,
+    access: &ChosenAccess,
+    vault_name: &str,
+    vault: Arc<Vault>,
+    command: Command,
+) -> Result<Report> {
     let output = &context.output;
     let progress = |done, total| show_progress(output, done, total);
-    let with_name = |report: Report| Report { text: name_vault(&report.text, &access.name), ..report };
+    let with_name = |report: Report| Report { text: name_vault(&report.text, vault_name), ..report };
     match command {
         Command::Init { .. } | Command::Recover { .. } | Command::Status { check: false } => {
-            Ok(with_name(view::status(&vault.status().await?, vault.alarm())))
+            Ok(with_name(view::status(&vault.status().await?, &vault.undo_status().await?, vault.alarm())))
         }
-        Command::Status { check: true } => {
-            Ok(with_name(view::checked_status(&vault.checked_status().await?, &vault)))
-        }
+        Command::Status { check: true } => Ok(with_name(view::checked_status(
+            &vault.checked_status().await?,
+            &vault.undo_status().await?,
+            &vault,
+        ))),
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
-        Command::Pay { amount } => Ok(view::debts(&vault.pay(access, amount.as_deref()).await?)),
-        Command::Sharing(_) | Command::Vaults => unreachable!("`run` handles it"),
+        Command::Pay { amount } => Ok(view::debts(&vault.pay(access.wallet()?, amount.as_deref()).await?)),
+        Command::Sharing(_) | Command::Vaults | Command::Credential { .. } | Command::Log { .. } => {
+            unreachable!("`run` handles it")
+        }
         Command::Serve(args) => serve::run(output, vault, &args).await,
         Command::Key(command) => keys::run(output, &vault, command).await,
         Command::Query { prefix, filter, limit } => {

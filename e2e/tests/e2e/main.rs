@@ -72,6 +72,7 @@ mod storage_jobs;
 mod storage_losses;
 mod storage_merging;
 mod storage_money;
+mod storage_undo;
 mod tenant_guide;
 mod tutorial_contract;
 mod tutorial_operators;

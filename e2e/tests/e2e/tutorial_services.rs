@@ -25,7 +25,7 @@ async fn the_tutorial_of_a_vault_works_as_written() {
     let printed = guide.run_all().await.unwrap();
 
     // The comparison with the page lets numbers differ.
-    for expected in ["stored 2 objects", "3 of 3", "fetched 2 objects", "1 of 1"] {
+    for expected in ["stored 2 objects", "3 of 3", "fetched 2 objects", "sent 32 B", "order 2"] {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
     }
 }

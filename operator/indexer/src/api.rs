@@ -9,13 +9,14 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Acknowledgements, IndexerInfo, MAX_BODY_BYTES, PiecesByProvider, Refusal, SliceCount, Snapshots,
-    VaultState,
+    Acknowledgements, IndexerInfo, KnownUndoTime, MAX_BODY_BYTES, Notice, PiecesByProvider, Refusal,
+    SliceCount, Snapshots, VaultState,
 };
-use iono_vault::{Signed, SignedDescriptor, Snapshot};
+use iono_vault::{Signed, SignedDescriptor, SignedUndoTime, Snapshot};
 use serde::Deserialize;
 
 use crate::node::Node;
+use crate::undo;
 
 type Shared = State<Arc<Node>>;
 type Answer<T> = Result<Record<T>, Refusal>;
@@ -23,6 +24,11 @@ type Answer<T> = Result<Record<T>, Refusal>;
 #[derive(Deserialize)]
 struct Asker {
     owner: Address,
+}
+
+#[derive(Deserialize)]
+struct After {
+    after: B256,
 }
 
 pub(crate) fn routes(node: Arc<Node>) -> Router {
@@ -33,6 +39,8 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .route("/v1/vaults/{vault}/commits", post(append))
         .route("/v1/vaults/{vault}/promises", post(promises))
         .route("/v1/vaults/{vault}/snapshots", get(snapshots).post(add_snapshot))
+        .route("/v1/vaults/{vault}/undo-time", get(undo_time).post(take_undo_time))
+        .route("/v1/vaults/{vault}/notices", get(notices).post(change_notices))
         .route("/v1/vaults/{vault}/skip-silent", post(skip_silent))
         .with_state(node)
 }
@@ -99,6 +107,46 @@ async fn add_snapshot(
 ) -> Answer<()> {
     let managed = node.find_for(caller, id)?;
     managed.journal.add_snapshot(&signed).await.map(Record)
+}
+
+async fn undo_time(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<KnownUndoTime> {
+    let managed = node.find_for(caller, id)?;
+    Ok(Record(KnownUndoTime { signed: managed.vault.index.undo.signed_time().await? }))
+}
+
+async fn take_undo_time(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(signed): Record<SignedUndoTime>,
+) -> Answer<()> {
+    let managed = node.find_for(caller, id)?;
+    undo::take(&managed.vault, &signed).await.map(Record)
+}
+
+async fn notices(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Query(page): Query<After>,
+) -> Answer<Vec<Notice>> {
+    let managed = node.find_for(caller, id)?;
+    managed.vault.index.undo.notices(page.after).await.map(Record)
+}
+
+async fn change_notices(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    body: Body,
+) -> Answer<()> {
+    let managed = node.find_for(caller, id)?;
+    let change = Record::read(body, MAX_BODY_BYTES).await?;
+    managed.vault.index.undo.change_notices(&change).await.map(Record)
 }
 
 async fn skip_silent(

@@ -9,6 +9,7 @@ pub(crate) mod copies;
 pub(crate) mod pieces;
 pub(crate) mod receipts;
 pub(crate) mod snapshots;
+pub(crate) mod undo;
 pub(crate) mod unused;
 
 use alloy::primitives::B256;
@@ -18,6 +19,7 @@ use self::commits::Commits;
 use self::copies::Copies;
 use self::pieces::Pieces;
 use self::snapshots::KnownSnapshots;
+use self::undo::UndoRecords;
 use self::unused::UnusedCopies;
 
 pub(crate) struct Index {
@@ -25,6 +27,7 @@ pub(crate) struct Index {
     pub(crate) snapshots: KnownSnapshots,
     pub(crate) pieces: Pieces,
     pub(crate) copies: Copies,
+    pub(crate) undo: UndoRecords,
     pub(crate) unused: UnusedCopies,
 }
 
@@ -35,6 +38,7 @@ impl Index {
             snapshots: KnownSnapshots::new(vault, database.clone()),
             pieces: Pieces::new(vault, database.clone()),
             copies: Copies::new(vault, database.clone()),
+            undo: UndoRecords::new(vault, database.clone()),
             unused: UnusedCopies::new(vault, database.clone()),
         }
     }

@@ -19,6 +19,7 @@ use self::catch_up::catch_up;
 use self::promises::Promises;
 pub(crate) use self::replicate::exchange;
 use self::replicate::replicate;
+use crate::undo;
 use crate::vault::Vault;
 
 pub(crate) struct Journal {
@@ -118,6 +119,7 @@ impl Journal {
         let head = commits.head().await?;
         match Place::of(commit.previous, head) {
             Place::Next => {
+                undo::admit(vault, commit).await?;
                 let promises = Promises::collect(vault, commit).await?;
                 promises.require_all()?;
                 commits.store(&[signed], &vault.descriptor()).await?;

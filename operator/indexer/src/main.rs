@@ -42,6 +42,7 @@ mod round;
 mod sharing;
 mod standby;
 mod surplus;
+mod undo;
 mod vault;
 
 use std::process::ExitCode;

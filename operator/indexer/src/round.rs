@@ -19,7 +19,7 @@ use crate::pay::terms;
 use crate::placement::{recruit, release, roster};
 use crate::standby::RentWatch;
 use crate::vault::Vault;
-use crate::{audit, repair, surplus};
+use crate::{audit, repair, surplus, undo};
 
 /// For this time after a registration the RPC may not show the fund's new manager yet, so each round looks again.
 const RPC_LAG: Duration = Duration::from_secs(600);
@@ -96,6 +96,11 @@ impl Rounds {
             Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
+        if let Some(view) = &view {
+            let answering: Vec<u32> = states.keys().copied().collect();
+            outcome = outcome.and(undo::spread(vault, &answering).await);
+            outcome = outcome.and(vault.index.undo.age_notices(view.now).await);
+        }
         let visits = audit::visit_all(vault, &states, head, is_audit_round).await?;
         if is_audit_round {
             managed.progress.note_settled(registration);

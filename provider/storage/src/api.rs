@@ -11,20 +11,20 @@ use axum::{Extension, Json, Router};
 use iono_metered::DrainState;
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Attach, Bill, Code, GRANT_HEADER, HolderState, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Promise, Refusal,
-    SignedStatement, Snapshots, read_grant,
+    Attach, Bill, Code, GRANT_HEADER, HolderState, KnownUndoTime, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Promise,
+    Refusal, SignedStatement, Snapshots, read_grant,
 };
 use iono_storage_rules::money::ledger::Payment;
 use iono_time::unix_now;
 use iono_usage::SignedVoucher;
-use iono_vault::{Commit, Custody, Piece, Receipt, Session, Signed};
+use iono_vault::{Commit, Custody, Piece, Receipt, Session, Signed, SignedUndoTime};
 use serde::Deserialize;
 
 use crate::admission::Read;
 use crate::journal::Asker;
 use crate::node::Node;
 use crate::vault::Vault;
-use crate::{attach, expiry, journal, receipts};
+use crate::{attach, expiry, journal, receipts, undo};
 
 /// Largest body of a release, which has room for a page of roots.
 const MAX_RELEASE_BYTES: usize = 64 * PAGE_ITEMS;
@@ -64,6 +64,7 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .route("/v1/vaults/{vault}/receipts", get(receipts).post(take_receipt))
         .route("/v1/vaults/{vault}/promises", post(promise))
         .route("/v1/vaults/{vault}/snapshots", get(snapshots).post(take_snapshots))
+        .route("/v1/vaults/{vault}/undo-time", get(undo_time).post(take_undo_time))
         .route("/v1/vaults/{vault}/releases", post(release))
         .route("/v1/vaults/{vault}/vouchers", post(pay))
         .route("/v1/vaults/{vault}/bill", get(bill))
@@ -127,6 +128,7 @@ async fn append(
     body: Body,
 ) -> Answer<Signed<Custody>> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    undo::require_unrestricted(&node.parts, &vault, caller).await?;
     let commits = Record::read(body, MAX_BODY_BYTES).await?;
     let custody = journal::append(&node.parts, &vault, commits).await?;
     expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await?;
@@ -161,7 +163,29 @@ async fn take_snapshots(
     Record(offered): Record<Snapshots>,
 ) -> Answer<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    if offered.latest.is_some() || offered.origin.is_some() {
+        undo::require_unrestricted(&node.parts, &vault, caller).await?;
+    }
     journal::take_snapshots(&node.parts, &vault, offered).await.map(Record)
+}
+
+async fn undo_time(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<KnownUndoTime> {
+    Vault::load_for(&node.parts.database, caller, id).await?;
+    Ok(Record(KnownUndoTime { signed: undo::read(&node.parts.database, id).await? }))
+}
+
+async fn take_undo_time(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+    Record(offered): Record<SignedUndoTime>,
+) -> Answer<()> {
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    undo::take(&node.parts, &vault, offered).await.map(Record)
 }
 
 async fn roots(
@@ -224,6 +248,7 @@ async fn release(
     body: Body,
 ) -> Answer<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    undo::require_unrestricted(&node.parts, &vault, caller).await?;
     let roots = Record::read(body, MAX_RELEASE_BYTES).await?;
     expiry::release(&node.parts, id, roots).await?;
     expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)

@@ -13,6 +13,8 @@ use tokio::sync::Semaphore;
 use crate::admission::{self, Charge, Read, Reader};
 use crate::parts::Parts;
 use crate::receipts;
+use crate::signable::Signable;
+use crate::undo;
 use crate::unreceipted::Unreceipted;
 use crate::vault::Vault;
 
@@ -23,11 +25,17 @@ pub(crate) struct Downloads {
     parts: Arc<Parts>,
     read_permits: Semaphore,
     unreceipted: Unreceipted,
+    signable: Signable,
 }
 
 impl Downloads {
     pub(crate) fn new(parts: Arc<Parts>) -> Self {
-        Self { parts, read_permits: Semaphore::new(MAX_PARALLEL_READS), unreceipted: Unreceipted::default() }
+        Self {
+            parts,
+            read_permits: Semaphore::new(MAX_PARALLEL_READS),
+            unreceipted: Unreceipted::default(),
+            signable: Signable::default(),
+        }
     }
 
     /// Returns a range with its proof.
@@ -40,6 +48,7 @@ impl Downloads {
             admission::admit_read(&read, reader_of(caller, &vault), piece, &vault.account)?;
         let _permit = self.read_permits.acquire().await;
         self.unreceipted.take(id, allowance, bytes)?;
+        self.signable.add_sent(id, bytes);
         // A task of its own does the reading, since a bad sector can take longer to fail than the caller waits.
         let proof =
             tokio::spawn(prove_or_mark_damaged(Arc::clone(&self.parts), id, piece, read.range)).await?;
@@ -64,7 +73,8 @@ impl Downloads {
         };
         let receipt = signed.verify(&readers_key)?;
         admission::admit_receipt(&receipt, vault.id, self.parts.key.public(), unix_now())?;
-        let new_bytes = receipts::keep(&self.parts.database, &receipt, &signed).await?;
+        let limit = undo::is_restricted(&self.parts, vault, caller).await?.then_some(&self.signable);
+        let new_bytes = receipts::keep(&self.parts.database, &receipt, &signed, limit).await?;
         self.unreceipted.restore(vault.id, reader.allowance(), new_bytes);
         Ok(())
     }
@@ -72,6 +82,7 @@ impl Downloads {
     /// Forgets what has been sent without a receipt.
     pub(crate) fn renew_allowances(&self) {
         self.unreceipted.clear();
+        self.signable.begin_round();
     }
 
     /// A page of the roots of undamaged pieces that a commit names: those in use, or those that are freed or released.

@@ -38,6 +38,8 @@ mod recheck;
 mod rent;
 mod round;
 mod scrub;
+mod signable;
+mod undo;
 mod unreceipted;
 mod upload;
 mod vault;

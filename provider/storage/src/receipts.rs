@@ -7,15 +7,18 @@ use iono_time::unix_now;
 use iono_vault::{GRACE, MAX_CLOCK_SKEW, Receipt, Session, Signed, decode, encode};
 use sqlx::{SqliteConnection, SqlitePool};
 
+use crate::signable::Signable;
+
 /// Largest number of a vault's sessions that began in the last hour.
 const MAX_RECENT_SESSIONS: u64 = 20_000;
 
 /// Keeps a receipt if it is the highest of its session. Returns the bytes that no earlier receipt has covered.
-/// `receipt` comes from verifying `signed`.
+/// `receipt` comes from verifying `signed`. With a `limit`, those bytes have to fit into it.
 pub(crate) async fn keep(
     database: &SqlitePool,
     receipt: &Receipt,
     signed: &Signed<Receipt>,
+    limit: Option<&Signable>,
 ) -> Result<u64, Refusal> {
     let vault = receipt.vault;
     let session = integer(receipt.session.0);
@@ -31,6 +34,9 @@ pub(crate) async fn keep(
         return Err(Code::Full.because("the vault has had too many readers in this hour"));
     }
     let new_bytes = receipt.bytes.saturating_sub(known_bytes.unwrap_or(0));
+    if limit.is_some_and(|signable| !signable.take(vault, new_bytes)) {
+        return Err(Code::Invalid.because("the receipt is for more than the holder has sent"));
+    }
     if new_bytes > 0 {
         sqlx::query("REPLACE INTO receipts VALUES (?1, ?2, ?3, ?4); UPDATE vaults SET sent = sent + ?5 WHERE vault = ?1")
             .bind(&vault[..])

@@ -18,6 +18,7 @@ const SCHEMA: Schema = Schema {
         include_str!("journal/migration.sql"),
         include_str!("scrub.sql"),
         include_str!("expiry.sql"),
+        include_str!("undo.sql"),
     ],
 };
 

@@ -2,7 +2,7 @@
 
 use iono_client::Error;
 
-const DEFAULT_VAULT: &str = "default";
+pub(super) const DEFAULT_VAULT: &str = "default";
 const COMMAND: &str = "iono storage ";
 /// Messages put a command between two of these.
 const QUOTE: &str = "`";

@@ -1,32 +1,58 @@
-//! `iono storage ls --at` and `iono storage get --at`.
+//! `iono storage log`, `ls --at` and `get --at`.
 
 use std::path::Path;
 
 use iono_client::{ErrorKind, Result};
-use iono_storage::{Access, PastVault};
+use iono_storage::{CredentialAccess, LogEntry, Moment, PastVault};
 
 use super::progress::show_progress;
 use super::upload::STANDARD_STREAM;
 use super::{lists, view};
 use crate::args::storage::StorageCommand as Command;
-use crate::commands::text::date;
-use crate::output::{Output, Report};
+use crate::commands::text::{date, or_dash};
+use crate::output::{Output, Report, table};
+
+pub(super) async fn log(output: &Output, access: &CredentialAccess, limit: usize) -> Result<Report> {
+    let entries = PastVault::log(access, limit).await?;
+    if entries.is_empty() {
+        output.note("the journal has no changes of objects");
+        return Ok(Report::new(&entries, ""));
+    }
+    Ok(Report::new(
+        &entries,
+        table(&["COMMIT", "TIME", "WRITTEN", "REMOVED", "SUCH AS"], entries.iter().map(log_row)),
+    ))
+}
+
+fn log_row(entry: &LogEntry) -> Vec<String> {
+    vec![
+        entry.commit.to_string(),
+        or_dash(entry.time.map(date)),
+        entry.written.to_string(),
+        entry.removed.to_string(),
+        entry.name.as_ref().map_or_else(|| "(unreadable)".to_owned(), view::printable_name),
+    ]
+}
 
 pub(super) async fn run(
     output: &Output,
-    access: &Access,
-    unix_time: u64,
+    access: &CredentialAccess,
+    moment: Moment,
     command: Command,
 ) -> Result<Report> {
-    output.note(&format!("reading the vault as it was at {}", date(unix_time)));
-    let vault = PastVault::open(access, unix_time).await?;
+    let when = match moment {
+        Moment::Time(unix_time) => format!("at {}", date(unix_time)),
+        Moment::Commit(number) => format!("after commit {number}"),
+    };
+    output.note(&format!("reading the vault as it was {when}"));
+    let vault = PastVault::open(access, moment).await?;
     if let Some(warning) = vault.warning() {
         output.warn(warning);
     }
     let report = read(output, &vault, command).await;
     vault.close().await;
     report.map_err(|failure| match failure.kind {
-        ErrorKind::NotFound => failure.hint("`iono storage ls --at TIME` shows what the vault had then"),
+        ErrorKind::NotFound => failure.hint("`iono storage ls --at WHEN` shows what the vault had then"),
         _ => failure,
     })
 }

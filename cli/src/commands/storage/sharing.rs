@@ -33,7 +33,7 @@ pub(super) async fn run(context: &Context, vault: String, command: SharingComman
 }
 
 async fn open(context: &Context, vault: String) -> Result<Arc<Vault>> {
-    super::open(&context.vault_access(vault).await?, &context.output).await
+    super::open_named(context, vault).await
 }
 
 async fn share(context: &Context, vault: String, path: PathBuf, terms: LinkTerms) -> Result<Report> {

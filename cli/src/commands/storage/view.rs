@@ -4,7 +4,9 @@ use std::fmt::Display;
 
 use iono_client::ErrorKind;
 use iono_client::size::format_bytes;
-use iono_storage::{Alarm, Debt, HolderStatus, Matches, SnapshotInfo, Status, Transferred, Vault};
+use iono_storage::{
+    Alarm, Debt, HolderStatus, Matches, SnapshotInfo, Status, Transferred, UndoStatus, UndoTime, Vault,
+};
 
 use crate::commands::text::{date, or_dash, short_id};
 use crate::output::{Output, Report, format_pairs, table};
@@ -42,7 +44,7 @@ pub(super) fn debts(debts: &[Debt]) -> Report {
 
 pub(super) fn snapshot(info: &SnapshotInfo) -> Report {
     let fate = if info.may_trim {
-        "holders may delete them in seven days"
+        "holders may delete them after the undo time"
     } else {
         "holders keep them: that ends with --trim, if a standby answers and knows snapshots"
     };
@@ -69,8 +71,8 @@ pub(super) fn printable_name(name: &impl Display) -> String {
 }
 
 /// The status, with an exit code for monitoring.
-pub(super) fn checked_status(found: &Status, vault: &Vault) -> Report {
-    let mut report = status(found, vault.alarm());
+pub(super) fn checked_status(found: &Status, undo: &UndoStatus, vault: &Vault) -> Report {
+    let mut report = status(found, undo, vault.alarm());
     if vault.alarm().is_some() {
         report.status = ErrorKind::Funds as u8;
     } else if found.needs_attention() || vault.warning().is_some() {
@@ -79,7 +81,7 @@ pub(super) fn checked_status(found: &Status, vault: &Vault) -> Report {
     report
 }
 
-pub(super) fn status(status: &Status, alarm: Option<&Alarm>) -> Report {
+pub(super) fn status(status: &Status, undo: &UndoStatus, alarm: Option<&Alarm>) -> Report {
     let lasts = match status.days_left {
         Some(days) if days < MAX_SHOWN_DAYS => format!(", for {days} days"),
         _ => String::new(),
@@ -95,6 +97,12 @@ pub(super) fn status(status: &Status, alarm: Option<&Alarm>) -> Report {
         ("rent", or_dash(rent)),
         ("money", format!("{}{lasts}", status.money_left)),
     ];
+    if undo.days != UndoTime::default().days {
+        pairs.push((
+            "undo",
+            format!("{} days, for which {} are kept", undo.days, format_bytes(undo.kept_bytes)),
+        ));
+    }
     if let Some(fewest) = status.min_shards {
         pairs.push(("shards", format!("{fewest} of 10")));
     }
@@ -114,6 +122,7 @@ pub(super) fn status(status: &Status, alarm: Option<&Alarm>) -> Report {
     let holders = table(&head, status.holders.iter().map(holder_row));
     let mut report = Report::new(status, format!("{}\n\n{holders}", format_pairs(&pairs)));
     report.json["alarm"] = serde_json::json!(alarm);
+    report.json["undo"] = serde_json::json!(undo);
     report
 }
 

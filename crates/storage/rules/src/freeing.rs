@@ -26,7 +26,8 @@ impl SliceState {
     pub fn may_be_named(self, is_uploaded_by_write: bool) -> bool {
         match self {
             Self::Unknown => is_uploaded_by_write,
-            Self::Kept { .. } => true,
+            // The undo time of an unused slice may be running, and would be too short for a new object.
+            Self::Kept { used_bytes } => used_bytes > 0,
             Self::Freed => false,
         }
     }

@@ -97,6 +97,12 @@ impl CatchUp {
             && support(previous, announced).holders >= self.write_quorum
     }
 
+    /// Whether so many holders end at the index's last commit that no later one can have been acknowledged.
+    pub fn is_up_to_date(self, own: Head, announced: &[Head]) -> bool {
+        let others = self.members - support(own, announced).holders;
+        own.number > 0 && others < self.write_quorum
+    }
+
     /// Whether the index drops its journal for a proven fork with this support. Its own last commits were then never
     /// acknowledged, and another indexer has continued the journal.
     pub fn yields_to(self, fork: &Support) -> bool {

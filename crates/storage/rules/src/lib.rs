@@ -12,3 +12,4 @@ pub mod payroll;
 pub mod scrub;
 pub mod snapshot;
 pub mod standby;
+pub mod undo;

@@ -3,11 +3,8 @@
 use std::cmp::Reverse;
 
 use iono_storage_api::{Code, Refusal};
-use iono_vault::{Head, PublicKey, RETENTION, Rollback, Signed, Snapshot};
+use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot};
 
-/// Commits stay for this long after a snapshot. They have the keys of removed objects, whose pieces stay as long, and
-/// an indexer that loses its database learns from them which freed pieces still earn rent.
-pub const TRIM_DELAY_SECONDS: u64 = RETENTION;
 /// Checking a commit counts as much as replaying this many records.
 const RECORDS_PER_COMMIT: u64 = 2;
 /// To spare a reader fewer records is not worth a snapshot.

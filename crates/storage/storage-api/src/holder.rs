@@ -13,7 +13,8 @@ use iono_metered::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
 use iono_metered::{Code, DrainState, Refusal};
 use iono_usage::SignedVoucher;
 use iono_vault::{
-    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SigningKey, decode, encode,
+    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SignedUndoTime, SigningKey, decode,
+    encode,
 };
 use parking_lot::Mutex;
 use reqwest::{Body, Method};
@@ -22,7 +23,7 @@ use tokio::time::Instant;
 use crate::billing::{Bill, SignedStatement};
 use crate::meter::{Meter, Reading};
 use crate::optional;
-use crate::types::{Attach, HolderState, Offer, Promise, Snapshots};
+use crate::types::{Attach, HolderState, KnownUndoTime, Offer, Promise, Snapshots};
 
 /// The header that has the signed grant of an upload, in Base64.
 pub const GRANT_HEADER: &str = "iono-grant";
@@ -117,6 +118,16 @@ impl Holder {
     pub async fn give_snapshots(&self, snapshots: &Snapshots) -> Result<bool, Refusal> {
         let request = self.peer.request(Method::POST, &self.path("/snapshots")).body(encode(snapshots));
         Ok(optional::send::<()>(request, PATIENCE).await?.is_some())
+    }
+
+    /// The undo time that it knows, or `None` if it is a holder of 0.3.0. The record is not checked.
+    pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, Refusal> {
+        optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PATIENCE).await
+    }
+
+    /// Gives it an undo time, which it keeps unless it has a later one.
+    pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
+        self.peer.post(&self.path("/undo-time"), signed, PATIENCE).await
     }
 
     /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that

@@ -5,13 +5,16 @@ use std::time::Duration;
 use alloy::primitives::{Address, B256};
 use iono_metered::Refusal;
 use iono_metered::peer::{Dialer, PATIENCE, Peer, printable};
-use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor, Snapshot};
+use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor, SignedUndoTime, Snapshot};
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::optional;
-use crate::types::{Acknowledgements, IndexerInfo, PiecesByProvider, SliceCount, Snapshots, VaultState};
+use crate::types::{
+    Acknowledgements, IndexerInfo, KnownUndoTime, Notice, NoticeChange, PiecesByProvider, SliceCount,
+    Snapshots, VaultState,
+};
 
 /// Longest time for a request that changes something. The indexer may wait for holders meanwhile.
 const COMMIT_PATIENCE: Duration = Duration::from_secs(60);
@@ -71,6 +74,27 @@ impl Indexer {
     /// Tells it of a finished snapshot, which it passes on to the holders. It can be repeated.
     pub async fn add_snapshot(&self, snapshot: &Signed<Snapshot>) -> Result<(), Refusal> {
         self.post("/snapshots", snapshot).await
+    }
+
+    /// The undo time that it knows, or `None` if it is an indexer of 0.3.0. The record is not checked.
+    pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, Refusal> {
+        let path = format!("vaults/{}/undo-time", self.vault);
+        optional::send(self.peer.request(Method::GET, &path), PATIENCE).await
+    }
+
+    /// Gives it an undo time, which it keeps and passes on to the holders unless it has a later one.
+    pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
+        self.post("/undo-time", signed).await
+    }
+
+    /// A page of its notices, in the order of their slices.
+    pub async fn notices(&self, after: B256) -> Result<Vec<Notice>, Refusal> {
+        self.get(&format!("/notices?after={after}")).await
+    }
+
+    /// Gives or withdraws notices. It can be repeated.
+    pub async fn change_notices(&self, change: &NoticeChange) -> Result<(), Refusal> {
+        self.post("/notices", change).await
     }
 
     /// Lets it go on without the holders that are silent, even if only they have the last commits.

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use alloy::primitives::Address;
+use alloy::primitives::{Address, B256};
 use iono_usage::{ChannelKey, SignedVoucher};
-use iono_vault::{Custody, Head, Piece, Prices, Rollback, Signed, SignedDescriptor, Snapshot};
+use iono_vault::{
+    Custody, Head, Piece, Prices, Rollback, Signed, SignedDescriptor, SignedUndoTime, Snapshot,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::amounts::{PreciseAmount, TokenUnits};
@@ -177,6 +179,31 @@ pub struct Snapshots {
     pub origin: Option<Signed<Snapshot>>,
     /// The rollbacks that the owner has accepted. Only holders keep them.
     pub rollbacks: Vec<Signed<Rollback>>,
+}
+
+/// What a holder or an indexer has of a vault's undo time.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct KnownUndoTime {
+    /// The record with the highest revision, or `None` if it has got none.
+    pub signed: Option<SignedUndoTime>,
+}
+
+/// The vault's word to its indexer that no object uses a slice any more. The slice's undo time runs from then on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notice {
+    /// The root of the slice.
+    pub slice: B256,
+    /// Whether the indexer now takes a commit that frees the slice.
+    pub is_due: bool,
+}
+
+/// Up to a page of slices that get a [`Notice`], or that lose theirs.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum NoticeChange {
+    /// A slice that has a notice already keeps it.
+    Give(Vec<B256>),
+    /// The slices are in use after all.
+    Withdraw(Vec<B256>),
 }
 
 /// An indexer's answer to a commit: the statements of holders, by provider.

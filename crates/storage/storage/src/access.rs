@@ -1,4 +1,4 @@
-//! Finds a vault from the wallet's key alone: first its fund, then its holders, then its journal.
+//! Finds a vault from the wallet's key or a credential alone: first its fund, then its holders, then its journal.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,12 +7,14 @@ use alloy::primitives::{B256, keccak256};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Market};
 use iono_usage::{UsageBook, fund_id};
-use iono_vault::{SignedDescriptor, VaultKeys};
+use iono_vault::{SignedDescriptor, VaultKeys, VaultSecrets};
 
+use crate::credential::{Credential, Record};
 use crate::history::History;
 use crate::holders::Holders;
 use crate::index::Index;
-use crate::journal::{Journal, Synced};
+use crate::journal::{Journal, Pulling, Synced};
+use crate::undo;
 
 /// So many digits of a fund's id stand for its vault. Fewer could be meant as the name of a new one, such as `2027`.
 const MIN_ID_DIGITS: usize = 8;
@@ -27,6 +29,19 @@ pub struct Access {
     /// The vault's name, since a wallet can have several vaults. If none has this name, it can be the id of a vault's
     /// fund, or eight or more of its first digits.
     pub name: String,
+    /// The folder that has the caches of vaults.
+    pub folder: PathBuf,
+    /// The size of the slices that large objects are cut into, from 2 to 16.
+    pub slice_mib: u8,
+}
+
+/// Opens one vault without the wallet's key.
+#[derive(Clone)]
+pub struct CredentialAccess {
+    /// The market. It needs no account.
+    pub client: Client,
+    /// It comes from [`Access::credential`].
+    pub credential: Credential,
     /// The folder that has the caches of vaults.
     pub folder: PathBuf,
     /// The size of the slices that large objects are cut into, from 2 to 16.
@@ -58,12 +73,24 @@ pub(crate) fn may_be_vault(view: &FundView) -> bool {
     !view.fund.settings.manager.is_zero() || view.all_providers().len() > 1
 }
 
-fn abbreviates(text: &str, id: B256) -> bool {
+pub(crate) fn abbreviates(text: &str, id: B256) -> bool {
     let digits = text.strip_prefix("0x").unwrap_or(text).to_ascii_lowercase();
     digits.len() >= MIN_ID_DIGITS && format!("{id:x}").starts_with(&digits)
 }
 
 impl Access {
+    /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
+    /// holders guard the vault's undo time against it.
+    pub async fn credential(&self) -> Result<Credential> {
+        Box::pin(undo::guard(self)).await?;
+        Ok(self.resolve().await?.credential)
+    }
+
+    /// Looks up the vault's fund. The result is for this machine; give others only [`Access::credential`].
+    pub async fn resolve(&self) -> Result<CredentialAccess> {
+        self.of_fund(self.existing_fund().await?).await
+    }
+
     /// The salt of the fund, if the vault is named by its name.
     pub(crate) fn salt(&self) -> B256 {
         salt_of(&self.name)
@@ -94,11 +121,47 @@ impl Access {
         Ok(may_be_vault(&view).then_some(id))
     }
 
-    pub(crate) async fn existing_fund(&self) -> Result<B256> {
+    async fn existing_fund(&self) -> Result<B256> {
         self.find_fund().await?.ok_or_else(|| {
             Error::new(ErrorKind::NotFound, format!("{} has no vault `{}`", self.wallet.address(), self.name))
                 .hint("`iono storage vaults` lists its vaults, and `iono storage init` creates one")
         })
+    }
+
+    /// Reads the fund, and brings the cache up to the holders' journal.
+    pub(crate) async fn find(&self, id: B256) -> Result<Found> {
+        self.of_fund(id).await?.find(Pulling::NewCommits).await
+    }
+
+    async fn of_fund(&self, fund: B256) -> Result<CredentialAccess> {
+        let book = Market::of(&self.client)?.book;
+        let salt = UsageBook::of(&self.client)?.fund(fund).await?.salt;
+        let secrets = VaultSecrets::derive(&self.wallet, book, fund, salt);
+        Ok(CredentialAccess {
+            client: self.client.clone(),
+            credential: Credential(Record { book, fund, salt, secrets }),
+            folder: self.folder.clone(),
+            slice_mib: self.slice_mib,
+        })
+    }
+}
+
+impl CredentialAccess {
+    pub(crate) fn keys(&self) -> VaultKeys {
+        self.credential.0.secrets.keys()
+    }
+
+    /// Fails on another market than the credential's.
+    pub(crate) fn market(&self) -> Result<Market> {
+        let market = Market::of(&self.client)?;
+        let (chain_id, book) = self.credential.0.book;
+        if market.book != (chain_id, book) {
+            let why = format!(
+                "the credential is for another market: that of chain {chain_id} with the usage book {book}"
+            );
+            return Err(Error::new(ErrorKind::Setup, why).hint("name that market with `iono init`"));
+        }
+        Ok(market)
     }
 
     pub(crate) fn cache_folder(&self, keys: &VaultKeys) -> PathBuf {
@@ -106,11 +169,12 @@ impl Access {
         self.folder.join(format!("{:x}", keys.signing.public().0))
     }
 
-    /// Reads the fund, and brings the cache up to the holders' journal.
-    pub(crate) async fn find(&self, id: B256) -> Result<Found> {
-        let market = Market::of(&self.client)?;
+    /// Reads the fund, and asks the holders.
+    pub(crate) async fn find(&self, pulling: Pulling) -> Result<Found> {
+        let id = self.credential.vault();
+        let market = self.market()?;
         let fund = market.fund(id).await?;
-        let keys = Arc::new(self.keys(id, fund.fund.salt)?);
+        let keys = Arc::new(self.keys());
         let cache = self.cache_folder(&keys);
         iono_client::files::private_dir(&cache)?;
         let index = Index::open(&cache, Arc::clone(&keys)).await.or_hint(
@@ -120,7 +184,7 @@ impl Access {
         )?;
         let holders = Holders::new(id, dialer(&keys)?, market);
         holders.follow(&fund);
-        let journal = Journal::new(index, holders, History::beside(&cache));
+        let journal = Journal::new(index, holders, History::beside(&cache), pulling);
         let synced = journal.sync().await?;
         let signed = synced.newest_descriptor(&journal.holders, &fund);
         Ok(Found { journal, fund, synced, signed })

@@ -164,7 +164,7 @@ impl Committer {
             // Promises for failed writes have filled a holder's limit. Only a commit in their place may end them.
             if promises.has_refusal(Code::Full) && !uploads.has_ended_old_promises {
                 uploads.has_ended_old_promises = true;
-                let empty = prepare_empty(&self.journal.index).await?;
+                let empty = prepare_empty(&self.journal.index, &[]).await?;
                 self.append(&empty.commit, empty.draft, &[]).await?;
                 return Ok(false);
             }

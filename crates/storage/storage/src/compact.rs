@@ -18,9 +18,9 @@ use iono_storage_api::Sources as _;
 use iono_vault::Change;
 
 use self::plan::{NewSlice, OldSlice, Promisers, Step};
-use crate::snapshot;
 use crate::vault::Vault;
 use crate::write::Write;
+use crate::{snapshot, undo};
 
 /// A short step writes so many pages of a snapshot, which are about 4 MiB. The next one continues it.
 const SHORT_STEP_PAGES: usize = 16;
@@ -37,6 +37,7 @@ pub(crate) async fn compact(vault: &Arc<Vault>) -> Result<usize> {
             rewritten => count += rewritten,
         }
     }
+    undo::notices::update(vault).await?;
     // The first steps may finish a snapshot that began before the removals. The next one is then due at once.
     for _ in 0..COMPACTION_SNAPSHOT_STEPS {
         snapshot::make_if_due(vault, SHORT_STEP_PAGES).await?;
@@ -53,6 +54,7 @@ pub(crate) async fn tidy(vault: &Arc<Vault>) -> Result<usize> {
         return Ok(0);
     }
     let rewritten = rewrite_if_due(vault).await;
+    undo::notices::update_if_due(vault).await?;
     // The snapshot waits for the last move, since each would outdate a part of it.
     if !matches!(rewritten, Ok(1..)) {
         snapshot::make_if_due(vault, SHORT_STEP_PAGES).await?;

@@ -20,6 +20,15 @@ pub(crate) struct Journal {
     pub(crate) index: Index,
     pub(crate) holders: Holders,
     history: History,
+    pulling: Pulling,
+}
+
+/// What a [`Journal::sync`] takes from the holders.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pulling {
+    NewCommits,
+    /// A reader of the past has to work even if later commits cannot be applied.
+    Nothing,
 }
 
 /// What the holders said during a [`Journal::sync`].
@@ -31,12 +40,16 @@ pub(crate) struct Synced {
 }
 
 impl Journal {
-    pub(crate) fn new(index: Index, holders: Holders, history: History) -> Self {
-        Self { index, holders, history }
+    pub(crate) fn new(index: Index, holders: Holders, history: History, pulling: Pulling) -> Self {
+        Self { index, holders, history, pulling }
     }
 
     /// Brings the index to the longest journal that continues the one which most holders have.
     pub(crate) async fn sync(&self) -> Result<Synced> {
+        if self.pulling == Pulling::Nothing {
+            let Replies { answers, refusals } = self.holders.ask_present(&self.index).await;
+            return Ok(Synced { answers, ..Synced::after(refusals) });
+        }
         let head_before = self.index.head().await?;
         let seen = self.history.read();
         let former = self.holders.former_providers();

@@ -13,7 +13,8 @@
 //! | write many objects from streams | [`Writer`] |
 //! | change several objects at once, on a [`Condition`] | [`Vault::stage`], [`Write`], [`Vault::write`] |
 //! | read and find objects | [`Vault::read`], [`Vault::list`], [`Vault::query`] |
-//! | read what was removed or replaced | [`PastVault`] |
+//! | read what was removed or replaced | [`PastVault`], [`Vault::set_undo_days`] |
+//! | use a vault without the wallet's key | [`Access::credential`], [`Vault::open_with`] |
 //! | give files to others | [`Vault::share`], [`Vault::publish_site`] |
 //! | see health and costs | [`Vault::status`] |
 //!
@@ -30,6 +31,7 @@ mod census;
 mod checkpoints;
 mod commit;
 mod compact;
+mod credential;
 mod database;
 mod draft;
 mod enlist;
@@ -60,22 +62,24 @@ mod snapshot;
 mod stage;
 mod status;
 mod terms;
+mod undo;
 mod vault;
 mod write;
 mod writer;
 
 pub use iono_storage_api::HolderHealth;
-pub use iono_vault::{Endpoint, ObjectName, Price};
+pub use iono_vault::{Endpoint, ObjectName, Price, UndoTime};
 
-pub use self::access::Access;
+pub use self::access::{Access, CredentialAccess};
 pub use self::alarm::Alarm;
 pub use self::catalog::VaultSummary;
+pub use self::credential::Credential;
 pub use self::etag::join;
 pub use self::files::{Action, Step, Transferred, UploadOptions, Uploaded};
 pub use self::filter::Filter;
 pub use self::hashes::Hashes;
 pub use self::listing::{Entry, Listing, Page};
-pub use self::past::PastVault;
+pub use self::past::{LogEntry, Moment, PastVault};
 pub use self::pay::Debt;
 pub use self::progress::Progress;
 pub use self::query::{Document, Matches};
@@ -84,6 +88,7 @@ pub use self::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, SiteState, Sou
 pub use self::snapshot::SnapshotInfo;
 pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
+pub use self::undo::UndoStatus;
 pub use self::vault::Vault;
 pub use self::write::{Condition, Write, WriteError};
 pub use self::writer::Writer;

@@ -18,6 +18,10 @@ pub(crate) async fn fit_daily_limit(vault: &Vault) -> Result<Option<Amount>> {
 }
 
 async fn raise_if_low(vault: &Vault) -> Result<()> {
+    // If the limit becomes too low, the vault's alarm tells the owner.
+    if !vault.has_wallet {
+        return Ok(());
+    }
     let bytes = billed_bytes(&vault.index().pool, unix_now()).await?;
     let terms = vault.terms.get();
     let descriptor = &terms.signed.descriptor;

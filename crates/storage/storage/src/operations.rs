@@ -8,7 +8,7 @@ use iono_sharing::{Id, SiteName};
 use iono_vault::ObjectName;
 use tokio::io::AsyncWrite;
 
-use crate::access::Access;
+use crate::access::{Access, CredentialAccess};
 use crate::catalog::{self, VaultSummary};
 use crate::census::Effort;
 use crate::files::{self, Transferred, UploadOptions, Uploaded};
@@ -21,6 +21,7 @@ use crate::setup::{self, InitOptions};
 use crate::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, Source, links, sites};
 use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
+use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
 use crate::{checkpoints, compact, recover};
 
@@ -40,6 +41,26 @@ impl Vault {
     /// journal has to have the last commit that this machine has seen, unless `is_forced`.
     pub async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Self> {
         Box::pin(recover::recover(access, is_forced, note)).await
+    }
+
+    /// [`Vault::recover`] by a credential.
+    pub async fn recover_with(
+        access: &CredentialAccess,
+        is_forced: bool,
+        note: &(dyn Fn(&str) + Sync),
+    ) -> Result<Self> {
+        Box::pin(recover::recover_with(access, is_forced, note)).await
+    }
+
+    /// Has the vault keep removed data for so many days. Beyond seven, only [`Vault::tidy`] and [`Vault::compact`] end
+    /// the rent of that data.
+    pub async fn set_undo_days(&self, access: &Access, days: u16) -> Result<()> {
+        Box::pin(undo::set_days(self, access, days)).await
+    }
+
+    /// How far back the vault can be read, and how much it keeps for that.
+    pub async fn undo_status(&self) -> Result<UndoStatus> {
+        Box::pin(undo::status(self)).await
     }
 
     /// The vault's health and costs. It works without the indexer, and then says so.

@@ -1,30 +1,52 @@
 //! Reads a vault as it was at an earlier time.
 //!
-//! Holders keep a freed slice for [`RETENTION`], and the commits that name it at least as long. So the journal, replayed
-//! up to a time within that span, gives an index whose objects can all be read.
+//! Removed data and the commits that name it are kept for the vault's undo time. So the journal, replayed up to a moment
+//! within that span, gives an index whose objects can all be read.
+//!
+//! Nothing here depends on a later commit or snapshot, which the thief of a credential may have written.
 
+mod commits;
 mod end_search;
+mod log;
+mod replay;
 
+use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
 
 use futures::stream::BoxStream;
+use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Holder, Refusal};
-use iono_vault::{Commit, MAX_CLOCK_SKEW, ObjectName, RETENTION, Signed, Snapshot};
+use iono_storage_api::{Code, Refusal};
+use iono_storage_rules::undo::earliest_time;
+use iono_time::MINUTE;
+use iono_vault::{ObjectName, UndoTime};
 use tempfile::TempDir;
 use tokio::io::AsyncWrite;
 
-use self::end_search::EndSearch;
-use crate::access::Access;
+pub use self::log::LogEntry;
+use self::replay::replay;
+use crate::access::CredentialAccess;
 use crate::files::Transferred;
-use crate::index::{Download, Index};
+use crate::holders::Answer;
+use crate::index::Index;
+use crate::journal::Pulling;
 use crate::listing::Entry;
 use crate::progress::Progress;
 use crate::stage::now;
+use crate::undo;
 use crate::vault::Vault;
 
-/// A vault as it was at a time in the last seven days. It can only be read.
+/// A point in a vault's past.
+#[derive(Debug, Clone, Copy)]
+pub enum Moment {
+    /// The end of this Unix second, by the clocks of the machines that wrote to the vault.
+    Time(u64),
+    /// Just after the commit with this number.
+    Commit(u64),
+}
+
+/// A vault as it was at a moment within its undo time. It can only be read.
 pub struct PastVault {
     vault: Vault,
     /// It has the index of that time.
@@ -32,23 +54,38 @@ pub struct PastVault {
 }
 
 impl PastVault {
-    /// Opens a vault as it was at the end of the second `unix_time`, by the clocks of the machines that wrote to it. This
-    /// reads its journal from the holders, as a new machine does.
-    pub async fn open(access: &Access, unix_time: u64) -> Result<Self> {
-        require_kept(unix_time, now())?;
-        let vault = Vault::open(access).await?;
+    /// Reads the vault's journal from the holders, up to that moment.
+    pub async fn open(access: &CredentialAccess, moment: Moment) -> Result<Self> {
+        let vault = Box::pin(Vault::connect(access, Pulling::Nothing)).await?;
+        let answers = longest_journals_first(&vault).await?;
+        match moment {
+            Moment::Time(unix_time) => require_kept(unix_time, undo::time(&vault).await, now())?,
+            Moment::Commit(number) => require_written(number, &answers)?,
+        }
         let mut failure = Code::Unavailable.because("no holder answers");
-        for answer in vault.journal.sync().await?.answers {
+        for answer in &answers {
             let folder = tempfile::tempdir_in(&vault.cache_folder);
             let folder = folder.or_fail(ErrorKind::Setup, "cannot make a folder in the vault's cache")?;
             let past = Index::open(folder.path(), Arc::clone(&vault.index().keys)).await?;
-            match Box::pin(replay(&answer.holder, vault.index(), &past, unix_time)).await {
+            match Box::pin(replay(answer, &answers, &past, moment)).await {
                 Ok(()) => return Ok(Self { vault: vault.showing(past), _folder: folder }),
                 Err(refusal) => failure = refusal,
             }
         }
-        let why = format!("no holder gives the vault's journal of that time: {failure}");
-        Err(Error::new(ErrorKind::Provider, why).hint("try again later, or name a later time"))
+        Err(no_journal(&failure).hint("try again later; `iono storage log` shows the commits that are kept"))
+    }
+
+    /// The last `limit` commits that change objects or cannot be read, oldest first.
+    pub async fn log(access: &CredentialAccess, limit: usize) -> Result<Vec<LogEntry>> {
+        let vault = Box::pin(Vault::connect(access, Pulling::Nothing)).await?;
+        let mut failure = Code::Unavailable.because("no holder answers");
+        for answer in longest_journals_first(&vault).await? {
+            match log::read(&answer, &vault.index().keys, limit).await {
+                Ok(entries) => return Ok(entries),
+                Err(refusal) => failure = refusal,
+            }
+        }
+        Err(no_journal(&failure).hint("try again later"))
     }
 
     /// As [`Vault::entries`].
@@ -94,96 +131,57 @@ impl PastVault {
     }
 }
 
-fn require_kept(unix_time: u64, now: u64) -> Result<()> {
+async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>> {
+    let mut answers = vault.journal.sync().await?.answers;
+    answers.sort_by_key(|answer| Reverse(answer.state.head.number));
+    // A holder that is far behind would pass an earlier state off as the wanted one. Half of them are tried at least.
+    let median_length =
+        answers.get(answers.len().saturating_sub(1) / 2).map_or(0, |answer| answer.state.head.number);
+    answers.retain(|answer| answer.state.head.number >= median_length);
+    Ok(answers)
+}
+
+fn no_journal(failure: &Refusal) -> Error {
+    Error::new(ErrorKind::Provider, format!("no holder gives that part of the vault's journal: {failure}"))
+}
+
+fn require_written(number: u64, answers: &[Answer]) -> Result<()> {
+    match answers.iter().map(|answer| answer.state.head.number).max() {
+        Some(last) if last < number => {
+            let why = format!("the vault has no commit {number}; its last one is {last}");
+            Err(Error::new(ErrorKind::Usage, why).hint("`iono storage log` shows them"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn require_kept(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<()> {
     if unix_time > now {
         return Err(Error::new(ErrorKind::Usage, "that time is in the future").hint("times are in UTC"));
     }
-    if now - unix_time > RETENTION {
-        return Err(Error::new(
-            ErrorKind::Usage,
-            "holders keep removed data for seven days, and that time is earlier",
-        ));
+    let earliest = earliest_time(undo_time, now);
+    // The caller has worked out a time such as "seven days ago" a moment before.
+    if unix_time + MINUTE < earliest {
+        let why = format!("the vault reaches back only to {}", format_timestamp(earliest * 1_000));
+        return Err(Error::new(ErrorKind::Usage, why).hint(format!(
+            "it keeps removed data for {} days; `iono storage init --undo-days` changes that for later removals",
+            undo_time.days
+        )));
     }
     Ok(())
-}
-
-/// Fills an empty index with the commits up to a time. `present` has the whole journal.
-async fn replay(holder: &Holder, present: &Index, past: &Index, unix_time: u64) -> Result<(), Refusal> {
-    if let Some(snapshot) = start_of_replay(holder, past, unix_time).await? {
-        Download::fetch(past, holder, snapshot).await?;
-    }
-    let mut search =
-        EndSearch::new(past.head().await?.number, past.newest_record_time().await?, unix_time, now());
-    if search.begins_too_late() {
-        return Err(Code::Behind.because("its journal begins later"));
-    }
-    find_end(holder, past, present.head().await?.number, &mut search).await?;
-    loop {
-        let reached = past.head().await?.number;
-        if reached >= search.last_wanted() {
-            break;
-        }
-        past.apply(&page(holder, reached, search.last_wanted()).await?).await?;
-        if past.head().await?.number == reached {
-            return Err(Code::Invalid.because("it lacks commits"));
-        }
-    }
-    if present.has(past.head().await?).await? {
-        Ok(())
-    } else {
-        Err(Code::Conflict.because("it has another journal"))
-    }
-}
-
-/// The latest snapshot if that is early enough, and otherwise the one at which a trimmed journal begins.
-async fn start_of_replay(holder: &Holder, past: &Index, unix_time: u64) -> Result<Option<Snapshot>, Refusal> {
-    let Some(known) = holder.snapshots().await? else { return Ok(None) };
-    let verify = |signed: Signed<Snapshot>| signed.verify(&past.keys.signing.public()).ok();
-    // The chain's clock dates a snapshot, and a writer's clock may be ahead of that.
-    let is_early = |snapshot: &Snapshot| snapshot.signed_at + MAX_CLOCK_SKEW <= unix_time;
-    Ok(known.latest.and_then(verify).filter(is_early).or(known.origin.and_then(verify)))
-}
-
-/// Shows the search each commit after the head of `past`, until it has found the end.
-async fn find_end(
-    holder: &Holder,
-    past: &Index,
-    last_number: u64,
-    search: &mut EndSearch,
-) -> Result<(), Refusal> {
-    let mut reached = past.head().await?;
-    while reached.number < last_number {
-        for signed in page(holder, reached.number, last_number).await? {
-            let (commit, head) = signed.check(&past.keys.signing.public())?;
-            // A holder could otherwise end the search early, with a commit from further on.
-            if commit.previous != reached {
-                return Err(Code::Invalid.because("its commits do not follow each other"));
-            }
-            reached = head;
-            if search.add(&commit.changes(&past.keys)?).is_break() {
-                return Ok(());
-            }
-        }
-    }
-    Ok(())
-}
-
-/// At least one of the commits after a number, and none beyond the last.
-async fn page(holder: &Holder, after: u64, last_number: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
-    let mut commits = holder.commits(after).await?;
-    commits.truncate((last_number - after) as usize);
-    if commits.is_empty() { Err(Code::Invalid.because("it lacks commits")) } else { Ok(commits) }
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_time::DAY;
+
     use super::*;
 
     #[test]
-    fn only_a_time_of_the_last_seven_days_is_kept() {
-        let now = 2 * RETENTION;
-        for (time, expected) in [(now + 1, false), (now, true), (RETENTION, true), (RETENTION - 1, false)] {
-            assert_eq!(require_kept(time, now).is_ok(), expected, "{time}");
+    fn only_a_time_within_the_undo_time_is_kept() {
+        let month = UndoTime { days: 30, ..UndoTime::default() };
+        for (day, expected) in [(101, false), (100, true), (70, true), (69, false)] {
+            assert_eq!(require_kept(day * DAY, month, 100 * DAY).is_ok(), expected, "{day}");
         }
     }
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Indexer, Market, Refusal, Snapshots};
+use iono_storage_api::{Code, Indexer, Refusal, Snapshots};
 use iono_usage::UsageBook;
 use iono_vault::{Head, Rollback, Signed};
 
-use crate::access::{Access, dialer};
+use crate::access::{Access, CredentialAccess, dialer};
 use crate::catalog::forgotten_by_indexer;
 use crate::enlist::enlist;
 use crate::history::{History, Seen};
@@ -19,8 +19,20 @@ use crate::vault::Vault;
 use crate::{database, sharing};
 
 pub(crate) async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Vault> {
+    let vault = recover_with(&access.resolve().await?, is_forced, note).await?;
+    if let Err(failure) = name_forgotten_vaults(access, &vault, note).await {
+        note(&format!("your other vaults were not checked: {failure}; run `iono storage vaults`"));
+    }
+    Ok(vault.with_wallet())
+}
+
+pub(crate) async fn recover_with(
+    access: &CredentialAccess,
+    is_forced: bool,
+    note: &(dyn Fn(&str) + Sync),
+) -> Result<Vault> {
     delete_cache(access, is_forced).await?;
-    let vault = Vault::open(access).await?;
+    let vault = Vault::open_with(access).await?;
     if is_forced {
         announce_rollback(&vault, note).await?;
         // An indexer of 0.3.0 needs no consent. One that is down, or still waits for holders, is reported below.
@@ -34,9 +46,6 @@ pub(crate) async fn recover(access: &Access, is_forced: bool, note: &(dyn Fn(&st
         ));
     } else if let Err(failure) = sharing::recover(&vault, note).await {
         note(&format!("links and sites are not recovered: {failure}; repeat the command"));
-    }
-    if let Err(failure) = name_forgotten_vaults(access, &vault, note).await {
-        note(&format!("your other vaults were not checked: {failure}; run `iono storage vaults`"));
     }
     Ok(vault)
 }
@@ -91,10 +100,9 @@ async fn tell(holders: &Holders, provider: u32, records: &Snapshots) -> Result<(
 }
 
 /// Notes what the holders will have to show, and deletes the index.
-async fn delete_cache(access: &Access, is_forced: bool) -> Result<()> {
-    let id = access.existing_fund().await?;
-    let fund = Market::of(&access.client)?.fund(id).await?;
-    let keys = access.keys(id, fund.fund.salt)?;
+async fn delete_cache(access: &CredentialAccess, is_forced: bool) -> Result<()> {
+    let fund = access.market()?.fund(access.credential.vault()).await?;
+    let keys = access.keys();
     let cache = access.cache_folder(&keys);
     iono_client::files::private_dir(&cache)?;
     let history = History::beside(&cache);

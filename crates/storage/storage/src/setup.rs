@@ -17,6 +17,7 @@ use crate::enlist::enlist;
 use crate::limit::fit_daily_limit;
 use crate::snapshot::require_indexers_that_follow;
 use crate::terms::indexer_failure;
+use crate::undo::require_indexers_that_enforce;
 use crate::vault::Vault;
 
 /// Settings of a vault. What is left out stays as it is, or has its default.
@@ -66,6 +67,7 @@ pub(crate) async fn init(
     let dialer = dialer(&access.keys(id, salt)?)?;
     if let Some(found) = &found {
         require_indexers_that_follow(found, &descriptor).await?;
+        require_indexers_that_enforce(found, &descriptor).await?;
     }
     let asked_limit = match options.daily_limit.as_deref() {
         None => AskedLimit::Unchanged,

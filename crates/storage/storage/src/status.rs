@@ -12,6 +12,7 @@ use ts_rs::TS;
 
 use self::costs::Promise;
 use crate::census::{self, Effort};
+use crate::undo;
 use crate::vault::Vault;
 
 /// What the journal, the chain and the indexer say of a vault.
@@ -140,6 +141,9 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
     let mut problems: Vec<String> = report.problem.into_iter().collect();
     problems.extend(Box::pin(census::problem(vault, effort)).await?);
+    if effort == Effort::Thorough {
+        problems.extend(Box::pin(undo::problem(vault)).await?);
+    }
     let totals = vault.index().totals().await?;
     let head = vault.index().head().await?;
     Ok(Status {

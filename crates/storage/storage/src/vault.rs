@@ -6,6 +6,7 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Instant;
 
 use alloy::primitives::B256;
 use bytes::Bytes;
@@ -17,11 +18,11 @@ use iono_vault::{Change, Object, ObjectName, Slice};
 use parking_lot::Mutex;
 use tokio::io::AsyncRead;
 
-use crate::access::{Access, Found};
+use crate::access::{Access, CredentialAccess, Found};
 use crate::alarm::{Alarm, hint_without_holders};
 use crate::commit::Committer;
 use crate::index::Index;
-use crate::journal::Journal;
+use crate::journal::{Journal, Pulling};
 use crate::listing::{self, Entry, Listing, Page};
 use crate::queue::WriteQueue;
 use crate::reader::Reader;
@@ -46,13 +47,31 @@ pub struct Vault {
     alarm: Option<Alarm>,
     /// A daily limit that was set, and that the caller has not been told of yet.
     pub(crate) raised_limit: Mutex<Option<Amount>>,
+    /// Whether it was opened with the wallet's key, which alone can raise the daily limit.
+    pub(crate) has_wallet: bool,
+    /// When this process has last compared the unused slices with the indexer's notices.
+    pub(crate) notices_compared_at: Mutex<Option<Instant>>,
 }
 
 impl Vault {
     /// Finds the vault's fund and holders, and reads what is new in its journal.
     pub async fn open(access: &Access) -> Result<Self> {
-        let id = access.existing_fund().await?;
-        let Found { journal, fund, synced, signed } = access.find(id).await?;
+        let vault = Self::open_with(&access.resolve().await?).await?;
+        Ok(vault.with_wallet())
+    }
+
+    /// [`Vault::open`] by a credential. Such a vault does not raise its daily limit.
+    pub async fn open_with(access: &CredentialAccess) -> Result<Self> {
+        Box::pin(Self::connect(access, Pulling::NewCommits)).await
+    }
+
+    pub(crate) fn with_wallet(self) -> Self {
+        Self { has_wallet: true, ..self }
+    }
+
+    pub(crate) async fn connect(access: &CredentialAccess, pulling: Pulling) -> Result<Self> {
+        let id = access.credential.vault();
+        let Found { journal, fund, synced, signed } = access.find(pulling).await?;
         let Some(signed) = signed else {
             let message = format!("no holder of the vault answers{}", synced.reasons());
             return Err(Error::new(ErrorKind::Provider, message).hint(hint_without_holders(&fund, &synced)));
@@ -88,6 +107,8 @@ impl Vault {
             warning,
             alarm,
             raised_limit: Mutex::default(),
+            has_wallet: false,
+            notices_compared_at: Mutex::default(),
         })
     }
 

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, B256, Bytes, Signature};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::{SolStruct as _, eip712_domain};
+use alloy::sol_types::{Eip712Domain, SolStruct as _, eip712_domain};
 use iono_records::{Endpoint, FormatError, Prices, PublicKey};
 use serde::{Deserialize, Serialize};
 
@@ -117,8 +117,7 @@ impl Descriptor {
         (holders + 1).saturating_sub(self.write_quorum()).max(1)
     }
 
-    fn hash(&self, (chain_id, book): (u64, Address)) -> B256 {
-        let domain = eip712_domain! { name: "Ionosphere Vault", version: "1", chain_id: chain_id, verifying_contract: book, };
+    fn hash(&self, book: (u64, Address)) -> B256 {
         let Self { vault, revision, key, indexer, standby, replicas, is_coded, ceiling } = self.clone();
         let standby_manager = standby.as_ref().map(|standby| standby.account).unwrap_or_default();
         let standby = standby.map(|standby| standby.endpoint.into()).unwrap_or_default();
@@ -135,7 +134,7 @@ impl Descriptor {
             maxStoragePrice: ceiling.storage.0,
             maxTrafficPrice: ceiling.traffic.0,
         }
-        .eip712_signing_hash(&domain)
+        .eip712_signing_hash(&domain(book))
     }
 }
 
@@ -150,9 +149,7 @@ pub struct SignedDescriptor {
 impl SignedDescriptor {
     /// Checks that the owner of this fund signed it.
     pub fn verify(&self, vault: B256, owner: Address, book: (u64, Address)) -> Result<(), FormatError> {
-        let signature = Signature::from_raw(&self.signature).map_err(|_| FormatError::Signature)?;
-        let signer = signature.recover_address_from_prehash(&self.descriptor.hash(book)).ok();
-        if signer != Some(owner) || self.descriptor.vault != vault {
+        if self.signer(book)? != owner || self.descriptor.vault != vault {
             Err(FormatError::Signature)
         } else if !Descriptor::REPLICAS.contains(&self.descriptor.replicas) {
             Err(FormatError::Invalid("a vault has 3 to 7 replicas"))
@@ -160,4 +157,18 @@ impl SignedDescriptor {
             Ok(())
         }
     }
+
+    pub(crate) fn signer(&self, book: (u64, Address)) -> Result<Address, FormatError> {
+        recover_signer(&self.signature, self.descriptor.hash(book))
+    }
+}
+
+/// The EIP-712 domain of all that an owner signs about its vaults.
+pub(crate) fn domain((chain_id, book): (u64, Address)) -> Eip712Domain {
+    eip712_domain! { name: "Ionosphere Vault", version: "1", chain_id: chain_id, verifying_contract: book, }
+}
+
+pub(crate) fn recover_signer(signature: &[u8], hash: B256) -> Result<Address, FormatError> {
+    let signature = Signature::from_raw(signature).map_err(|_| FormatError::Signature)?;
+    signature.recover_address_from_prehash(&hash).map_err(|_| FormatError::Signature)
 }

@@ -4,16 +4,19 @@ use alloy::primitives::{Address, B256, Bytes};
 use alloy::signers::local::PrivateKeySigner;
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use iono_records::{FormatError, SigningKey, derive_secret};
+use serde::{Deserialize, Serialize};
+use zeroize::{ZeroizeOnDrop, Zeroizing};
 
-/// All secrets of a vault. They follow from the wallet's key, so that it alone restores the vault.
-pub struct VaultKeys {
-    /// Signs commits, and opens connections.
-    pub signing: SigningKey,
-    journal: LessSafeKey,
+/// All secrets of a vault. They follow from the wallet's key, so that it alone restores the vault. They tell nothing
+/// about that key, or about its other vaults.
+#[derive(Clone, Serialize, Deserialize, ZeroizeOnDrop)]
+pub struct VaultSecrets {
+    signing: [u8; 32],
+    journal: [u8; 32],
 }
 
-impl VaultKeys {
-    /// The keys for a fund with this id and salt, in the `UsageBook` at `book`.
+impl VaultSecrets {
+    /// The secrets for a fund with this id and salt, in the `UsageBook` at `book`.
     #[must_use]
     pub fn derive(
         wallet: &PrivateKeySigner,
@@ -23,12 +26,36 @@ impl VaultKeys {
     ) -> Self {
         let chain = chain_id.to_be_bytes();
         let secret = |purpose: &[u8]| derive_secret(wallet, &salt, &[purpose, &chain, &book[..], &fund[..]]);
-        // Nonces are random, and a vault can have billions of commits: a repeated one must do no harm.
-        let journal = UnboundKey::new(&AES_256_GCM_SIV, &secret(b"ionosphere vault journal 1")[..]);
         Self {
-            signing: SigningKey::from_seed(secret(b"ionosphere vault signing 1")),
+            signing: *secret(b"ionosphere vault signing 1"),
+            journal: *secret(b"ionosphere vault journal 1"),
+        }
+    }
+
+    /// Prepares the secrets for signing and encrypting.
+    #[must_use]
+    pub fn keys(&self) -> VaultKeys {
+        // Nonces are random, and a vault can have billions of commits: a repeated one must do no harm.
+        let journal = UnboundKey::new(&AES_256_GCM_SIV, &self.journal);
+        VaultKeys {
+            signing: SigningKey::from_seed(Zeroizing::new(self.signing)),
             journal: LessSafeKey::new(journal.expect("the key has 32 bytes")),
         }
+    }
+}
+
+/// The keys with which a vault signs, and encrypts its journal.
+pub struct VaultKeys {
+    /// Signs commits, and opens connections.
+    pub signing: SigningKey,
+    journal: LessSafeKey,
+}
+
+impl VaultKeys {
+    /// The keys for a fund with this id and salt, in the `UsageBook` at `book`.
+    #[must_use]
+    pub fn derive(wallet: &PrivateKeySigner, book: (u64, Address), fund: B256, salt: B256) -> Self {
+        VaultSecrets::derive(wallet, book, fund, salt).keys()
     }
 
     /// Encrypts a record that has names or keys of objects.

@@ -13,13 +13,14 @@ mod receipt;
 mod rent;
 mod slice;
 mod snapshot;
+mod undo;
 
 pub use iono_records::{Endpoint, FormatError, MONTH, Price, Prices, PublicKey, SigningKey, decode, encode};
 
 pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
-pub use self::keys::VaultKeys;
+pub use self::keys::{VaultKeys, VaultSecrets};
 pub use self::message::{Message, Signed};
 pub use self::object::{
     BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,
@@ -32,3 +33,4 @@ pub use self::slice::{
     DATA_SHARDS, MIN_CODED_BYTES, SHARDS, Slice, columns_of, encode_shards, restore_shard,
 };
 pub use self::snapshot::{Rollback, Snapshot};
+pub use self::undo::{SignedUndoTime, UndoTime};

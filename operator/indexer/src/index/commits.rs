@@ -136,6 +136,7 @@ impl Commits {
             "DELETE FROM index_pieces WHERE vault = $1",
             "DELETE FROM index_copies WHERE vault = $1",
             "DELETE FROM index_freed WHERE vault = $1",
+            "DELETE FROM index_notices WHERE vault = $1",
             "UPDATE index_vaults SET journal_bytes = 0 WHERE vault = $1",
         ] {
             sqlx::query(statement).bind(&self.vault[..]).execute(&mut *writing).await?;
@@ -240,6 +241,7 @@ impl Commits {
              AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 1)",
             "DELETE FROM index_pieces WHERE vault = $1 AND slice = $2",
             "DELETE FROM index_slices WHERE vault = $1 AND root = $2",
+            "DELETE FROM index_notices WHERE vault = $1 AND slice = $2",
         ] {
             sqlx::query(statement).bind(&self.vault[..]).bind(&root[..]).execute(&mut *writing).await?;
         }

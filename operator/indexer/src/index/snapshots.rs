@@ -3,7 +3,6 @@
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::{Refusal, Snapshots};
-use iono_storage_rules::snapshot::TRIM_DELAY_SECONDS;
 use iono_vault::{Head, Signed, Snapshot, decode, encode};
 use sqlx::AnyPool;
 
@@ -64,15 +63,15 @@ impl KnownSnapshots {
         Ok(())
     }
 
-    /// The latest snapshot that allows trimming, and whose delay is over by the chain's time `now`.
-    pub(crate) async fn next_origin(&self, now: u64) -> Result<Option<Signed<Snapshot>>, Refusal> {
+    /// The latest snapshot that allows trimming, and that was known by the chain's time `seen_by`.
+    pub(crate) async fn next_origin(&self, seen_by: u64) -> Result<Option<Signed<Snapshot>>, Refusal> {
         let body: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT body FROM index_snapshots WHERE vault = $1 AND may_trim = 1 AND seen_at BETWEEN 1 AND $2
              AND base > (SELECT COALESCE(MAX(base), 0) FROM index_snapshots WHERE vault = $1 AND is_origin = 1)
              ORDER BY base DESC LIMIT 1",
         )
         .bind(&self.vault[..])
-        .bind(integer(now.saturating_sub(TRIM_DELAY_SECONDS)))
+        .bind(integer(seen_by))
         .fetch_optional(&self.database)
         .await?;
         Ok(body.map(|body| decode(&body)).transpose()?)

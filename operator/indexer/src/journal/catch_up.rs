@@ -4,9 +4,10 @@ use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal, Snapshots};
 use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
 use iono_storage_rules::snapshot::{Adoption, is_abandoned, verified_rollbacks};
-use iono_vault::{Head, Rollback, Signed, Snapshot};
+use iono_vault::{Head, Rollback, Signed, SignedUndoTime, Snapshot};
 
 use super::{snapshots, unsent};
+use crate::undo;
 use crate::vault::Vault;
 
 const WAY_OUT: &str = "if the others are lost for good, `iono storage recover --force` goes on without them after \
@@ -18,6 +19,7 @@ struct Source {
     holder: Holder,
     head: Head,
     snapshots: Snapshots,
+    undo_time: Option<SignedUndoTime>,
     /// The number of commits that it has deleted.
     trimmed_commits: u64,
 }
@@ -45,6 +47,8 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
         return Err(Code::Unavailable.because(message));
     }
 
+    undo::learn(vault, sources.iter().filter_map(|source| source.undo_time.clone()).collect()).await?;
+
     let heads_by_provider = sources.iter().map(|source| (source.provider, source.head)).collect();
     if unsent::has_lost_pieces(vault, rule, &heads_by_provider).await? {
         tracing::warn!(vault = %vault.id, "the pieces of an unsent commit are gone; reading the journal anew");
@@ -56,6 +60,12 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     // The journal that most holders have is read first, and among equals the longest.
     let heads: Vec<Head> = sources.iter().map(|source| source.head).collect();
     sources.sort_by_key(|source| reading_order(source.head, source.trimmed_commits, &heads));
+
+    // An index that is up to date takes further commits only in a round, which checks them against the undo time.
+    let own_head = vault.index.commits.head().await?;
+    if vault.index.undo.signed_time().await?.is_some() && rule.is_up_to_date(own_head, &heads) {
+        sources.retain(|source| source.head.number.max(source.trimmed_commits) <= own_head.number);
+    }
 
     vault.index.unused.check_all_again();
     let mut rollbacks = Vec::new();
@@ -92,11 +102,12 @@ async fn ask_for_head(vault: &Vault, provider: u32) -> Option<Source> {
     let holder = vault.members.holder(provider).ok()?;
     let head = holder.state().await.ok()?.head;
     let snapshots = holder.snapshots().await.ok()?.unwrap_or_default();
+    let undo_time = holder.undo_time().await.ok()?.and_then(|known| known.signed);
     let trimmed_commits = match &snapshots.origin {
         Some(origin) => origin.verify(&vault.descriptor().key).ok()?.base.number,
         None => 0,
     };
-    Some(Source { provider, holder, head, snapshots, trimmed_commits })
+    Some(Source { provider, holder, head, snapshots, undo_time, trimmed_commits })
 }
 
 /// Stores a holder's further commits, and its snapshots. It begins with the last commit that both should have, which
@@ -110,7 +121,8 @@ async fn pull(vault: &Vault, source: &Source, rollbacks: &[Rollback]) -> Result<
     let last_common = commits.head().await?.number.min(source.head.number);
     let mut after = last_common.saturating_sub(1).max(source.trimmed_commits).max(own_base);
     while after < source.head.number {
-        let page = source.holder.commits(after).await.map_err(unproven)?;
+        let mut page = source.holder.commits(after).await.map_err(unproven)?;
+        page.truncate((source.head.number - after) as usize);
         // The index cannot recognise a commit that it has trimmed, and would take it for a fork.
         for (number, signed) in (after..).zip(&page) {
             if signed.verify(&vault.descriptor().key)?.previous.number != number {

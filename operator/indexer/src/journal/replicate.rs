@@ -7,9 +7,10 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_storage_api::{Acknowledgements, Code, Holder, Refusal};
 use iono_storage_rules::journal::unproven;
-use iono_vault::{Custody, Head, Signed};
+use iono_vault::{Commit, Custody, Head, Signed};
 
 use super::snapshots;
+use crate::undo;
 use crate::vault::Vault;
 
 /// A holder that lacks more commits gets them in the next round, so that no client waits for it.
@@ -114,8 +115,12 @@ pub(crate) async fn exchange(
     // An earlier indexer may have got a commit only to this holder. Clients can read it there, so it should stand.
     if holders_head.number > head.number
         && let Ok(page) = holder.commits(head.number).await
-        && let Err(refusal) = vault.index.commits.store(&page, &vault.descriptor()).await
+        && let Err(refusal) = take_further_commits(vault, &page).await
     {
+        // The journal will never have a commit that breaks the undo time, so this holder's copy has forked.
+        if refusal.code == Code::Forbidden {
+            return Err(Code::Conflict.because(refusal));
+        }
         tracing::debug!(vault = %vault.id, %refusal, "a holder's further commits were not taken");
     }
     if holders_head == head || head.number == 0 {
@@ -131,4 +136,9 @@ pub(crate) async fn exchange(
     let own = vault.index.commits.page(number.saturating_sub(1), number).await?.pop();
     let is_proven = shown_head.number == number && own.is_some_and(|own| own.hash() != shown_head.hash);
     Err(if is_proven { conflict } else { Code::Invalid.because(conflict) })
+}
+
+async fn take_further_commits(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), Refusal> {
+    undo::admit_page(vault, page).await?;
+    vault.index.commits.store(page, &vault.descriptor()).await.map(drop)
 }

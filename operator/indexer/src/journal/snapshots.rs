@@ -42,7 +42,10 @@ pub(super) async fn due_origin(
     now: u64,
 ) -> Result<Option<Snapshot>, Refusal> {
     let descriptor = vault.descriptor();
-    let Some(signed) = vault.index.snapshots.next_origin(now).await? else { return Ok(None) };
+    // Commits have the keys of removed objects, so they stay as long as those. An indexer that loses its database also
+    // learns from them which freed pieces still earn rent.
+    let seen_by = now.saturating_sub(vault.index.undo.time().await?.seconds());
+    let Some(signed) = vault.index.snapshots.next_origin(seen_by).await? else { return Ok(None) };
     let snapshot = signed.verify(&descriptor.key)?;
     let follower = |provider: u32| Follower {
         has_taken_snapshots: takers.contains(&provider),

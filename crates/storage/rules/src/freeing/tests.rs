@@ -6,7 +6,8 @@ fn a_write_names_only_slices_that_holders_will_keep() {
     for (state, is_uploaded, expected) in [
         (Unknown, true, true),
         (Unknown, false, false),
-        (Kept { used_bytes: 0 }, false, true),
+        (Kept { used_bytes: 1 }, false, true),
+        (Kept { used_bytes: 0 }, false, false),
         (Freed, false, false),
         (Freed, true, false),
     ] {

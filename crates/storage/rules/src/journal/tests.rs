@@ -142,3 +142,12 @@ fn a_wiped_holder_counts_in_no_read_quorum_while_others_are_away() {
         assert_eq!(witnesses(&announced.map(head), holders), expected, "{announced:?} of {holders}");
     }
 }
+
+#[test]
+fn an_index_is_up_to_date_if_the_other_holders_are_too_few_to_acknowledge_a_commit() {
+    let rule = CatchUp { members: 5, silent: 0, may_skip_silent: true, write_quorum: 3 };
+    let at = |number| Head { number, ..Head::default() };
+    assert!(rule.is_up_to_date(at(4), &[4, 4, 4, 5, 5].map(at)));
+    assert!(!rule.is_up_to_date(at(4), &[4, 4, 5].map(at)));
+    assert!(!rule.is_up_to_date(at(0), &[0, 0, 0, 5, 5].map(at)));
+}

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use alloy::primitives::B256;
 use iono_storage_api::Refusal;
 use iono_storage_rules::freeing::{SliceState, room_for_freed};
-use iono_vault::{Change, Commit, Signed, Slice, encode};
+use iono_vault::{Change, Commit, Signed, Slice, decode, encode};
 use sqlx::{Row as _, SqliteConnection};
 
 use super::{clock, consent};
 use crate::database::{self, Cell, with_rows};
 use crate::draft::{Draft, names_in};
 use crate::index::Index;
+use crate::undo;
 use crate::write::{Condition, Outcome, Write, WriteError};
 
 pub(crate) struct Prepared {
@@ -79,19 +80,23 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
     Ok(Prepared { outcomes, draft, commit: Some(signed), added })
 }
 
-/// A commit that changes nothing of the owner's, and only takes the next place in the journal.
-pub(super) struct EmptyCommit {
-    pub(super) draft: Draft,
-    pub(super) commit: Signed<Commit>,
+/// A commit that changes nothing of the owner's, and only takes the next place in the journal or frees slices.
+pub(crate) struct EmptyCommit {
+    pub(crate) draft: Draft,
+    pub(crate) commit: Signed<Commit>,
 }
 
-pub(super) async fn prepare_empty(index: &Index) -> Result<EmptyCommit, Refusal> {
+/// The commit frees those of the `due` slices that are kept and unused.
+pub(crate) async fn prepare_empty(index: &Index, due: &[B256]) -> Result<EmptyCommit, Refusal> {
     let mut reading = index.pool.begin().await?;
     let mut draft = index.new_draft(&mut reading).await?;
     let changes = if draft.base.number == 0 { vec![consent::change()] } else { Vec::new() };
     draft.change(&mut reading, &changes).await?;
+    let mut states = SliceStates::default();
+    states.load(&mut reading, due).await?;
     reading.rollback().await?;
-    let signed = Commit::sign(&index.keys, draft.base, (Vec::new(), Vec::new()), &changes);
+    let freed = due.iter().copied().filter(|root| states.get(*root).is_freed(0)).collect();
+    let signed = Commit::sign(&index.keys, draft.base, (Vec::new(), freed), &changes);
     let (commit, new_head) = signed.check(&index.keys.signing.public())?;
     draft.close(commit, new_head);
     Ok(EmptyCommit { draft, commit: signed })
@@ -136,6 +141,13 @@ async fn unused_slices(
     room: usize,
 ) -> Result<Vec<B256>, Refusal> {
     states.load(reading, &draft.shrunk_slices()).await?;
+    if undo::marker::is_set_by(draft) || undo::marker::is_set(&mut *reading).await? {
+        // The copy of a link cannot be brought back, so it alone does not wait for the undo time.
+        states.by_root.retain(|root, state| state.is_freed(draft.growth_of(*root)));
+        let mut temporary = temporary_among(reading, states.by_root.into_keys().collect()).await?;
+        temporary.truncate(room);
+        return Ok(temporary);
+    }
     // The middle condition lets SQLite use the index `half_empty_slices`.
     let query = sqlx::query_scalar(
         "SELECT root FROM slices WHERE is_freed = 0 AND used * 2 <= size AND used = 0 LIMIT ?",
@@ -146,6 +158,18 @@ async fn unused_slices(
     }
     states.by_root.retain(|root, state| state.is_freed(draft.growth_of(*root)));
     Ok(states.by_root.into_keys().take(room).collect())
+}
+
+async fn temporary_among(reading: &mut SqliteConnection, roots: Vec<B256>) -> Result<Vec<B256>, Refusal> {
+    let rows: Vec<_> = roots.into_iter().map(|root| [Cell::blob(root)]).collect();
+    let mut temporary = Vec::new();
+    for row in with_rows(reading, "SELECT record FROM slices WHERE root IN (ROWS)", rows).await? {
+        let slice: Slice = decode(row.try_get(0)?)?;
+        if slice.is_temporary {
+            temporary.push(slice.piece.root);
+        }
+    }
+    Ok(temporary)
 }
 
 /// The states of the slices that have been read from the index.

@@ -1,0 +1,104 @@
+//! `iono storage credential`, and the choice between a credential and the wallet's key.
+
+use std::path::Path;
+
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_storage::{Access, Credential, CredentialAccess, Vault};
+use serde_json::json;
+use zeroize::Zeroizing;
+
+use super::STANDARD_STREAM;
+use super::advice::DEFAULT_VAULT;
+use crate::commands::text::short_id;
+use crate::context::Context;
+use crate::keys::SecretVariables;
+use crate::output::Report;
+
+const VARIABLES: SecretVariables = SecretVariables {
+    what: "the vault's credential",
+    line: "IONO_VAULT_CREDENTIAL",
+    file: "IONO_VAULT_CREDENTIAL_FILE",
+};
+
+/// What a command opens its vault with.
+pub(super) enum ChosenAccess {
+    Wallet(Access),
+    Credential(CredentialAccess),
+}
+
+impl ChosenAccess {
+    /// The credential of the environment, unless there is none or the command names a key.
+    pub(super) async fn of(context: &Context, name: &str, slice_mib: u8) -> Result<Self> {
+        let credential: Option<Credential> =
+            if context.global.key.is_some() { None } else { VARIABLES.read()? };
+        let Some(credential) = credential else {
+            return Ok(Self::Wallet(Access { slice_mib, ..context.vault_access(name.to_owned()).await? }));
+        };
+        if name != DEFAULT_VAULT && !credential.is_for(name) {
+            let why =
+                format!("the credential is for vault {}, and not for `{name}`", short_id(credential.vault()));
+            return Err(Error::new(ErrorKind::Usage, why).hint("each vault has a credential of its own"));
+        }
+        let client = context.client().await?.clone();
+        Ok(Self::Credential(CredentialAccess {
+            client,
+            credential,
+            folder: context.vault_caches(),
+            slice_mib,
+        }))
+    }
+
+    /// For what only the owner can do.
+    pub(super) fn wallet(&self) -> Result<&Access> {
+        match self {
+            Self::Wallet(access) => Ok(access),
+            Self::Credential(_) => {
+                let hint =
+                    format!("run it where your key is, without {} and {}", VARIABLES.line, VARIABLES.file);
+                Err(Error::new(ErrorKind::Usage, "a vault's credential cannot do that").hint(hint))
+            }
+        }
+    }
+
+    pub(super) async fn resolve(self) -> Result<CredentialAccess> {
+        match self {
+            Self::Wallet(access) => access.resolve().await,
+            Self::Credential(access) => Ok(access),
+        }
+    }
+
+    pub(super) async fn open(&self) -> Result<Vault> {
+        match self {
+            Self::Wallet(access) => Vault::open(access).await,
+            Self::Credential(access) => Vault::open_with(access).await,
+        }
+    }
+
+    pub(super) async fn recover(&self, is_forced: bool, note: &(dyn Fn(&str) + Sync)) -> Result<Vault> {
+        match self {
+            Self::Wallet(access) => Vault::recover(access, is_forced, note).await,
+            Self::Credential(access) => Vault::recover_with(access, is_forced, note).await,
+        }
+    }
+}
+
+pub(super) async fn write(access: &Access, to: &Path) -> Result<Report> {
+    let credential = access.credential().await?;
+    let fund = credential.vault();
+    let text = credential.to_text();
+    if to == Path::new(STANDARD_STREAM) {
+        return Ok(Report::new(&json!({ "fund": fund, "credential": text.as_str() }), text.as_str()));
+    }
+    let line = Zeroizing::new(format!("{}\n", text.as_str()));
+    iono_files::create_new(to, iono_files::OWNER_ONLY, line.as_bytes()).or_hint(
+        ErrorKind::Setup,
+        format_args!("cannot write {}", to.display()),
+        "name a new file in a folder that exists",
+    )?;
+    let shown = format!(
+        "wrote the credential of vault {}; to use it, put the file's path into {}",
+        short_id(fund),
+        VARIABLES.file
+    );
+    Ok(Report::new(&json!({ "fund": fund, "file": to.to_string_lossy() }), shown))
+}

@@ -1,0 +1,86 @@
+//! How a vault keeps removed data for longer than holders keep a freed slice.
+//!
+//! Such a vault does not free a slice when its last object goes. It gives the indexer a [`Notice`], and frees the slice
+//! when that is due. Until then the slice is audited, repaired and paid like any other. The indexer refuses a commit that
+//! frees a slice sooner, so the vault's keys alone cannot shorten the time.
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::{Address, B256};
+use iono_storage_api::Notice;
+use iono_vault::{RETENTION, SignedDescriptor, SignedUndoTime, UndoTime};
+
+/// The seconds after which a notice is due. Holders keep the slice for the rest of the undo time once it is freed.
+#[must_use]
+pub fn notice_seconds(time: UndoTime) -> u64 {
+    time.seconds().saturating_sub(RETENTION)
+}
+
+/// Whether a slice is freed only after a notice.
+#[must_use]
+pub fn needs_notices(time: UndoTime) -> bool {
+    notice_seconds(time) > 0
+}
+
+/// The earliest Unix time of which the vault still has all data.
+#[must_use]
+pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
+    let promised = unix_now.saturating_sub(time.seconds()).max(time.kept_since);
+    promised.min(unix_now.saturating_sub(RETENTION))
+}
+
+/// The record that replaces `present`. Its revision follows the chain's time, so that it also replaces one at holders
+/// that do not answer now.
+#[must_use]
+pub fn changed(present: UndoTime, days: u16, chain_now: u64, unix_now: u64) -> UndoTime {
+    // The slices that are freed already will not last for a longer time.
+    let kept_since = if days > present.days {
+        unix_now.saturating_sub(notice_seconds(present)).max(present.kept_since)
+    } else {
+        present.kept_since
+    };
+    UndoTime { revision: chain_now.max(present.revision + 1), days, kept_since }
+}
+
+/// The latest of these records that the vault's owner has signed.
+#[must_use]
+pub fn newest(
+    offered: impl IntoIterator<Item = SignedUndoTime>,
+    descriptor: &SignedDescriptor,
+    book: (u64, Address),
+) -> Option<SignedUndoTime> {
+    let valid = offered.into_iter().filter(|signed| signed.verify(descriptor, book).is_ok());
+    valid.max_by_key(|signed| signed.time.revision)
+}
+
+/// What a client does about the indexer's notices. Each list has roots of slices.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Upkeep {
+    /// They are unused, and have no notice yet.
+    pub give: Vec<B256>,
+    /// They have a notice, although they are in use or have been freed meanwhile.
+    pub withdraw: Vec<B256>,
+    /// They are unused, and their notice is due.
+    pub free: Vec<B256>,
+}
+
+impl Upkeep {
+    /// Compares the notices with the slices that no object uses.
+    #[must_use]
+    pub fn of(notices: &[Notice], mut unused: BTreeSet<B256>) -> Self {
+        let mut upkeep = Self::default();
+        for notice in notices {
+            let is_unused = unused.remove(&notice.slice);
+            if !is_unused {
+                upkeep.withdraw.push(notice.slice);
+            } else if notice.is_due {
+                upkeep.free.push(notice.slice);
+            }
+        }
+        upkeep.give.extend(unused);
+        upkeep
+    }
+}
+
+#[cfg(test)]
+mod tests;

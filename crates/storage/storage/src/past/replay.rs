@@ -1,0 +1,66 @@
+//! Fills an empty index with the commits up to a moment.
+
+use std::ops::ControlFlow;
+
+use futures::future::join_all;
+use iono_storage_api::{Code, Refusal};
+use iono_vault::Head;
+
+use super::end_search::EndSearch;
+use super::{Moment, commits};
+use crate::holders::Answer;
+use crate::index::{Download, Index};
+use crate::stage::now;
+
+/// Reads from `source`, which is one of `all` holders that answer.
+pub(super) async fn replay(
+    source: &Answer,
+    all: &[Answer],
+    past: &Index,
+    moment: Moment,
+) -> Result<(), Refusal> {
+    if let Some(origin) = commits::origin(&source.holder, &past.keys).await? {
+        Download::fetch(past, &source.holder, origin).await?;
+    }
+    let mut reached = past.head().await?;
+    let last_wanted = match moment {
+        Moment::Time(unix_time) => last_commit_until(source, past, unix_time).await?,
+        Moment::Commit(number) => Some(number).filter(|number| *number >= reached.number),
+    };
+    let last_wanted = last_wanted.ok_or_else(|| Code::Behind.because("its journal begins later"))?;
+    while reached.number < last_wanted {
+        let page = commits::page(&source.holder, reached.number, last_wanted).await?;
+        let applied = past.apply(&page).await?;
+        if applied.number <= reached.number {
+            return Err(Code::Invalid.because("it lacks commits"));
+        }
+        reached = applied;
+    }
+    require_agreement(all, reached).await
+}
+
+/// Returns `None` if `past` is beyond that time already.
+async fn last_commit_until(source: &Answer, past: &Index, unix_time: u64) -> Result<Option<u64>, Refusal> {
+    let start = past.head().await?;
+    let mut search = EndSearch::new(start.number, past.newest_record_time().await?, unix_time, now());
+    if search.begins_too_late() {
+        return Ok(None);
+    }
+    commits::visit_after(source, &past.keys, start, |_, changes| match changes {
+        Some(changes) => search.add(&changes),
+        None => ControlFlow::Break(()),
+    })
+    .await?;
+    Ok(Some(search.last_wanted()))
+}
+
+/// One holder can have commits that were never acknowledged. So most of those that show this place have to agree.
+async fn require_agreement(all: &[Answer], head: Head) -> Result<(), Refusal> {
+    if head.number == 0 {
+        return Ok(());
+    }
+    let requests: Vec<_> = all.iter().map(|answer| answer.holder.commit(head.number)).collect();
+    let shown: Vec<_> = join_all(requests).await.into_iter().flatten().collect();
+    let agreeing = shown.iter().filter(|commit| commit.hash() == head.hash).count();
+    if 2 * agreeing > shown.len() { Ok(()) } else { Err(Code::Conflict.because("it has another journal")) }
+}

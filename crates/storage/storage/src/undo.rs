@@ -1,0 +1,170 @@
+//! Sets and shows for how long a vault keeps removed data. [`iono_storage_rules::undo`] says how that works.
+
+pub(crate) mod marker;
+pub(crate) mod notices;
+
+use futures::future::join_all;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_storage_api::{Indexer, Refusal};
+use iono_storage_rules::journal::majority;
+use iono_storage_rules::undo::{changed, earliest_time, needs_notices, newest};
+use iono_time::unix_now;
+use iono_vault::{Descriptor, SignedDescriptor, SignedUndoTime, UndoTime};
+use serde::Serialize;
+
+use crate::access::{Access, Found};
+use crate::holders::Holders;
+use crate::journal::Journal;
+use crate::vault::Vault;
+
+/// How far back a vault can be read.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct UndoStatus {
+    /// The days for which removed data is kept.
+    pub days: u16,
+    /// The earliest Unix time whose state can be read.
+    pub earliest: u64,
+    /// The size of the slices that no object uses, and that are not freed yet.
+    pub kept_bytes: u64,
+}
+
+/// What the holders that answer know of the undo time.
+struct Survey {
+    /// The latest record that the owner has signed.
+    latest: Option<SignedUndoTime>,
+    /// The number of holders that have this record.
+    keepers: usize,
+    /// The number of holders that know undo times, which those of 0.3.0 do not.
+    capable: usize,
+}
+
+impl Survey {
+    async fn of(journal: &Journal, descriptor: &SignedDescriptor) -> Self {
+        let answers = journal.holders.ask_present(&journal.index).await.answers;
+        let requests: Vec<_> = answers.iter().map(|answer| answer.holder.undo_time()).collect();
+        let known: Vec<_> = join_all(requests).await.into_iter().filter_map(|reply| reply.ok()?).collect();
+        let records: Vec<SignedUndoTime> = known.iter().filter_map(|known| known.signed.clone()).collect();
+        let latest = newest(records.clone(), descriptor, journal.holders.market.book);
+        let keepers = records.iter().filter(|record| Some(*record) == latest.as_ref()).count();
+        Self { latest, keepers, capable: known.len() }
+    }
+
+    async fn of_vault(vault: &Vault) -> Self {
+        Self::of(&vault.journal, &vault.terms.get().signed).await
+    }
+
+    fn time(&self) -> UndoTime {
+        self.latest.as_ref().map(|signed| signed.time).unwrap_or_default()
+    }
+}
+
+/// The vault's undo time, as its holders know it.
+pub(crate) async fn time(vault: &Vault) -> UndoTime {
+    Survey::of_vault(vault).await.time()
+}
+
+pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
+    let time = time(vault).await;
+    let select =
+        "SELECT COALESCE(SUM(size), 0) FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0";
+    let kept_bytes =
+        sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
+    Ok(UndoStatus { days: time.days, earliest: earliest_time(time, unix_now()), kept_bytes })
+}
+
+/// What the owner is told if data that is in use is on its way to deletion. The thief of a credential would do that to
+/// let the undo time pass while all objects still seem to be there.
+pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
+    let query = sqlx::query_scalar("SELECT COUNT(*) FROM slices WHERE is_freed = 1 AND used > 0");
+    let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
+    if needs_notices(time(vault).await) {
+        // The status names an indexer that does not answer.
+        endangered += notices::count_false(vault).await.unwrap_or(0) as u64;
+    }
+    Ok((endangered > 0).then(|| {
+        format!(
+            "somebody with the vault's keys has marked {endangered} slices for deletion that are in use: \
+             copy your objects into a new vault"
+        )
+    }))
+}
+
+pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Result<()> {
+    if !UndoTime::DAYS.contains(&days) {
+        return Err(Error::new(ErrorKind::Usage, "an undo time has 7 to 3,650 days"));
+    }
+    let signed = sign(vault, access, Some(days)).await?;
+    // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
+    if needs_notices(signed.time) {
+        marker::set(vault).await?;
+        publish(vault, &signed).await?;
+        notices::update(vault).await
+    } else {
+        publish(vault, &signed).await?;
+        marker::remove(vault).await
+    }
+}
+
+/// Sees to it that the vault has a signed undo time. Only then do its holders distrust the vault's own keys.
+pub(crate) async fn guard(access: &Access) -> Result<()> {
+    let vault = Vault::open(access).await?;
+    let signed = sign(&vault, access, None).await?;
+    publish(&vault, &signed).await
+}
+
+/// The record for so many days, or for the present number. It fails unless the vault's daemons can keep to it.
+async fn sign(vault: &Vault, access: &Access, days: Option<u16>) -> Result<SignedUndoTime> {
+    let terms = vault.terms.get();
+    let descriptor = &terms.signed.descriptor;
+    let holders = &vault.journal.holders;
+    require_capable_indexers(holders, descriptor).await?;
+    let survey = Survey::of_vault(vault).await;
+    require_majority(vault, survey.capable, "answer and are of 0.4.0 or later")?;
+    let present = survey.time();
+    let days = days.unwrap_or(present.days);
+    if let Some(latest) = survey.latest.filter(|latest| latest.time.days == days) {
+        return Ok(latest);
+    }
+    let time = changed(present, days, terms.fund.now, unix_now());
+    time.sign(&access.wallet, vault.id, holders.market.book).or_fail(ErrorKind::Setup, "cannot sign")
+}
+
+/// Gives the record to the indexer, and checks that enough holders have got it for any later indexer to find it.
+async fn publish(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
+    vault.indexer().give_undo_time(signed).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    let survey = Survey::of_vault(vault).await;
+    let keepers = if survey.latest.as_ref() == Some(signed) { survey.keepers } else { 0 };
+    require_majority(vault, keepers, "have taken it")
+}
+
+fn require_majority(vault: &Vault, count: usize, what_they_do: &str) -> Result<()> {
+    let all = vault.journal.holders.present_providers().len();
+    let needed = majority(all, vault.terms.descriptor().write_quorum());
+    if count >= needed {
+        return Ok(());
+    }
+    let why = format!("the undo time needs {needed} of the vault's holders, and only {count} {what_they_do}");
+    Err(Error::new(ErrorKind::Provider, why).hint("repeat the command later"))
+}
+
+/// Refuses to hand a vault that has a signed undo time to an indexer that would ignore it.
+pub(crate) async fn require_indexers_that_enforce(found: &Found, next: &Descriptor) -> Result<()> {
+    let Some(present) = &found.signed else { return Ok(()) };
+    if Survey::of(&found.journal, present).await.latest.is_none() {
+        return Ok(());
+    }
+    require_capable_indexers(&found.journal.holders, next).await
+}
+
+async fn require_capable_indexers(holders: &Holders, descriptor: &Descriptor) -> Result<()> {
+    for manager in [Some(&descriptor.indexer), descriptor.standby.as_ref()] {
+        let Some(manager) = manager else { continue };
+        let indexer = Indexer::new(&holders.dialer, &manager.endpoint, descriptor.vault)?;
+        if matches!(indexer.undo_time().await, Ok(None)) {
+            let why = format!("the indexer at {} cannot enforce an undo time", manager.endpoint.address());
+            return Err(Error::new(ErrorKind::Provider, why).hint("it needs 0.4.0 or later"));
+        }
+    }
+    Ok(())
+}

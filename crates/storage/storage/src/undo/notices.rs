@@ -1,0 +1,102 @@
+//! Tells the indexer which slices have become unused, and frees those whose time has come.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use alloy::primitives::B256;
+use iono_client::Result;
+use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, Refusal};
+use iono_storage_rules::undo::Upkeep;
+use iono_time::HOUR;
+
+use super::marker;
+use crate::commit::prepare::prepare_empty;
+use crate::database::{self, Cell, with_rows};
+use crate::index::Index;
+use crate::vault::Vault;
+
+/// The indexer finds the due notices once in each audit round.
+const UPDATE_INTERVAL: Duration = Duration::from_secs(HOUR);
+/// Pages that the indexer's list may have beyond the vault's size, for what other machines write meanwhile.
+const SPARE_PAGES: u64 = 20;
+/// A commit that other clients overtake this often is left to the next update.
+const MAX_ATTEMPTS: usize = 20;
+
+/// [`update`], unless this process has done that lately.
+pub(crate) async fn update_if_due(vault: &Vault) -> Result<()> {
+    let is_recent = vault.notices_compared_at.lock().is_some_and(|time| time.elapsed() < UPDATE_INTERVAL);
+    if is_recent { Ok(()) } else { update(vault).await }
+}
+
+/// It sends no request for a vault with the default undo time.
+pub(crate) async fn update(vault: &Vault) -> Result<()> {
+    if !marker::is_set(&vault.index().pool).await? {
+        return Ok(());
+    }
+    let upkeep = Box::pin(compare(vault)).await?;
+    let mut changes = Vec::new();
+    changes.extend(upkeep.withdraw.chunks(PAGE_ITEMS).map(|page| NoticeChange::Withdraw(page.to_vec())));
+    changes.extend(upkeep.give.chunks(PAGE_ITEMS).map(|page| NoticeChange::Give(page.to_vec())));
+    for change in changes {
+        vault
+            .indexer()
+            .change_notices(&change)
+            .await
+            .map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    }
+    for page in upkeep.free.chunks(PAGE_ITEMS) {
+        Box::pin(free(vault, page)).await?;
+    }
+    *vault.notices_compared_at.lock() = Some(Instant::now());
+    Ok(())
+}
+
+/// The number of slices that have a notice although objects use them. No honest client gives such a notice.
+pub(super) async fn count_false(vault: &Vault) -> Result<usize> {
+    let doubtful = compare(vault).await?.withdraw;
+    let rows: Vec<_> = doubtful.into_iter().map(|root| [Cell::blob(root)]).collect();
+    let mut reading = vault.index().pool.acquire().await.map_err(Refusal::from)?;
+    let in_use =
+        with_rows(&mut reading, "SELECT 1 FROM slices WHERE root IN (ROWS) AND used > 0", rows).await?;
+    Ok(in_use.len())
+}
+
+async fn compare(vault: &Vault) -> Result<Upkeep> {
+    let notices = read_all(vault).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    // The journal is read second, so that it has the removal behind each notice of another machine.
+    vault.refresh().await?;
+    Ok(Upkeep::of(&notices, unused_slices(vault.index()).await?))
+}
+
+async fn read_all(vault: &Vault) -> Result<Vec<Notice>, Refusal> {
+    let max_pages = vault.index().live_slices().await? / PAGE_ITEMS as u64 + SPARE_PAGES;
+    let mut notices: Vec<Notice> = Vec::new();
+    for _ in 0..max_pages {
+        let after = notices.last().map_or(B256::ZERO, |last| last.slice);
+        let page = vault.indexer().notices(after).await?;
+        notices.extend(page.iter().take(PAGE_ITEMS));
+        if page.len() < PAGE_ITEMS {
+            return Ok(notices);
+        }
+    }
+    Err(Code::Invalid.because("it lists more notices than the vault has slices"))
+}
+
+async fn unused_slices(index: &Index) -> Result<BTreeSet<B256>, Refusal> {
+    // The middle condition lets SQLite use the index `half_empty_slices`.
+    let query =
+        sqlx::query_scalar("SELECT root FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0");
+    let roots: Vec<Vec<u8>> = query.fetch_all(&index.pool).await?;
+    roots.iter().map(|root| database::hash(root)).collect()
+}
+
+async fn free(vault: &Vault, due: &[B256]) -> Result<()> {
+    for _ in 0..MAX_ATTEMPTS {
+        let committer = vault.queue.committer().await;
+        let freeing = prepare_empty(vault.index(), due).await?;
+        if committer.append(&freeing.commit, freeing.draft, &[]).await?.is_some() {
+            break;
+        }
+    }
+    Ok(())
+}

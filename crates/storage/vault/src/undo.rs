@@ -1,0 +1,92 @@
+//! For how long a vault keeps removed data. The fund's owner signs that, so that the vault's own keys cannot change it.
+
+use std::ops::RangeInclusive;
+
+use alloy::primitives::{Address, B256, Bytes};
+use alloy::signers::SignerSync as _;
+use alloy::signers::local::PrivateKeySigner;
+use alloy::sol_types::SolStruct as _;
+use iono_records::FormatError;
+use iono_time::DAY;
+use serde::{Deserialize, Serialize};
+
+use crate::descriptor::{SignedDescriptor, domain, recover_signer};
+use crate::rent::RETENTION;
+
+const DEFAULT_DAYS: u16 = (RETENTION / DAY) as u16;
+
+alloy::sol! {
+    struct VaultUndoTime {
+        bytes32 fund;
+        uint64 revision;
+        uint16 undoDays;
+        uint64 keptSince;
+    }
+}
+
+/// How far back a vault can be read. The default is that of a vault whose owner has not chosen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UndoTime {
+    /// A record with a higher revision replaces one with a lower.
+    pub revision: u64,
+    /// The days for which removed data is kept.
+    pub days: u16,
+    /// What was removed before this Unix time may be gone, since the vault had a shorter undo time then.
+    pub kept_since: u64,
+}
+
+impl Default for UndoTime {
+    fn default() -> Self {
+        Self { revision: 0, days: DEFAULT_DAYS, kept_since: 0 }
+    }
+}
+
+impl UndoTime {
+    /// What `days` may be. Holders keep every freed slice for the shortest of these times.
+    pub const DAYS: RangeInclusive<u16> = DEFAULT_DAYS..=3_650;
+
+    /// The undo time in seconds.
+    #[must_use]
+    pub fn seconds(self) -> u64 {
+        u64::from(self.days) * DAY
+    }
+
+    /// Signs by EIP-712 for a fund in the `UsageBook` at `book`.
+    pub fn sign(
+        self,
+        owner: &PrivateKeySigner,
+        fund: B256,
+        book: (u64, Address),
+    ) -> Result<SignedUndoTime, FormatError> {
+        let signature = owner.sign_hash_sync(&self.hash(fund, book)).map_err(|_| FormatError::Signature)?;
+        Ok(SignedUndoTime { time: self, signature: signature.as_bytes().into() })
+    }
+
+    fn hash(self, fund: B256, book: (u64, Address)) -> B256 {
+        let message =
+            VaultUndoTime { fund, revision: self.revision, undoDays: self.days, keptSince: self.kept_since };
+        message.eip712_signing_hash(&domain(book))
+    }
+}
+
+/// An undo time with the signature of the fund's owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedUndoTime {
+    /// Not to be trusted before [`SignedUndoTime::verify`].
+    pub time: UndoTime,
+    signature: Bytes,
+}
+
+impl SignedUndoTime {
+    /// Checks that it is for the vault of a verified descriptor, and has the same signer.
+    pub fn verify(&self, of: &SignedDescriptor, book: (u64, Address)) -> Result<(), FormatError> {
+        let signer = recover_signer(&self.signature, self.time.hash(of.descriptor.vault, book))?;
+        if signer != of.signer(book)? {
+            Err(FormatError::Signature)
+        } else if !UndoTime::DAYS.contains(&self.time.days) {
+            Err(FormatError::Invalid("an undo time has 7 to 3,650 days"))
+        } else {
+            Ok(())
+        }
+    }
+}
