@@ -74,6 +74,12 @@ Examples:
         /// A new file, or - for stdout
         to: PathBuf,
     },
+    /// Stop all writing and reading after the theft of a credential; only your `get --at` still reads
+    #[command(after_help = "Examples:\n  iono storage --vault web lock")]
+    Lock,
+    /// End a lock, which lets every copy of the credential in again
+    #[command(after_help = "Examples:\n  iono storage --vault web unlock")]
+    Unlock,
     /// Store a file, the files of a folder, or stdin
     ///
     /// Only what the vault lacks is sent, so the same command continues after an interruption.

@@ -129,6 +129,9 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
             Ok(vault)
         }
         Command::Recover { force } => access.recover(*force, &note).await,
+        Command::Pay { .. } | Command::Lock | Command::Unlock => {
+            Vault::open_without_journal(&access.wallet()?.resolve().await?).await
+        }
         _ => access.open().await,
     }
 }
@@ -152,6 +155,11 @@ async fn perform(
             &vault.undo_status().await?,
             &vault,
         ))),
+        Command::Lock | Command::Unlock => {
+            let is_locked = matches!(command, Command::Lock);
+            vault.set_locked(access.wallet()?, is_locked).await?;
+            Ok(with_name(view::lock(is_locked)))
+        }
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
         Command::Pay { amount } => Ok(view::debts(&vault.pay(access.wallet()?, amount.as_deref()).await?)),
         Command::Sharing(_) | Command::Vaults | Command::Credential { .. } | Command::Log { .. } => {

@@ -10,7 +10,7 @@ use iono_e2e::{Iono, Network};
 use iono_storage_api::{Code, Dialer, Holder, Indexer, NoticeChange, Snapshots};
 use iono_testkit::Postgres;
 use iono_time::{DAY, HOUR, unix_now};
-use iono_vault::{Commit, Head, Receipt, Session, Signed, SigningKey, Snapshot, UndoTime, VaultKeys};
+use iono_vault::{Commit, Head, Piece, Receipt, Session, Signed, SigningKey, Snapshot, UndoTime, VaultKeys};
 use serde_json::Value;
 
 use crate::storage::write;
@@ -57,6 +57,29 @@ async fn the_state_before_an_unreadable_commit_is_restored() {
     assert!(failure.to_string().contains("`iono storage log`"), "{failure}");
     assert_eq!(scene.on_server(&["storage", "log"], 0).await[1]["is_unreadable"], true);
     scene.assert_restored(&["--at", &scene.backup_commit.to_string()]).await;
+    scene.assert_restored(&["--at", "0s"]).await;
+
+    let storage = &scene.storage;
+    assert_eq!(storage.storage(&["pay"]).await.unwrap(), serde_json::json!([]));
+    storage.storage(&["lock"]).await.unwrap();
+    scene.on_server(&["storage", "unlock"], 2).await;
+    let piece = Piece { root: scene.slices().await[0], size: 1 };
+    let further = Commit::sign(&scene.keys, scene.head().await, Default::default(), &[]);
+    for refusal in [
+        scene.holder().read(piece, 0..1).await.unwrap_err(),
+        scene.holder().store(&[], Piece::of(b"new"), "new".into()).await.unwrap_err(),
+        scene.indexer().append(&further).await.unwrap_err(),
+    ] {
+        assert!(refusal.message.contains("the vault is locked"), "{refusal}");
+    }
+    let rescued = storage.owner.output(&["storage", "get", "--at", "0s", "backup/dump", "-"]).await.unwrap();
+    assert!(
+        rescued.stdout == std::fs::read(&scene.file).unwrap(),
+        "{}",
+        String::from_utf8_lossy(&rescued.stderr)
+    );
+
+    storage.storage(&["unlock"]).await.unwrap();
     scene.assert_restored(&["--at", "0s"]).await;
 }
 

@@ -16,6 +16,7 @@ use iono_sharing::{Id, Link, LinkStatus, Overview, Site, SiteName};
 use iono_sharing_server::{Removed, Settings, Sharing, Slices};
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{Refusal, read_slice};
+use iono_storage_rules::undo::require_unlocked;
 use iono_telemetry::Shutdown;
 use serde::Serialize;
 use sqlx::AnyPool;
@@ -50,6 +51,7 @@ pub(crate) enum Outcome {
 impl Slices for Node {
     async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
         let managed = self.find(vault)?;
+        require_unlocked(managed.vault.index.undo.time().await?)?;
         let slice = managed.vault.index.pieces.slice(root).await?;
         read_slice(&managed.vault.members, &slice, range).await
     }

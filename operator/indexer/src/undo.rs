@@ -2,7 +2,7 @@
 
 use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal};
-use iono_storage_rules::undo::{needs_notices, newest};
+use iono_storage_rules::undo::{needs_notices, newest, require_unlocked};
 use iono_vault::{Commit, Signed, SignedUndoTime};
 
 use crate::vault::Vault;
@@ -44,12 +44,10 @@ pub(crate) async fn learn(vault: &Vault, mut shown: Vec<SignedUndoTime>) -> Resu
     }
 }
 
-/// Fails with [`Code::Forbidden`] if the commit frees a slice too early.
+/// Fails with [`Code::Forbidden`] if the vault is locked, or the commit frees a slice too early.
 pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
-    if commit.freed.is_empty() {
-        return Ok(());
-    }
     let time = vault.index.undo.time().await?;
+    require_unlocked(time)?;
     if !needs_notices(time) {
         return Ok(());
     }
@@ -68,7 +66,10 @@ pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), Refusal>
 /// [`admit`] for commits that a holder shows. A holder of 0.3.0, or a dishonest one, takes them without the indexer.
 pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), Refusal> {
     for signed in page {
-        admit(vault, &signed.verify(&vault.descriptor().key)?).await?;
+        let (commit, head) = signed.check(&vault.descriptor().key)?;
+        if !vault.index.commits.contains(head).await? {
+            admit(vault, &commit).await?;
+        }
     }
     Ok(())
 }

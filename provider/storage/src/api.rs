@@ -97,7 +97,7 @@ async fn state(
 ) -> Answer<HolderState> {
     let vault = Vault::load(&node.parts.database, id).await?;
     // The standby may ask too, since it watches whether rent is paid.
-    caller.require(&vault.descriptor().keys())?;
+    vault.require_access(caller).or_else(|_| caller.require(&vault.descriptor().keys()))?;
     attach::state(&node.parts, id).await.map(Record)
 }
 
@@ -128,7 +128,7 @@ async fn append(
     body: Body,
 ) -> Answer<Signed<Custody>> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
-    undo::require_unrestricted(&node.parts, &vault, caller).await?;
+    undo::require_unrestricted(&vault, caller)?;
     let commits = Record::read(body, MAX_BODY_BYTES).await?;
     let custody = journal::append(&node.parts, &vault, commits).await?;
     expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await?;
@@ -164,7 +164,7 @@ async fn take_snapshots(
 ) -> Answer<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     if offered.latest.is_some() || offered.origin.is_some() {
-        undo::require_unrestricted(&node.parts, &vault, caller).await?;
+        undo::require_unrestricted(&vault, caller)?;
     }
     journal::take_snapshots(&node.parts, &vault, offered).await.map(Record)
 }
@@ -174,8 +174,8 @@ async fn undo_time(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
 ) -> Answer<KnownUndoTime> {
-    Vault::load_for(&node.parts.database, caller, id).await?;
-    Ok(Record(KnownUndoTime { signed: undo::read(&node.parts.database, id).await? }))
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    Ok(Record(KnownUndoTime { signed: vault.signed_undo_time }))
 }
 
 async fn take_undo_time(
@@ -248,7 +248,7 @@ async fn release(
     body: Body,
 ) -> Answer<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
-    undo::require_unrestricted(&node.parts, &vault, caller).await?;
+    undo::require_unrestricted(&vault, caller)?;
     let roots = Record::read(body, MAX_RELEASE_BYTES).await?;
     expiry::release(&node.parts, id, roots).await?;
     expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)

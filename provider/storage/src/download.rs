@@ -6,6 +6,7 @@ use std::sync::Arc;
 use alloy::primitives::B256;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, PAGE_ITEMS, Refusal, database};
+use iono_storage_rules::undo::require_unlocked;
 use iono_time::unix_now;
 use iono_vault::{Piece, Receipt, Signed};
 use tokio::sync::Semaphore;
@@ -45,7 +46,7 @@ impl Downloads {
         vault.require_access(caller)?;
         let piece = piece.ok_or_else(|| Code::UnknownPiece.because("the holder has no such piece"))?;
         let Charge { allowance, bytes } =
-            admission::admit_read(&read, reader_of(caller, &vault), piece, &vault.account)?;
+            admission::admit_read(&read, reader_of(caller, &vault)?, piece, &vault.account)?;
         let _permit = self.read_permits.acquire().await;
         self.unreceipted.take(id, allowance, bytes)?;
         self.signable.add_sent(id, bytes);
@@ -66,14 +67,14 @@ impl Downloads {
         vault: &Vault,
         signed: Signed<Receipt>,
     ) -> Result<(), Refusal> {
-        let reader = reader_of(caller, vault);
+        let reader = reader_of(caller, vault)?;
         let readers_key = match reader {
-            Reader::Vault => vault.descriptor().key,
+            Reader::Vault => vault.readers_key(),
             Reader::Indexer => vault.indexer_key(),
         };
         let receipt = signed.verify(&readers_key)?;
         admission::admit_receipt(&receipt, vault.id, self.parts.key.public(), unix_now())?;
-        let limit = undo::is_restricted(&self.parts, vault, caller).await?.then_some(&self.signable);
+        let limit = undo::is_restricted(vault, caller).then_some(&self.signable);
         let new_bytes = receipts::keep(&self.parts.database, &receipt, &signed, limit).await?;
         self.unreceipted.restore(vault.id, reader.allowance(), new_bytes);
         Ok(())
@@ -107,8 +108,11 @@ impl Downloads {
 }
 
 /// Tells the two callers apart that have access to a vault.
-fn reader_of(caller: Caller, vault: &Vault) -> Reader {
-    if caller.is(&vault.descriptor().key) { Reader::Vault } else { Reader::Indexer }
+fn reader_of(caller: Caller, vault: &Vault) -> Result<Reader, Refusal> {
+    if caller.is(&vault.descriptor().key) {
+        require_unlocked(vault.undo_time())?;
+    }
+    Ok(if caller.is(&vault.readers_key()) { Reader::Vault } else { Reader::Indexer })
 }
 
 /// Reads a range with its proof. A damaged piece leaves the holder's list, so that the indexer replaces it. Its file

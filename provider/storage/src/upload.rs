@@ -9,6 +9,7 @@ use axum::body::Body;
 use bytes::{Buf as _, Bytes};
 use futures::{StreamExt as _, stream};
 use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_rules::undo::require_unlocked;
 use iono_telemetry::fail_point;
 use iono_time::unix_now;
 use iono_vault::{Custody, Endpoint, Grant, Piece, Signed};
@@ -53,8 +54,11 @@ impl Uploads {
     ) -> Result<Vec<Signed<Custody>>, Refusal> {
         let parts = &self.parts;
         let vault = Vault::load(&parts.database, id).await?;
-        let grant =
-            signed.verify(&vault.descriptor().key).or_else(|_| signed.verify(&vault.indexer_key()))?;
+        let vaults_grant = signed.verify(&vault.descriptor().key);
+        if vaults_grant.is_ok() {
+            require_unlocked(vault.undo_time())?;
+        }
+        let grant = vaults_grant.or_else(|_| signed.verify(&vault.indexer_key()))?;
         let piece = grant.piece;
         let later_holders = admission::admit_grant(&grant, id, parts.key.public(), unix_now())?;
         admission::require_paid(&vault.account)?;

@@ -7,7 +7,7 @@ use iono_storage_api::database::{self, Schema};
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, Refusal};
 use iono_storage_rules::money::ledger::Account;
-use iono_vault::{Descriptor, Piece, Prices, PublicKey, SignedDescriptor, decode};
+use iono_vault::{Descriptor, Piece, Prices, PublicKey, SignedDescriptor, SignedUndoTime, UndoTime, decode};
 use sqlx::{SqliteExecutor, SqlitePool};
 
 pub(crate) const DATABASE_FILE: &str = "vaults.db";
@@ -41,6 +41,7 @@ pub(crate) struct Vault {
     /// The sum of all receipts.
     pub(crate) sent_bytes: u64,
     pub(crate) account: Account,
+    pub(crate) signed_undo_time: Option<SignedUndoTime>,
 }
 
 impl Vault {
@@ -69,9 +70,9 @@ impl Vault {
         root: B256,
         is_audit: bool,
     ) -> Result<(Self, Option<Piece>), Refusal> {
-        type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<u32>);
+        type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<Vec<u8>>, Option<u32>);
         let row: Option<Row> = sqlx::query_as(
-            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent,
+            "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent, undo_time,
              (SELECT size FROM pieces WHERE vault = ?1 AND root = ?2 AND (?3 OR NOT is_expired)) FROM vaults WHERE vault = ?1",
         )
         .bind(&id[..])
@@ -79,7 +80,17 @@ impl Vault {
         .bind(is_audit)
         .fetch_optional(database)
         .await?;
-        let Some((signed, prices, manager, account, billed_bytes, live_pieces, sent_bytes, piece_size)) = row
+        let Some((
+            signed,
+            prices,
+            manager,
+            account,
+            billed_bytes,
+            live_pieces,
+            sent_bytes,
+            undo_time,
+            piece_size,
+        )) = row
         else {
             return Err(Code::UnknownVault.because("the holder has no such vault"));
         };
@@ -92,6 +103,7 @@ impl Vault {
             live_pieces,
             sent_bytes,
             account: Account::from_record(&account)?,
+            signed_undo_time: undo_time.map(|record| decode(&record)).transpose()?,
         };
         Ok((vault, piece_size.map(|size| Piece { root, size })))
     }
@@ -105,8 +117,18 @@ impl Vault {
         self.descriptor().active(self.manager).key
     }
 
-    /// Refuses all but the vault itself and its indexer.
+    pub(crate) fn undo_time(&self) -> UndoTime {
+        self.signed_undo_time.as_ref().map(|signed| signed.time).unwrap_or_default()
+    }
+
+    /// The key that reads pieces for the owner: the vault's own, unless that is locked out.
+    pub(crate) fn readers_key(&self) -> PublicKey {
+        let undo_time = self.undo_time();
+        undo_time.reader().filter(|_| undo_time.is_locked).unwrap_or(self.descriptor().key)
+    }
+
+    /// Refuses all but the vault itself, its owner's reader and its indexer.
     pub(crate) fn require_access(&self, caller: Caller) -> Result<(), Refusal> {
-        caller.require(&[self.descriptor().key, self.indexer_key()])
+        caller.require(&[self.descriptor().key, self.readers_key(), self.indexer_key()])
     }
 }

@@ -42,6 +42,15 @@ pub(super) fn debts(debts: &[Debt]) -> Report {
     Report::new(&debts, table(&["PROVIDER", "ASKS FOR", "PAID"], rows))
 }
 
+pub(super) fn lock(is_locked: bool) -> Report {
+    let text = if is_locked {
+        "the vault is locked; `iono storage log` shows its commits, and `iono storage get --at` reads them"
+    } else {
+        "the vault is open again, also for its credential"
+    };
+    Report::new(&serde_json::json!({ "is_locked": is_locked }), text)
+}
+
 pub(super) fn snapshot(info: &SnapshotInfo) -> Report {
     let fate = if info.may_trim {
         "holders may delete them after the undo time"
@@ -97,7 +106,10 @@ pub(super) fn status(status: &Status, undo: &UndoStatus, alarm: Option<&Alarm>) 
         ("rent", or_dash(rent)),
         ("money", format!("{}{lasts}", status.money_left)),
     ];
-    if undo.days != UndoTime::default().days {
+    if undo.is_locked {
+        pairs.push(("locked", "yes".to_owned()));
+    }
+    if undo.days != UndoTime::default().days || undo.kept_bytes > 0 {
         pairs.push((
             "undo",
             format!("{} days, for which {} are kept", undo.days, format_bytes(undo.kept_bytes)),

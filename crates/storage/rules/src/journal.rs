@@ -97,10 +97,11 @@ impl CatchUp {
             && support(previous, announced).holders >= self.write_quorum
     }
 
-    /// Whether so many holders end at the index's last commit that no later one can have been acknowledged.
-    pub fn is_up_to_date(self, own: Head, announced: &[Head]) -> bool {
-        let others = self.members - support(own, announced).holders;
-        own.number > 0 && others < self.write_quorum
+    /// Whether so many holders lack the commit with this number that it cannot have been acknowledged.
+    pub fn is_unacknowledged(self, number: u64, announced: &[Head]) -> bool {
+        // A holder with an empty journal may have lost its disk, and the commit with it.
+        let lacking = announced.iter().filter(|head| (1..number).contains(&head.number)).count();
+        self.members - lacking < self.write_quorum
     }
 
     /// Whether the index drops its journal for a proven fork with this support. Its own last commits were then never

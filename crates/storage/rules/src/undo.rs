@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use alloy::primitives::{Address, B256};
-use iono_storage_api::Notice;
+use iono_storage_api::{Code, Notice, Refusal};
 use iono_vault::{RETENTION, SignedDescriptor, SignedUndoTime, UndoTime};
 
 /// The seconds after which a notice is due. Holders keep the slice for the rest of the undo time once it is freed.
@@ -22,6 +22,15 @@ pub fn needs_notices(time: UndoTime) -> bool {
     notice_seconds(time) > 0
 }
 
+/// Refuses a request of the vault's own keys while its owner has locked them out.
+pub fn require_unlocked(time: UndoTime) -> Result<(), Refusal> {
+    if time.is_locked {
+        return Err(Code::Forbidden
+            .because("the vault is locked: only `iono storage get --at` with the owner's key reads it"));
+    }
+    Ok(())
+}
+
 /// The earliest Unix time of which the vault still has all data.
 #[must_use]
 pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
@@ -29,17 +38,16 @@ pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
     promised.min(unix_now.saturating_sub(RETENTION))
 }
 
-/// The record that replaces `present`. Its revision follows the chain's time, so that it also replaces one at holders
-/// that do not answer now.
+/// The undo time with another number of days.
 #[must_use]
-pub fn changed(present: UndoTime, days: u16, chain_now: u64, unix_now: u64) -> UndoTime {
+pub fn with_days(present: UndoTime, days: u16, unix_now: u64) -> UndoTime {
     // The slices that are freed already will not last for a longer time.
     let kept_since = if days > present.days {
         unix_now.saturating_sub(notice_seconds(present)).max(present.kept_since)
     } else {
         present.kept_since
     };
-    UndoTime { revision: chain_now.max(present.revision + 1), days, kept_since }
+    UndoTime { days, kept_since, ..present }
 }
 
 /// The latest of these records that the vault's owner has signed.

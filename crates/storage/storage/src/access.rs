@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use alloy::primitives::{B256, keccak256};
+use futures::FutureExt as _;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Market};
 use iono_usage::{UsageBook, fund_id};
-use iono_vault::{SignedDescriptor, VaultKeys, VaultSecrets};
+use iono_vault::{SignedDescriptor, SigningKey, VaultKeys, VaultSecrets, owners_reader};
 
 use crate::credential::{Credential, Record};
 use crate::history::History;
@@ -57,9 +58,9 @@ pub(crate) struct Found {
     pub(crate) signed: Option<SignedDescriptor>,
 }
 
-/// A dialer that proves the vault's key. Unlike a daemon, an owner may reach holders at private addresses.
-pub(crate) fn dialer(keys: &VaultKeys) -> Result<Dialer> {
-    Ok(Dialer::new(&keys.signing, true)?)
+/// A dialer that proves this key. Unlike a daemon, an owner may reach holders at private addresses.
+pub(crate) fn dialer(identity: &SigningKey) -> Result<Dialer> {
+    Ok(Dialer::new(identity, true)?)
 }
 
 /// The salt of the fund of a vault with this name, by which the fund is found again.
@@ -83,12 +84,13 @@ impl Access {
     /// holders guard the vault's undo time against it.
     pub async fn credential(&self) -> Result<Credential> {
         Box::pin(undo::guard(self)).await?;
-        Ok(self.resolve().await?.credential)
+        Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
     }
 
     /// Looks up the vault's fund. The result is for this machine; give others only [`Access::credential`].
     pub async fn resolve(&self) -> Result<CredentialAccess> {
-        self.of_fund(self.existing_fund().await?).await
+        let fund = Box::pin(self.existing_fund()).await?;
+        Box::pin(self.of_fund(fund)).await
     }
 
     /// The salt of the fund, if the vault is named by its name.
@@ -130,16 +132,18 @@ impl Access {
 
     /// Reads the fund, and brings the cache up to the holders' journal.
     pub(crate) async fn find(&self, id: B256) -> Result<Found> {
-        self.of_fund(id).await?.find(Pulling::NewCommits).await
+        let access = Box::pin(self.of_fund(id)).await?;
+        access.find(Pulling::NewCommits, &access.keys().signing).boxed().await
     }
 
     async fn of_fund(&self, fund: B256) -> Result<CredentialAccess> {
         let book = Market::of(&self.client)?.book;
         let salt = UsageBook::of(&self.client)?.fund(fund).await?.salt;
         let secrets = VaultSecrets::derive(&self.wallet, book, fund, salt);
+        let owners_reader = Some(Arc::new(owners_reader(&self.wallet, &secrets.keys())));
         Ok(CredentialAccess {
             client: self.client.clone(),
-            credential: Credential(Record { book, fund, salt, secrets }),
+            credential: Credential { record: Record { book, fund, salt, secrets }, owners_reader },
             folder: self.folder.clone(),
             slice_mib: self.slice_mib,
         })
@@ -148,13 +152,13 @@ impl Access {
 
 impl CredentialAccess {
     pub(crate) fn keys(&self) -> VaultKeys {
-        self.credential.0.secrets.keys()
+        self.credential.record.secrets.keys()
     }
 
     /// Fails on another market than the credential's.
     pub(crate) fn market(&self) -> Result<Market> {
         let market = Market::of(&self.client)?;
-        let (chain_id, book) = self.credential.0.book;
+        let (chain_id, book) = self.credential.record.book;
         if market.book != (chain_id, book) {
             let why = format!(
                 "the credential is for another market: that of chain {chain_id} with the usage book {book}"
@@ -169,8 +173,8 @@ impl CredentialAccess {
         self.folder.join(format!("{:x}", keys.signing.public().0))
     }
 
-    /// Reads the fund, and asks the holders.
-    pub(crate) async fn find(&self, pulling: Pulling) -> Result<Found> {
+    /// Reads the fund, and asks the holders. Its connections prove the key `identity`.
+    pub(crate) async fn find(&self, pulling: Pulling, identity: &SigningKey) -> Result<Found> {
         let id = self.credential.vault();
         let market = self.market()?;
         let fund = market.fund(id).await?;
@@ -182,7 +186,7 @@ impl CredentialAccess {
             format_args!("cannot open the cache in {}", cache.display()),
             "wait if another command is still filling it; otherwise `iono storage recover` builds it anew",
         )?;
-        let holders = Holders::new(id, dialer(&keys)?, market);
+        let holders = Holders::new(id, dialer(identity)?, market);
         holders.follow(&fund);
         let journal = Journal::new(index, holders, History::beside(&cache), pulling);
         let synced = journal.sync().await?;

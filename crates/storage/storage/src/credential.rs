@@ -2,10 +2,11 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use alloy::primitives::{Address, B256, hex};
 use iono_client::{Error, ErrorKind, Result};
-use iono_vault::{VaultSecrets, decode, encode};
+use iono_vault::{SigningKey, VaultSecrets, decode, encode};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -20,7 +21,11 @@ const CHECKSUM_BYTES: usize = 8;
 
 /// Reads and writes one vault. It has no say over the vault's fund, settings or undo time, and cannot be revoked.
 #[derive(Clone)]
-pub struct Credential(pub(crate) Record);
+pub struct Credential {
+    pub(crate) record: Record,
+    /// It reads a locked vault. Only the machine with the wallet's key has it, and it is no part of the text.
+    pub(crate) owners_reader: Option<Arc<SigningKey>>,
+}
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Record {
@@ -36,19 +41,19 @@ impl Credential {
     /// The id of the vault, and of its fund.
     #[must_use]
     pub fn vault(&self) -> B256 {
-        self.0.fund
+        self.record.fund
     }
 
     /// Whether this is the vault's name, or stands for the id of its fund.
     #[must_use]
     pub fn is_for(&self, name: &str) -> bool {
-        salt_of(name) == self.0.salt || abbreviates(name, self.0.fund)
+        salt_of(name) == self.record.salt || abbreviates(name, self.record.fund)
     }
 
     /// The line, which contains the secrets.
     #[must_use]
     pub fn to_text(&self) -> Zeroizing<String> {
-        let record = Zeroizing::new(encode(&self.0));
+        let record = Zeroizing::new(encode(&self.record));
         let digits = Zeroizing::new(hex::encode(&*record));
         Zeroizing::new([PREFIX, digits.as_str(), &hex::encode(checksum(&record))].concat())
     }
@@ -60,7 +65,7 @@ impl Credential {
         if checksum(record) != *stated_checksum {
             return None;
         }
-        decode(record).ok().map(Self)
+        Some(Self { record: decode(record).ok()?, owners_reader: None })
     }
 }
 
@@ -101,7 +106,8 @@ mod tests {
         let book = (1, Address::repeat_byte(2));
         let fund = B256::repeat_byte(0xab);
         let salt = salt_of("photos");
-        Credential(Record { book, fund, salt, secrets: VaultSecrets::derive(&wallet, book, fund, salt) })
+        let secrets = VaultSecrets::derive(&wallet, book, fund, salt);
+        Credential { record: Record { book, fund, salt, secrets }, owners_reader: None }
     }
 
     #[test]

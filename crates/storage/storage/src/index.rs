@@ -187,9 +187,10 @@ impl Index {
         Ok(Totals { objects, bytes })
     }
 
-    /// The latest unix time that any record has.
-    pub(crate) async fn newest_record_time(&self) -> Result<u64, Refusal> {
-        Ok(sqlx::query_scalar("SELECT COALESCE(MAX(modified), 0) FROM objects").fetch_one(&self.pool).await?)
+    /// The latest unix time up to `limit` that any record has.
+    pub(crate) async fn newest_record_time(&self, limit: u64) -> Result<u64, Refusal> {
+        let query = sqlx::query_scalar("SELECT COALESCE(MAX(modified), 0) FROM objects WHERE modified <= ?");
+        Ok(query.bind(iono_database::integer(limit)).fetch_one(&self.pool).await?)
     }
 
     /// The number of slices that are not freed.

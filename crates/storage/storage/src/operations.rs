@@ -58,6 +58,12 @@ impl Vault {
         Box::pin(undo::set_days(self, access, days)).await
     }
 
+    /// Locks the vault's own keys out, and so all credentials, or lets them in again. Nobody writes to a locked vault,
+    /// and only its owner reads it, as a [`PastVault`](crate::PastVault).
+    pub async fn set_locked(&self, access: &Access, is_locked: bool) -> Result<()> {
+        Box::pin(undo::set_locked(self, access, is_locked)).await
+    }
+
     /// How far back the vault can be read, and how much it keeps for that.
     pub async fn undo_status(&self) -> Result<UndoStatus> {
         Box::pin(undo::status(self)).await

@@ -18,7 +18,7 @@ use futures::stream::BoxStream;
 use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, Refusal};
-use iono_storage_rules::undo::earliest_time;
+use iono_storage_rules::undo::{earliest_time, require_unlocked};
 use iono_time::MINUTE;
 use iono_vault::{ObjectName, UndoTime};
 use tempfile::TempDir;
@@ -56,10 +56,17 @@ pub struct PastVault {
 impl PastVault {
     /// Reads the vault's journal from the holders, up to that moment.
     pub async fn open(access: &CredentialAccess, moment: Moment) -> Result<Self> {
-        let vault = Box::pin(Vault::connect(access, Pulling::Nothing)).await?;
+        let mut vault = Vault::open_without_journal(access).await?;
+        let undo_time = undo::time(&vault).await;
+        match &access.credential.owners_reader {
+            Some(reader) if undo_time.is_locked => {
+                vault = Box::pin(Vault::connect(access, Pulling::Nothing, reader)).await?
+            }
+            _ => require_unlocked(undo_time)?,
+        }
         let answers = longest_journals_first(&vault).await?;
         match moment {
-            Moment::Time(unix_time) => require_kept(unix_time, undo::time(&vault).await, now())?,
+            Moment::Time(unix_time) => require_kept(unix_time, undo_time, now())?,
             Moment::Commit(number) => require_written(number, &answers)?,
         }
         let mut failure = Code::Unavailable.because("no holder answers");
@@ -77,7 +84,7 @@ impl PastVault {
 
     /// The last `limit` commits that change objects or cannot be read, oldest first.
     pub async fn log(access: &CredentialAccess, limit: usize) -> Result<Vec<LogEntry>> {
-        let vault = Box::pin(Vault::connect(access, Pulling::Nothing)).await?;
+        let vault = Vault::open_without_journal(access).await?;
         let mut failure = Code::Unavailable.because("no holder answers");
         for answer in longest_journals_first(&vault).await? {
             match log::read(&answer, &vault.index().keys, limit).await {

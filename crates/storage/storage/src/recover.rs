@@ -60,7 +60,7 @@ async fn name_forgotten_vaults(access: &Access, vault: &Vault, note: &(dyn Fn(&s
         if id == vault.id || manager.is_zero() || fund.settings.manager != manager {
             continue;
         }
-        let dialer = dialer(&access.keys(id, fund.salt)?)?;
+        let dialer = dialer(&access.keys(id, fund.salt)?.signing)?;
         let indexer = Indexer::new(&dialer, &terms.indexer.endpoint, id)?;
         match indexer.state().await {
             Ok(_) => {}

@@ -64,7 +64,7 @@ pub(crate) async fn init(
 
     // All that can be refused is checked before money moves.
     let descriptor = setup.describe(found.as_ref()).await?;
-    let dialer = dialer(&access.keys(id, salt)?)?;
+    let dialer = dialer(&access.keys(id, salt)?.signing)?;
     if let Some(found) = &found {
         require_indexers_that_follow(found, &descriptor).await?;
         require_indexers_that_enforce(found, &descriptor).await?;
@@ -160,7 +160,7 @@ impl Setup<'_> {
     /// Learns an indexer's account, checks that it works for this owner, and shows its fee.
     async fn ask_indexer(&self, endpoint: &Endpoint) -> Result<Manager> {
         let owner = self.access.wallet.address();
-        let dialer = dialer(&self.access.keys(self.id, self.salt)?)?;
+        let dialer = dialer(&self.access.keys(self.id, self.salt)?.signing)?;
         let indexer = Indexer::new(&dialer, endpoint, self.id)?;
         let info = indexer.info(owner).await.map_err(|refusal| indexer_failure(endpoint, refusal))?;
         if !info.accepts_owner {

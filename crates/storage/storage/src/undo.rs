@@ -5,16 +5,17 @@ pub(crate) mod notices;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Indexer, Refusal};
+use iono_storage_api::{Code, Indexer, Refusal};
 use iono_storage_rules::journal::majority;
-use iono_storage_rules::undo::{changed, earliest_time, needs_notices, newest};
+use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
 use iono_time::unix_now;
-use iono_vault::{Descriptor, SignedDescriptor, SignedUndoTime, UndoTime};
+use iono_vault::{Descriptor, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader};
 use serde::Serialize;
 
 use crate::access::{Access, Found};
 use crate::holders::Holders;
 use crate::journal::Journal;
+use crate::terms::indexer_failure;
 use crate::vault::Vault;
 
 /// How far back a vault can be read.
@@ -27,6 +28,8 @@ pub struct UndoStatus {
     pub earliest: u64,
     /// The size of the slices that no object uses, and that are not freed yet.
     pub kept_bytes: u64,
+    /// Whether the owner has [locked](Vault::set_locked) the vault.
+    pub is_locked: bool,
 }
 
 /// What the holders that answer know of the undo time.
@@ -70,7 +73,12 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
         "SELECT COALESCE(SUM(size), 0) FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0";
     let kept_bytes =
         sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
-    Ok(UndoStatus { days: time.days, earliest: earliest_time(time, unix_now()), kept_bytes })
+    Ok(UndoStatus {
+        days: time.days,
+        earliest: earliest_time(time, unix_now()),
+        kept_bytes,
+        is_locked: time.is_locked,
+    })
 }
 
 /// What the owner is told if data that is in use is on its way to deletion. The thief of a credential would do that to
@@ -78,23 +86,37 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
 pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
     let query = sqlx::query_scalar("SELECT COUNT(*) FROM slices WHERE is_freed = 1 AND used > 0");
     let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
-    if needs_notices(time(vault).await) {
-        // The status names an indexer that does not answer.
-        endangered += notices::count_false(vault).await.unwrap_or(0) as u64;
+    let time = time(vault).await;
+    if time.is_locked {
+        return Ok(Some("the vault is locked; `iono storage unlock` ends that".to_owned()));
     }
-    Ok((endangered > 0).then(|| {
-        format!(
-            "somebody with the vault's keys has marked {endangered} slices for deletion that are in use: \
+    if needs_notices(time) {
+        if !marker::is_set(&vault.index().pool).await? {
+            return Ok(Some(format!(
+                "somebody with the vault's keys has told writers to ignore the undo time: run \
+                 `iono storage init --undo-days {}`, and move to a new vault",
+                time.days
+            )));
+        }
+        // The status names an indexer that does not answer.
+        endangered += notices::count_false(vault).await.unwrap_or(0);
+    }
+    Ok((endangered > 0).then(|| marked_for_deletion(endangered)))
+}
+
+fn marked_for_deletion(endangered: u64) -> String {
+    format!(
+        "somebody with the vault's keys has marked {endangered} slices for deletion that are in use: \
              copy your objects into a new vault"
-        )
-    }))
+    )
 }
 
 pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Result<()> {
     if !UndoTime::DAYS.contains(&days) {
         return Err(Error::new(ErrorKind::Usage, "an undo time has 7 to 3,650 days"));
     }
-    let signed = sign(vault, access, Some(days)).await?;
+    require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
+    let signed = sign(vault, access, |present| with_days(present, days, unix_now())).await?;
     // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
     if needs_notices(signed.time) {
         marker::set(vault).await?;
@@ -109,24 +131,32 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
 /// Sees to it that the vault has a signed undo time. Only then do its holders distrust the vault's own keys.
 pub(crate) async fn guard(access: &Access) -> Result<()> {
     let vault = Vault::open(access).await?;
-    let signed = sign(&vault, access, None).await?;
+    require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
+    let signed = sign(&vault, access, |present| present).await?;
     publish(&vault, &signed).await
 }
 
-/// The record for so many days, or for the present number. It fails unless the vault's daemons can keep to it.
-async fn sign(vault: &Vault, access: &Access, days: Option<u16>) -> Result<SignedUndoTime> {
-    let terms = vault.terms.get();
-    let descriptor = &terms.signed.descriptor;
-    let holders = &vault.journal.holders;
-    require_capable_indexers(holders, descriptor).await?;
+pub(crate) async fn set_locked(vault: &Vault, access: &Access, is_locked: bool) -> Result<()> {
+    let owners_reader = owners_reader(&access.wallet, &vault.index().keys).public().0;
+    let signed = sign(vault, access, |present| UndoTime { is_locked, owners_reader, ..present }).await?;
+    publish(vault, &signed).await
+}
+
+/// The vault's record with a change. It fails unless most holders can keep to it.
+async fn sign(
+    vault: &Vault,
+    access: &Access,
+    change: impl FnOnce(UndoTime) -> UndoTime,
+) -> Result<SignedUndoTime> {
     let survey = Survey::of_vault(vault).await;
     require_majority(vault, survey.capable, "answer and are of 0.4.0 or later")?;
-    let present = survey.time();
-    let days = days.unwrap_or(present.days);
-    if let Some(latest) = survey.latest.filter(|latest| latest.time.days == days) {
+    let mut time = change(survey.time());
+    if let Some(latest) = survey.latest.filter(|latest| latest.time == time) {
         return Ok(latest);
     }
-    let time = changed(present, days, terms.fund.now, unix_now());
+    // The revision follows the chain's time, so that it also replaces one at holders that do not answer now.
+    time.revision = vault.terms.get().fund.now.max(time.revision + 1);
+    let holders = &vault.journal.holders;
     time.sign(&access.wallet, vault.id, holders.market.book).or_fail(ErrorKind::Setup, "cannot sign")
 }
 
@@ -161,7 +191,12 @@ async fn require_capable_indexers(holders: &Holders, descriptor: &Descriptor) ->
     for manager in [Some(&descriptor.indexer), descriptor.standby.as_ref()] {
         let Some(manager) = manager else { continue };
         let indexer = Indexer::new(&holders.dialer, &manager.endpoint, descriptor.vault)?;
-        if matches!(indexer.undo_time().await, Ok(None)) {
+        let is_capable = match indexer.undo_time().await {
+            Ok(known) => known.is_some(),
+            Err(refusal) if refusal.code == Code::UnknownVault => true,
+            Err(refusal) => return Err(indexer_failure(&manager.endpoint, refusal)),
+        };
+        if !is_capable {
             let why = format!("the indexer at {} cannot enforce an undo time", manager.endpoint.address());
             return Err(Error::new(ErrorKind::Provider, why).hint("it needs 0.4.0 or later"));
         }

@@ -11,10 +11,10 @@ use std::time::Instant;
 use alloy::primitives::B256;
 use bytes::Bytes;
 use futures::stream::BoxStream;
-use futures::{Stream, TryStreamExt as _};
+use futures::{FutureExt as _, Stream, TryStreamExt as _};
 use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_storage_api::Indexer;
-use iono_vault::{Change, Object, ObjectName, Slice};
+use iono_vault::{Change, Object, ObjectName, SigningKey, Slice};
 use parking_lot::Mutex;
 use tokio::io::AsyncRead;
 
@@ -62,16 +62,26 @@ impl Vault {
 
     /// [`Vault::open`] by a credential. Such a vault does not raise its daily limit.
     pub async fn open_with(access: &CredentialAccess) -> Result<Self> {
-        Box::pin(Self::connect(access, Pulling::NewCommits)).await
+        Self::connect(access, Pulling::NewCommits, &access.keys().signing).boxed().await
+    }
+
+    /// Opens the vault even if its journal has a commit that cannot be read, for [`Vault::pay`] and
+    /// [`Vault::set_locked`]. Its objects are those that the cache happens to have, so do not read or write them.
+    pub async fn open_without_journal(access: &CredentialAccess) -> Result<Self> {
+        Self::connect(access, Pulling::Nothing, &access.keys().signing).boxed().await
     }
 
     pub(crate) fn with_wallet(self) -> Self {
         Self { has_wallet: true, ..self }
     }
 
-    pub(crate) async fn connect(access: &CredentialAccess, pulling: Pulling) -> Result<Self> {
+    pub(crate) async fn connect(
+        access: &CredentialAccess,
+        pulling: Pulling,
+        identity: &SigningKey,
+    ) -> Result<Self> {
         let id = access.credential.vault();
-        let Found { journal, fund, synced, signed } = access.find(pulling).await?;
+        let Found { journal, fund, synced, signed } = access.find(pulling, identity).await?;
         let Some(signed) = signed else {
             let message = format!("no holder of the vault answers{}", synced.reasons());
             return Err(Error::new(ErrorKind::Provider, message).hint(hint_without_holders(&fund, &synced)));

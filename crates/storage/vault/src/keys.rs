@@ -44,6 +44,12 @@ impl VaultSecrets {
     }
 }
 
+/// The key with which the owner reads a locked vault. It does not follow from the vault's secrets.
+#[must_use]
+pub fn owners_reader(wallet: &PrivateKeySigner, vault: &VaultKeys) -> SigningKey {
+    SigningKey::from_seed(derive_secret(wallet, &vault.signing.public().0, &[b"ionosphere vault reader 1"]))
+}
+
 /// The keys with which a vault signs, and encrypts its journal.
 pub struct VaultKeys {
     /// Signs commits, and opens connections.

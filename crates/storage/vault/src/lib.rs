@@ -20,7 +20,7 @@ pub use iono_records::{Endpoint, FormatError, MONTH, Price, Prices, PublicKey, S
 pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
-pub use self::keys::{VaultKeys, VaultSecrets};
+pub use self::keys::{VaultKeys, VaultSecrets, owners_reader};
 pub use self::message::{Message, Signed};
 pub use self::object::{
     BLOCK_BYTES, Extent, MAX_OBJECT_BYTES, Object, ObjectName, Part, PartCipher, SEALED_BLOCK_BYTES,

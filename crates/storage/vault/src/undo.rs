@@ -6,7 +6,7 @@ use alloy::primitives::{Address, B256, Bytes};
 use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolStruct as _;
-use iono_records::FormatError;
+use iono_records::{FormatError, PublicKey};
 use iono_time::DAY;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,8 @@ alloy::sol! {
         uint64 revision;
         uint16 undoDays;
         uint64 keptSince;
+        bool locked;
+        bytes32 ownersReader;
     }
 }
 
@@ -33,11 +35,15 @@ pub struct UndoTime {
     pub days: u16,
     /// What was removed before this Unix time may be gone, since the vault had a shorter undo time then.
     pub kept_since: u64,
+    /// The vault's own keys can neither write nor read pieces, since they may be stolen.
+    pub is_locked: bool,
+    /// The key with which the owner reads a locked vault. It is zero until the first lock.
+    pub owners_reader: B256,
 }
 
 impl Default for UndoTime {
     fn default() -> Self {
-        Self { revision: 0, days: DEFAULT_DAYS, kept_since: 0 }
+        Self { revision: 0, days: DEFAULT_DAYS, kept_since: 0, is_locked: false, owners_reader: B256::ZERO }
     }
 }
 
@@ -49,6 +55,12 @@ impl UndoTime {
     #[must_use]
     pub fn seconds(self) -> u64 {
         u64::from(self.days) * DAY
+    }
+
+    /// The key with which the owner reads, if the vault has ever been locked.
+    #[must_use]
+    pub fn reader(self) -> Option<PublicKey> {
+        (!self.owners_reader.is_zero()).then_some(PublicKey(self.owners_reader))
     }
 
     /// Signs by EIP-712 for a fund in the `UsageBook` at `book`.
@@ -63,8 +75,14 @@ impl UndoTime {
     }
 
     fn hash(self, fund: B256, book: (u64, Address)) -> B256 {
-        let message =
-            VaultUndoTime { fund, revision: self.revision, undoDays: self.days, keptSince: self.kept_since };
+        let message = VaultUndoTime {
+            fund,
+            revision: self.revision,
+            undoDays: self.days,
+            keptSince: self.kept_since,
+            locked: self.is_locked,
+            ownersReader: self.owners_reader,
+        };
         message.eip712_signing_hash(&domain(book))
     }
 }

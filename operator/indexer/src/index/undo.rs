@@ -84,7 +84,7 @@ impl UndoRecords {
 
     /// Lets the time of new notices run from the chain's time `now`, and marks those that are due.
     pub(crate) async fn age_notices(&self, now: u64) -> Result<(), Refusal> {
-        let Some(signed) = self.signed_time().await? else { return Ok(()) };
+        let time = self.time().await?;
         sqlx::query("UPDATE index_notices SET seen_at = $2 WHERE vault = $1 AND seen_at = 0")
             .bind(&self.vault[..])
             .bind(integer(now))
@@ -93,11 +93,11 @@ impl UndoRecords {
         // The last condition fails if the owner has just changed the undo time.
         sqlx::query(
             "UPDATE index_notices SET is_due = 1 WHERE vault = $1 AND is_due = 0 AND seen_at BETWEEN 1 AND $2
-             AND $3 = (SELECT revision FROM index_undo_times WHERE vault = $1)",
+             AND $3 = (SELECT COALESCE(MAX(revision), 0) FROM index_undo_times WHERE vault = $1)",
         )
         .bind(&self.vault[..])
-        .bind(integer(now.saturating_sub(notice_seconds(signed.time))))
-        .bind(integer(signed.time.revision))
+        .bind(integer(now.saturating_sub(notice_seconds(time))))
+        .bind(integer(time.revision))
         .execute(&self.database)
         .await?;
         Ok(())

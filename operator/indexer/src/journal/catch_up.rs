@@ -61,10 +61,12 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     let heads: Vec<Head> = sources.iter().map(|source| source.head).collect();
     sources.sort_by_key(|source| reading_order(source.head, source.trimmed_commits, &heads));
 
-    // An index that is up to date takes further commits only in a round, which checks them against the undo time.
-    let own_head = vault.index.commits.head().await?;
-    if vault.index.undo.signed_time().await?.is_some() && rule.is_up_to_date(own_head, &heads) {
-        sources.retain(|source| source.head.number.max(source.trimmed_commits) <= own_head.number);
+    // The vault's keys can give single holders anything. What was never acknowledged is therefore left to a round, which
+    // checks it against the undo time.
+    let answering = sources.len();
+    if vault.index.undo.signed_time().await?.is_some() {
+        sources
+            .retain(|source| !rule.is_unacknowledged(source.head.number.max(source.trimmed_commits), &heads));
     }
 
     vault.index.unused.check_all_again();
@@ -85,7 +87,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
             proven_forks += 1;
         }
         let is_own_choice = members[&source.provider].notes.choice.is_some();
-        if pulled.is_ok() && rule.counts(source.head, is_own_choice, sources.len()) {
+        if pulled.is_ok() && rule.counts(source.head, is_own_choice, answering) {
             journals_read += 1;
         }
     }

@@ -9,10 +9,14 @@ use iono_vault::{Signed, Snapshot};
 
 use crate::vault::Vault;
 
-/// Notes a snapshot, if the vault has signed it and the journal has its end.
+/// Notes a snapshot, if the vault has signed it and the journal has its base and its end.
 pub(super) async fn add(vault: &Vault, signed: &Signed<Snapshot>) -> Result<(), Refusal> {
     let snapshot = signed.verify(&vault.descriptor().key)?;
-    if snapshot.base.number >= snapshot.end.number || !vault.index.commits.contains(snapshot.end).await? {
+    let commits = &vault.index.commits;
+    // A snapshot may have been begun before the journal was trimmed. It can then never become the origin.
+    let trimmed_commits = origin(vault).await?.map_or(0, |origin| origin.base.number);
+    let has_base = snapshot.base.number <= trimmed_commits || commits.contains(snapshot.base).await?;
+    if snapshot.base.number >= snapshot.end.number || !has_base || !commits.contains(snapshot.end).await? {
         return Err(Code::Invalid.because("the snapshot is no part of the journal"));
     }
     vault.index.snapshots.add(signed, snapshot).await
@@ -42,9 +46,13 @@ pub(super) async fn due_origin(
     now: u64,
 ) -> Result<Option<Snapshot>, Refusal> {
     let descriptor = vault.descriptor();
+    let undo_time = vault.index.undo.time().await?;
+    if undo_time.is_locked {
+        return Ok(None);
+    }
     // Commits have the keys of removed objects, so they stay as long as those. An indexer that loses its database also
     // learns from them which freed pieces still earn rent.
-    let seen_by = now.saturating_sub(vault.index.undo.time().await?.seconds());
+    let seen_by = now.saturating_sub(undo_time.seconds());
     let Some(signed) = vault.index.snapshots.next_origin(seen_by).await? else { return Ok(None) };
     let snapshot = signed.verify(&descriptor.key)?;
     let follower = |provider: u32| Follower {

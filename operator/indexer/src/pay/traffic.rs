@@ -166,7 +166,8 @@ struct Receipts {
 /// Reads the receipts of the sessions that began at the unix time `since` or later.
 async fn read_receipts(vault: &Vault, holder: &Holder, since: u64) -> Result<Receipts, Refusal> {
     // A standby or a former manager could sign for any amount, so their receipts do not count.
-    let readers = [vault.descriptor().key, vault.parts.key.public()];
+    let mut readers = vec![vault.descriptor().key, vault.parts.key.public()];
+    readers.extend(vault.index.undo.time().await?.reader());
     let mut bytes_by_session = BTreeMap::new();
     let mut after = Session(Session::first_at(since).0.saturating_sub(1));
     for _ in 0..MAX_PAGES {

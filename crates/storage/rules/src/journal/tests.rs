@@ -144,10 +144,11 @@ fn a_wiped_holder_counts_in_no_read_quorum_while_others_are_away() {
 }
 
 #[test]
-fn an_index_is_up_to_date_if_the_other_holders_are_too_few_to_acknowledge_a_commit() {
+fn a_commit_is_unacknowledged_if_too_few_holders_could_have_it() {
     let rule = CatchUp { members: 5, silent: 0, may_skip_silent: true, write_quorum: 3 };
     let at = |number| Head { number, ..Head::default() };
-    assert!(rule.is_up_to_date(at(4), &[4, 4, 4, 5, 5].map(at)));
-    assert!(!rule.is_up_to_date(at(4), &[4, 4, 5].map(at)));
-    assert!(!rule.is_up_to_date(at(0), &[0, 0, 0, 5, 5].map(at)));
+    assert!(rule.is_unacknowledged(5, &[4, 4, 4, 5, 5].map(at)));
+    assert!(rule.is_unacknowledged(6, &[4, 4, 4, 5, 7].map(at)));
+    assert!(!rule.is_unacknowledged(5, &[4, 4, 5].map(at)));
+    assert!(!rule.is_unacknowledged(5, &[0, 4, 4, 5, 5].map(at)));
 }

@@ -10,9 +10,9 @@ fn a_notice_and_the_holders_week_add_up_to_the_undo_time() {
 
 #[test]
 fn a_longer_undo_time_does_not_reach_what_was_freed_before() {
-    let month = changed(UndoTime::default(), 30, 1, 100 * DAY);
-    let year = changed(month, 365, 1, 200 * DAY);
-    let fortnight = changed(year, 14, 1, 300 * DAY);
+    let month = with_days(UndoTime::default(), 30, 100 * DAY);
+    let year = with_days(month, 365, 200 * DAY);
+    let fortnight = with_days(year, 14, 300 * DAY);
     for (time, today, earliest_day) in [
         (UndoTime::default(), 100, 93),
         (month, 101, 94),
@@ -23,7 +23,6 @@ fn a_longer_undo_time_does_not_reach_what_was_freed_before() {
     ] {
         assert_eq!(earliest_time(time, today * DAY), earliest_day * DAY, "{time:?} on day {today}");
     }
-    assert!(fortnight.revision > year.revision);
 }
 
 #[test]

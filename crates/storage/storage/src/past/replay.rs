@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use futures::future::join_all;
 use iono_storage_api::{Code, Refusal};
-use iono_vault::Head;
+use iono_vault::{Head, MAX_CLOCK_SKEW};
 
 use super::end_search::EndSearch;
 use super::{Moment, commits};
@@ -19,12 +19,15 @@ pub(super) async fn replay(
     past: &Index,
     moment: Moment,
 ) -> Result<(), Refusal> {
+    let mut start_time = 0;
     if let Some(origin) = commits::origin(&source.holder, &past.keys).await? {
         Download::fetch(past, &source.holder, origin).await?;
+        // A later record comes from a machine with a wrong clock.
+        start_time = past.newest_record_time(origin.signed_at.saturating_add(MAX_CLOCK_SKEW)).await?;
     }
     let mut reached = past.head().await?;
     let last_wanted = match moment {
-        Moment::Time(unix_time) => last_commit_until(source, past, unix_time).await?,
+        Moment::Time(unix_time) => last_commit_until(source, past, start_time, unix_time).await?,
         Moment::Commit(number) => Some(number).filter(|number| *number >= reached.number),
     };
     let last_wanted = last_wanted.ok_or_else(|| Code::Behind.because("its journal begins later"))?;
@@ -39,10 +42,15 @@ pub(super) async fn replay(
     require_agreement(all, reached).await
 }
 
-/// Returns `None` if `past` is beyond that time already.
-async fn last_commit_until(source: &Answer, past: &Index, unix_time: u64) -> Result<Option<u64>, Refusal> {
+/// Returns `None` if `past`, whose newest record has `start_time`, is beyond `unix_time` already.
+async fn last_commit_until(
+    source: &Answer,
+    past: &Index,
+    start_time: u64,
+    unix_time: u64,
+) -> Result<Option<u64>, Refusal> {
     let start = past.head().await?;
-    let mut search = EndSearch::new(start.number, past.newest_record_time().await?, unix_time, now());
+    let mut search = EndSearch::new(start.number, start_time, unix_time, now());
     if search.begins_too_late() {
         return Ok(None);
     }

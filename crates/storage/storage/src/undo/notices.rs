@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
-use iono_client::Result;
+use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, Refusal};
 use iono_storage_rules::undo::Upkeep;
 use iono_time::HOUR;
 
-use super::marker;
+use super::{marked_for_deletion, marker};
 use crate::commit::prepare::prepare_empty;
 use crate::database::{self, Cell, with_rows};
 use crate::index::Index;
@@ -48,17 +48,23 @@ pub(crate) async fn update(vault: &Vault) -> Result<()> {
         Box::pin(free(vault, page)).await?;
     }
     *vault.notices_compared_at.lock() = Some(Instant::now());
-    Ok(())
+    match count_in_use(vault, upkeep.withdraw).await? {
+        0 => Ok(()),
+        count => Err(Error::new(ErrorKind::Failed, marked_for_deletion(count))),
+    }
 }
 
 /// The number of slices that have a notice although objects use them. No honest client gives such a notice.
-pub(super) async fn count_false(vault: &Vault) -> Result<usize> {
-    let doubtful = compare(vault).await?.withdraw;
-    let rows: Vec<_> = doubtful.into_iter().map(|root| [Cell::blob(root)]).collect();
+pub(super) async fn count_false(vault: &Vault) -> Result<u64> {
+    count_in_use(vault, compare(vault).await?.withdraw).await
+}
+
+async fn count_in_use(vault: &Vault, roots: Vec<B256>) -> Result<u64> {
+    let rows: Vec<_> = roots.into_iter().map(|root| [Cell::blob(root)]).collect();
     let mut reading = vault.index().pool.acquire().await.map_err(Refusal::from)?;
     let in_use =
         with_rows(&mut reading, "SELECT 1 FROM slices WHERE root IN (ROWS) AND used > 0", rows).await?;
-    Ok(in_use.len())
+    Ok(in_use.len() as u64)
 }
 
 async fn compare(vault: &Vault) -> Result<Upkeep> {
