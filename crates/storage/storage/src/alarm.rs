@@ -86,9 +86,7 @@ pub(crate) fn hint_without_holders(view: &FundView, synced: &Synced) -> &'static
         .into_iter()
         .any(|provider| view.channels_of(provider).any(|channel| !channel.paid.is_zero()));
     let was_in_use = has_paid_rent || view.fund.settings.manager.is_zero();
-    if synced.count_refusals(Code::Invalid) == synced.refusals.len().max(1) {
-        "if a commit is unreadable, `iono storage log` shows it, and `iono storage get --at NUMBER` reads the state before"
-    } else if !was_in_use {
+    if !was_in_use {
         "if `iono storage init` has not finished, run it again"
     } else if synced.count_refusals(Code::UnknownVault) > 0 {
         "holders delete a vault that has been unpaid or closed for 30 days; `iono usage list` shows its fund"

@@ -87,6 +87,12 @@ impl Journal {
             }
         }
 
+        if agreeing_lengths.is_empty() && synced.count_refusals(Code::Invalid) > heads.len() / 2 {
+            let failure = synced.rejection("no holder gives a journal that can be read");
+            return Err(failure.hint(
+                "`iono storage log` shows an unreadable commit, and `iono storage get --at NUMBER` reads the state before",
+            ));
+        }
         let comparison = Comparison {
             answered: heads.len(),
             agreeing_lengths,
