@@ -4,7 +4,6 @@ use alloy::primitives::B256;
 use bytes::Bytes;
 use lru::LruCache;
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::encoding::Encoding;
 
@@ -14,7 +13,9 @@ const MAX_BYTES: usize = 128 << 20;
 /// An entry takes about this much memory beside its content.
 const ENTRY_BYTES: usize = 256;
 /// So many files are read for the cache at once.
-const CONCURRENT_LOADS: usize = 16;
+const CONCURRENT_LOADS: usize = 32;
+/// A vault whose holders are slow keeps its loads for long, so it gets only a part of them.
+const CONCURRENT_LOADS_OF_VAULT: usize = 4;
 
 /// Names a file's content. Its owner states the hash, so that counts only within the owner's site.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -26,7 +27,23 @@ pub(crate) struct CacheKey {
 
 pub(crate) struct SiteCache {
     entries: Mutex<Entries>,
-    loads: Semaphore,
+    /// The vault of each file that is being read.
+    loads: Mutex<Vec<B256>>,
+}
+
+/// The right to read one whole file into memory. It ends when it is dropped.
+pub(crate) struct Load<'a> {
+    cache: &'a SiteCache,
+    vault: B256,
+}
+
+impl Drop for Load<'_> {
+    fn drop(&mut self) {
+        let mut loads = self.cache.loads.lock();
+        if let Some(place) = loads.iter().position(|vault| *vault == self.vault) {
+            loads.swap_remove(place);
+        }
+    }
 }
 
 struct Entries {
@@ -37,16 +54,22 @@ struct Entries {
 impl SiteCache {
     pub(crate) fn new() -> Self {
         let entries = Entries { by_use: LruCache::unbounded(), bytes: 0 };
-        Self { entries: Mutex::new(entries), loads: Semaphore::new(CONCURRENT_LOADS) }
+        Self { entries: Mutex::new(entries), loads: Mutex::default() }
     }
 
     pub(crate) fn get(&self, key: &CacheKey) -> Option<Bytes> {
         self.entries.lock().by_use.get(key).cloned()
     }
 
-    /// The right to read a whole file into memory. Nobody waits for it, so slow holders delay only their own sites.
-    pub(crate) fn begin_load(&self) -> Option<SemaphorePermit<'_>> {
-        self.loads.try_acquire().ok()
+    /// It is `None` while too many files are read. Nobody waits for a load, so slow holders delay only their own sites.
+    pub(crate) fn begin_load(&self, vault: B256) -> Option<Load<'_>> {
+        let mut loads = self.loads.lock();
+        let own_loads = loads.iter().filter(|other| **other == vault).count();
+        if loads.len() >= CONCURRENT_LOADS || own_loads >= CONCURRENT_LOADS_OF_VAULT {
+            return None;
+        }
+        loads.push(vault);
+        Some(Load { cache: self, vault })
     }
 
     /// Adds a file, and drops those that were not asked for the longest.
@@ -67,6 +90,18 @@ impl SiteCache {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_slow_vault_leaves_loads_to_the_others() {
+        let cache = SiteCache::new();
+        let begin = |number| cache.begin_load(B256::with_last_byte(number));
+        let slow: Vec<_> = (0..100).filter_map(|_| begin(0)).collect();
+        let others: Vec<_> = (1..100).filter_map(begin).collect();
+        assert_eq!(slow.len(), CONCURRENT_LOADS_OF_VAULT);
+        assert_eq!(others.len(), CONCURRENT_LOADS - CONCURRENT_LOADS_OF_VAULT);
+        drop(slow);
+        assert!(begin(0).is_some());
+    }
 
     #[test]
     fn a_full_cache_drops_the_file_that_was_not_asked_for_the_longest() {

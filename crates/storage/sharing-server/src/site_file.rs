@@ -97,7 +97,7 @@ impl Source {
             metrics::counter!("iono_indexer_site_cache_hits_total").increment(1);
             return Ok(Some(content));
         }
-        let Some(_load) = cache.begin_load() else { return Ok(None) };
+        let Some(_load) = cache.begin_load(self.site.vault) else { return Ok(None) };
         let plain = self.read(0..self.file.content.size).await?;
         let encoded = tokio::task::spawn_blocking(move || encoding.encode(plain)).await;
         let content = encoded.ok().and_then(Result::ok).ok_or(Failure::UNAVAILABLE)?;
