@@ -8,13 +8,14 @@ use iono_sharing::{Id, SiteName};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SharingCommand {
-    /// Make a link to a file, which a browser decrypts
+    /// Make a link to a file or a folder, which a browser decrypts
     #[command(after_help = "\
 Examples:
   iono storage share report.pdf
+  iono storage share backup/holiday/
   iono storage share backup/photos.zip --downloads 5 --expires 12h")]
     Share {
-        /// A file; if there is none of this name, BUCKET/KEY
+        /// A file or a folder; if there is none of this name, BUCKET/KEY or BUCKET/FOLDER/
         source: PathBuf,
         /// The link ends after so many downloads, up to 10,000
         #[arg(long, default_value_t = 1, value_name = "N")]
@@ -50,7 +51,7 @@ Examples:
     Get {
         /// The link, or - to read it from stdin, where other users of the machine cannot see it
         url: String,
-        /// A new file, or a folder
+        /// A new name, or a folder to put it into
         #[arg(default_value = ".")]
         to: PathBuf,
     },

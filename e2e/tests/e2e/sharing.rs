@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use iono_e2e::storage::StorageNetwork;
-use iono_e2e::{Iono, Network};
+use iono_e2e::{Iono, Network, workload};
 use iono_testkit::guide::Guide;
 use iono_testkit::{binary, eventually, free_port, repo_root};
 use serde_json::{Value, json};
@@ -13,6 +13,14 @@ use tokio::process::Command;
 const WAIT: Duration = Duration::from_secs(120);
 const NAME: &str = "<img src=x onerror=alert(1)> \"secret-name\" \u{202e}.html";
 const TEXT: &str = "<script>alert('secret-content')</script>";
+const MAKE_ALBUM: &str = r#"
+    mkdir -p album/empty album/a/b
+    head -c 3000000 /dev/urandom > album/a/b/film
+    for number in $(seq 40); do head -c $((number * 128)) /dev/urandom > "album/a/photo $number"; done
+    echo long > "album/a/$(printf '%0200d\351\n.' 0)"
+    touch album/.hidden album/run
+    chmod +x album/run
+    ln -s .. album/link"#;
 
 struct Sharing {
     storage: StorageNetwork,
@@ -122,6 +130,35 @@ impl Sharing {
         self.until_deleted(&copy).await;
     }
 
+    async fn folders_arrive_equal(&self, stranger: &Iono) {
+        let dir = self.storage.network.dir();
+        let path = |name: &str| dir.join(name).to_str().unwrap().to_owned();
+        let shell = async |script: &str| workload::local(dir, script).await.unwrap();
+        shell(MAKE_ALBUM).await;
+        self.run(&["put", "--archive", &path("album"), "work/album"]).await;
+        let local = self.run(&["share", &path("album"), "--downloads", "2"]).await;
+        let stored = self.run(&["share", "work/album/"]).await;
+        for (link, to) in [(&local, "local/"), (&stored, "stored/")] {
+            assert_eq!(link["name"], "album/");
+            assert_eq!(link["skipped"].as_array().unwrap().len(), 1, "{link}");
+            stranger
+                .json(&["storage", "link", "get", link["url"].as_str().unwrap(), &path(to)])
+                .await
+                .unwrap();
+        }
+
+        let mut browser = Command::new("node");
+        browser.arg(repo_root().unwrap().join("portal/test/share-folder.mjs"));
+        browser.arg(local["url"].as_str().unwrap()).arg(dir).kill_on_drop(true);
+        let output = browser.output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        shell("rm album/link && mkdir browser && tar -C browser -xf album.tar").await;
+        for to in ["local", "stored", "browser"] {
+            let script = format!("diff -r album {to}/album && test -x {to}/album/run && ls -A {to}");
+            assert_eq!(shell(&script).await, "album");
+        }
+    }
+
     async fn the_portal_shares_a_file(&self) {
         let arguments = [self.storage.network.anvil.url(), alloy::primitives::Address::ZERO.to_string()];
         let seen: Value =
@@ -176,7 +213,7 @@ impl Sharing {
         let mut states =
             Vec::from_iter(links.as_array().unwrap().iter().map(|link| link["state"].as_str().unwrap()));
         states.sort_unstable();
-        assert_eq!(states, ["expired", "revoked", "used", "used", "used", "used"]);
+        assert_eq!(states, ["expired", "revoked", "used", "used", "used", "used", "used"]);
         // What was shared stays.
         self.run(&["get", "work/plan.txt", &file("original")]).await;
     }
@@ -195,6 +232,7 @@ async fn links_end_and_sites_outlive_the_indexers_database() {
     let stranger = Iono::new(dir.join("stranger")).unwrap();
     sharing.links_end_without_their_owner(&stranger, &dir).await;
 
+    sharing.folders_arrive_equal(&stranger).await;
     sharing.a_program_shares_an_object().await;
     sharing.the_portal_shares_a_file().await;
 

@@ -37,12 +37,24 @@ async fn open(context: &Context, vault: String) -> Result<Arc<Vault>> {
 }
 
 async fn share(context: &Context, vault: String, path: PathBuf, terms: LinkTerms) -> Result<Report> {
+    let is_folder = path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
     let source = source_of(path);
     let progress = |done, total| show_progress(&context.output, done, total);
-    let link = open(context, vault).await?.share(&source, terms, &progress).await?;
-    let plural = if link.downloads == 1 { "" } else { "s" };
-    context.output.note(&format!("{} download{plural}, until {}", link.downloads, date(link.expires)));
+    let vault = open(context, vault).await?;
+    if is_folder {
+        let shared = vault.share_folder(&source, terms, &progress).await?;
+        warn_of_skipped(&context.output, &shared.skipped);
+        context.output.note(&terms_of(&shared.link));
+        return Ok(Report::new(&shared, shared.link.url.clone().unwrap_or_default()));
+    }
+    let link = vault.share(&source, terms, &progress).await?;
+    context.output.note(&terms_of(&link));
     Ok(Report::new(&link, link.url.clone().unwrap_or_default()))
+}
+
+fn terms_of(link: &LinkInfo) -> String {
+    let plural = if link.downloads == 1 { "" } else { "s" };
+    format!("{} download{plural}, until {}", link.downloads, date(link.expires))
 }
 
 /// A path names an object of the vault only if this machine has no such file.

@@ -7,6 +7,8 @@ const HEADER_BLOCK = 2n ** 63n;
 const WINDOW = 32;
 // A browser keeps the file until it is saved, and some keep it in memory.
 const MAX_BYTES = 2 ** 30;
+// Ends the name of a folder, which comes as a tar archive.
+const FOLDER_SUFFIX = /\/\.tar$/;
 const ATTEMPTS = 6;
 const PATIENCE = 180_000;
 
@@ -75,9 +77,10 @@ async function readHeader(sealed) {
     throw new Final("The link's key is missing or wrong. Copy all of the link, with the part after #.");
   }
   if (plain.getUint8(0) !== 1) throw new Final("This server is too old for the link.");
-  const name = new TextDecoder().decode(plain.buffer.slice(9)).replace(/\0+$/, "");
+  const sent = new TextDecoder().decode(plain.buffer.slice(9)).replace(/\0+$/, "");
   // Marks of direction could make `exe.txt` of `txt.exe`.
-  return { key, size: Number(plain.getBigUint64(1)), name: name.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "_") };
+  const name = sent.replace(FOLDER_SUFFIX, ".tar").replace(/[\p{Cc}\p{Bidi_Control}]/gu, "_");
+  return { key, size: Number(plain.getBigUint64(1)), name, isFolder: FOLDER_SUFFIX.test(sent) };
 }
 
 /** Decrypts the blocks that one request gives. */
@@ -128,6 +131,7 @@ async function show() {
   const begun = remembered((storage) => storage.getItem(id));
   const left = `${link.downloads_left} download${link.downloads_left === 1 ? "" : "s"} left`;
   element("name").textContent = file.name;
+  element("folder").hidden = !file.isFolder;
   element("facts").textContent =
     `${formatBytes(file.size)}, ${left}, until ${new Date(link.expires * 1000).toLocaleString()}`;
   if (!link.downloads_left && !begun) throw new Final("The link has no downloads left.");

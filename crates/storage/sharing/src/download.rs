@@ -13,23 +13,24 @@ use tokio::fs::{self, File};
 use tokio::io::{AsyncSeekExt as _, AsyncWriteExt as _};
 
 use self::requests::LinkRequests;
+use crate::archive;
 use crate::link_key::{Header, LinkUrl};
 
 const BLOCK: u64 = BLOCK_BYTES as u64;
 const SEALED_BLOCK: u64 = SEALED_BLOCK_BYTES as u64;
 const BLOCKS_PER_REQUEST: u64 = 64;
 
-/// A file that a link gave.
+/// A file or a folder that a link gave.
 #[derive(Debug, Serialize)]
 pub struct Downloaded {
-    /// Where the file is.
+    /// Where it is.
     pub path: PathBuf,
-    /// The file's size.
+    /// The size of the file, or of all files of the folder.
     pub bytes: u64,
 }
 
-/// Writes a link's file to `to`, or into it if that is a folder. It replaces no file. After a failure, the same call
-/// resumes the claim. `progress` gets the bytes that are done, and all bytes.
+/// Writes a link's file or folder to `to`, or into it if that is a folder. It replaces nothing. After a failure, the
+/// same call resumes the claim. `progress` gets the bytes that are done, and all bytes.
 pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<Downloaded> {
     let requests = LinkRequests::new(link)?;
     let sealed_header = hex::decode(requests.preview().await?.header).unwrap_or_default();
@@ -41,6 +42,7 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
     let cannot_write = format!("cannot write {}", path.display());
     let token_path = path.with_file_name(format!(".iono-{}.claim", link.id));
     let partial_path = path.with_file_name(format!(".iono-{}.part", link.id));
+    let unpacked_path = path.with_file_name(format!(".iono-{}.folder", link.id));
 
     let token = keep_token(&token_path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
     if let Err(failure) = requests.claim(token, link.key.proof()).await {
@@ -48,6 +50,7 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
         if failure.kind == ErrorKind::NotFound {
             let _ = fs::remove_file(&token_path).await;
             let _ = fs::remove_file(&partial_path).await;
+            let _ = fs::remove_dir_all(&unpacked_path).await;
         }
         return Err(failure);
     }
@@ -55,14 +58,34 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
     let cipher = PartCipher::new(&link.key.0);
     append_missing_blocks(&requests, token, &cipher, &header, partial, progress).await?;
 
+    let (complete_path, bytes) = match header.folder_name() {
+        Some(_) => (&unpacked_path, unpack(partial_path.clone(), unpacked_path.clone()).await?),
+        None => (&partial_path, header.size),
+    };
     refuse_existing(&path)?;
-    fs::rename(&partial_path, &path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
+    fs::rename(complete_path, &path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
     // The last claim's end deletes the copy, so the file's name has to be on the disk first.
     sync_folder_of(&path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
+    // Only a folder's archive is still there.
+    let _ = fs::remove_file(&partial_path).await;
     // If this fails, the claim ends within a day.
     let _ = requests.finish(token).await;
     let _ = fs::remove_file(&token_path).await;
-    Ok(Downloaded { path, bytes: header.size })
+    Ok(Downloaded { path, bytes })
+}
+
+/// Returns the size of all files. After a failure, only the archive is left.
+async fn unpack(archive_path: PathBuf, folder: PathBuf) -> Result<u64> {
+    let hint =
+        format!("its tar archive is {}; the same command tries again within a day", archive_path.display());
+    let unpacking = tokio::task::spawn_blocking(move || {
+        // An attempt that was killed may have left a part of the folder.
+        let _ = std::fs::remove_dir_all(&folder);
+        let file = io::BufReader::new(std::fs::File::open(archive_path)?);
+        archive::unpack(file, &folder).inspect_err(|_| drop(std::fs::remove_dir_all(&folder)))
+    });
+    let unpacked = unpacking.await.unwrap_or_else(|error| Err(error.into()));
+    unpacked.or_hint(ErrorKind::Failed, "cannot unpack the folder", &hint)
 }
 
 async fn append_missing_blocks(
@@ -120,7 +143,7 @@ fn refuse_existing(path: &Path) -> Result<()> {
     if path.symlink_metadata().is_err() {
         return Ok(());
     }
-    Err(Error::new(ErrorKind::Usage, format!("{} exists", path.display())).hint("name another file"))
+    Err(Error::new(ErrorKind::Usage, format!("{} exists", path.display())).hint("name another target"))
 }
 
 async fn open_private(path: &Path) -> io::Result<File> {

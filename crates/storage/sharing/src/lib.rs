@@ -3,6 +3,7 @@
 //! Owners create links and sites with `iono-storage`, and an indexer serves them with `iono-sharing-server`.
 //! `docs/guides/sharing.md` is the manual.
 
+pub mod archive;
 mod content;
 mod download;
 mod id;

@@ -18,6 +18,9 @@ const HEADER_BLOCK: u64 = 1 << 63;
 /// A header has a byte for the version, eight for the size, and the name filled up with zeros.
 const HEADER_BYTES: usize = 1 + 8 + Header::MAX_NAME_BYTES;
 pub(crate) const SEALED_HEADER_BYTES: usize = PartCipher::sealed_bytes(HEADER_BYTES as u64) as usize;
+/// Ends the name in the header of a folder's archive. No file's name has a slash, and a program that knows no folders
+/// saves the archive as `NAME_.tar`.
+const FOLDER_SUFFIX: &str = "/.tar";
 
 /// What a recipient learns before a download. With the size, a download that was cut short is noticed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,10 +43,24 @@ impl Header {
         Ok(())
     }
 
-    /// The name as one visible file of a folder.
+    /// The header of a folder, whose [archive](crate::archive) has so many bytes. A long name is cut.
+    #[must_use]
+    pub fn of_folder(name: &str, size: u64) -> Self {
+        let end = name.floor_char_boundary(Self::MAX_NAME_BYTES - FOLDER_SUFFIX.len());
+        let name = if name.is_empty() { "folder" } else { &name[..end] };
+        Self { name: format!("{name}{FOLDER_SUFFIX}"), size }
+    }
+
+    /// The folder's name as the sender chose it, or `None` if the link has a file.
+    #[must_use]
+    pub fn folder_name(&self) -> Option<&str> {
+        self.name.strip_suffix(FOLDER_SUFFIX).filter(|name| !name.is_empty())
+    }
+
+    /// The name of the file or folder, as one visible entry of the recipient's folder.
     #[must_use]
     pub fn file_name(&self) -> String {
-        let name = self.name.replace(is_unsafe_in_file_name, "_");
+        let name = self.folder_name().unwrap_or(&self.name).replace(is_unsafe_in_file_name, "_");
         // A leading dot would hide the file, and a leading hyphen would make its name an option.
         match name.strip_prefix(['.', '-']) {
             Some(rest) => format!("_{rest}"),

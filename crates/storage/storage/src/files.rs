@@ -11,6 +11,7 @@ mod source;
 mod stamps;
 mod surplus;
 mod tally;
+mod tree;
 mod upload;
 mod uploaded;
 
@@ -23,7 +24,8 @@ use serde::Serialize;
 
 pub(crate) use self::download::{get_into, get_path};
 use self::selection::{Purpose, select};
-pub(crate) use self::source::FILE_BUFFER_BYTES;
+pub(crate) use self::source::{FILE_BUFFER_BYTES, open_below};
+pub(crate) use self::tree::{Member, Origin, Tree};
 pub(crate) use self::upload::upload;
 pub use self::uploaded::{Action, Step, UploadOptions, Uploaded};
 use crate::vault::Vault;

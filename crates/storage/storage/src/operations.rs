@@ -18,7 +18,7 @@ use crate::pay::{self, Debt};
 use crate::progress::Progress;
 use crate::query::{self, Matches};
 use crate::setup::{self, InitOptions};
-use crate::sharing::{LinkInfo, LinkTerms, Published, SiteInfo, Source, links, sites};
+use crate::sharing::{FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, Source, links, sites};
 use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
@@ -194,6 +194,16 @@ impl Vault {
         progress: Progress<'_>,
     ) -> Result<LinkInfo> {
         links::create(self, source, terms, progress).await
+    }
+
+    /// As [`Vault::share`], for all files and folders below a folder. Symbolic links are left out.
+    pub async fn share_folder(
+        self: &Arc<Self>,
+        source: &Source,
+        terms: LinkTerms,
+        progress: Progress<'_>,
+    ) -> Result<FolderLink> {
+        links::create_for_folder(self, source, terms, progress).await
     }
 
     /// The open links, and those that ended within 30 days.

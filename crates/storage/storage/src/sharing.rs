@@ -10,7 +10,7 @@ use iono_vault::{Change, FormatError, ObjectName};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use self::links::{LinkInfo, LinkTerms, Source};
+pub use self::links::{FolderLink, LinkInfo, LinkTerms, Source};
 pub use self::sites::{Published, SiteInfo, SiteState};
 use crate::vault::Vault;
 

@@ -24,10 +24,10 @@ const NANOSECONDS_PER_SECOND: u32 = 1_000_000_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Attributes {
     /// The kind and the permissions, as in stat(2).
-    mode: u32,
+    pub(super) mode: u32,
     user_id: u32,
     group_id: u32,
-    modified_seconds: i64,
+    pub(super) modified_seconds: i64,
     modified_nanoseconds: u32,
 }
 

@@ -25,7 +25,7 @@ const MAX_LINK_BYTES: u64 = 4_095;
 
 /// What an object becomes on this machine.
 #[derive(Debug, PartialEq, Eq)]
-enum Destination {
+pub(super) enum Destination {
     File(PathBuf),
     Folder(PathBuf),
     /// Its key is no path within the target folder, so it is left out.
@@ -242,7 +242,7 @@ async fn copy(
 }
 
 /// For one of the objects whose keys begin with `prefix`. It keeps its path below that.
-fn destination_in_tree(entry: &Entry, prefix: &str, to: &Path, is_escaped: bool) -> Destination {
+pub(super) fn destination_in_tree(entry: &Entry, prefix: &str, to: &Path, is_escaped: bool) -> Destination {
     let relative = &entry.name.key()[prefix.len()..];
     if !entry.is_folder_marker() {
         return path_below(to, relative, is_escaped).map_or(Destination::Outside, Destination::File);

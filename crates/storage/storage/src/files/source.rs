@@ -79,7 +79,7 @@ impl Source {
 
 /// Follows no link below `from`, and waits for no pipe. A user could have put either in place of a file or its folder, so
 /// that the upload takes a secret, or never ends.
-fn open_below(from: &Path, path: &Path) -> io::Result<std::fs::File> {
+pub(crate) fn open_below(from: &Path, path: &Path) -> io::Result<std::fs::File> {
     let flags = OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
     let mut opened = open(from, flags, Mode::empty())?;
     for name in path.strip_prefix(from).map_err(io::Error::other)? {

@@ -1,5 +1,7 @@
 //! Creates, lists and revokes links.
 
+mod folder;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
@@ -16,7 +18,7 @@ use ts_rs::TS;
 
 use super::copy::{CopyWriter, StoredCopy};
 use super::{overview, post_to_indexer, remove_copies, require_origins, usage_error};
-use crate::files::FILE_BUFFER_BYTES;
+use crate::files::{FILE_BUFFER_BYTES, Tree};
 use crate::progress::{Progress, ProgressCounter};
 use crate::stage::now;
 use crate::vault::Vault;
@@ -27,9 +29,9 @@ pub(super) const COPIES: &str = "/links/";
 /// What is shared.
 #[derive(Debug, Clone)]
 pub enum Source {
-    /// A file on this machine.
+    /// A file or a folder on this machine.
     File(PathBuf),
-    /// An object in the vault.
+    /// An object or a folder in the vault.
     Object(ObjectName),
 }
 
@@ -50,9 +52,9 @@ pub struct LinkInfo {
     pub id: Id,
     /// With its key; `None` once it has ended.
     pub url: Option<String>,
-    /// Of the file.
+    /// The name of the file, or that of the folder with a slash at its end.
     pub name: String,
-    /// Of the file, in bytes.
+    /// The number of bytes of the file, or of the folder's archive.
     pub size: u64,
     /// Whether it works.
     #[ts(as = "String")]
@@ -63,6 +65,17 @@ pub struct LinkInfo {
     pub claimed: u32,
     /// Unix seconds.
     pub expires: u64,
+}
+
+/// A new link to a folder.
+#[derive(Clone, Serialize)]
+#[non_exhaustive]
+pub struct FolderLink {
+    /// The link, as it is listed from now on.
+    #[serde(flatten)]
+    pub link: LinkInfo,
+    /// What was left out, each with its reason.
+    pub skipped: Vec<String>,
 }
 
 /// A source that is ready to be read.
@@ -77,13 +90,42 @@ pub(crate) async fn create(
     terms: LinkTerms,
     progress: Progress<'_>,
 ) -> Result<LinkInfo> {
-    Link::check_terms(terms.downloads, terms.lifetime).map_err(usage_error)?;
-    let Opened { header, data } = match source {
+    let opened = match source {
         Source::File(path) => open_file(path).await?,
         Source::Object(name) => open_object(vault, name).await?,
     };
+    store_and_open(vault, opened, terms, progress).await
+}
+
+pub(crate) async fn create_for_folder(
+    vault: &Arc<Vault>,
+    source: &Source,
+    terms: LinkTerms,
+    progress: Progress<'_>,
+) -> Result<FolderLink> {
+    let mut tree = match source {
+        Source::File(path) => tokio::task::block_in_place(|| Tree::of_folder(path))?,
+        Source::Object(name) => Tree::of_objects(vault, name).await?,
+    };
+    let skipped = std::mem::take(&mut tree.skipped);
+    let opened =
+        folder::pack(Arc::clone(vault), tree).or_fail(ErrorKind::Failed, "cannot pack the folder")?;
+    let link = store_and_open(vault, opened, terms, progress).await?;
+    Ok(FolderLink { link, skipped })
+}
+
+/// Stores the copy, and has the indexer open its link.
+async fn store_and_open(
+    vault: &Arc<Vault>,
+    Opened { header, data }: Opened,
+    terms: LinkTerms,
+    progress: Progress<'_>,
+) -> Result<LinkInfo> {
+    Link::check_terms(terms.downloads, terms.lifetime).map_err(usage_error)?;
     if header.size > MAX_OBJECT_BYTES {
-        return Err(Error::new(ErrorKind::Usage, "a link has at most 5 GiB").hint("split the file"));
+        return Err(
+            Error::new(ErrorKind::Usage, "a link has at most 5 GiB").hint("share it in several parts")
+        );
     }
     let key = LinkKey(rand::random());
     let sealed_header = key.seal(&header).map_err(usage_error)?;
@@ -97,7 +139,7 @@ pub(crate) async fn create(
 
     let counter = ProgressCounter::new(progress, header.size);
     let mut writer = CopyWriter::new(&vault.slices);
-    writer.add(&header.name, header.size, key.0, data, &|bytes| counter.add(bytes)).await?;
+    writer.add(&shown_name(&header), header.size, key.0, data, &|bytes| counter.add(bytes)).await?;
     let StoredCopy { object, mut slices } = writer.finish().await?;
     // This lets the indexer delete the copy when the link ends, while the owner is offline.
     for slice in &mut slices {
@@ -177,22 +219,25 @@ fn describe(keys: &VaultKeys, status: LinkStatus, origins: Option<&Origins>) -> 
     let damaged = || Error::new(ErrorKind::Provider, format!("the indexer has damaged the link {id}"));
     let key_bytes = keys.open(&sealed_key).map_err(|_| damaged())?;
     let key = LinkKey(key_bytes.try_into().map_err(|_| damaged())?);
-    let Header { name, size } = key.open(&header).map_err(|_| damaged())?;
+    let header = key.open(&header).map_err(|_| damaged())?;
     let url = match origins {
         Some(origins) if state.needs_copy() => {
             Some(LinkUrl { origin: origins.links.clone(), id, key }.to_string())
         }
         _ => None,
     };
-    Ok(LinkInfo { id, url, name, size, state, downloads, claimed, expires })
+    Ok(LinkInfo { id, url, name: shown_name(&header), size: header.size, state, downloads, claimed, expires })
+}
+
+fn shown_name(header: &Header) -> String {
+    header.folder_name().map_or_else(|| header.name.clone(), |folder| format!("{folder}/"))
 }
 
 async fn open_file(path: &Path) -> Result<Opened> {
     let cannot_read = format!("cannot read {}", path.display());
     let metadata = path.metadata().or_fail(ErrorKind::Usage, &cannot_read)?;
     if !metadata.is_file() {
-        return Err(Error::new(ErrorKind::Usage, format!("{} is no regular file", path.display()))
-            .hint("a link has one file; pack a folder with tar or zip"));
+        return Err(Error::new(ErrorKind::Usage, format!("{} is no regular file", path.display())));
     }
     let file = tokio::fs::File::open(path).await.or_fail(ErrorKind::Usage, &cannot_read)?;
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -202,7 +247,8 @@ async fn open_file(path: &Path) -> Result<Opened> {
 
 async fn open_object(vault: &Arc<Vault>, name: &ObjectName) -> Result<Opened> {
     let Some(object) = vault.object(name).await? else {
-        return Err(Error::new(ErrorKind::NotFound, format!("there is no file and no object {name}")));
+        return Err(Error::new(ErrorKind::NotFound, format!("there is no file and no object {name}"))
+            .hint("`iono storage share` takes a folder of the vault with a slash at its end"));
     };
     let file_name = name.key().rsplit('/').next().unwrap_or_default();
     let header = Header { name: file_name.to_owned(), size: object.size() };
