@@ -21,6 +21,7 @@ pub mod network;
 pub mod operators;
 pub mod outside;
 pub mod own_image;
+pub mod pebble;
 pub mod portal;
 pub mod provider;
 pub mod quorum;

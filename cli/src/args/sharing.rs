@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use iono_sharing::{Id, SiteName};
+use iono_sharing::{DomainName, Id, SiteName};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SharingCommand {
@@ -74,13 +74,36 @@ Examples:
         #[arg(long, value_name = "MIB")]
         daily_mib: Option<u32>,
     },
-    /// List your sites, with today's traffic
+    /// List your sites, with today's traffic and their own domains
     #[command(after_help = "Examples:\n  iono storage site ls")]
     Ls,
+    /// Serve a site at a domain of yours, with HTTPS
+    #[command(subcommand, after_help = "Examples:\n  iono storage site domain add blog www.example.com")]
+    Domain(DomainCommand),
     /// End a site, and remove its copy
     #[command(after_help = "Examples:\n  iono storage site rm blog")]
     Rm {
         /// As `iono storage site ls` shows it
         name: SiteName,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DomainCommand {
+    /// Give a site a domain, and show the DNS records that it needs
+    #[command(after_help = "Examples:\n  iono storage site domain add blog www.example.com")]
+    Add {
+        /// As `iono storage site ls` shows it
+        site: SiteName,
+        /// A name such as www.example.com
+        domain: DomainName,
+    },
+    /// Stop serving a site at a domain
+    #[command(after_help = "Examples:\n  iono storage site domain rm blog www.example.com")]
+    Rm {
+        /// As `iono storage site ls` shows it
+        site: SiteName,
+        /// A name such as www.example.com
+        domain: DomainName,
     },
 }

@@ -4,9 +4,10 @@ use std::process::Stdio;
 
 use iono_e2e::cli::{number, text};
 use iono_e2e::market::TEST_TIMEOUT;
+use iono_e2e::pebble::Pebble;
 use iono_e2e::workload::{EXPOSED, Spec, Workload, local, output};
 use iono_e2e::{Market, http};
-use iono_testkit::{Daemon, eventually, free_port};
+use iono_testkit::eventually;
 use tokio::io::AsyncBufReadExt as _;
 
 const SERVERS: &str = "echo private > /dev/shm/index.html; httpd -p 127.0.0.1:6006 -h /dev/shm; while sleep 0.5; do printf 'loading 10%%\\rloading 50%%\\r'; done & httpd -p 8080 -h /dev/shm; exec sleep 86400";
@@ -92,31 +93,11 @@ async fn the_record_of_accesses_and_a_liveness_probe_outlast_the_daemon() {
 async fn a_tenants_own_name_gets_a_certificate() {
     let mut market = Market::open().await.unwrap();
     let dir = market.network.dir().to_owned();
-    let [acme, admin, dns, dns_admin] = [(); 4].map(|()| format!("127.0.0.1:{}", free_port().unwrap()));
-    let key = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -x509 -days 1";
-    let certificates = format!(
-        "{key} -subj /CN=root -keyout root.key -out root.pem; {key} -subj /CN=pebble -keyout pebble.key -out pebble.pem \
-         -CA root.pem -CAkey root.key -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
-    );
-    local(&dir, &certificates).await.unwrap();
-    let config = serde_json::json!({"pebble": {
-        "listenAddress": acme, "managementListenAddress": admin, "certificate": "pebble.pem", "privateKey": "pebble.key",
-        "httpPort": market.provider.http_port, "tlsPort": 1,
-    }});
-    std::fs::write(dir.join("pebble.json"), config.to_string()).unwrap();
-    let only_dns =
-        ["-dns01", &dns, "-management", &dns_admin, "-http01=", "-https01=", "-tlsalpn01=", "-defaultIPv6="];
-    let _dns = Daemon::launch("/usr/bin/pebble-challtestsrv").args(only_dns).start().unwrap();
-    let pebble = Daemon::launch("/usr/bin/pebble")
-        .args(["-config", "pebble.json", "-dnsserver", &dns])
-        .current_dir(&dir);
-    let pebble = pebble.env("PEBBLE_VA_NOSLEEP", "1").env("PEBBLE_WFE_NONCEREJECT", "0").start().unwrap();
-    let fetch_root = format!("curl -sSf --cacert root.pem https://{admin}/roots/0 > issuer.pem");
-    eventually("Pebble", TEST_TIMEOUT, || async { local(&dir, &fetch_root).await.ok() }).await.unwrap();
-
-    let root = dir.join("root.pem").display().to_string();
+    let pebble = Pebble::start(&dir, market.provider.http_port).await.unwrap();
+    let directory = &pebble.directory;
+    let root = pebble.root_certificate.display();
     let section = format!(
-        "[acme]\ndirectory = \"https://{acme}/dir\"\nagree_to_terms = true\nroot_certificate = \"{root}\"\ncheck_dns = false"
+        "[acme]\ndirectory = \"{directory}\"\nagree_to_terms = true\nroot_certificate = \"{root}\"\ncheck_dns = false"
     );
     market.provider.reconfigure(&section).unwrap();
     let restart = async |market: &mut Market| {
@@ -132,11 +113,17 @@ async fn a_tenants_own_name_gets_a_certificate() {
     );
     let visit = || async { local(&dir, &visit).await.ok() };
     let page = eventually("HTTPS", TEST_TIMEOUT, visit).await;
-    assert_eq!(page.ok().as_deref(), Some("private"), "{}\n{}", market.provider.log(), pebble.logs());
+    assert_eq!(
+        page.ok().as_deref(),
+        Some("private"),
+        "{}\n{}",
+        market.provider.log(),
+        pebble.authority.logs()
+    );
 
     // The certificate is stored, and not ordered again.
     restart(&mut market).await;
     eventually("HTTPS after a restart", TEST_TIMEOUT, visit).await.unwrap();
-    assert_eq!(pebble.logs().matches("Added order").count(), 1, "{}", pebble.logs());
+    assert_eq!(pebble.orders(), 1, "{}", pebble.authority.logs());
     market.close(app.lease).await.unwrap();
 }

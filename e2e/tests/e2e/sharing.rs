@@ -1,5 +1,7 @@
 //! Links and sites with real holders, a real indexer and Chromium. They share one network.
 
+mod domains;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -128,7 +128,8 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let naming = naming::watch(own, parts.database.clone(), daemon.health.check("endpoint"));
     daemon.shutdown.spawn_cancellable("endpoint", naming);
     let node = Arc::new(Node::start(parts, daemon.shutdown.clone()).await?);
-    let sharing_routes = sharing::start(&node, config.sharing.as_ref(), &daemon.shutdown).await?;
+    let sharing_routes =
+        sharing::start(&node, config.sharing.as_ref(), config.data_dir(), &daemon.shutdown).await?;
     let routes = sharing_routes.merge(api::routes(node));
     server::serve(config.indexer.listen, &dialer, routes, &daemon.shutdown).await?;
     tracing::info!(manager = %daemon.key.address(), "indexer running");

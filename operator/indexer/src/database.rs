@@ -20,7 +20,11 @@ const DATABASE_FILE: &str = "index.db";
 const SCHEMA: Schema = Schema {
     first_version: 1,
     create: &[include_str!("schema.sql"), iono_sharing_server::SCHEMA],
-    migrations: &[include_str!("journal/migration.sql"), include_str!("index/undo.sql")],
+    migrations: &[
+        include_str!("journal/migration.sql"),
+        include_str!("index/undo.sql"),
+        iono_sharing_server::DOMAINS_SCHEMA,
+    ],
 };
 const VERSION_TABLE: VersionTable = VersionTable { name: "index_version", postgres_lock: 7420 };
 const SQLITE_OPTIONS: Options = Options {

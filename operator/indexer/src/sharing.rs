@@ -1,6 +1,9 @@
 //! Links and sites: the owners' requests, the start of the public server, and `indexer remove`.
 
+mod domains;
+
 use std::fmt;
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -66,15 +69,19 @@ impl Slices for Node {
 pub(crate) async fn start(
     node: &Arc<Node>,
     settings: Option<&Settings>,
+    data_dir: &std::path::Path,
     shutdown: &Shutdown,
 ) -> Result<Router> {
     let sharing = Sharing::new(node.parts.database.clone(), settings.cloned(), Arc::<Node>::clone(node))?;
     let sharing = Arc::new(sharing);
     if let Some(Settings { listen, .. }) = settings {
-        let listener =
-            TcpListener::bind(listen).await.with_context(|| format!("cannot listen at {listen}"))?;
+        let listener = bind(*listen).await?;
         shutdown.spawn_cancellable("sharing", Arc::clone(&sharing).serve(listener));
     }
+    let domain_routes = match settings.and_then(|settings| settings.domains.as_ref()) {
+        Some(settings) => domains::start(node, &sharing, settings, data_dir, shutdown).await?,
+        None => Router::new(),
+    };
     let sweeper = Arc::clone(&sharing);
     shutdown.spawn_cancellable("sweep", async move { sweeper.sweep().await });
     Ok(Router::new()
@@ -83,7 +90,12 @@ pub(crate) async fn start(
         .route("/v1/vaults/{vault}/links/revoke", post(revoke_link))
         .route("/v1/vaults/{vault}/sites", post(publish_site))
         .route("/v1/vaults/{vault}/sites/delete", post(delete_site))
-        .with_state((Arc::clone(node), sharing)))
+        .with_state((Arc::clone(node), sharing))
+        .merge(domain_routes))
+}
+
+async fn bind(address: SocketAddr) -> Result<TcpListener> {
+    TcpListener::bind(address).await.with_context(|| format!("cannot listen at {address}"))
 }
 
 pub(crate) async fn remove(database: &AnyPool, reported: Reported) -> Result<Outcome> {

@@ -6,14 +6,15 @@ use std::sync::Arc;
 
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_sharing::{LinkUrl, SiteName};
-use iono_storage::{LinkInfo, LinkTerms, SiteInfo, Source, Vault};
+use iono_sharing::{LinkUrl, SiteDomain, SiteName};
+use iono_storage::{DomainInfo, LinkInfo, LinkTerms, SiteInfo, Source, Vault};
+use serde::Serialize;
 use serde_json::json;
 
 use super::STANDARD_STREAM;
 use super::progress::show_progress;
 use super::view::{printable_name, warn_of_skipped};
-use crate::args::sharing::{LinkCommand, SharingCommand, SiteCommand};
+use crate::args::sharing::{DomainCommand, LinkCommand, SharingCommand, SiteCommand};
 use crate::commands::text::{date, or_dash};
 use crate::context::Context;
 use crate::output::{Report, table};
@@ -100,10 +101,39 @@ async fn site(context: &Context, vault: String, command: SiteCommand) -> Result<
             output.note(&format!("published {} file{plural}, {}", done.files, format_bytes(done.bytes)));
             Ok(Report::new(&done, &done.url))
         }
-        SiteCommand::Ls => Ok(list_sites(&open(context, vault).await?.sites().await?)),
+        SiteCommand::Ls => {
+            let vault = open(context, vault).await?;
+            Ok(list_sites(&vault.sites().await?, &vault.domains().await?))
+        }
+        SiteCommand::Domain(command) => domain(context, vault, command).await,
         SiteCommand::Rm { name } => {
             open(context, vault).await?.remove_site(&name).await?;
             Ok(Report::new(&json!({ "name": name }), format!("removed the site {name}")))
+        }
+    }
+}
+
+async fn domain(context: &Context, vault: String, command: DomainCommand) -> Result<Report> {
+    let vault = open(context, vault).await?;
+    match command {
+        DomainCommand::Add { site, domain } => {
+            let added = vault.add_domain(&SiteDomain { site, domain }).await?;
+            context
+                .output
+                .note("the domain needs these DNS records; `iono storage site ls` shows when it is served");
+            let rows = added
+                .records
+                .iter()
+                .map(|record| vec![record.name.clone(), record.kind.to_owned(), record.value.clone()]);
+            Ok(Report::new(&added, table(&["NAME", "TYPE", "VALUE"], rows)))
+        }
+        DomainCommand::Rm { site, domain } => {
+            let claim = SiteDomain { site, domain };
+            vault.remove_domain(&claim).await?;
+            Ok(Report::new(
+                &claim,
+                format!("removed the domain {}; delete its DNS records too", claim.domain),
+            ))
         }
     }
 }
@@ -142,7 +172,14 @@ fn list_links(links: &[LinkInfo]) -> Report {
     Report::new(&links, table(&["ID", "STATE", "DOWNLOADS", "EXPIRES", "SIZE", "NAME"], rows))
 }
 
-fn list_sites(sites: &[SiteInfo]) -> Report {
+#[derive(Serialize)]
+struct ListedSite<'a> {
+    #[serde(flatten)]
+    site: &'a SiteInfo,
+    domains: Vec<&'a DomainInfo>,
+}
+
+fn list_sites(sites: &[SiteInfo], domains: &[DomainInfo]) -> Report {
     if sites.is_empty() {
         return Report::new(&sites, "");
     }
@@ -155,5 +192,24 @@ fn list_sites(sites: &[SiteInfo]) -> Report {
             or_dash(site.url.as_ref()),
         ]
     });
-    Report::new(&sites, table(&["NAME", "STATE", "TRAFFIC TODAY", "URL"], rows))
+    let mut text = table(&["NAME", "STATE", "TRAFFIC TODAY", "URL"], rows);
+    if !domains.is_empty() {
+        text = format!("{}\n\n{}", text.trim_end(), domain_table(domains));
+    }
+    let domains_of = |site: &SiteInfo| domains.iter().filter(|domain| domain.site == site.name).collect();
+    let listed: Vec<_> = sites.iter().map(|site| ListedSite { site, domains: domains_of(site) }).collect();
+    Report::new(&listed, text)
+}
+
+fn domain_table(domains: &[DomainInfo]) -> String {
+    let rows = domains.iter().map(|domain| {
+        vec![
+            domain.domain.to_string(),
+            domain.site.to_string(),
+            format!("{:?}", domain.state).to_lowercase(),
+            or_dash(domain.certificate_expires.map(date)),
+            or_dash(domain.problem.as_deref().map(printable_name)),
+        ]
+    });
+    table(&["DOMAIN", "SITE", "STATE", "CERTIFICATE UNTIL", "PROBLEM"], rows)
 }

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
-use axum::http::HeaderValue;
 use axum::http::header::HOST;
 use axum::http::uri::Authority;
+use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{IntoResponse as _, Response};
 use iono_http::{Connection, ConnectionLimits, Http1, Protocol, Server, WhenFull};
+use rustls::ServerConfig;
 use tokio::net::TcpListener;
 use tower::ServiceExt as _;
 
@@ -24,6 +25,7 @@ const LIMITS: ConnectionLimits =
     ConnectionLimits { total: 512, when_full: WhenFull::Close, per_client: 64, exempts_loopback: true };
 /// How long the head of a request is waited for, and a client that takes no data.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROTOCOL: Protocol =
     Protocol::Http1(Http1 { header_timeout: IDLE_TIMEOUT, max_buffer_bytes: Some(64 << 10) });
 
@@ -61,27 +63,38 @@ impl Sharing {
         let links = link_routes::routes(Arc::clone(&self));
         let router =
             Router::new().fallback(move |request: Request| answer(Arc::clone(&self), links.clone(), request));
-        let count_refusal =
-            || metrics::counter!("iono_indexer_sharing_refused_connections_total").increment(1);
-        let mut server = Server::new(listener, LIMITS).on_refusal(count_refusal);
-        server.serve_with(move |connection| serve_connection(connection, router.clone())).await;
+        serve_public(listener, router, None).await;
     }
 }
 
-async fn serve_connection(connection: Connection, router: Router) -> io::Result<()> {
+/// Serves strangers within the limits. It never returns.
+pub(crate) async fn serve_public(listener: TcpListener, router: Router, tls: Option<Arc<ServerConfig>>) {
+    let count_refusal = || metrics::counter!("iono_indexer_sharing_refused_connections_total").increment(1);
+    let mut server = Server::new(listener, LIMITS).on_refusal(count_refusal);
+    server.serve_with(move |connection| serve_connection(connection, router.clone(), tls.clone())).await;
+}
+
+async fn serve_connection(
+    connection: Connection,
+    router: Router,
+    tls: Option<Arc<ServerConfig>>,
+) -> io::Result<()> {
     // Without this, a client that takes no data would keep its window in memory for ever.
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(&connection.stream).set_tcp_user_timeout(Some(IDLE_TIMEOUT))?;
-    connection.serve(router, PROTOCOL).await
+    match tls {
+        Some(config) => connection.accept_tls(config, HANDSHAKE_TIMEOUT).await?.serve(router, PROTOCOL).await,
+        None => connection.serve(router, PROTOCOL).await,
+    }
 }
 
 async fn answer(sharing: Arc<Sharing>, links: Router, request: Request) -> Response {
-    let origin = match (host_of(&request), &sharing.settings) {
+    let origin = match (host_of(request.headers()), &sharing.settings) {
         (Some(host), Some(settings)) => Origin::of(&host, settings),
         _ => Origin::Unknown,
     };
     let kind = origin.metric_label();
-    let mut response = match origin {
+    let response = match origin {
         Origin::Links => links.oneshot(request).await.into_response(),
         Origin::Site { label } => {
             let (head, _) = request.into_parts();
@@ -89,6 +102,11 @@ async fn answer(sharing: Arc<Sharing>, links: Router, request: Request) -> Respo
         }
         Origin::Unknown => Failure::NOT_FOUND.into_response(),
     };
+    finish(response, kind)
+}
+
+/// Adds the headers that every answer has, and counts it.
+pub(crate) fn finish(mut response: Response, kind: &'static str) -> Response {
     response.headers_mut().insert("x-content-type-options", HeaderValue::from_static("nosniff"));
     // This turns `document.domain` off, with which two sites could share an origin.
     response.headers_mut().insert("origin-agent-cluster", HeaderValue::from_static("?1"));
@@ -97,7 +115,7 @@ async fn answer(sharing: Arc<Sharing>, links: Router, request: Request) -> Respo
     response
 }
 
-fn host_of(request: &Request) -> Option<String> {
-    let authority = Authority::try_from(request.headers().get(HOST)?.as_bytes()).ok()?;
+pub(crate) fn host_of(headers: &HeaderMap) -> Option<String> {
+    let authority = Authority::try_from(headers.get(HOST)?.as_bytes()).ok()?;
     Some(authority.host().to_ascii_lowercase())
 }

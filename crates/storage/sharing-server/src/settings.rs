@@ -1,7 +1,10 @@
 //! The table `[sharing]` of an indexer; deploy/indexer.toml explains each setting.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
+use iono_acme::AuthoritySettings;
+use iono_sharing::DomainName;
 use serde::Deserialize;
 use url::{Host, Url};
 
@@ -18,6 +21,41 @@ pub struct Settings {
     /// What all links and sites of a vault may serve in a day.
     #[serde(default = "default_daily_gib")]
     pub daily_gib: u32,
+    /// With this table, sites can have domains of their own.
+    pub domains: Option<DomainSettings>,
+}
+
+/// Where the own domains of sites are served, and who issues their certificates.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DomainSettings {
+    /// The name to which owners point their domains.
+    pub host: DomainName,
+    /// The address that gets the connections to port 80 of that name.
+    pub listen_http: SocketAddr,
+    /// The address that gets the connections to port 443 of that name.
+    pub listen_https: SocketAddr,
+    /// Whether the operator agrees to the certificate authority's terms of service.
+    #[serde(default)]
+    pub agree_to_terms: bool,
+    /// The URL of the authority's directory. The default is that of Let's Encrypt.
+    pub directory: Option<Url>,
+    /// An e-mail address for the authority's notices.
+    pub contact: Option<String>,
+    /// A PEM file with the root certificate of a private authority's own server.
+    pub root_certificate: Option<PathBuf>,
+    /// The resolver that is asked in place of those in /etc/resolv.conf.
+    pub resolver: Option<SocketAddr>,
+}
+
+impl DomainSettings {
+    pub(crate) fn authority(&self) -> AuthoritySettings {
+        AuthoritySettings {
+            directory: self.directory.clone().map_or(AuthoritySettings::default().directory, String::from),
+            contact: self.contact.clone(),
+            root_certificate: self.root_certificate.clone(),
+        }
+    }
 }
 
 fn default_daily_gib() -> u32 {
@@ -37,7 +75,18 @@ impl Settings {
         if is_within(self.links_url.host_str().unwrap_or_default(), sites) {
             return Err("sharing.links_url must be outside the domain of sharing.sites_url");
         }
+        if self.domains.as_ref().is_some_and(|domains| !domains.agree_to_terms) {
+            return Err(
+                "read the certificate authority's terms, and set sharing.domains.agree_to_terms = true",
+            );
+        }
         Ok(())
+    }
+
+    /// Whether the indexer serves links, or the subdomains of sites, under this name.
+    pub(crate) fn reserves(&self, domain: &DomainName) -> bool {
+        self.links_url.host_str() == Some(domain.as_str())
+            || self.sites_url.domain().is_some_and(|sites| is_within(domain.as_str(), sites))
     }
 }
 

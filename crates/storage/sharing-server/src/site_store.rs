@@ -134,6 +134,8 @@ pub(crate) async fn remove(database: &AnyPool, label: &str) -> Result<(), Refusa
 async fn change_and_empty(database: &AnyPool, change: &'static str, label: &str) -> Result<(), Refusal> {
     let mut writing = database.begin().await?;
     sqlx::query(change).bind(label.to_owned()).execute(&mut *writing).await?;
+    let delete_domains = sqlx::query("DELETE FROM index_domains WHERE label = $1");
+    delete_domains.bind(label.to_owned()).execute(&mut *writing).await?;
     delete_files(&mut writing, label).await?;
     Ok(writing.commit().await?)
 }

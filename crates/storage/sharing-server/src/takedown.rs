@@ -7,7 +7,7 @@ use sqlx::AnyPool;
 use url::Url;
 
 use crate::link_state::Ending;
-use crate::{link_store, site_store};
+use crate::{domain_store, link_store, site_store};
 
 /// What an operator has taken down.
 #[derive(Debug, Serialize)]
@@ -21,10 +21,10 @@ pub struct Removed {
 /// Takes down the link or the site at a URL. It needs no key, and takes effect in a running indexer.
 pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, Refusal> {
     // The site comes first, since it can have a file at the path of somebody else's link.
-    let label = url.host_str().and_then(|host| host.split('.').next()).unwrap_or_default();
+    let label = label_at(database, url.host_str().unwrap_or_default()).await?;
     let no_files = [""; 4];
-    if let Some(site) = site_store::find(database, label, no_files).await? {
-        site_store::remove(database, label).await?;
+    if let Some(site) = site_store::find(database, &label, no_files).await? {
+        site_store::remove(database, &label).await?;
         return Ok(Removed { kind: "site", vault: site.vault });
     }
     let unknown = || Code::Invalid.because("this indexer has no link or site at that URL");
@@ -32,4 +32,14 @@ pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, R
     let link = link_store::find(database, id).await?.ok_or_else(unknown)?;
     link_store::end(database, id, Ending::Removed).await?;
     Ok(Removed { kind: "link", vault: link.vault })
+}
+
+/// An own domain comes first, since it can begin with the label of somebody else's site.
+async fn label_at(database: &AnyPool, host: &str) -> Result<String, Refusal> {
+    if let Ok(domain) = host.parse()
+        && let Some(proof) = domain_store::proof(database, &domain).await?
+    {
+        return Ok(proof.label);
+    }
+    Ok(host.split('.').next().unwrap_or_default().to_owned())
 }

@@ -5,6 +5,7 @@
 
 pub mod archive;
 mod content;
+mod domain;
 mod download;
 mod id;
 mod link;
@@ -13,6 +14,7 @@ mod overview;
 mod site;
 
 pub use self::content::Content;
+pub use self::domain::{DnsState, DomainName, DomainOverview, DomainStatus, SiteDomain};
 pub use self::download::{Downloaded, download};
 pub use self::id::Id;
 pub use self::link::{Link, Preview};

@@ -67,8 +67,7 @@ impl Indexer {
 
     /// The snapshots that it knows, or `None` if it is an indexer of 0.3.0. They are not checked.
     pub async fn snapshots(&self) -> Result<Option<Snapshots>, Refusal> {
-        let path = format!("vaults/{}/snapshots", self.vault);
-        optional::send(self.peer.request(Method::GET, &path), PATIENCE).await
+        self.get_if_served("/snapshots").await
     }
 
     /// Tells it of a finished snapshot, which it passes on to the holders. It can be repeated.
@@ -105,6 +104,12 @@ impl Indexer {
     /// Reads a record; `path` follows that of the vault.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
         self.peer.get(&format!("vaults/{}{path}", self.vault)).await
+    }
+
+    /// As [`Indexer::get`], or `None` if the indexer has no such route.
+    pub async fn get_if_served<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>, Refusal> {
+        let path = format!("vaults/{}{path}", self.vault);
+        optional::send(self.peer.request(Method::GET, &path), PATIENCE).await
     }
 
     /// Sends a record; `path` follows that of the vault.

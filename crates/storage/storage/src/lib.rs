@@ -84,7 +84,10 @@ pub use self::pay::Debt;
 pub use self::progress::Progress;
 pub use self::query::{Document, Matches};
 pub use self::setup::InitOptions;
-pub use self::sharing::{FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, SiteState, Source};
+pub use self::sharing::{
+    DnsRecord, DomainInfo, DomainState, FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, SiteState,
+    Source,
+};
 pub use self::snapshot::SnapshotInfo;
 pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};

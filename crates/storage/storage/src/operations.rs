@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iono_client::{Amount, Result};
-use iono_sharing::{Id, SiteName};
+use iono_sharing::{Id, SiteDomain, SiteName};
 use iono_vault::ObjectName;
 use tokio::io::AsyncWrite;
 
@@ -18,7 +18,9 @@ use crate::pay::{self, Debt};
 use crate::progress::Progress;
 use crate::query::{self, Matches};
 use crate::setup::{self, InitOptions};
-use crate::sharing::{FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, Source, links, sites};
+use crate::sharing::{
+    DomainInfo, FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, Source, domains, links, sites,
+};
 use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
@@ -231,6 +233,21 @@ impl Vault {
     /// The sites in the vault, and those that the indexer has.
     pub async fn sites(&self) -> Result<Vec<SiteInfo>> {
         sites::list(self).await
+    }
+
+    /// Has a site served at a domain, as soon as that has the DNS records which the result names.
+    pub async fn add_domain(&self, claim: &SiteDomain) -> Result<DomainInfo> {
+        domains::add(self, claim).await
+    }
+
+    /// The own domains of all sites. The indexer looks them up for this.
+    pub async fn domains(&self) -> Result<Vec<DomainInfo>> {
+        domains::list(self).await
+    }
+
+    /// Stops serving a site at a domain.
+    pub async fn remove_domain(&self, claim: &SiteDomain) -> Result<()> {
+        domains::remove(self, claim).await
     }
 
     /// Ends a site, and removes its copy.

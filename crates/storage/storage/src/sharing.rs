@@ -1,6 +1,7 @@
 //! Links and sites. Each has a copy of its own: an internal object, in slices that no other object uses.
 
 mod copy;
+pub(crate) mod domains;
 pub(crate) mod links;
 pub(crate) mod sites;
 
@@ -10,16 +11,18 @@ use iono_vault::{Change, FormatError, ObjectName};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub use self::domains::{DnsRecord, DomainInfo, DomainState};
 pub use self::links::{FolderLink, LinkInfo, LinkTerms, Source};
 pub use self::sites::{Published, SiteInfo, SiteState};
 use crate::vault::Vault;
 
-/// Removes the copies of links that have ended, and gives the indexer the sites that it lacks.
+/// Removes the copies of links that have ended, and gives the indexer the sites and domains that it lacks.
 pub(crate) async fn recover(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
     if !vault.list_all(links::COPIES).await?.is_empty() {
         links::remove_ended(vault).await?;
     }
-    sites::restore(vault, note).await
+    sites::restore(vault, note).await?;
+    domains::restore(vault, note).await
 }
 
 /// Asks the indexer for the vault's links and sites.

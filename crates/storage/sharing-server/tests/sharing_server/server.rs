@@ -8,7 +8,7 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use bytes::Bytes;
 use iono_sharing::Content;
-use iono_sharing_server::{SCHEMA, Settings, Sharing, Slices};
+use iono_sharing_server::{DOMAINS_SCHEMA, SCHEMA, Settings, Sharing, Slices};
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{BLOCK_BYTES, Extent, PartCipher};
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ pub(crate) struct Server {
 pub(crate) fn settings(links: &str, sites: &str) -> Settings {
     let links_url = links.parse().unwrap();
     let sites_url = sites.parse().unwrap();
-    Settings { listen: ([127, 0, 0, 1], 0).into(), links_url, sites_url, daily_gib: 1 }
+    Settings { listen: ([127, 0, 0, 1], 0).into(), links_url, sites_url, daily_gib: 1, domains: None }
 }
 
 pub(crate) fn data(size: usize) -> Vec<u8> {
@@ -73,6 +73,7 @@ impl Server {
         let database = sqlx::any::AnyPoolOptions::new().max_connections(4).connect(&url).await.unwrap();
         sqlx::raw_sql("PRAGMA journal_mode = WAL").execute(&database).await.unwrap();
         sqlx::raw_sql(SCHEMA).execute(&database).await.unwrap();
+        sqlx::raw_sql(DOMAINS_SCHEMA).execute(&database).await.unwrap();
         Self::with(database, Arc::default(), folder).await
     }
 

@@ -1,6 +1,8 @@
 //! What holds for any input; also for the fuzz target.
 
-use iono_sharing::{Content, Header, Link, LinkKey, LinkUrl, Overview, Site, SiteName};
+use iono_sharing::{
+    Content, DomainName, DomainOverview, Header, Link, LinkKey, LinkUrl, Overview, Site, SiteName,
+};
 use iono_vault::{decode, encode};
 
 /// Nothing may panic, and what passes its check can be served.
@@ -15,6 +17,7 @@ pub(crate) fn read(bytes: &[u8]) {
         assert_eq!(decode(&encode(&site)), Ok(site));
     }
     let _ = decode::<Overview>(bytes);
+    let _ = decode::<DomainOverview>(bytes);
     let key = LinkKey([7; 32]);
     assert!(key.open(bytes).is_err());
 
@@ -27,6 +30,10 @@ pub(crate) fn read(bytes: &[u8]) {
     }
     if let Ok(url) = text.parse::<LinkUrl>() {
         assert!(url.to_string().parse() == Ok(url));
+    }
+    if let Ok(domain) = text.parse::<DomainName>() {
+        assert!(domain.proof_name().len() <= 253 && !domain.as_str().contains(['/', ':', '*', '\n']));
+        assert_eq!(domain.as_str().parse(), Ok(domain));
     }
     if let Ok(name) = text.parse::<SiteName>() {
         let label = name.label(Default::default());

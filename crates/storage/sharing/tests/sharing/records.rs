@@ -97,3 +97,24 @@ fn no_other_vault_has_the_same_address() {
     let other = B256::repeat_byte(2);
     assert!(name.label(one) != name.label(other) && link().id(one) != link().id(other));
 }
+
+#[test]
+fn a_domain_has_one_spelling() {
+    let parse = |text: &str| text.parse::<iono_sharing::DomainName>().ok().map(String::from);
+    assert_eq!(parse("WWW.Example.com.").unwrap(), "www.example.com");
+    assert_eq!(parse("bücher.example").unwrap(), "xn--bcher-kva.example");
+    let too_long = format!("{}example", "a.".repeat(120));
+    for text in [
+        "",
+        "com",
+        "192.0.2.1",
+        "*.a.example",
+        "a..example",
+        "-a.example",
+        "../a.json",
+        "a.example:1",
+        &too_long,
+    ] {
+        assert_eq!(parse(text), None, "{text}");
+    }
+}

@@ -1,0 +1,106 @@
+//! Asks DNS to which site a domain's owner gives it, and where it points.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use domain::base::{Name, Rtype};
+use domain::rdata::{A, Aaaa, Txt};
+use domain::resolv::stub::conf::{ResolvConf, ServerConf, Transport};
+use domain::resolv::stub::{Answer, StubResolver};
+use iono_sharing::{DnsState, DomainName};
+
+use crate::domain_store::Proof;
+use crate::settings::DomainSettings;
+
+/// An owner's request waits for two queries in a row.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) struct Dns {
+    /// The indexer's own name.
+    pub(super) host: DomainName,
+    resolver: StubResolver,
+}
+
+pub(super) enum Finding {
+    /// A failure of DNS takes no domain from its site.
+    Unanswered,
+    Answered(Option<Proof>),
+}
+
+impl Finding {
+    pub(super) fn state_of(&self, label: &str) -> DnsState {
+        let Self::Answered(proof) = self else { return DnsState::Unanswered };
+        match proof.as_ref().filter(|proof| proof.label == label) {
+            Some(proof) if proof.points_here => DnsState::Right,
+            Some(_) => DnsState::Elsewhere,
+            None => DnsState::Unproven,
+        }
+    }
+}
+
+impl Dns {
+    pub(super) fn new(settings: &DomainSettings) -> Self {
+        let mut config = ResolvConf::default();
+        if let Some(address) = settings.resolver {
+            config.servers = vec![ServerConf::new(address, Transport::UdpTcp)];
+        }
+        config.options.timeout = QUERY_TIMEOUT;
+        Self { host: settings.host.clone(), resolver: StubResolver::from_conf(config) }
+    }
+
+    /// If the domain's records name several of these labels, the first one gets it.
+    pub(super) async fn find(&self, domain: &DomainName, claimants: Vec<String>) -> Finding {
+        match self.proof(domain, claimants).await {
+            Ok(proof) => Finding::Answered(proof),
+            Err(error) => {
+                tracing::debug!(%domain, %error, "a site's domain cannot be looked up");
+                metrics::counter!("iono_indexer_domain_lookup_failures_total").increment(1);
+                Finding::Unanswered
+            }
+        }
+    }
+
+    async fn proof(&self, domain: &DomainName, claimants: Vec<String>) -> Result<Option<Proof>> {
+        let texts = self.texts(&domain.proof_name()).await?;
+        let Some(label) = claimants.into_iter().find(|label| texts.contains(label.as_bytes())) else {
+            return Ok(None);
+        };
+        let (theirs, ours) = tokio::try_join!(self.addresses(domain), self.addresses(&self.host))?;
+        // Visitors and the authority may use any of the addresses.
+        let points_here = !theirs.is_empty() && theirs.is_subset(&ours);
+        Ok(Some(Proof { label, points_here }))
+    }
+
+    async fn texts(&self, name: &str) -> Result<BTreeSet<Vec<u8>>> {
+        let message = self.query(name, Rtype::TXT).await?;
+        let mut texts = BTreeSet::new();
+        for record in message.answer()?.limit_to::<Txt<_>>() {
+            texts.insert(record?.data().iter().flatten().copied().collect());
+        }
+        Ok(texts)
+    }
+
+    async fn addresses(&self, name: &DomainName) -> Result<BTreeSet<IpAddr>> {
+        let name = name.as_str();
+        let (version_4, version_6) =
+            tokio::try_join!(self.query(name, Rtype::A), self.query(name, Rtype::AAAA))?;
+        let mut addresses = BTreeSet::new();
+        for record in version_4.answer()?.limit_to::<A>() {
+            addresses.insert(record?.data().addr().into());
+        }
+        for record in version_6.answer()?.limit_to::<Aaaa>() {
+            addresses.insert(record?.data().addr().into());
+        }
+        Ok(addresses)
+    }
+
+    /// A name that does not exist gives an answer without records. Any other error code is a failure.
+    async fn query(&self, name: &str, kind: Rtype) -> Result<Answer> {
+        let name: Name<Vec<u8>> = name.parse()?;
+        let answer = self.resolver.query((name, kind)).await?;
+        ensure!(answer.is_final(), "the resolver answers {}", answer.header().rcode());
+        Ok(answer)
+    }
+}

@@ -1,0 +1,110 @@
+//! Adds, lists and removes the own domains of sites. Each is also the empty object `/domains/SITE/DOMAIN`, from which an
+//! indexer gets it back.
+
+mod info;
+
+use std::collections::BTreeSet;
+
+use iono_client::{Error, ErrorKind, Result};
+use iono_sharing::{DomainOverview, SiteDomain, SiteName};
+use iono_vault::{Change, Object, ObjectName};
+
+pub use self::info::{DnsRecord, DomainInfo, DomainState};
+use super::{overview, post_to_indexer, remove_copies};
+use crate::stage::now;
+use crate::vault::Vault;
+
+pub(crate) async fn add(vault: &Vault, claim: &SiteDomain) -> Result<DomainInfo> {
+    if !served_sites(vault).await?.contains(&claim.site) {
+        return Err(Error::new(ErrorKind::NotFound, format!("the indexer serves no site {}", claim.site))
+            .hint("`iono storage site ls` shows all, and `iono storage site publish` makes one"));
+    }
+    require_service(vault).await?;
+    post_to_indexer::<()>(vault, "/domains", claim).await?;
+    vault.commit(&[], &[Change::Put(record_name(claim), Object::empty(now()))]).await?;
+    Ok(DomainInfo::new(vault.id, claim.clone(), ask_indexer(vault).await?.as_ref()))
+}
+
+pub(crate) async fn list(vault: &Vault) -> Result<Vec<DomainInfo>> {
+    let known = ask_indexer(vault).await?;
+    let mut claims = stored(vault).await?;
+    claims.extend(claims_in(known.as_ref()));
+    Ok(claims.into_iter().map(|claim| DomainInfo::new(vault.id, claim, known.as_ref())).collect())
+}
+
+pub(crate) async fn remove(vault: &Vault, claim: &SiteDomain) -> Result<()> {
+    if claims_in(ask_indexer(vault).await?.as_ref()).contains(claim) {
+        post_to_indexer::<()>(vault, "/domains/delete", claim).await?;
+    } else if !stored(vault).await?.contains(claim) {
+        let why = format!("the site {} has no domain {}", claim.site, claim.domain);
+        return Err(Error::new(ErrorKind::NotFound, why).hint("`iono storage site ls` shows all"));
+    }
+    remove_copies(vault, vec![record_name(claim)]).await
+}
+
+/// Removes the records of a site that the indexer has deleted.
+pub(super) async fn forget_site(vault: &Vault, site: &SiteName) -> Result<()> {
+    let claims = stored(vault).await?;
+    let records = claims.iter().filter(|claim| claim.site == *site).map(record_name).collect();
+    remove_copies(vault, records).await
+}
+
+/// Gives the indexer the domains that its sites lack.
+pub(super) async fn restore(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
+    let mut lacking = stored(vault).await?;
+    if lacking.is_empty() {
+        return Ok(());
+    }
+    let sites = served_sites(vault).await?;
+    let Some(known) = ask_indexer(vault).await? else {
+        note("the sites' own domains are not served, since the indexer takes none");
+        return Ok(());
+    };
+    let present = claims_in(Some(&known));
+    lacking.retain(|claim| sites.contains(&claim.site) && !present.contains(claim));
+    for claim in lacking {
+        match post_to_indexer::<()>(vault, "/domains", &claim).await {
+            Ok(()) => {
+                note(&format!("the domain {} is back, and has to point to {}", claim.domain, known.host))
+            }
+            Err(failure) => note(&format!("the domain {} is not served: {failure}", claim.domain)),
+        }
+    }
+    Ok(())
+}
+
+/// It is `None` if the indexer serves no domains.
+async fn ask_indexer(vault: &Vault) -> Result<Option<DomainOverview>> {
+    vault.indexer().get_if_served("/domains").await.map_err(|refusal| vault.terms.indexer_failure(refusal))
+}
+
+async fn require_service(vault: &Vault) -> Result<()> {
+    if ask_indexer(vault).await?.is_some() {
+        return Ok(());
+    }
+    Err(Error::new(ErrorKind::Provider, "the vault's indexer serves no own domains")
+        .hint("its operator turns that on with the table [sharing.domains]"))
+}
+
+async fn served_sites(vault: &Vault) -> Result<BTreeSet<SiteName>> {
+    let sites = overview(vault).await?.sites;
+    Ok(sites.into_iter().filter(|site| !site.is_removed).map(|site| site.name).collect())
+}
+
+fn claims_in(known: Option<&DomainOverview>) -> BTreeSet<SiteDomain> {
+    known.iter().flat_map(|known| &known.domains).map(|status| status.claim.clone()).collect()
+}
+
+async fn stored(vault: &Vault) -> Result<BTreeSet<SiteDomain>> {
+    let records = vault.list_all("/domains/").await?;
+    Ok(records.iter().filter_map(|record| parse_record_name(&record.name)).collect())
+}
+
+fn record_name(SiteDomain { site, domain }: &SiteDomain) -> ObjectName {
+    ObjectName::internal(&format!("domains/{site}/{domain}"))
+}
+
+fn parse_record_name(name: &ObjectName) -> Option<SiteDomain> {
+    let (site, domain) = name.key().strip_prefix("domains/")?.split_once('/')?;
+    Some(SiteDomain { site: site.parse().ok()?, domain: domain.parse().ok()? })
+}
