@@ -113,9 +113,10 @@ async fn dispatch(Cli { options, command }: Cli) -> Result<ExitCode> {
             clap_complete::generate(shell, &mut Cli::command(), "indexer", &mut std::io::stdout());
         }
         Command::Remove(reported) => {
-            let database = database::open_for_command(&options.settings()?).await?;
+            let config = options.settings()?;
+            let database = database::open_for_command(&config).await?;
             let database = database.context("this indexer has never run, so it has no link and no site")?;
-            options.print(&sharing::remove(&database, reported).await?)?;
+            options.print(&sharing::remove(&database, config.sharing.as_ref(), reported).await?)?;
         }
         Command::Status => options.print(&commands::status(&options.settings()?).await?)?,
     }

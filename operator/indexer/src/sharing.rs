@@ -98,9 +98,13 @@ async fn bind(address: SocketAddr) -> Result<TcpListener> {
     TcpListener::bind(address).await.with_context(|| format!("cannot listen at {address}"))
 }
 
-pub(crate) async fn remove(database: &AnyPool, reported: Reported) -> Result<Outcome> {
+pub(crate) async fn remove(
+    database: &AnyPool,
+    settings: Option<&Settings>,
+    reported: Reported,
+) -> Result<Outcome> {
     Ok(match reported.url {
-        Some(url) => Outcome::One(iono_sharing_server::remove_reported(database, &url).await?),
+        Some(url) => Outcome::One(iono_sharing_server::remove_reported(database, settings, &url).await?),
         None => Outcome::All { links: iono_sharing_server::remove_all_links(database).await? },
     })
 }

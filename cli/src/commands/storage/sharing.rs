@@ -26,7 +26,12 @@ const BYTES_PER_MIB: u64 = 1 << 20;
 pub(super) async fn run(context: &Context, vault: String, command: SharingCommand) -> Result<Report> {
     match command {
         SharingCommand::Share { source, downloads, expires } => {
-            share(context, vault, source, LinkTerms { downloads, lifetime: expires.as_secs() }).await
+            let vault = open(context, vault).await?;
+            let shared =
+                share(context, &vault, source, LinkTerms { downloads, lifetime: expires.as_secs() }).await;
+            // This gives the holders their receipts for the objects that were read.
+            vault.close().await;
+            shared
         }
         SharingCommand::Link(command) => link(context, vault, command).await,
         SharingCommand::Site(command) => site(context, vault, command).await,
@@ -37,11 +42,10 @@ async fn open(context: &Context, vault: String) -> Result<Arc<Vault>> {
     super::open_named(context, vault).await
 }
 
-async fn share(context: &Context, vault: String, path: PathBuf, terms: LinkTerms) -> Result<Report> {
+async fn share(context: &Context, vault: &Arc<Vault>, path: PathBuf, terms: LinkTerms) -> Result<Report> {
     let is_folder = path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
     let source = source_of(path);
     let progress = |done, total| show_progress(&context.output, done, total);
-    let vault = open(context, vault).await?;
     if is_folder {
         let shared = vault.share_folder(&source, terms, &progress).await?;
         warn_of_skipped(&context.output, &shared.skipped);
@@ -208,7 +212,7 @@ fn domain_table(domains: &[DomainInfo]) -> String {
             domain.site.to_string(),
             format!("{:?}", domain.state).to_lowercase(),
             or_dash(domain.certificate_expires.map(date)),
-            or_dash(domain.problem.as_deref().map(printable_name)),
+            or_dash(domain.problem.as_ref().map(printable_name)),
         ]
     });
     table(&["DOMAIN", "SITE", "STATE", "CERTIFICATE UNTIL", "PROBLEM"], rows)

@@ -67,7 +67,7 @@ impl Domains {
 
     /// Notes a claim. Repeating it changes nothing.
     pub async fn add(&self, vault: B256, claim: &SiteDomain) -> Result<(), Refusal> {
-        if self.sharing.settings.as_ref().is_some_and(|settings| settings.reserves(&claim.domain)) {
+        if self.sharing.settings.as_ref().is_some_and(|settings| settings.reserves(claim.domain.as_str())) {
             return Err(Code::Invalid.because(format_args!("{} is a name of the indexer", claim.domain)));
         }
         domain_store::add(&self.sharing.database, vault, claim).await?;

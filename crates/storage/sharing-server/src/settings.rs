@@ -84,9 +84,9 @@ impl Settings {
     }
 
     /// Whether the indexer serves links, or the subdomains of sites, under this name.
-    pub(crate) fn reserves(&self, domain: &DomainName) -> bool {
-        self.links_url.host_str() == Some(domain.as_str())
-            || self.sites_url.domain().is_some_and(|sites| is_within(domain.as_str(), sites))
+    pub(crate) fn reserves(&self, host: &str) -> bool {
+        self.links_url.host_str() == Some(host)
+            || self.sites_url.domain().is_some_and(|sites| is_within(host, sites))
     }
 }
 

@@ -7,6 +7,7 @@ use sqlx::AnyPool;
 use url::Url;
 
 use crate::link_state::Ending;
+use crate::settings::Settings;
 use crate::{domain_store, link_store, site_store};
 
 /// What an operator has taken down.
@@ -19,9 +20,13 @@ pub struct Removed {
 }
 
 /// Takes down the link or the site at a URL. It needs no key, and takes effect in a running indexer.
-pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, Refusal> {
+pub async fn remove_reported(
+    database: &AnyPool,
+    settings: Option<&Settings>,
+    url: &Url,
+) -> Result<Removed, Refusal> {
     // The site comes first, since it can have a file at the path of somebody else's link.
-    let label = label_at(database, url.host_str().unwrap_or_default()).await?;
+    let label = label_at(database, settings, url.host_str().unwrap_or_default()).await?;
     let no_files = [""; 4];
     if let Some(site) = site_store::find(database, &label, no_files).await? {
         site_store::remove(database, &label).await?;
@@ -34,12 +39,15 @@ pub async fn remove_reported(database: &AnyPool, url: &Url) -> Result<Removed, R
     Ok(Removed { kind: "link", vault: link.vault })
 }
 
-/// An own domain comes first, since it can begin with the label of somebody else's site.
-async fn label_at(database: &AnyPool, host: &str) -> Result<String, Refusal> {
+/// A stranger's domain can begin with the label of somebody else's site, so only its proof tells what is served there.
+async fn label_at(database: &AnyPool, settings: Option<&Settings>, host: &str) -> Result<String, Refusal> {
     if let Ok(domain) = host.parse()
         && let Some(proof) = domain_store::proof(database, &domain).await?
     {
         return Ok(proof.label);
+    }
+    if settings.is_some_and(|settings| !settings.reserves(host)) {
+        return Err(Code::Invalid.because(format_args!("this indexer serves nothing at {host} now")));
     }
     Ok(host.split('.').next().unwrap_or_default().to_owned())
 }

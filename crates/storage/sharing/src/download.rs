@@ -45,18 +45,24 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
     let unpacked_path = path.with_file_name(format!(".iono-{}.folder", link.id));
 
     let token = keep_token(&token_path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
-    if let Err(failure) = requests.claim(token, link.key.proof()).await {
-        // The link has ended, so no later call could resume the download.
-        if failure.kind == ErrorKind::NotFound {
-            let _ = fs::remove_file(&token_path).await;
-            let _ = fs::remove_file(&partial_path).await;
-            let _ = fs::remove_dir_all(&unpacked_path).await;
+    let has_all_bytes = partial_path.metadata().is_ok_and(|partial| partial.len() == header.size);
+    match requests.claim(token, link.key.proof()).await {
+        Ok(()) => {
+            let partial = open_private(&partial_path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
+            let cipher = PartCipher::new(&link.key.0);
+            append_missing_blocks(&requests, token, &cipher, &header, partial, progress).await?;
         }
-        return Err(failure);
+        // An earlier call has failed only after its download, and needs no claim to be finished.
+        Err(_) if has_all_bytes => {}
+        Err(failure) => {
+            // The link has ended, so no later call could resume the download.
+            if failure.kind == ErrorKind::NotFound {
+                let _ = fs::remove_file(&token_path).await;
+                let _ = fs::remove_file(&partial_path).await;
+            }
+            return Err(failure);
+        }
     }
-    let partial = open_private(&partial_path).await.or_fail(ErrorKind::Failed, &cannot_write)?;
-    let cipher = PartCipher::new(&link.key.0);
-    append_missing_blocks(&requests, token, &cipher, &header, partial, progress).await?;
 
     let (complete_path, bytes) = match header.folder_name() {
         Some(_) => (&unpacked_path, unpack(partial_path.clone(), unpacked_path.clone()).await?),

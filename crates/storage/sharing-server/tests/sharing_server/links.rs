@@ -109,7 +109,7 @@ async fn each_end_stops_claims_and_deletes_the_copy() {
             LinkState::Revoked => server.sharing.revoke_link(VAULT, url.id).await.unwrap(),
             LinkState::Removed => {
                 let reported = format!("{}/l/{}", server.origin, url.id).parse().unwrap();
-                assert_eq!(remove_reported(&server.database, &reported).await.unwrap().vault, VAULT);
+                assert_eq!(remove_reported(&server.database, None, &reported).await.unwrap().vault, VAULT);
                 server.share("b", b"text", 1, DAY).await;
                 assert_eq!(remove_all_links(&server.database).await.unwrap(), 1);
             }
@@ -158,4 +158,17 @@ async fn a_download_resumes_and_stays_in_its_folder() {
     let (url, _) = server.share("_._.profile", b"", 1, DAY).await;
     assert!(download(&url, &folder, &|_, _| {}).await.unwrap_err().message.ends_with("exists"));
     assert_eq!(download(&url, &folder.join("empty"), &|_, _| {}).await.unwrap().bytes, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_that_cannot_be_unpacked_outlives_its_claim() {
+    let server = Server::start().await;
+    let (url, _) = server.share("folder/.tar", &data(2_000), 2, DAY).await;
+    let folder = server.folder.path().join("to/");
+    for _ in 0..2 {
+        let failure = download(&url, &folder, &|_, _| {}).await.unwrap_err();
+        assert!(failure.message.starts_with("cannot unpack"), "{failure}");
+        sqlx::query("UPDATE index_claims SET expires = 1").execute(&server.database).await.unwrap();
+    }
+    assert_eq!(std::fs::read(folder.join(format!(".iono-{}.part", url.id))).unwrap(), data(2_000));
 }

@@ -6,7 +6,7 @@ use iono_sharing_server::remove_reported;
 use iono_time::{DAY, unix_now};
 use reqwest::Response;
 
-use crate::server::{Server, VAULT, data, until};
+use crate::server::{Server, VAULT, data, settings, until};
 
 impl Server {
     fn site(&self, version: u64, files: &[(&str, &[u8])]) -> Site {
@@ -162,7 +162,12 @@ async fn versions_switch_at_once_and_never_back() {
     assert_eq!(server.page("/0").await.0, 404);
 
     server.sharing.publish_site(VAULT, &new).await.unwrap();
-    remove_reported(&server.database, &format!("https://{}/0", host()).parse().unwrap()).await.unwrap();
+    let settings = settings(&server.origin, "https://sites.example");
+    let look_alike = format!("https://{}.stranger.example/", new.name.label(VAULT)).parse().unwrap();
+    assert!(remove_reported(&server.database, Some(&settings), &look_alike).await.is_err());
+    remove_reported(&server.database, Some(&settings), &format!("https://{}/0", host()).parse().unwrap())
+        .await
+        .unwrap();
     server.sharing.delete_site(VAULT, &new.name).await.unwrap();
     assert!(server.sharing.publish_site(VAULT, &version(4, "again")).await.is_err());
     assert_eq!(server.page("/0").await.0, 410);

@@ -10,7 +10,7 @@ use iono_sharing::{DomainOverview, SiteDomain, SiteName};
 use iono_vault::{Change, Object, ObjectName};
 
 pub use self::info::{DnsRecord, DomainInfo, DomainState};
-use super::{overview, post_to_indexer, remove_copies};
+use super::{SiteState, overview, post_to_indexer, remove_copies, sites};
 use crate::stage::now;
 use crate::vault::Vault;
 
@@ -28,6 +28,13 @@ pub(crate) async fn add(vault: &Vault, claim: &SiteDomain) -> Result<DomainInfo>
 pub(crate) async fn list(vault: &Vault) -> Result<Vec<DomainInfo>> {
     let known = ask_indexer(vault).await?;
     let mut claims = stored(vault).await?;
+    if !claims.is_empty() {
+        // The record of a site that the operator has removed cannot come back.
+        let sites = sites::list(vault).await?;
+        claims.retain(|claim| {
+            sites.iter().any(|site| site.name == claim.site && site.state != SiteState::Removed)
+        });
+    }
     claims.extend(claims_in(known.as_ref()));
     Ok(claims.into_iter().map(|claim| DomainInfo::new(vault.id, claim, known.as_ref())).collect())
 }
