@@ -1,5 +1,7 @@
 //! `iono storage put`, `sync` and `get` as a backup tool.
 
+mod large;
+
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
@@ -56,7 +58,10 @@ async fn the_guide_to_backups_works_as_written() {
 
 impl Scene {
     async fn start() -> Self {
-        let storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+        Self::with(StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap()).await
+    }
+
+    async fn with(storage: StorageNetwork) -> Self {
         storage.create_vault().await.unwrap();
         let folder = storage.network.dir().join("files");
         std::fs::create_dir(&folder).unwrap();
