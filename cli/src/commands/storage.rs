@@ -194,6 +194,7 @@ async fn perform(
         }
         Command::Rm { name, recursive } => {
             let removed = vault.remove(&name, recursive).await?;
+            upkeep::note_kept_versions(&vault, &name, output).await;
             upkeep::compact(&vault, output).await;
             Ok(view::transferred(output, "removed", &removed))
         }

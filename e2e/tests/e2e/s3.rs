@@ -2,12 +2,16 @@
 
 use std::ffi::OsString;
 use std::path::Path;
+use std::sync::Arc;
 
+use iono_client::Client;
 use iono_e2e::Network;
 use iono_e2e::s3::S3Server;
 use iono_e2e::storage::StorageNetwork;
+use iono_storage::{Access, Vault};
 use iono_testkit::guide::Guide;
 use iono_testkit::{binary, cache_dir, free_port, repo_root};
+use iono_time::{DAY, unix_now};
 
 /// Keeps the developer's own accounts away from the clients.
 const FORGET_ACCOUNTS: &str = "unset ${!AWS_*} ${!RCLONE_*}; export AWS_EC2_METADATA_DISABLED=true";
@@ -34,14 +38,15 @@ async fn run(storage: &StorageNetwork, commands: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// The commands that run a script of this folder with the owner's credentials.
+fn python(script: &str, arguments: &[&str]) -> String {
+    let script = repo_root().unwrap().join("e2e/tests/e2e").join(script);
+    let settings = r#"settings=$($IONO storage serve --settings); eval "$settings""#;
+    format!("{settings}\npython3 '{}' {}", script.display(), arguments.join(" "))
+}
+
 fn boto3(step: &str, servers: &[S3Server; 2]) -> String {
-    let script = repo_root().unwrap().join("e2e/tests/e2e/s3.py");
-    format!(
-        "settings=$($IONO storage serve --settings); eval \"$settings\"\npython3 '{}' {step} {} {}",
-        script.display(),
-        servers[0].url,
-        servers[1].url
-    )
+    python("s3.py", &[step, &servers[0].url, &servers[1].url])
 }
 
 /// Prints the bytes of the slices that are not freed, by the owner's index.
@@ -76,6 +81,59 @@ async fn a_limited_key_does_only_what_it_may_until_it_is_revoked() {
     storage.create_vault().await.unwrap();
     let script = repo_root().unwrap().join("e2e/tests/e2e/s3_keys.py");
     run(&storage, &format!("python3 '{}' {}", script.display(), free_port().unwrap())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_of_another_origin_uploads_by_a_presigned_url() {
+    let storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    storage.create_vault().await.unwrap();
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_browser.py", &[&server.url, &free_port().unwrap().to_string()])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_guide_to_versions_works_as_written() {
+    run_page("docs/guides/s3-versions.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn versions_are_kept_until_their_rules_end_them() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    // The test opens the vault itself, to say what day it is. So it needs an owner whose key it knows.
+    let wallet = storage.network.fresh_key();
+    storage.owner = storage.network.user("known", Some(&wallet)).await.unwrap();
+    storage.owner.json(&["faucet", "--amount", "100"]).await.unwrap();
+    storage.indexer = storage.standby().await.unwrap();
+    storage.create_vault().await.unwrap();
+    let mut server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_versions.py", &[&server.url, "write"])).await;
+    server.terminate().await.unwrap();
+    storage.storage(&["snapshot"]).await.unwrap();
+
+    let network = &storage.network;
+    let client = Client::builder([network.anvil.url().parse().unwrap()], network.book.clone());
+    let client = client.signer(wallet.clone()).connect().await.unwrap();
+    let folder = network.dir().join("other-machine");
+    let access = Access { client, wallet, name: "default".to_owned(), folder, slice_mib: 16 };
+    let vault = Arc::new(Vault::open(&access).await.unwrap());
+    let began_at = unix_now();
+    for (day, expected, what) in [
+        (2, 0, "nothing"),
+        (4, 2, "the current logs"),
+        (6, 1, "the upload"),
+        (11, 2, "the two oldest notes"),
+        (22, 4, "three versions of logs, and a marker between two of them"),
+        (22, 0, "nothing, since the bucket was searched on that day"),
+        (23, 2, "the markers of the logs"),
+        (365, 0, "nothing"),
+    ] {
+        let removed = iono_s3::expire(&vault, began_at + day * DAY).await.unwrap();
+        assert_eq!(removed, expected, "day {day} removes {what}");
+    }
+    vault.close().await;
+
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_versions.py", &[&server.url, "read"])).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

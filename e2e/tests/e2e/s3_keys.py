@@ -5,16 +5,19 @@ import os
 import ssl
 import subprocess
 import sys
+from http.client import HTTPSConnection
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import boto3
+from botocore.client import BaseClient
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
 STORAGE = [os.environ["IONO"], "storage", "--json"]
 PUBLIC_URL = f"https://127.0.0.1:{sys.argv[1]}"
 CONFIG = Config(retries={"total_max_attempts": 1}, signature_version="s3v4")
+SEATS = 512
 BUCKET = {"Bucket": "backup"}
 MAKE_CERTIFICATE = (
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
@@ -68,7 +71,10 @@ def appending():
     assert error(s3.copy_object, Key="web/a", CopySource="backup/web/b") == "AccessDenied"
     for call in s3.get_object, s3.delete_object, s3.delete_object_tagging:
         assert error(call, Key="web/a") == "AccessDenied"
-    assert error(s3.list_objects_v2, Prefix="web/") == "AccessDenied"
+    assert error(s3.head_object, Key="web/a") == "403"
+    assert error(s3.delete_objects, Delete={"Objects": [{"Key": "web/a"}]}) == "AccessDenied"
+    for call in s3.list_objects_v2, s3.list_object_versions:
+        assert error(call, Prefix="web/") == "AccessDenied"
 
 
 def reading():
@@ -100,7 +106,54 @@ def writing():
     storage("key revoke write")
     new_key("write")
     assert status(link, "PUT", content_type="text/plain") == 403
-    assert error(s3.get_object, Key="web/b") == "InvalidAccessKeyId"
+    for call in s3.get_object, s3.put_object, s3.delete_object, s3.create_multipart_upload:
+        assert error(call, Key="web/b") == "InvalidAccessKeyId"
+    assert error(s3.list_objects_v2, Prefix="web/") == "InvalidAccessKeyId"
+
+
+def no_key_destroys_a_version(owner: BaseClient) -> None:
+    writer = client(storage("key show write"))
+    appender = client(storage("key show append"))
+    owner.put_bucket_versioning(**BUCKET, VersioningConfiguration={"Status": "Enabled"})
+    assert error(appender.put_object, Key="web/b") == "PreconditionFailed"
+    assert writer.delete_object(**BUCKET, Key="web/b")["DeleteMarker"]
+
+    version = {"Key": "web/b", "VersionId": "null"}
+    suspension = {"VersioningConfiguration": {"Status": "Suspended"}}
+    rules = {"Rules": [{"Status": "Enabled", "Prefix": "web/", "Expiration": {"Days": 1}}]}
+    for s3 in writer, appender:
+        assert error(s3.delete_object, **version) == "AccessDenied"
+        assert error(s3.delete_objects, Delete={"Objects": [version]}) == "AccessDenied"
+        assert error(s3.put_object_tagging, **version, Tagging={"TagSet": []}) == "AccessDenied"
+        assert error(s3.put_bucket_versioning, **suspension) == "AccessDenied"
+        assert error(s3.put_bucket_lifecycle_configuration, LifecycleConfiguration=rules) == "AccessDenied"
+    assert error(appender.get_object, **version) == "AccessDenied"
+
+    owner.put_bucket_versioning(**BUCKET, **suspension)
+    appender.put_object(**BUCKET, Key="web/b", Body=b"appended")
+    assert writer.get_object(**BUCKET, **version)["Body"].read() == b"first"
+
+
+def strangers_make_room() -> None:
+    link = client(storage("key show read")).generate_presigned_url("get_object", BUCKET | {"Key": "web/b"})
+    context = ssl.create_default_context(cafile="certificate.pem")
+
+    def connect() -> HTTPSConnection:
+        # After a minute, the server would close the idle connections anyway.
+        connection = HTTPSConnection(PUBLIC_URL.removeprefix("https://"), context=context, timeout=45)
+        connection.connect()
+        return connection
+
+    def read(connection: HTTPSConnection) -> bytes:
+        connection.request("GET", link.removeprefix(PUBLIC_URL))
+        return connection.getresponse().read()
+
+    oldest = connect()
+    strangers = []
+    while len(strangers) < SEATS + 50:
+        assert read(oldest) == b"appended"
+        strangers += [connect() for _ in range(50)]
+    assert read(oldest) == read(connect()) == b"appended"
 
 
 def check(settings):
@@ -114,6 +167,8 @@ def check(settings):
     appending()
     reading()
     writing()
+    no_key_destroys_a_version(owner)
+    strangers_make_room()
 
 
 subprocess.run(MAKE_CERTIFICATE.split(), check=True)

@@ -1,8 +1,8 @@
-//! The work on a vault's slices that follows a change. The change is safe by then, so a failure is only a warning.
+//! The work on a vault that goes with a change. The change does not depend on it, so a failure is only a warning.
 
 use std::sync::Arc;
 
-use iono_storage::Vault;
+use iono_storage::{ObjectName, Vault, Versioning};
 
 use crate::output::Output;
 
@@ -12,6 +12,30 @@ pub(crate) async fn tidy(vault: &Arc<Vault>, output: &Output) {
         output.warn(&format!(
             "the objects are stored, but tidying the vault is left to the next put: {failure}"
         ));
+    }
+}
+
+/// Follows the buckets' lifecycle rules, for an owner who runs no server.
+pub(super) async fn expire(vault: &Arc<Vault>, output: &Output) {
+    match iono_s3::expire(vault, vault.confirmed_time().await).await {
+        Ok(0) => {}
+        Ok(count) => {
+            output.note(&format!("objects, versions and uploads that lifecycle rules have removed: {count}"));
+            compact(vault, output).await;
+        }
+        Err(failure) => {
+            output.warn(&format!("removing what has expired is left to the next put: {failure}"));
+        }
+    }
+}
+
+/// Says so if a removal has not ended the rent.
+pub(super) async fn note_kept_versions(vault: &Vault, removed: &ObjectName, output: &Output) {
+    if let Some(bucket) = removed.bucket_record()
+        && let Ok(Some(record)) = vault.object(&bucket).await
+        && Versioning::of(&record) != Versioning::Off
+    {
+        output.note("the bucket keeps earlier versions, which cost rent until they expire or are removed");
     }
 }
 

@@ -36,6 +36,10 @@ pub(super) async fn run(
 ) -> Result<Report> {
     let output = &context.output;
     let progress = |done, total| show_progress(output, done, total);
+    // Afterwards, a rule could remove the objects of files that the upload has just found unchanged.
+    if !options.is_dry_run {
+        upkeep::expire(vault, output).await;
+    }
     let uploaded = if from == Path::new(STANDARD_STREAM) {
         put_stdin(vault, to, &options).await?
     } else if from.is_dir() || from.is_file() {

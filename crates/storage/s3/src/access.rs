@@ -4,21 +4,22 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::http::{Extensions, HeaderName};
-use iono_storage::Vault;
+use iono_storage::{Vault, Write};
 use s3s::access::{S3Access, S3AccessContext};
 use s3s::auth::{S3Auth, SecretKey};
 use s3s::dto::{
-    CompleteMultipartUploadInput, CopyObjectInput, CopySource, DeleteObjectsInput, ETagCondition,
-    ListMultipartUploadsInput, ListObjectVersionsInput, ListObjectsInput, ListObjectsV2Input, PutObjectInput,
-    UploadPartCopyInput,
+    CompleteMultipartUploadInput, CopyObjectInput, CopySource, DeleteObjectInput, DeleteObjectTaggingInput,
+    DeleteObjectsInput, ETagCondition, ListMultipartUploadsInput, ListObjectVersionsInput, ListObjectsInput,
+    ListObjectsV2Input, PutObjectInput, PutObjectTaggingInput, UploadPartCopyInput,
 };
 use s3s::{S3Error, S3Request, S3Result, s3_error};
 
 use crate::errors::failed;
 use crate::keys::LimitedKey;
-use crate::names::source_name;
 use crate::rights::{Permission, Rights};
+use crate::seats::Seat;
 use crate::settings::Settings;
+use crate::versions::Target;
 
 /// `iono storage get --archive` makes links and sets owners by such headers, so only the vault's owner may write them.
 const OWNERS_METADATA: &str = "x-amz-meta-iono-";
@@ -75,6 +76,9 @@ impl S3Access for Keys {
                 "a limited key cannot write metadata that begins with iono-"
             ));
         }
+        if let Some(seat) = context.extensions_mut().get::<Arc<Seat>>() {
+            seat.keep();
+        }
         context.extensions_mut().insert(rights);
         Ok(())
     }
@@ -97,7 +101,23 @@ impl S3Access for Keys {
 
     async fn delete_objects(&self, request: &mut S3Request<DeleteObjectsInput>) -> S3Result {
         let DeleteObjectsInput { bucket, delete, .. } = &request.input;
-        delete.objects.iter().try_for_each(|object| require_covered(&request.extensions, bucket, &object.key))
+        for object in &delete.objects {
+            require_covered(&request.extensions, bucket, &object.key)?;
+            require_current(&request.extensions, object.version_id.as_deref())?;
+        }
+        Ok(())
+    }
+
+    async fn delete_object(&self, request: &mut S3Request<DeleteObjectInput>) -> S3Result {
+        require_current(&request.extensions, request.input.version_id.as_deref())
+    }
+
+    async fn put_object_tagging(&self, request: &mut S3Request<PutObjectTaggingInput>) -> S3Result {
+        require_current(&request.extensions, request.input.version_id.as_deref())
+    }
+
+    async fn delete_object_tagging(&self, request: &mut S3Request<DeleteObjectTaggingInput>) -> S3Result {
+        require_current(&request.extensions, request.input.version_id.as_deref())
     }
 
     async fn copy_object(&self, request: &mut S3Request<CopyObjectInput>) -> S3Result {
@@ -131,7 +151,7 @@ fn require_listed(request: &Extensions, bucket: &str, prefix: Option<&str>) -> S
 }
 
 fn require_source(request: &Extensions, source: &CopySource) -> S3Result {
-    let source = source_name(source)?;
+    let source = Target::of_source(source)?.name;
     require_covered(request, source.bucket(), source.key())
 }
 
@@ -140,6 +160,21 @@ fn require_covered(request: &Extensions, bucket: &str, key: &str) -> S3Result {
     match request.get::<Rights>() {
         Some(rights) if !rights.cover(bucket, key) => Err(denied(rights)),
         _ => Ok(()),
+    }
+}
+
+/// Versions are what saves the owner from a stolen key. So no limited key removes one, or changes an earlier one.
+fn require_current(request: &Extensions, version: Option<&str>) -> S3Result {
+    if version.is_some() && request.get::<Rights>().is_some() {
+        return Err(s3_error!(AccessDenied, "a limited key cannot remove or change a version by its id"));
+    }
+    Ok(())
+}
+
+/// While versioning is suspended, even a write to a free name replaces the version `null` behind its delete marker.
+pub(crate) fn protect_versions(request: &Extensions, write: &mut Write) {
+    if request.get::<Rights>().is_some_and(|rights| rights.permission == Permission::Append) {
+        write.keep_all_versions();
     }
 }
 

@@ -8,7 +8,8 @@ use s3s::dto::{
 use s3s::{S3Request, S3Response, S3Result, s3_error};
 
 use crate::headers::owner;
-use crate::names::{bucket_record, object_name, require_no_version};
+use crate::names::bucket_record;
+use crate::versions::Target;
 use crate::{Answer, records};
 
 /// The names of lists that give nobody but the owner a right.
@@ -27,8 +28,7 @@ pub(crate) async fn of_object(
     request: S3Request<GetObjectAclInput>,
 ) -> Answer<GetObjectAclOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
-    records::current(vault, &object_name(&input.bucket, &input.key)?).await?;
+    Target::new(&input.bucket, &input.key, input.version_id.as_deref())?.read(vault).await?;
     let grants = Some(vec![owners_grant()]);
     Ok(S3Response::new(GetObjectAclOutput { grants, owner: Some(owner()), request_charged: None }))
 }
@@ -50,9 +50,8 @@ pub(crate) async fn set_of_object(
     request: S3Request<PutObjectAclInput>,
 ) -> Answer<PutObjectAclOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
     require_private(input.acl.as_ref().map(|name| name.as_str()), input.access_control_policy.as_ref())?;
-    records::current(vault, &object_name(&input.bucket, &input.key)?).await?;
+    Target::new(&input.bucket, &input.key, input.version_id.as_deref())?.read(vault).await?;
     Ok(S3Response::new(PutObjectAclOutput::default()))
 }
 

@@ -9,10 +9,10 @@ use s3s::dto::{
 };
 use s3s::{HttpResponse, S3Request, S3Response};
 
+use crate::Answer;
 use crate::checksums::{self, Checksums};
 use crate::headers::{etag, time};
-use crate::names::{object_name, require_no_version};
-use crate::{Answer, records};
+use crate::versions::Target;
 
 /// Largest number of parts in one answer.
 const MAX_PARTS: i32 = 1_000;
@@ -26,12 +26,15 @@ pub(crate) async fn get(
     request: S3Request<GetObjectAttributesInput>,
 ) -> Answer<GetObjectAttributesOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
-    let object = records::current(vault, &object_name(&input.bucket, &input.key)?).await?;
+    let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
+    let object = target.read(vault).await?;
     // The library splits several headers, but not one with commas.
     let asked = input.object_attributes.iter().flat_map(|names| names.as_str().split(','));
-    let mut output =
-        GetObjectAttributesOutput { last_modified: Some(time(object.modified)), ..Default::default() };
+    let mut output = GetObjectAttributesOutput {
+        last_modified: Some(time(object.modified)),
+        version_id: target.shown_id(&object),
+        ..Default::default()
+    };
     for name in asked {
         match name.trim() {
             ObjectAttributes::ETAG => output.e_tag = Some(etag(&object.etag)),

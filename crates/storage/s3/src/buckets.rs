@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use iono_storage::{Condition, Listing, Vault, Write, WriteError, now};
+use iono_storage::{Condition, Listing, Vault, Version, Write, WriteError, now};
 use iono_vault::{Change, Object, ObjectName};
 use s3s::dto::{
     Bucket, CreateBucketInput, CreateBucketOutput, DeleteBucketInput, DeleteBucketOutput,
-    GetBucketLocationInput, GetBucketLocationOutput, GetBucketVersioningInput, GetBucketVersioningOutput,
-    HeadBucketInput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput,
+    GetBucketLocationInput, GetBucketLocationOutput, HeadBucketInput, HeadBucketOutput, ListBucketsInput,
+    ListBucketsOutput,
 };
 use s3s::{S3Request, S3Response, s3_error};
 
@@ -51,6 +51,7 @@ pub(crate) async fn delete(
     let record = bucket_record(&bucket)?;
     let mut write = write_in(record.clone());
     write.require(Condition::Empty(object_name(&bucket, "")?));
+    write.require(Condition::Empty(Version::folder_of(&bucket)));
     write.change(Change::Delete(record));
     write.change(Change::DeletePrefix(internal_name(&format!("{UPLOADS}{bucket}/"))));
     write.change(Change::DeletePrefix(internal_name(&format!("{PARTS}{bucket}/"))));
@@ -66,13 +67,6 @@ pub(crate) async fn location(
     vault: &Vault,
     request: S3Request<GetBucketLocationInput>,
 ) -> Answer<GetBucketLocationOutput> {
-    default_if_exists(vault, &request.input.bucket).await
-}
-
-pub(crate) async fn versioning(
-    vault: &Vault,
-    request: S3Request<GetBucketVersioningInput>,
-) -> Answer<GetBucketVersioningOutput> {
     default_if_exists(vault, &request.input.bucket).await
 }
 
@@ -103,7 +97,7 @@ pub(crate) async fn list(vault: &Vault, request: S3Request<ListBucketsInput>) ->
     }))
 }
 
-/// A bucket has neither a region nor versions, so these questions get the default answer.
+/// A bucket has no region, so these questions get the default answer.
 async fn default_if_exists<T: Default>(vault: &Vault, bucket: &str) -> Answer<T> {
     records::current(vault, &bucket_record(bucket)?).await?;
     Ok(S3Response::new(T::default()))

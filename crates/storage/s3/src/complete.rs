@@ -4,12 +4,11 @@ mod assembly;
 
 use std::sync::Arc;
 
-use iono_storage::{Vault, WriteError, now};
+use iono_storage::{Vault, VersionId, WriteError, now};
 use iono_vault::{Change, Object};
 use s3s::dto::{CompleteMultipartUploadInput, CompleteMultipartUploadOutput, CompletedPart};
 use s3s::{S3Error, S3ErrorCode, S3Request, S3Response, S3Result, s3_error};
 
-use crate::Answer;
 use crate::checksums::{self, Checksums};
 use crate::conditions::WriteConditions;
 use crate::errors::not_written;
@@ -17,17 +16,24 @@ use crate::headers::etag;
 use crate::names::object_name;
 use crate::records::{self, SHARING_ATTEMPTS};
 use crate::upload::Upload;
+use crate::versions::{unless_null, written_id};
+use crate::{Answer, access};
 
 /// An object keeps the id of its upload under this name among its headers. It is never served.
 const UPLOAD_ID: &str = "upload-id";
+
+struct Completed {
+    object: Object,
+    version_id: Option<String>,
+}
 
 pub(crate) async fn complete(
     vault: &Arc<Vault>,
     request: S3Request<CompleteMultipartUploadInput>,
 ) -> Answer<CompleteMultipartUploadOutput> {
     let input = &request.input;
-    let object = match commit_object(vault, &request).await {
-        Ok(object) => object,
+    let Completed { object, version_id } = match commit_object(vault, &request).await {
+        Ok(completed) => completed,
         // A client that got no answer asks again, and then finds the upload gone.
         Err(error) if may_be_completed(&error) => completed_before(vault, input).await?.ok_or(error)?,
         Err(error) => return Err(error),
@@ -43,6 +49,7 @@ pub(crate) async fn complete(
         bucket: Some(input.bucket.clone()),
         key: Some(input.key.clone()),
         e_tag: Some(etag(&object.etag)),
+        version_id,
         ..CompleteMultipartUploadOutput::default()
     }))
 }
@@ -52,15 +59,19 @@ fn may_be_completed(error: &S3Error) -> bool {
 }
 
 /// The object at the upload's key, if it came from this upload.
-async fn completed_before(vault: &Vault, input: &CompleteMultipartUploadInput) -> S3Result<Option<Object>> {
+async fn completed_before(
+    vault: &Vault,
+    input: &CompleteMultipartUploadInput,
+) -> S3Result<Option<Completed>> {
     let object = records::local(vault, &object_name(&input.bucket, &input.key)?).await?;
-    Ok(object.filter(|object| object.headers.get(UPLOAD_ID) == Some(&input.upload_id)))
+    let object = object.filter(|object| object.headers.get(UPLOAD_ID) == Some(&input.upload_id));
+    Ok(object.map(|object| Completed { version_id: unless_null(VersionId::of(&object)), object }))
 }
 
 async fn commit_object(
     vault: &Arc<Vault>,
     request: &S3Request<CompleteMultipartUploadInput>,
-) -> S3Result<Object> {
+) -> S3Result<Completed> {
     let input = &request.input;
     let upload = Upload::new(&input.bucket, &input.key, &input.upload_id)?;
     let name = object_name(&input.bucket, &input.key)?;
@@ -81,9 +92,10 @@ async fn commit_object(
         object.headers.insert(UPLOAD_ID.to_owned(), input.upload_id.clone());
         let mut write = upload.removal();
         conditions.add_to(&mut write, &name);
+        access::protect_versions(&request.extensions, &mut write);
         write.change(Change::Put(name.clone(), object.clone()));
-        match vault.write(write).await {
-            Ok(()) => return Ok(object),
+        match vault.write_with_effects(write).await {
+            Ok(effects) => return Ok(Completed { object, version_id: written_id(&effects) }),
             // A part was replaced or compacted meanwhile, so the parts are read again.
             Err(WriteError::Freed) => {}
             Err(failure) => return Err(not_written(failure)),

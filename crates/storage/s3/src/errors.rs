@@ -63,7 +63,9 @@ pub(crate) fn failed(failure: Error) -> S3Error {
 pub(crate) fn not_written(failure: WriteError) -> S3Error {
     match failure {
         WriteError::Unmet(Condition::Exists(name)) => missing(&name),
-        WriteError::Unmet(Condition::Empty(_)) => s3_error!(BucketNotEmpty, "the bucket has objects"),
+        WriteError::Unmet(Condition::Empty(_)) => {
+            s3_error!(BucketNotEmpty, "the bucket has objects, versions or delete markers")
+        }
         WriteError::Unmet(_) => precondition_failed(),
         WriteError::Freed => s3_error!(OperationAborted, "{failure}; try again"),
         WriteError::TooLarge(why) => s3_error!(EntityTooLarge, "{why}"),

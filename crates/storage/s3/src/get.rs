@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::HeaderMap;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_storage::Vault;
-use iono_vault::{Object, ObjectName};
+use iono_vault::Object;
 use parking_lot::Mutex;
 use s3s::dto::{GetObjectInput, GetObjectOutput, HeadObjectInput, HeadObjectOutput, StreamingBlob};
 use s3s::{S3Request, S3Response, S3Result};
@@ -14,12 +14,13 @@ use s3s::{S3Request, S3Response, S3Result};
 use crate::conditions::ReadConditions;
 use crate::errors::failed;
 use crate::headers::{self, etag, time};
-use crate::names::{object_name, require_no_version};
-use crate::{Answer, ranges, records, tags};
+use crate::names::bucket_record;
+use crate::versions::Target;
+use crate::{Answer, lifecycle, ranges, records, tags};
 
 /// What GET and HEAD ask for. The library has a type of its own for each.
 struct Read {
-    name: ObjectName,
+    target: Target,
     conditions: ReadConditions,
     range: Option<s3s::dto::Range>,
     part_number: Option<i32>,
@@ -37,9 +38,8 @@ struct Description {
 
 pub(crate) async fn head(vault: &Vault, request: S3Request<HeadObjectInput>) -> Answer<HeadObjectOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
     let read = Read {
-        name: object_name(&input.bucket, &input.key)?,
+        target: Target::new(&input.bucket, &input.key, input.version_id.as_deref())?,
         conditions: ReadConditions {
             if_match: input.if_match,
             if_none_match: input.if_none_match,
@@ -51,7 +51,10 @@ pub(crate) async fn head(vault: &Vault, request: S3Request<HeadObjectInput>) -> 
         wants_checksums: input.checksum_mode.is_some(),
     };
     let Description { object, range, headers, content_range, parts_count } = describe(vault, read).await?;
+    let bucket = records::cached(vault, &bucket_record(&input.bucket)?).await?;
+    let expiration = lifecycle::expiration_header(&bucket, &input.key, &object);
     let output = HeadObjectOutput {
+        expiration: expiration.filter(|_| input.version_id.is_none()),
         accept_ranges: Some("bytes".to_owned()),
         content_length: Some((range.end - range.start) as i64),
         content_range,
@@ -65,9 +68,8 @@ pub(crate) async fn head(vault: &Vault, request: S3Request<HeadObjectInput>) -> 
 
 pub(crate) async fn get(vault: &Arc<Vault>, request: S3Request<GetObjectInput>) -> Answer<GetObjectOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
     let read = Read {
-        name: object_name(&input.bucket, &input.key)?,
+        target: Target::new(&input.bucket, &input.key, input.version_id.as_deref())?,
         conditions: ReadConditions {
             if_match: input.if_match,
             if_none_match: input.if_none_match,
@@ -95,13 +97,16 @@ pub(crate) async fn get(vault: &Arc<Vault>, request: S3Request<GetObjectInput>) 
 }
 
 async fn describe(vault: &Vault, read: Read) -> S3Result<Description> {
-    let object = records::current(vault, &read.name).await?;
+    let object = read.target.read(vault).await?;
     read.conditions.check_read(&object)?;
     let size = object.size();
     let partial = ranges::of_read(&object, read.range, read.part_number)?;
     let mut headers = headers::of_content(&object);
     if let Some(count) = tags::count(&object) {
         headers.insert(s3s::header::X_AMZ_TAGGING_COUNT, count.into());
+    }
+    if let Some(id) = read.target.shown_id(&object).and_then(|id| id.parse().ok()) {
+        headers.insert(s3s::header::X_AMZ_VERSION_ID, id);
     }
     // The checksums are those of the whole object, so a client would find them wrong for a range.
     if read.wants_checksums && partial.is_none() {

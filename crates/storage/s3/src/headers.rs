@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use iono_vault::Object;
-use s3s::dto::{ETag, Owner, Timestamp};
+use s3s::dto::{ETag, Owner, Timestamp, TimestampFormat};
 use s3s::{S3Result, s3_error};
 
 use crate::checksums;
@@ -97,6 +97,20 @@ pub(crate) fn etag(value: &str) -> ETag {
 pub(crate) fn time(unix_seconds: u64) -> Timestamp {
     let since_epoch = Duration::from_secs(unix_seconds.min(u32::MAX.into()));
     (SystemTime::UNIX_EPOCH + since_epoch).into()
+}
+
+pub(crate) fn format_time(time: &Timestamp, format: TimestampFormat) -> Option<String> {
+    let mut text = Vec::new();
+    time.format(format, &mut text).ok()?;
+    String::from_utf8(text).ok()
+}
+
+/// The whole seconds of a time in a request.
+pub(crate) fn unix_seconds(time: &Timestamp) -> S3Result<u64> {
+    // The library divides a float here, which can leave a whole second a little short.
+    let seconds = format_time(time, TimestampFormat::EpochSeconds).and_then(|text| text.parse::<f64>().ok());
+    let seconds = seconds.filter(|seconds| *seconds >= 0.0).map(|seconds| seconds.round() as u64);
+    seconds.ok_or_else(|| s3_error!(InvalidArgument, "a time is before 1970"))
 }
 
 /// A vault has one owner, who needs no name.

@@ -1,12 +1,13 @@
-//! Listings of objects and uploads.
+//! Listings of objects, versions and uploads.
 
 mod query;
 
-use iono_storage::{Entry, Listing, Vault};
+use iono_storage::{Entry, Listing, Vault, Version, VersionId};
 use s3s::dto::{
-    CommonPrefix, ListMultipartUploadsInput, ListMultipartUploadsOutput, ListObjectVersionsInput,
-    ListObjectVersionsOutput, ListObjectsInput, ListObjectsOutput, ListObjectsV2Input, ListObjectsV2Output,
-    MultipartUpload, Object, ObjectStorageClass, ObjectVersion, Owner,
+    CommonPrefix, DeleteMarkerEntry, ListMultipartUploadsInput, ListMultipartUploadsOutput,
+    ListObjectVersionsInput, ListObjectVersionsOutput, ListObjectsInput, ListObjectsOutput,
+    ListObjectsV2Input, ListObjectsV2Output, MultipartUpload, Object, ObjectStorageClass, ObjectVersion,
+    ObjectVersionStorageClass, Owner,
 };
 use s3s::{S3Request, S3Response, S3Result};
 
@@ -14,7 +15,8 @@ pub(crate) use self::query::page_size;
 use self::query::{Query, UploadMarker, continuation_token, resume_after};
 use crate::errors::failed;
 use crate::headers::{etag, owner, time};
-use crate::names::{ID_BYTES, ONLY_VERSION, UPLOADS, bucket_record};
+use crate::names::{ID_BYTES, UPLOADS, bucket_record};
+use crate::versions::parse_id;
 use crate::{Answer, records};
 
 /// Which of a bucket's records are listed.
@@ -111,27 +113,34 @@ pub(crate) async fn versions(
         is_encoded: input.encoding_type.is_some(),
         limit: input.max_keys,
     };
-    let page = read_page(vault, Kind::Objects, &query, input.key_marker.as_deref()).await?;
-    let versions = page.entries.iter().map(|KeyEntry { key, entry }| ObjectVersion {
-        key: Some(query.encode(key)),
-        size: Some(entry.size as i64),
-        e_tag: Some(etag(&entry.etag)),
-        last_modified: Some(time(entry.modified)),
-        owner: Some(owner()),
-        is_latest: Some(true),
-        version_id: Some(ONLY_VERSION.to_owned()),
-        ..ObjectVersion::default()
-    });
+    let limit = page_size(query.limit)?;
+    let after_version =
+        input.version_id_marker.as_deref().filter(|id| !id.is_empty()).map(parse_id).transpose()?;
+    records::current(vault, &bucket_record(query.bucket)?).await?;
+    let listing = Listing {
+        prefix: &format!("{}/{}", query.bucket, query.prefix.unwrap_or_default()),
+        delimiter: query.delimiter.unwrap_or_default(),
+        suffix_bytes: 0,
+        after: &format!("{}/{}", query.bucket, input.key_marker.as_deref().unwrap_or_default()),
+        limit: limit as usize,
+    };
+    let page = vault.versions(listing, after_version).await.map_err(failed)?;
+
+    let key_of = |name: &str| query.encode(&name[query.bucket.len() + 1..]);
+    let prefixes = page.prefixes.iter().map(|name| CommonPrefix { prefix: Some(key_of(name)) });
+    let (markers, versions): (Vec<_>, Vec<_>) = page.versions.into_iter().partition(Version::is_marker);
     Ok(S3Response::new(ListObjectVersionsOutput {
         name: Some(input.bucket.clone()),
         prefix: query.echo(query.prefix),
         key_marker: query.echo(input.key_marker.as_deref()),
-        max_keys: Some(page.limit),
+        version_id_marker: Some(input.version_id_marker.clone().unwrap_or_default()),
+        max_keys: Some(limit),
         is_truncated: Some(page.next.is_some()),
-        next_version_id_marker: page.next.is_some().then(|| ONLY_VERSION.to_owned()),
-        next_key_marker: page.next.map(|next| query.encode(&next)),
-        versions: Some(versions.collect()),
-        common_prefixes: Some(page.prefixes),
+        next_key_marker: page.next.as_ref().map(|next| key_of(&next.name)),
+        next_version_id_marker: page.next.map(|next| next.version.unwrap_or(VersionId::NULL).to_string()),
+        versions: Some(versions.iter().map(|version| describe_version(&query, version)).collect()),
+        delete_markers: Some(markers.iter().map(|marker| describe_marker(&query, marker)).collect()),
+        common_prefixes: Some(prefixes.collect()),
         delimiter: query.echo_delimiter(),
         encoding_type: input.encoding_type.clone(),
         ..ListObjectVersionsOutput::default()
@@ -192,6 +201,30 @@ fn describe_objects(query: &Query<'_>, entries: &[KeyEntry], owner: Option<Owner
         ..Object::default()
     };
     entries.iter().map(describe).collect()
+}
+
+fn describe_version(query: &Query<'_>, version: &Version) -> ObjectVersion {
+    ObjectVersion {
+        key: Some(query.encode(version.name.key())),
+        size: Some(version.object.size() as i64),
+        e_tag: Some(etag(&version.object.etag)),
+        last_modified: Some(time(version.object.modified)),
+        owner: Some(owner()),
+        is_latest: Some(version.is_latest),
+        version_id: Some(version.id().to_string()),
+        storage_class: Some(ObjectVersionStorageClass::from_static(ObjectVersionStorageClass::STANDARD)),
+        ..ObjectVersion::default()
+    }
+}
+
+fn describe_marker(query: &Query<'_>, marker: &Version) -> DeleteMarkerEntry {
+    DeleteMarkerEntry {
+        key: Some(query.encode(marker.name.key())),
+        last_modified: Some(time(marker.object.modified)),
+        owner: Some(owner()),
+        is_latest: Some(marker.is_latest),
+        version_id: Some(marker.id().to_string()),
+    }
 }
 
 async fn read_page(vault: &Vault, kind: Kind, query: &Query<'_>, after: Option<&str>) -> S3Result<KeyPage> {

@@ -19,9 +19,10 @@ use crate::conditions::ReadConditions;
 use crate::errors::{failed, not_written};
 use crate::headers::{self, etag, owner, time};
 use crate::listings::page_size;
-use crate::names::{bucket_record, source_name};
+use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::upload::{MAX_PARTS, Upload};
+use crate::versions::Target;
 use crate::{Answer, body, ranges, tags};
 
 pub(crate) async fn create(
@@ -85,7 +86,9 @@ pub(crate) async fn copy_part(
         if_modified_since: input.copy_source_if_modified_since,
         if_unmodified_since: input.copy_source_if_unmodified_since,
     };
-    let source = records::current(vault, &source_name(&input.copy_source)?).await?;
+    let from = Target::of_source(&input.copy_source)?;
+    let source = from.read(vault).await?;
+    let copy_source_version_id = from.shown_id(&source);
     conditions.check_source(&source)?;
     let range = ranges::of_copy(input.copy_source_range.as_deref(), source.size())?;
     let size = range.end - range.start;
@@ -113,6 +116,7 @@ pub(crate) async fn copy_part(
     commit_part(vault, upload, part_name, staged).await?;
     Ok(S3Response::new(UploadPartCopyOutput {
         copy_part_result: Some(result),
+        copy_source_version_id,
         ..UploadPartCopyOutput::default()
     }))
 }
@@ -176,5 +180,5 @@ fn describe_part(name: &ObjectName, part: &Object) -> Part {
 async fn commit_part(vault: &Arc<Vault>, upload: Upload, name: ObjectName, staged: Staged) -> S3Result {
     let mut write = write_in(upload.record);
     write.put(name, staged).await.map_err(not_written)?;
-    records::commit(vault, write).await
+    records::commit(vault, write).await.map(drop)
 }

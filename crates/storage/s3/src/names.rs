@@ -1,7 +1,6 @@
 //! The names that buckets, objects and uploads have in the vault.
 
 use iono_vault::ObjectName;
-use s3s::dto::CopySource;
 use s3s::{S3Result, s3_error};
 
 /// The record of an upload has this name, followed by `BUCKET/KEY`, a zero byte and the upload's id.
@@ -10,8 +9,6 @@ pub(crate) const UPLOADS: &str = "/uploads/";
 pub(crate) const PARTS: &str = "/parts/";
 /// The length of an upload's id.
 pub(crate) const ID_BYTES: usize = 32;
-/// Each object has one version, and this is its id.
-pub(crate) const ONLY_VERSION: &str = "null";
 
 pub(crate) fn object_name(bucket: &str, key: &str) -> S3Result<ObjectName> {
     // The bucket is checked alone first, because S3 has an error code for each of the two.
@@ -27,20 +24,4 @@ pub(crate) fn bucket_record(bucket: &str) -> S3Result<ObjectName> {
 /// One of the vault's own names, written with its leading slash.
 pub(crate) fn internal_name(name: &str) -> ObjectName {
     ObjectName::internal(&name[1..])
-}
-
-/// The object from which a copy is made.
-pub(crate) fn source_name(source: &CopySource) -> S3Result<ObjectName> {
-    let CopySource::Bucket { bucket, key, version_id } = source else {
-        return Err(s3_error!(NotImplemented, "the source of a copy is BUCKET/KEY"));
-    };
-    require_no_version(version_id.as_deref())?;
-    object_name(bucket, key)
-}
-
-pub(crate) fn require_no_version(version: Option<&str>) -> S3Result {
-    match version {
-        None | Some(ONLY_VERSION) => Ok(()),
-        Some(_) => Err(s3_error!(InvalidArgument, "objects have no versions")),
-    }
 }

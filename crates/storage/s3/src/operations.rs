@@ -6,7 +6,10 @@ use iono_storage::Vault;
 use s3s::dto::*;
 use s3s::{S3, S3Request};
 
-use crate::{Answer, acl, attributes, buckets, complete, cors, get, listings, multipart, put, tags};
+use crate::{
+    Answer, acl, attributes, buckets, complete, cors, delete, get, lifecycle, listings, multipart, put, tags,
+    versions,
+};
 
 pub(crate) struct Operations {
     pub(crate) vault: Arc<Vault>,
@@ -29,7 +32,13 @@ serve! {
     delete_bucket(DeleteBucketInput) -> DeleteBucketOutput = buckets::delete;
     head_bucket(HeadBucketInput) -> HeadBucketOutput = buckets::head;
     get_bucket_location(GetBucketLocationInput) -> GetBucketLocationOutput = buckets::location;
-    get_bucket_versioning(GetBucketVersioningInput) -> GetBucketVersioningOutput = buckets::versioning;
+    get_bucket_versioning(GetBucketVersioningInput) -> GetBucketVersioningOutput = versions::get;
+    put_bucket_versioning(PutBucketVersioningInput) -> PutBucketVersioningOutput = versions::set;
+    get_bucket_lifecycle_configuration(GetBucketLifecycleConfigurationInput)
+        -> GetBucketLifecycleConfigurationOutput = lifecycle::get;
+    put_bucket_lifecycle_configuration(PutBucketLifecycleConfigurationInput)
+        -> PutBucketLifecycleConfigurationOutput = lifecycle::set;
+    delete_bucket_lifecycle(DeleteBucketLifecycleInput) -> DeleteBucketLifecycleOutput = lifecycle::delete;
     list_buckets(ListBucketsInput) -> ListBucketsOutput = buckets::list;
     list_objects(ListObjectsInput) -> ListObjectsOutput = listings::objects;
     list_objects_v2(ListObjectsV2Input) -> ListObjectsV2Output = listings::objects_v2;
@@ -41,8 +50,8 @@ serve! {
     get_object_attributes(GetObjectAttributesInput) -> GetObjectAttributesOutput = attributes::get;
     put_object(PutObjectInput) -> PutObjectOutput = put::put;
     copy_object(CopyObjectInput) -> CopyObjectOutput = put::copy;
-    delete_object(DeleteObjectInput) -> DeleteObjectOutput = put::delete;
-    delete_objects(DeleteObjectsInput) -> DeleteObjectsOutput = put::delete_many;
+    delete_object(DeleteObjectInput) -> DeleteObjectOutput = delete::one;
+    delete_objects(DeleteObjectsInput) -> DeleteObjectsOutput = delete::many;
     create_multipart_upload(CreateMultipartUploadInput) -> CreateMultipartUploadOutput = multipart::create;
     upload_part(UploadPartInput) -> UploadPartOutput = multipart::put_part;
     upload_part_copy(UploadPartCopyInput) -> UploadPartCopyOutput = multipart::copy_part;

@@ -1,25 +1,22 @@
-//! Writes, copies and removals of whole objects.
+//! Writes and copies of whole objects.
 
 use std::sync::Arc;
 
 use iono_storage::{Condition, Vault, WriteError, now};
 use iono_vault::{Change, Object};
 use s3s::dto::{
-    CopyObjectInput, CopyObjectOutput, CopyObjectResult, DeleteObjectInput, DeleteObjectOutput,
-    DeleteObjectsInput, DeleteObjectsOutput, DeletedObject, MetadataDirective, PutObjectInput,
-    PutObjectOutput, TaggingDirective,
+    CopyObjectInput, CopyObjectOutput, CopyObjectResult, MetadataDirective, PutObjectInput, PutObjectOutput,
+    TaggingDirective,
 };
 use s3s::{S3Request, S3Response, s3_error};
 
 use crate::conditions::{ReadConditions, WriteConditions};
 use crate::errors::not_written;
 use crate::headers::{self, etag, time};
-use crate::names::{bucket_record, object_name, require_no_version, source_name};
+use crate::names::{bucket_record, object_name};
 use crate::records::{self, SHARING_ATTEMPTS, write_in};
-use crate::{Answer, body, checksums, tags};
-
-/// Largest number of objects that one request removes.
-const MAX_DELETED: usize = 1_000;
+use crate::versions::{Target, written_id};
+use crate::{Answer, access, body, checksums, lifecycle, tags};
 
 pub(crate) async fn put(
     vault: &Arc<Vault>,
@@ -29,20 +26,25 @@ pub(crate) async fn put(
     let bucket = bucket_record(&request.input.bucket)?;
     let mut kept = headers::kept(&request.headers)?;
     kept.extend(tags::kept(request.input.tagging.as_deref())?);
-    records::cached(vault, &bucket).await?;
+    let settings = records::cached(vault, &bucket).await?;
 
     let data = request.input.body.take();
     let mut staged = body::receive(vault, &request, data, None).await?;
     staged.object.headers.extend(kept);
-    let output = PutObjectOutput { e_tag: Some(etag(&staged.object.etag)), ..PutObjectOutput::default() };
-    let response = S3Response::with_headers(output, headers::of_checksums(&staged.object));
+    let output = PutObjectOutput {
+        e_tag: Some(etag(&staged.object.etag)),
+        expiration: lifecycle::expiration_header(&settings, name.key(), &staged.object),
+        ..PutObjectOutput::default()
+    };
+    let mut response = S3Response::with_headers(output, headers::of_checksums(&staged.object));
 
     let conditions =
         WriteConditions { if_match: request.input.if_match, if_none_match: request.input.if_none_match };
     let mut write = write_in(bucket);
     conditions.add_to(&mut write, &name);
+    access::protect_versions(&request.extensions, &mut write);
     write.put(name, staged).await.map_err(not_written)?;
-    records::commit(vault, write).await?;
+    response.output.version_id = written_id(&records::commit(vault, write).await?);
     Ok(response)
 }
 
@@ -53,13 +55,13 @@ pub(crate) async fn copy(
 ) -> Answer<CopyObjectOutput> {
     let input = request.input;
     let kept = headers::kept(&request.headers)?;
-    let from = source_name(&input.copy_source)?;
+    let from = Target::of_source(&input.copy_source)?;
     let to = object_name(&input.bucket, &input.key)?;
     let replaces_metadata =
         input.metadata_directive.is_some_and(|how| how.as_str() == MetadataDirective::REPLACE);
     let replaces_tags = input.tagging_directive.is_some_and(|how| how.as_str() == TaggingDirective::REPLACE);
     let new_tags = tags::kept(input.tagging.as_deref())?;
-    if from == to && !replaces_metadata {
+    if from.name == to && from.version.is_none() && !replaces_metadata {
         return Err(s3_error!(InvalidRequest, "a copy of an object onto itself has to replace its metadata"));
     }
     let source_conditions = ReadConditions {
@@ -70,7 +72,8 @@ pub(crate) async fn copy(
     };
     let target_conditions = WriteConditions::from_headers(&request.headers)?;
     for _ in 0..SHARING_ATTEMPTS {
-        let source = records::current(vault, &from).await?;
+        let source = from.read(vault).await?;
+        let copy_source_version_id = from.shown_id(&source);
         source_conditions.check_source(&source)?;
         let mut object = Object { modified: now(), ..source };
         if replaces_metadata {
@@ -87,15 +90,21 @@ pub(crate) async fn copy(
             ..CopyObjectResult::default()
         };
         // A change of metadata must not undo a newer write.
-        let source_is_unchanged = Condition::Matches(from.clone(), object.etag.clone());
+        let source_is_unchanged = Condition::Matches(from.name.clone(), object.etag.clone());
         let mut write = write_in(bucket_record(&input.bucket)?);
         target_conditions.add_to(&mut write, &to);
-        write.require(source_is_unchanged.clone());
+        if from.version.is_none() {
+            write.require(source_is_unchanged.clone());
+        }
         write.change(Change::Put(to.clone(), object));
-        match vault.write(write).await {
-            Ok(()) => {
-                let output =
-                    CopyObjectOutput { copy_object_result: Some(result), ..CopyObjectOutput::default() };
+        match vault.write_with_effects(write).await {
+            Ok(effects) => {
+                let output = CopyObjectOutput {
+                    copy_object_result: Some(result),
+                    copy_source_version_id,
+                    version_id: written_id(&effects),
+                    ..CopyObjectOutput::default()
+                };
                 return Ok(S3Response::new(output));
             }
             // In these two cases the source has changed, so it is read again.
@@ -105,50 +114,4 @@ pub(crate) async fn copy(
         }
     }
     Err(not_written(WriteError::Freed))
-}
-
-pub(crate) async fn delete(
-    vault: &Arc<Vault>,
-    request: S3Request<DeleteObjectInput>,
-) -> Answer<DeleteObjectOutput> {
-    let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
-    if input.if_match_size.is_some() || input.if_match_last_modified_time.is_some() {
-        return Err(s3_error!(NotImplemented, "a removal can depend only on If-Match"));
-    }
-    let name = object_name(&input.bucket, &input.key)?;
-    let conditions = WriteConditions { if_match: input.if_match, if_none_match: None };
-    let mut write = write_in(bucket_record(&input.bucket)?);
-    conditions.add_to(&mut write, &name);
-    write.change(Change::Delete(name));
-    records::commit(vault, write).await?;
-    Ok(S3Response::new(DeleteObjectOutput::default()))
-}
-
-/// Removes all objects of the request, or none.
-pub(crate) async fn delete_many(
-    vault: &Arc<Vault>,
-    request: S3Request<DeleteObjectsInput>,
-) -> Answer<DeleteObjectsOutput> {
-    let DeleteObjectsInput { bucket, delete, .. } = request.input;
-    if delete.objects.len() > MAX_DELETED {
-        return Err(s3_error!(MalformedXML, "a request removes at most 1,000 objects"));
-    }
-    let mut write = write_in(bucket_record(&bucket)?);
-    let mut deleted = Vec::new();
-    for object in delete.objects {
-        require_no_version(object.version_id.as_deref())?;
-        if object.e_tag.is_some() || object.size.is_some() || object.last_modified_time.is_some() {
-            return Err(s3_error!(NotImplemented, "only the removal of one object can have a condition"));
-        }
-        write.change(Change::Delete(object_name(&bucket, &object.key)?));
-        deleted.push(DeletedObject {
-            key: Some(object.key),
-            version_id: object.version_id,
-            ..DeletedObject::default()
-        });
-    }
-    records::commit(vault, write).await?;
-    let deleted = if delete.quiet == Some(true) { None } else { Some(deleted) };
-    Ok(S3Response::new(DeleteObjectsOutput { deleted, ..DeleteObjectsOutput::default() }))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use iono_storage::{Condition, Vault, Write, WriteError};
+use iono_storage::{Condition, Effect, Vault, Write, WriteError};
 use iono_vault::{Change, Object, ObjectName};
 use s3s::S3Result;
 
@@ -16,18 +16,10 @@ pub(crate) async fn local(vault: &Vault, name: &ObjectName) -> S3Result<Option<O
     vault.object(name).await.map_err(failed)
 }
 
-/// An object as the last write of any client has left it.
+/// The record of a bucket or an upload, as the last write of any client has left it.
 pub(crate) async fn current(vault: &Vault, name: &ObjectName) -> S3Result<Object> {
     vault.catch_up().await.map_err(failed)?;
-    if let Some(object) = local(vault, name).await? {
-        return Ok(object);
-    }
-    if let Some(bucket) = name.bucket_record()
-        && local(vault, &bucket).await?.is_none()
-    {
-        return Err(missing(&bucket));
-    }
-    Err(missing(name))
+    local(vault, name).await?.ok_or_else(|| missing(name))
 }
 
 /// A record that may be out of date. It serves to refuse an upload before its body, and the commit checks again.
@@ -45,11 +37,11 @@ pub(crate) fn write_in(record: ObjectName) -> Write {
     write
 }
 
-pub(crate) async fn commit(vault: &Arc<Vault>, write: Write) -> S3Result {
-    vault.write(write).await.map_err(not_written)
+pub(crate) async fn commit(vault: &Arc<Vault>, write: Write) -> S3Result<Vec<Effect>> {
+    vault.write_with_effects(write).await.map_err(not_written)
 }
 
-/// Sets or removes one header of an object or a bucket, and keeps all else of its record.
+/// Sets or removes one header of a bucket, and keeps all else of its record.
 pub(crate) async fn set_header(
     vault: &Arc<Vault>,
     name: &ObjectName,
@@ -63,13 +55,11 @@ pub(crate) async fn set_header(
         record.headers.remove(header);
         record.headers.extend(value.clone().map(|value| (header.to_owned(), value)));
         // No client sees a bucket's ETag. A new one keeps a change of another setting from undoing this one.
-        if name.bucket().is_empty() {
-            record.etag = format!("{:016x}", rand::random::<u64>());
-        }
+        record.etag = format!("{:016x}", rand::random::<u64>());
         write.change(Change::Put(name.clone(), record));
         match vault.write(write).await {
             // The record has changed meanwhile, so it is read again.
-            Err(WriteError::Freed | WriteError::Unmet(_)) => {}
+            Err(WriteError::Unmet(_)) => {}
             outcome => return outcome.map_err(not_written),
         }
     }

@@ -1,13 +1,13 @@
-//! Accepts connections, and compacts the vault meanwhile.
+//! Accepts connections, and keeps the vault in order meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Router};
 use futures::future::{BoxFuture, join};
 use iono_http::{Connection, ConnectionLimits, Http1, Protocol, Server, WhenFull};
 use iono_storage::{Vault, now};
@@ -23,16 +23,19 @@ use crate::access::Keys;
 use crate::body::Unread;
 use crate::cors::{self, PageRequest};
 use crate::operations::Operations;
+use crate::seats::Seats;
 use crate::settings::Settings;
 use crate::tls::Certificate;
 use crate::upload::abort_abandoned;
-use crate::{attributes, old_signatures, region, signed_headers};
+use crate::{attributes, lifecycle, old_signatures, region, signed_headers};
 
 /// Further connections wait. With the size of their buffers, this bounds the memory.
 const LIMITS: ConnectionLimits =
     ConnectionLimits { total: 256, when_full: WhenFull::Wait, ..ConnectionLimits::NONE };
-/// One machine must not take all connections from the others.
-const PUBLIC_LIMITS: ConnectionLimits = ConnectionLimits { per_client: 64, exempts_loopback: true, ..LIMITS };
+const PUBLIC_SEATS: usize = 512;
+/// One machine must not take all seats from the others. One connection beyond them is accepted, to displace a stranger.
+const PUBLIC_LIMITS: ConnectionLimits =
+    ConnectionLimits { total: PUBLIC_SEATS + 1, per_client: 64, exempts_loopback: true, ..LIMITS };
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROTOCOL: Protocol =
     Protocol::Http1(Http1 { header_timeout: Duration::from_secs(60), max_buffer_bytes: Some(128 << 10) });
@@ -43,6 +46,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(600);
 /// Looking for small slices needs no request, so it is done more often.
 const MERGE_INTERVAL: Duration = Duration::from_secs(30);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Where a server listens.
 pub struct Listeners {
@@ -52,7 +56,7 @@ pub struct Listeners {
     pub public: Option<(TcpListener, Certificate)>,
 }
 
-/// Serves until `stop`, and then finishes the requests in hand. `warn` gets the failures of compaction.
+/// Serves until `stop`, and then finishes the requests in hand. `warn` gets the failures of compaction and expiry.
 ///
 /// This is not an `async fn`, since such a function is compiled in the crate that awaits it. The server would then be
 /// optimised for size, as the programs are, and not for speed.
@@ -78,16 +82,20 @@ pub fn serve<'a>(
             stop.run_until_cancelled(serving).await;
             drain(server, warn).await;
         };
-        tokio::join!(local, public, stop.run_until_cancelled(compact_periodically(&vault, warn)));
+        let upkeep = join(compact_periodically(&vault, warn), expire_periodically(&vault, warn));
+        tokio::join!(local, public, stop.run_until_cancelled(upkeep));
     })
 }
 
 async fn serve_tls(server: &mut Server, vault: &Arc<Vault>, certificate: &Certificate) {
     let router = with_s3(Router::new(), Keys { vault: Arc::clone(vault), owner: None });
+    let mut seats = Seats::new(PUBLIC_SEATS);
     let serve = |connection: Connection| {
+        let seat = seats.take(connection.peer.ip());
         let handshake = connection.accept_tls(certificate.config(), HANDSHAKE_TIMEOUT);
-        let router = router.clone();
-        async move { handshake.await?.serve(router, PROTOCOL).await }
+        let router = router.clone().layer(Extension(Arc::clone(&seat)));
+        let serving = async move { handshake.await?.serve(router, PROTOCOL).await };
+        async move { seat.displaced.run_until_cancelled(serving).await.unwrap_or(Ok(())) }
     };
     server.serve_with(serve).await;
 }
@@ -110,6 +118,15 @@ async fn compact_periodically(vault: &Arc<Vault>, warn: &(dyn Fn(&str) + Sync)) 
             warn(&format!("cannot tidy the vault: {failure}"));
             // Each attempt pays for what it reads, so it is not repeated at once.
             tokio::time::sleep_until(next_compaction).await;
+        }
+    }
+}
+
+async fn expire_periodically(vault: &Arc<Vault>, warn: &(dyn Fn(&str) + Sync)) {
+    let mut rounds = Periodic::starting_now(EXPIRY_INTERVAL);
+    while rounds.next().await {
+        if let Err(failure) = lifecycle::expire(vault, vault.confirmed_time().await).await {
+            warn(&format!("cannot remove what has expired: {failure}"));
         }
     }
 }
@@ -162,7 +179,7 @@ async fn answer(vault: Arc<Vault>, s3: S3Service, request: Request) -> Response 
     response
 }
 
-async fn carry_out(mut s3: S3Service, mut request: Request) -> Response {
+async fn carry_out(mut s3: S3Service, request: Request) -> Response {
     let method = request.method().clone();
     if let Some(correction) = region::correction(request.headers()) {
         return correction;
@@ -175,6 +192,10 @@ async fn carry_out(mut s3: S3Service, mut request: Request) -> Response {
     if method == Method::POST && is_form(request.headers()) {
         return refusal(s3_error!(NotImplemented, "uploads by forms are not supported"));
     }
+    let mut request = match lifecycle::refuse_cdata(request).await {
+        Ok(request) => request,
+        Err(error) => return refusal(error),
+    };
     let unread = Unread::default();
     request.extensions_mut().insert(unread.clone());
     let request = request.map(|body| unread.limit(body));

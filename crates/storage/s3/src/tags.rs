@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use iono_storage::Vault;
+use iono_storage::{Effect, Vault};
 use iono_vault::Object;
 use s3s::dto::{
     DeleteBucketTaggingInput, DeleteBucketTaggingOutput, DeleteObjectTaggingInput, DeleteObjectTaggingOutput,
@@ -13,7 +13,8 @@ use s3s::dto::{
 use s3s::{S3Request, S3Response, S3Result, s3_error};
 use url::form_urlencoded;
 
-use crate::names::{bucket_record, object_name, require_no_version};
+use crate::names::bucket_record;
+use crate::versions::{Target, written_id};
 use crate::{Answer, records};
 
 /// The header in a record, and in a request that writes an object.
@@ -30,9 +31,12 @@ pub(crate) async fn of_object(
     request: S3Request<GetObjectTaggingInput>,
 ) -> Answer<GetObjectTaggingOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
-    let object = records::current(vault, &object_name(&input.bucket, &input.key)?).await?;
-    Ok(S3Response::new(GetObjectTaggingOutput { tag_set: of_record(&object), version_id: None }))
+    let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
+    let object = target.read(vault).await?;
+    Ok(S3Response::new(GetObjectTaggingOutput {
+        tag_set: of_record(&object),
+        version_id: target.shown_id(&object),
+    }))
 }
 
 pub(crate) async fn set_of_object(
@@ -40,10 +44,10 @@ pub(crate) async fn set_of_object(
     request: S3Request<PutObjectTaggingInput>,
 ) -> Answer<PutObjectTaggingOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
+    let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let tags = encode(input.tagging.tag_set, MAX_OBJECT_TAGS)?;
-    records::set_header(vault, &object_name(&input.bucket, &input.key)?, HEADER, tags).await?;
-    Ok(S3Response::new(PutObjectTaggingOutput::default()))
+    let version_id = replace(vault, &target, tags).await?;
+    Ok(S3Response::new(PutObjectTaggingOutput { version_id }))
 }
 
 pub(crate) async fn delete_of_object(
@@ -51,9 +55,9 @@ pub(crate) async fn delete_of_object(
     request: S3Request<DeleteObjectTaggingInput>,
 ) -> Answer<DeleteObjectTaggingOutput> {
     let input = request.input;
-    require_no_version(input.version_id.as_deref())?;
-    records::set_header(vault, &object_name(&input.bucket, &input.key)?, HEADER, None).await?;
-    Ok(S3Response::new(DeleteObjectTaggingOutput::default()))
+    let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
+    let version_id = replace(vault, &target, None).await?;
+    Ok(S3Response::new(DeleteObjectTaggingOutput { version_id }))
 }
 
 pub(crate) async fn of_bucket(
@@ -96,8 +100,16 @@ pub(crate) fn count(object: &Object) -> Option<i32> {
     object.headers.get(HEADER).map(|tags| decode(tags).len() as i32)
 }
 
-fn of_record(record: &Object) -> Vec<Tag> {
+pub(crate) fn of_record(record: &Object) -> Vec<Tag> {
     record.headers.get(HEADER).map(|tags| decode(tags)).unwrap_or_default()
+}
+
+/// Gives a version other tags, and returns its id for the answer.
+async fn replace(vault: &Arc<Vault>, target: &Target, tags: Option<String>) -> S3Result<Option<String>> {
+    let mut write = records::write_in(bucket_record(target.name.bucket())?);
+    write.set_header(target.name.clone(), target.version, HEADER, tags);
+    let effects = records::commit(vault, write).await?;
+    if effects == [Effect::Missing] { Err(target.absence(None)) } else { Ok(written_id(&effects)) }
 }
 
 fn decode(query: &str) -> Vec<Tag> {

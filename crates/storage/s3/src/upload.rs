@@ -38,7 +38,7 @@ impl Upload {
         Ok(Self { record, parts_prefix: format!("{PARTS}{bucket}/{id}/") })
     }
 
-    fn from_record(record: ObjectName) -> Option<Self> {
+    pub(crate) fn from_record(record: ObjectName) -> Option<Self> {
         let name = record.to_string();
         let (bucket, _) = name.strip_prefix(UPLOADS)?.split_once('/')?;
         let (_, id) = name.rsplit_once('\0')?;

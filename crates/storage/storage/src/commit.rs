@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, Refusal};
 use iono_storage_rules::custody::Custodies;
@@ -39,6 +40,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * DAY);
 /// How often copies are made for one commit at the word of the holders, and of the indexer. They cost traffic.
 const MAX_COPY_ROUNDS: usize = 2;
+const TOO_LARGE_WITH_VERSION: &str = "the object and the version before it are too large for one commit; remove the object first, which keeps that version";
 
 /// Makes commits of writes. Its caller sees to it that only one is made at a time.
 pub(crate) struct Committer {
@@ -67,15 +69,12 @@ impl Committer {
             if uploaded.is_ok() {
                 ready.push(write);
             }
-            outcomes.push(uploaded.map_err(WriteError::Failed));
+            outcomes.push(uploaded.map(|()| Vec::new()).map_err(WriteError::Failed));
         }
         if ready.is_empty() {
             return outcomes;
         }
-        let decided = match self.append_writes(&ready).await {
-            Ok(decided) => decided,
-            Err(failure) => ready.iter().map(|_| Err(WriteError::Failed(failure.clone()))).collect(),
-        };
+        let decided = self.append_all(ready).await;
         let undecided = outcomes.iter_mut().filter(|outcome| outcome.is_ok());
         for (outcome, decided) in undecided.zip(decided) {
             *outcome = decided;
@@ -100,20 +99,55 @@ impl Committer {
         Ok(())
     }
 
-    async fn append_writes(&self, writes: &[Write]) -> Result<Vec<Outcome>> {
+    /// Only the index shows how large the versions are that the writes keep. If they overfill the commit, the writes
+    /// are halved until they fit.
+    fn append_all(&self, mut writes: Vec<Write>) -> BoxFuture<'_, Vec<Outcome>> {
+        Box::pin(async move {
+            match self.append_writes(&mut writes).await {
+                Ok(Some(outcomes)) => outcomes,
+                Ok(None) if writes.len() == 1 => vec![self.append_in_halves(writes.remove(0)).await],
+                Ok(None) => {
+                    let later = writes.split_off(writes.len() / 2);
+                    let mut outcomes = self.append_all(writes).await;
+                    outcomes.extend(self.append_all(later).await);
+                    outcomes
+                }
+                Err(failure) => writes.iter().map(|_| Err(WriteError::Failed(failure.clone()))).collect(),
+            }
+        })
+    }
+
+    async fn append_in_halves(&self, mut write: Write) -> Outcome {
+        let later = write.split_off_half().ok_or(WriteError::TooLarge(TOO_LARGE_WITH_VERSION))?;
+        let mut effects = Vec::new();
+        for half in [write, later] {
+            effects.extend(self.append_all(vec![half]).await.remove(0)?);
+        }
+        Ok(effects)
+    }
+
+    /// Returns `None`, and changes nothing, if the writes do not fit one commit.
+    async fn append_writes(&self, writes: &mut [Write]) -> Result<Option<Vec<Outcome>>> {
         let index = &self.journal.index;
         // If the journal is trimmed beyond a commit's place, nothing shows any more that the commit was overtaken. So
         // none is prepared on a cache that has been idle for long.
         self.terms.reload_if_stale().await;
+        for write in writes.iter_mut() {
+            write.chain_time = self.terms.get().fund.now;
+        }
         let slices: Vec<Slice> = writes.iter().flat_map(|write| &write.added).cloned().collect();
         let mut uploads = Uploads { taken: Custodies::of_uploads(&slices), has_ended_old_promises: false };
         loop {
-            let Prepared { mut outcomes, draft, commit, added } = prepare(index, writes).await?;
+            let Prepared { mut outcomes, draft, commit, added, is_too_large } =
+                prepare(index, writes).await?;
+            if is_too_large {
+                return Ok(None);
+            }
             let Some(commit) = commit else {
                 // A refusal counts only if the index was up to date, which a commit would have proven.
                 self.refresher.refresh().await?;
                 if index.head().await? == draft.base {
-                    return Ok(outcomes);
+                    return Ok(Some(outcomes));
                 }
                 continue;
             };
@@ -141,7 +175,7 @@ impl Committer {
                     *outcome = Err(WriteError::Failed(failure.clone()));
                 }
             }
-            return Ok(outcomes);
+            return Ok(Some(outcomes));
         }
     }
 

@@ -95,7 +95,7 @@ impl Draft {
         self.objects.get(&name.to_string())?.as_ref()
     }
 
-    /// The names that begin with a prefix: all, or at least `enough`.
+    /// The names that begin with a prefix: all, or at least the first `enough`.
     pub(crate) async fn names(
         &self,
         database: &mut SqliteConnection,
@@ -103,10 +103,11 @@ impl Draft {
         enough: u32,
     ) -> Result<Vec<String>, Refusal> {
         // Each loaded name may be one that the draft has removed, so as many more are read.
-        let query = sqlx::query_scalar("SELECT name FROM objects WHERE name >= ? AND name < ? LIMIT ?")
-            .bind(prefix.as_bytes())
-            .bind(database::end_of(prefix))
-            .bind(i64::from(enough) + self.objects.len() as i64);
+        let query =
+            sqlx::query_scalar("SELECT name FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?")
+                .bind(prefix.as_bytes())
+                .bind(database::end_of(prefix))
+                .bind(i64::from(enough) + self.objects.len() as i64);
         let stored: Vec<Vec<u8>> = query.fetch_all(database).await?;
         let mut names = stored.into_iter().map(database::text).collect::<Result<Vec<_>, _>>()?;
         names.retain(|name| !self.objects.contains_key(name));

@@ -15,6 +15,7 @@
 //! | read and find objects | [`Vault::read`], [`Vault::list`], [`Vault::query`] |
 //! | read what was removed or replaced | [`PastVault`], [`Vault::set_undo_days`] |
 //! | use a vault without the wallet's key | [`Access::credential`], [`Vault::open_with`] |
+//! | use the versions that a bucket keeps | [`Vault::versions`], [`Vault::version`], [`Write::remove`] |
 //! | give files to others | [`Vault::share`], [`Vault::publish_site`] |
 //! | see health and costs | [`Vault::status`] |
 //!
@@ -64,6 +65,7 @@ mod status;
 mod terms;
 mod undo;
 mod vault;
+mod versions;
 mod write;
 mod writer;
 
@@ -93,5 +95,8 @@ pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
 pub use self::undo::UndoStatus;
 pub use self::vault::Vault;
+pub use self::versions::{
+    Effect, Expected, Version, VersionId, VersionPage, VersionPlace, Versioning, written_at,
+};
 pub use self::write::{Condition, Write, WriteError};
 pub use self::writer::Writer;

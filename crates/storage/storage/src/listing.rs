@@ -20,7 +20,7 @@ pub(crate) const ENTRIES_PER_READ: u32 = 1_000;
 const FIRST_ROWS_WITH_DELIMITER: usize = 32;
 /// Each further read takes so many rows for each item that the read before gave. So few rows are read in vain where
 /// common prefixes are large, and few statements are needed where they are not.
-const ROWS_PER_FOUND_ITEM: usize = 4;
+pub(crate) const ROWS_PER_FOUND_ITEM: usize = 4;
 /// Internal names begin with a slash. Every bucket's name sorts after that, from this on.
 const FIRST_BUCKET: &str = "0";
 
@@ -77,7 +77,7 @@ pub struct Page {
 
 impl Listing<'_> {
     /// The name up to the end of the first delimiter after the prefix.
-    fn common_prefix<'n>(&self, name: &'n str) -> Option<&'n str> {
+    pub(crate) fn common_prefix<'n>(&self, name: &'n str) -> Option<&'n str> {
         if self.delimiter.is_empty() {
             return None;
         }

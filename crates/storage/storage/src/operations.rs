@@ -14,6 +14,7 @@ use crate::census::Effort;
 use crate::files::{self, Transferred, UploadOptions, Uploaded};
 use crate::filter::Filter;
 use crate::limit::fit_daily_limit;
+use crate::listing::Listing;
 use crate::pay::{self, Debt};
 use crate::progress::Progress;
 use crate::query::{self, Matches};
@@ -25,6 +26,8 @@ use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
+use crate::versions::{self, Effect, Version, VersionId, VersionPage};
+use crate::write::{Write, WriteError};
 use crate::{checkpoints, compact, recover};
 
 /// Settings, money and upkeep.
@@ -183,6 +186,36 @@ impl Vault {
     /// Reads the JSON objects whose names begin with `prefix`, until `limit` of them match the filter.
     pub async fn query(&self, prefix: &ObjectName, filter: &Filter, limit: usize) -> Result<Matches> {
         query::query(self, prefix, filter, limit).await
+    }
+}
+
+/// Versions. Every write to a bucket follows its [`Versioning`](crate::Versioning).
+impl Vault {
+    /// The version of an object with this id, or its latest one. Either can be a delete marker.
+    pub async fn version(&self, name: &ObjectName, id: Option<VersionId>) -> Result<Option<Version>> {
+        Ok(versions::read(self.index(), name, id).await?)
+    }
+
+    /// One page of the versions in a bucket, which the prefix has to name. With `after_version` it begins among those
+    /// of the name `listing.after`.
+    pub async fn versions(
+        &self,
+        listing: Listing<'_>,
+        after_version: Option<VersionId>,
+    ) -> Result<VersionPage> {
+        Ok(versions::page(self.index(), listing, after_version).await?)
+    }
+
+    /// [`Vault::write`], which returns an effect for each single object of a bucket that the write names.
+    pub async fn write_with_effects(self: &Arc<Self>, write: Write) -> Result<Vec<Effect>, WriteError> {
+        self.queue.submit(write).await
+    }
+
+    /// The unix time that both this machine and the chain have reached. If data expires by it, neither a wrong clock
+    /// nor a lying RPC removes any early.
+    pub async fn confirmed_time(&self) -> u64 {
+        self.terms.reload_if_stale().await;
+        self.terms.get().fund.now.min(iono_time::unix_now())
     }
 }
 

@@ -41,7 +41,7 @@ impl WriteQueue {
     pub(crate) async fn commit_alone(&self, write: Write) -> Outcome {
         write.checked_size()?;
         let committer = self.committer.lock().await;
-        committer.commit(vec![write]).await.into_iter().collect()
+        committer.commit(vec![write]).await.remove(0)
     }
 
     /// Waits until no commit is being made. Other writes wait while the caller has the committer.

@@ -238,7 +238,7 @@ impl Vault {
     /// Returns when enough holders have synced the write's commit and each of its slices. Writes that arrive while a
     /// commit is made share the next one, and succeed or fail each for itself.
     pub async fn write(self: &Arc<Self>, write: Write) -> Result<(), WriteError> {
-        self.queue.submit(write).await
+        self.write_with_effects(write).await.map(drop)
     }
 
     /// Stores up to 16 MiB of sealed blocks. The slice is billed and kept once a commit adds it.
@@ -250,7 +250,8 @@ impl Vault {
     /// each of its slices. Slices that no object uses are left out, and an object that names a freed one is refused.
     pub async fn commit(&self, added: &[Slice], changes: &[Change]) -> Result<()> {
         let write = Write { added: added.to_vec(), changes: changes.to_vec(), ..Write::default() };
-        Ok(self.queue.commit_alone(write).await?)
+        self.queue.commit_alone(write).await?;
+        Ok(())
     }
 
     /// The error for a name that the index lacks. Only an index that is up to date shows that there is no such object.

@@ -8,15 +8,17 @@ use iono_storage_api::Refusal;
 use iono_vault::{Change, Commit, Extent, MAX_PIECE_BYTES, ObjectName, Slice, encode};
 use tokio::sync::OwnedSemaphorePermit;
 
+use crate::versions::{Edit, Effect};
+
 /// Largest size of the changes and added slices of a commit. The rest is for the slices that it frees.
-const MAX_RECORD_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
+pub(crate) const MAX_RECORD_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
 /// The tails of a commit share one slice.
 const MAX_TAIL_BYTES: usize = MAX_PIECE_BYTES as usize;
 /// What a tail adds to its object's record once it has an extent.
 const TAIL_EXTENT_BYTES: usize = 64;
 
 /// What became of a write.
-pub(crate) type Outcome = Result<(), WriteError>;
+pub(crate) type Outcome = Result<Vec<Effect>, WriteError>;
 
 /// What has to be true of the journal just before a write.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -108,11 +110,16 @@ impl From<WriteError> for Error {
 pub struct Write {
     pub(crate) conditions: Vec<Condition>,
     pub(crate) changes: Vec<Change>,
+    pub(crate) edits: Vec<Edit>,
     /// The slices that were uploaded for the changes.
     pub(crate) added: Vec<Slice>,
     pub(crate) tails: Vec<Tail>,
     /// When the oldest upload began.
     pub(crate) began_at: Option<SystemTime>,
+    /// The chain's unix time shortly before the commit.
+    pub(crate) chain_time: u64,
+    pub(crate) keeps_all_versions: bool,
+    pub(crate) is_divisible: bool,
 }
 
 /// The last sealed blocks of an object, which are too few for a slice of their own.
@@ -132,6 +139,35 @@ impl Write {
     /// Adds a change that needs no new slice.
     pub fn change(&mut self, change: Change) {
         self.changes.push(change);
+    }
+
+    /// Has the write keep the version `null` also in a bucket whose versioning is suspended.
+    pub fn keep_all_versions(&mut self) {
+        self.keeps_all_versions = true;
+    }
+
+    /// Lets the changes take several commits, in their order, if one cannot hold the versions that they keep. Each
+    /// commit checks the conditions, and a failure can leave the first changes made.
+    pub fn allow_division(&mut self) {
+        self.is_divisible = true;
+    }
+
+    /// Takes the second half of a divisible write whose tails are placed.
+    pub(crate) fn split_off_half(&mut self) -> Option<Self> {
+        let kept_steps = (self.changes.len() + self.edits.len()) / 2;
+        if !self.is_divisible || kept_steps == 0 {
+            return None;
+        }
+        let kept_changes = kept_steps.min(self.changes.len());
+        Some(Self {
+            conditions: self.conditions.clone(),
+            changes: self.changes.split_off(kept_changes),
+            edits: self.edits.split_off(kept_steps - kept_changes),
+            // The first commit that uses a slice adds it.
+            added: self.added.clone(),
+            tails: Vec::new(),
+            ..*self
+        })
     }
 
     pub(crate) fn tail_bytes(&self) -> usize {

@@ -159,6 +159,7 @@ impl Writer {
             return Ok(());
         }
         let mut write = Write::default();
+        write.allow_division();
         for change in std::mem::take(&mut self.batch).changes {
             match change {
                 Pending::Put(name, staged) => write.put(name, *staged).await?,

@@ -13,7 +13,11 @@ use crate::database::{self, Cell, with_rows};
 use crate::draft::{Draft, names_in};
 use crate::index::Index;
 use crate::undo;
-use crate::write::{Condition, Outcome, Write, WriteError};
+use crate::versions::Editor;
+use crate::write::{Condition, MAX_RECORD_BYTES, Outcome, Write, WriteError};
+
+/// Room for the records that a commit adds to its writes, such as that of its time.
+const OWN_RECORD_BYTES: usize = 4 << 10;
 
 pub(crate) struct Prepared {
     /// What becomes of each write if the commit enters the journal.
@@ -24,6 +28,8 @@ pub(crate) struct Prepared {
     pub(crate) commit: Option<Signed<Commit>>,
     /// The slices that the commit adds.
     pub(crate) added: Vec<Slice>,
+    /// Whether there is no commit because the writes, with the versions that they keep, do not fit one.
+    pub(crate) is_too_large: bool,
 }
 
 /// Prepares a commit on the index's head, and changes nothing. Each write sees the changes of those before it.
@@ -35,6 +41,7 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
     for write in writes {
         names.extend(names_in(&write.changes));
         names.extend(write.conditions.iter().map(|condition| condition.name().to_string()));
+        names.extend(write.edits.iter().map(|edit| edit.name.to_string()));
         named_roots.extend(roots_in(&write.changes));
     }
     draft.load(&mut reading, names).await?;
@@ -50,10 +57,9 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
         } else if !states.may_all_be_named_by(write) {
             outcomes.push(Err(WriteError::Freed));
         } else {
-            draft.change(&mut reading, &write.changes).await?;
-            changes.extend(write.changes.iter().cloned());
+            let effects = Editor::new(&mut draft, &mut reading, &mut changes, write).run().await?;
             uploaded.extend(write.added.iter().map(|slice| (slice.piece.root, slice)));
-            outcomes.push(Ok(()));
+            outcomes.push(Ok(effects));
         }
     }
     // No program of 0.3.0 has written to a vault whose first commit is this one.
@@ -67,17 +73,19 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
     }
     uploaded.retain(|root, _| states.get(*root).is_added(draft.growth_of(*root)));
     let added: Vec<Slice> = uploaded.into_values().cloned().collect();
-    let room = room_for_freed(encode(&(&changes, &added)).len());
+    let record_bytes = encode(&(&changes, &added)).len();
+    let is_too_large = record_bytes > MAX_RECORD_BYTES + OWN_RECORD_BYTES;
+    let room = room_for_freed(record_bytes);
     let freed = unused_slices(&draft, &mut reading, states, room).await?;
     reading.rollback().await?;
 
-    if changes.is_empty() && freed.is_empty() {
-        return Ok(Prepared { outcomes, draft, commit: None, added });
+    if is_too_large || (changes.is_empty() && freed.is_empty()) {
+        return Ok(Prepared { outcomes, draft, commit: None, added, is_too_large });
     }
     let signed = Commit::sign(&index.keys, draft.base, (added.clone(), freed), &changes);
     let (commit, new_head) = signed.check(&index.keys.signing.public())?;
     draft.close(commit, new_head);
-    Ok(Prepared { outcomes, draft, commit: Some(signed), added })
+    Ok(Prepared { outcomes, draft, commit: Some(signed), added, is_too_large })
 }
 
 /// A commit that changes nothing of the owner's, and only takes the next place in the journal or frees slices.

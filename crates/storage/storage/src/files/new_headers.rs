@@ -64,11 +64,14 @@ impl NewHeaders {
 /// It leaves out the objects that have got other content meanwhile, since the later write wins.
 async fn write_of(vault: &Vault, waiting: &[Waiting]) -> Result<Write> {
     let mut write = Write::default();
+    write.allow_division();
     for Waiting { name, etag, headers } in waiting {
         let Some(mut object) = vault.object(name).await?.filter(|object| object.etag == *etag) else {
             continue;
         };
         object.headers.extend(headers.clone());
+        // In a bucket with versions, the days of the earlier record count from this time.
+        object.modified = iono_time::unix_now();
         write.require(Condition::Matches(name.clone(), etag.clone()));
         write.change(Change::Put(name.clone(), object));
     }

@@ -1,0 +1,104 @@
+//! Removals of objects and of their versions.
+
+use std::sync::Arc;
+
+use iono_storage::{Effect, Expected, Vault};
+use s3s::dto::{
+    DeleteObjectInput, DeleteObjectOutput, DeleteObjectsInput, DeleteObjectsOutput, DeletedObject, ETag,
+    Error, Timestamp,
+};
+use s3s::{S3Request, S3Response, S3Result, s3_error};
+
+use crate::Answer;
+use crate::errors::precondition_failed;
+use crate::headers::unix_seconds;
+use crate::names::bucket_record;
+use crate::records::{self, write_in};
+use crate::versions::Target;
+
+/// Largest number of objects that one request removes.
+const MAX_DELETED: usize = 1_000;
+
+pub(crate) async fn one(
+    vault: &Arc<Vault>,
+    request: S3Request<DeleteObjectInput>,
+) -> Answer<DeleteObjectOutput> {
+    let input = request.input;
+    let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
+    let etag = input.if_match.as_ref().and_then(|condition| condition.as_etag());
+    let expected = expected(etag, input.if_match_size, input.if_match_last_modified_time.as_ref())?;
+    let is_conditional = input.if_match.is_some() || expected != Expected::default();
+    let mut write = write_in(bucket_record(&input.bucket)?);
+    write.remove(target.name.clone(), target.version, is_conditional.then_some(expected));
+    let effects = records::commit(vault, write).await?;
+    let deleted = describe(&target, effects[0])?;
+    Ok(S3Response::new(DeleteObjectOutput {
+        delete_marker: deleted.delete_marker,
+        version_id: deleted.version_id.or(deleted.delete_marker_version_id),
+        request_charged: None,
+    }))
+}
+
+/// An object whose condition does not hold is named in the answer, and does not stop the others.
+pub(crate) async fn many(
+    vault: &Arc<Vault>,
+    request: S3Request<DeleteObjectsInput>,
+) -> Answer<DeleteObjectsOutput> {
+    let DeleteObjectsInput { bucket, delete, .. } = request.input;
+    if delete.objects.len() > MAX_DELETED {
+        return Err(s3_error!(MalformedXML, "a request removes at most 1,000 objects"));
+    }
+    let mut write = write_in(bucket_record(&bucket)?);
+    write.allow_division();
+    let mut targets = Vec::new();
+    for object in delete.objects {
+        let target = Target::new(&bucket, &object.key, object.version_id.as_deref())?;
+        let etag = object.e_tag.as_ref().filter(|etag| etag.value() != "*");
+        let expected = expected(etag, object.size, object.last_modified_time.as_ref())?;
+        let is_conditional = object.e_tag.is_some() || expected != Expected::default();
+        write.remove(target.name.clone(), target.version, is_conditional.then_some(expected));
+        targets.push(target);
+    }
+    let effects = records::commit(vault, write).await?;
+
+    let mut deleted = Vec::new();
+    let mut errors = Vec::new();
+    for (target, effect) in targets.iter().zip(effects) {
+        match describe(target, effect) {
+            Ok(object) => deleted.push(object),
+            Err(error) => errors.push(Error {
+                code: Some(error.code().as_str().to_owned()),
+                key: Some(target.name.key().to_owned()),
+                message: error.message().map(str::to_owned),
+                version_id: target.version.map(|id| id.to_string()),
+            }),
+        }
+    }
+    let deleted = if delete.quiet == Some(true) { None } else { Some(deleted) };
+    Ok(S3Response::new(DeleteObjectsOutput { deleted, errors: Some(errors), request_charged: None }))
+}
+
+fn expected(etag: Option<&ETag>, size: Option<i64>, modified: Option<&Timestamp>) -> S3Result<Expected> {
+    let mut expected = Expected::default();
+    expected.etag = etag.map(|etag| etag.value().to_owned());
+    expected.size =
+        size.map(u64::try_from).transpose().map_err(|_| s3_error!(InvalidArgument, "a size is negative"))?;
+    expected.modified = modified.map(unix_seconds).transpose()?;
+    Ok(expected)
+}
+
+fn describe(target: &Target, effect: Effect) -> S3Result<DeletedObject> {
+    let marker = match effect {
+        Effect::Unexpected => return Err(precondition_failed()),
+        Effect::Missing if target.version.is_none() => return Err(target.absence(None)),
+        // A client that got no answer removes the same version again.
+        Effect::Missing | Effect::Version(_) => None,
+        Effect::Marker(id) => Some(id.to_string()),
+    };
+    Ok(DeletedObject {
+        key: Some(target.name.key().to_owned()),
+        version_id: target.version.map(|id| id.to_string()),
+        delete_marker: marker.is_some().then_some(true),
+        delete_marker_version_id: marker,
+    })
+}

@@ -1,0 +1,124 @@
+//! A bucket's lifecycle: rules by which its objects, versions, markers and unfinished uploads expire.
+//!
+//! The bucket's record keeps the rules in S3's XML, so that a client reads them as it has written them.
+
+mod expiry;
+mod reading;
+mod rules;
+
+use std::sync::Arc;
+
+use axum::body::{Body, to_bytes};
+use axum::extract::Request;
+use axum::http::Method;
+use iono_storage::Vault;
+use iono_vault::Object;
+use s3s::dto::{
+    BucketLifecycleConfiguration, DeleteBucketLifecycleInput, DeleteBucketLifecycleOutput,
+    GetBucketLifecycleConfigurationInput, GetBucketLifecycleConfigurationOutput,
+    PutBucketLifecycleConfigurationInput, PutBucketLifecycleConfigurationOutput, TimestampFormat,
+};
+use s3s::xml::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+use s3s::{S3Error, S3Request, S3Response, S3Result, s3_error};
+
+pub use self::expiry::expire;
+use self::rules::Rules;
+use crate::headers::{format_time, time};
+use crate::names::bucket_record;
+use crate::{Answer, records};
+
+/// A bucket's record has its rules under this name among its headers.
+const RULES_HEADER: &str = "lifecycle";
+/// Each write to a bucket reads its record.
+const MAX_BYTES: usize = 64 << 10;
+
+pub(crate) async fn get(
+    vault: &Vault,
+    request: S3Request<GetBucketLifecycleConfigurationInput>,
+) -> Answer<GetBucketLifecycleConfigurationOutput> {
+    let record = records::current(vault, &bucket_record(&request.input.bucket)?).await?;
+    let Some(xml) = record.headers.get(RULES_HEADER) else {
+        return Err(s3_error!(NoSuchLifecycleConfiguration, "the bucket has no lifecycle rules"));
+    };
+    let rules = Some(from_xml(xml)?.rules);
+    Ok(S3Response::new(GetBucketLifecycleConfigurationOutput { rules, ..Default::default() }))
+}
+
+pub(crate) async fn set(
+    vault: &Arc<Vault>,
+    request: S3Request<PutBucketLifecycleConfigurationInput>,
+) -> Answer<PutBucketLifecycleConfigurationOutput> {
+    let input = request.input;
+    let mut configuration = input.lifecycle_configuration.unwrap_or_default();
+    for rule in &mut configuration.rules {
+        rule.id.get_or_insert_with(|| format!("{:016x}", rand::random::<u64>()));
+    }
+    reading::rules(configuration.clone())?;
+    let xml = to_xml(&configuration)?;
+    records::set_header(vault, &bucket_record(&input.bucket)?, RULES_HEADER, Some(xml)).await?;
+    Ok(S3Response::new(PutBucketLifecycleConfigurationOutput::default()))
+}
+
+pub(crate) async fn delete(
+    vault: &Arc<Vault>,
+    request: S3Request<DeleteBucketLifecycleInput>,
+) -> Answer<DeleteBucketLifecycleOutput> {
+    records::set_header(vault, &bucket_record(&request.input.bucket)?, RULES_HEADER, None).await?;
+    Ok(S3Response::new(DeleteBucketLifecycleOutput::default()))
+}
+
+/// The library skips CDATA. A prefix that is written so would become empty, and its rule would end the whole bucket.
+pub(crate) async fn refuse_cdata(request: Request) -> S3Result<Request> {
+    let query = request.uri().query().unwrap_or_default();
+    let names_lifecycle = url::form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "lifecycle");
+    if request.method() != Method::PUT || !names_lifecycle {
+        return Ok(request);
+    }
+    let (head, body) = request.into_parts();
+    let xml = to_bytes(body, MAX_BYTES).await.map_err(|_| too_large())?;
+    if String::from_utf8_lossy(&xml).contains("<![CDATA[") {
+        return Err(s3_error!(NotImplemented, "write the rules without CDATA"));
+    }
+    Ok(Request::from_parts(head, Body::from(xml)))
+}
+
+/// The value of `x-amz-expiration` for a current object, if a rule of its bucket ends it.
+pub(crate) fn expiration_header(bucket: &Object, key: &str, object: &Object) -> Option<String> {
+    let rules = rules_in(bucket.headers.get(RULES_HEADER)?).ok()?;
+    let (expires_at, rule_id) = rules.expiry_of_current(key, object)?;
+    let date = format_time(&time(expires_at), TimestampFormat::HttpDate)?;
+    Some(format!("expiry-date=\"{date}\", rule-id=\"{}\"", urlencoding::encode(rule_id)))
+}
+
+fn rules_in(xml: &str) -> S3Result<Rules> {
+    reading::rules(from_xml(xml)?)
+}
+
+fn from_xml(xml: &str) -> S3Result<BucketLifecycleConfiguration> {
+    let configuration = BucketLifecycleConfiguration::deserialize(&mut Deserializer::new(xml.as_bytes()));
+    configuration.map_err(|why| s3_error!(MalformedXML, "{why}"))
+}
+
+fn to_xml(configuration: &BucketLifecycleConfiguration) -> S3Result<String> {
+    let mut bytes = Vec::new();
+    configuration.serialize(&mut Serializer::new(&mut bytes)).map_err(S3Error::internal_error)?;
+    if bytes.len() > MAX_BYTES {
+        return Err(too_large());
+    }
+    let xml = String::from_utf8(bytes).map_err(S3Error::internal_error)?;
+    // A rule that is read back otherwise would remove other objects than its owner has meant.
+    if from_xml(&xml)? != *configuration {
+        return Err(s3_error!(
+            InvalidArgument,
+            "write the rules' dates in UTC, and use no control characters"
+        ));
+    }
+    Ok(xml)
+}
+
+fn too_large() -> S3Error {
+    s3_error!(InvalidRequest, "a bucket's lifecycle rules have at most 64 KiB")
+}
+
+#[cfg(test)]
+mod tests;

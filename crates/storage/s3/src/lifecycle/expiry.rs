@@ -1,0 +1,204 @@
+//! Removes what the rules of the buckets say has expired.
+
+use std::sync::Arc;
+
+use futures::TryStreamExt as _;
+use futures::future::BoxFuture;
+use iono_client::{Error, ErrorKind, Result};
+use iono_storage::{
+    Condition, Effect, Expected, Listing, Vault, Version, VersionPlace, Write, WriteError, written_at,
+};
+use iono_time::DAY;
+use iono_vault::{Object, ObjectName};
+
+use super::rules::{Rules, Standing};
+use super::{RULES_HEADER, rules_in};
+use crate::names::UPLOADS;
+use crate::upload::Upload;
+
+/// A bucket's record says in this header on which day, and by which rules, the bucket was last searched.
+const SEARCHED_HEADER: &str = "lifecycle-searched";
+const VERSIONS_PER_COMMIT: usize = 1_000;
+
+/// Removes what has expired by the unix time `now`, and returns the number of objects, versions, markers and uploads.
+///
+/// Things expire only at midnight, so all machines together search a bucket once a day, and after a change of its rules.
+/// Other calls send no request. The next call repeats a search that was interrupted.
+pub fn expire(vault: &Arc<Vault>, now: u64) -> BoxFuture<'_, Result<usize>> {
+    Box::pin(async move {
+        let mut removed = 0;
+        let mut first_failure = None;
+        let mut buckets = vault.entries(ObjectName::BUCKETS);
+        while let Some(entry) = buckets.try_next().await? {
+            // The failure of one bucket must not keep up the rent of the others.
+            match expire_in(vault, entry.name, now).await {
+                Ok(count) => removed += count,
+                Err(failure) => first_failure = first_failure.or(Some(failure)),
+            }
+        }
+        first_failure.map_or(Ok(removed), Err)
+    })
+}
+
+async fn expire_in(vault: &Arc<Vault>, record_name: ObjectName, now: u64) -> Result<usize> {
+    let Some(record) = vault.object(&record_name).await? else { return Ok(0) };
+    let Some(mut search) = Search::if_due(vault, record_name, record, now)? else { return Ok(0) };
+    let outcome = search.run().await;
+    metrics::counter!("iono_s3_expired_total").increment(search.removed as u64);
+    match outcome {
+        // If the bucket's settings have changed or an upload has ended, the next call begins again.
+        Ok(()) | Err(WriteError::Unmet(_)) => Ok(search.removed),
+        Err(failure) => Err(failure.into()),
+    }
+}
+
+/// One search of one bucket.
+struct Search<'a> {
+    vault: &'a Arc<Vault>,
+    bucket: String,
+    record_name: ObjectName,
+    /// Each removal depends on this, so nothing expires by a rule that its owner has taken back.
+    same_settings: Condition,
+    rules: Rules,
+    now: u64,
+    /// The value of [`SEARCHED_HEADER`] after the search.
+    searched: String,
+    removed: usize,
+}
+
+impl<'a> Search<'a> {
+    fn if_due(
+        vault: &'a Arc<Vault>,
+        record_name: ObjectName,
+        record: Object,
+        now: u64,
+    ) -> Result<Option<Self>> {
+        let Some(xml) = record.headers.get(RULES_HEADER) else { return Ok(None) };
+        // Each change of a bucket's settings gives its record a new ETag.
+        let searched = format!("{} {}", record.etag, now / DAY);
+        let last = record.headers.get(SEARCHED_HEADER).and_then(|last| last.split_once(' '));
+        if last.is_some_and(|(etag, day)| {
+            etag == record.etag && day.parse().is_ok_and(|day: u64| day >= now / DAY)
+        }) {
+            return Ok(None);
+        }
+        let bucket = record_name.to_string().split_off(ObjectName::BUCKETS.len());
+        let rules = rules_in(xml).map_err(|why| {
+            let why = why.message().unwrap_or_default();
+            Error::new(ErrorKind::Failed, format!("cannot read the lifecycle rules of {bucket}: {why}"))
+                .hint("upgrade iono, or set them again")
+        })?;
+        let same_settings = Condition::Matches(record_name.clone(), record.etag);
+        Ok(Some(Self { vault, bucket, record_name, same_settings, rules, now, searched, removed: 0 }))
+    }
+
+    async fn run(&mut self) -> Result<(), WriteError> {
+        self.vault.catch_up().await?;
+        self.expire_versions().await?;
+        self.expire_uploads().await?;
+        let mut write = Write::default();
+        write.require(self.same_settings.clone());
+        write.set_header(self.record_name.clone(), None, SEARCHED_HEADER, Some(self.searched.clone()));
+        self.vault.write(write).await
+    }
+
+    async fn expire_versions(&mut self) -> Result<(), WriteError> {
+        let prefix = format!("{}/", self.bucket);
+        let mut walk = Walk::default();
+        let mut expired = Vec::new();
+        let mut next = Some(VersionPlace::default());
+        while let Some(after) = next {
+            let listing = Listing {
+                prefix: &prefix,
+                after: &after.name,
+                limit: VERSIONS_PER_COMMIT,
+                ..Listing::default()
+            };
+            let page = self.vault.versions(listing, after.version).await?;
+            next = page.next;
+            let mut placed: Vec<_> =
+                page.versions.into_iter().flat_map(|version| walk.step(version)).collect();
+            if next.is_none() {
+                placed.extend(walk.end_key());
+            }
+            placed.retain(|(version, standing)| {
+                self.rules.has_expired(version.name.key(), &version.object, *standing, self.now)
+            });
+            expired.extend(placed);
+            if expired.len() >= VERSIONS_PER_COMMIT || (next.is_none() && !expired.is_empty()) {
+                self.remove(std::mem::take(&mut expired)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn remove(&mut self, expired: Vec<(Version, Standing)>) -> Result<(), WriteError> {
+        let mut write = Write::default();
+        write.require(self.same_settings.clone());
+        write.allow_division();
+        for (version, standing) in expired {
+            // A current object is removed as a client would do it, so a bucket with versions keeps it.
+            let id = (!matches!(standing, Standing::Current)).then(|| version.id());
+            let expected = Expected::unchanged(&version);
+            write.remove(version.name, id, Some(expected));
+        }
+        let effects = self.vault.write_with_effects(write).await?;
+        self.removed +=
+            effects.iter().filter(|effect| matches!(effect, Effect::Version(_) | Effect::Marker(_))).count();
+        Ok(())
+    }
+
+    async fn expire_uploads(&mut self) -> Result<(), WriteError> {
+        let folder = format!("{UPLOADS}{}/", self.bucket);
+        let mut records = self.vault.entries(&folder);
+        while let Some(record) = records.try_next().await? {
+            let key_and_id = record.name.to_string().split_off(folder.len());
+            if self.rules.has_upload_expired(&key_and_id, record.modified, self.now)
+                && let Some(upload) = Upload::from_record(record.name)
+            {
+                let mut write = upload.removal();
+                write.require(self.same_settings.clone());
+                self.vault.write(write).await?;
+                self.removed += 1;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Finds the standing of each version in a listing. A marker that hides earlier versions has none, and so never expires.
+#[derive(Default)]
+struct Walk {
+    /// The version before the next one in the listing.
+    previous: Option<Version>,
+    /// The number of earlier versions of its key so far.
+    earlier_versions: u64,
+}
+
+impl Walk {
+    /// Returns the versions whose standing is known now.
+    fn step(&mut self, version: Version) -> Vec<(Version, Standing)> {
+        let mut placed = Vec::new();
+        if self.previous.as_ref().is_some_and(|previous| previous.name != version.name) {
+            placed.extend(self.end_key());
+        }
+        if version.is_latest && !version.is_marker() {
+            placed.push((version.clone(), Standing::Current));
+        } else if let Some(successor) = &self.previous {
+            let replaced_at = written_at(&successor.object);
+            placed.push((
+                version.clone(),
+                Standing::Earlier { replaced_at, newer_versions: self.earlier_versions },
+            ));
+            self.earlier_versions += u64::from(!version.is_marker());
+        }
+        self.previous = Some(version);
+        placed
+    }
+
+    /// Only the end of a key shows that nothing is behind its marker.
+    fn end_key(&mut self) -> Option<(Version, Standing)> {
+        let oldest = std::mem::take(self).previous?;
+        (oldest.is_latest && oldest.is_marker()).then_some((oldest, Standing::LoneMarker))
+    }
+}

@@ -1,0 +1,112 @@
+//! Decides what has expired. All times are unix seconds.
+
+use iono_storage::written_at;
+use iono_time::DAY;
+use iono_vault::Object;
+use s3s::dto::Tag;
+
+use crate::tags;
+
+/// The enabled rules of a bucket. Of several that apply, the earliest counts.
+pub(super) struct Rules(pub(super) Vec<Rule>);
+
+pub(super) struct Rule {
+    pub(super) id: String,
+    pub(super) filter: Filter,
+    pub(super) latest: Option<LatestExpiry>,
+    pub(super) earlier: Option<EarlierExpiry>,
+    /// Unfinished uploads are aborted so many days after their beginning.
+    pub(super) upload_days: Option<u64>,
+}
+
+/// An object has to meet all of this.
+pub(super) struct Filter {
+    pub(super) prefix: String,
+    pub(super) tags: Vec<Tag>,
+    pub(super) more_bytes_than: Option<u64>,
+    pub(super) fewer_bytes_than: Option<u64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LatestExpiry {
+    AfterDays(u64),
+    At(u64),
+    /// Objects stay, and a marker goes as soon as no version is left behind it.
+    LoneMarkers,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct EarlierExpiry {
+    /// They count from the version's replacement.
+    pub(super) days: u64,
+    /// So many of an object's earlier versions stay, however old they are.
+    pub(super) kept_versions: u64,
+}
+
+/// Where a version stands among those of its key.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Standing {
+    Current,
+    /// It is a delete marker, and its key has no other version.
+    LoneMarker,
+    Earlier {
+        replaced_at: u64,
+        /// The number of earlier versions that are newer than it. Markers do not count, or some removals in a row
+        /// would push out all content.
+        newer_versions: u64,
+    },
+}
+
+impl Rules {
+    pub(super) fn has_expired(&self, key: &str, object: &Object, standing: Standing, now: u64) -> bool {
+        self.0
+            .iter()
+            .filter_map(|rule| rule.expiry(key, object, standing))
+            .any(|expires_at| expires_at <= now)
+    }
+
+    /// When a current object expires, and the id of the rule that says so.
+    pub(super) fn expiry_of_current(&self, key: &str, object: &Object) -> Option<(u64, &str)> {
+        self.0
+            .iter()
+            .filter_map(|rule| Some((rule.expiry(key, object, Standing::Current)?, rule.id.as_str())))
+            .min()
+    }
+
+    pub(super) fn has_upload_expired(&self, key: &str, began_at: u64, now: u64) -> bool {
+        let applying = self.0.iter().filter(|rule| key.starts_with(&rule.filter.prefix));
+        applying.filter_map(|rule| rule.upload_days).any(|days| midnight_after(began_at, days) <= now)
+    }
+}
+
+impl Rule {
+    fn expiry(&self, key: &str, object: &Object, standing: Standing) -> Option<u64> {
+        if !self.filter.covers(key, object) {
+            return None;
+        }
+        if let Standing::Earlier { replaced_at, newer_versions } = standing {
+            let expiry = self.earlier.filter(|expiry| newer_versions >= expiry.kept_versions)?;
+            // A program of 0.3.0 may have replaced it with a clock that was far behind.
+            return Some(midnight_after(replaced_at.max(written_at(object)), expiry.days));
+        }
+        match self.latest? {
+            LatestExpiry::AfterDays(days) => Some(midnight_after(written_at(object), days)),
+            LatestExpiry::At(time) => Some(time),
+            LatestExpiry::LoneMarkers => matches!(standing, Standing::LoneMarker).then_some(0),
+        }
+    }
+}
+
+impl Filter {
+    fn covers(&self, key: &str, object: &Object) -> bool {
+        key.starts_with(&self.prefix)
+            && self.more_bytes_than.is_none_or(|bytes| object.size() > bytes)
+            && self.fewer_bytes_than.is_none_or(|bytes| object.size() < bytes)
+            && self.tags.iter().all(|tag| tags::of_record(object).contains(tag))
+    }
+}
+
+/// S3 adds the days, and then goes on to the next midnight in UTC.
+fn midnight_after(time: u64, days: u64) -> u64 {
+    (time / DAY + days + 1).saturating_mul(DAY)
+}

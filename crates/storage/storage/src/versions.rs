@@ -1,0 +1,105 @@
+//! The versions of objects, as S3 has them.
+//!
+//! An object's current version is the record under its name, as in any bucket. Earlier versions and delete markers are
+//! hidden objects. So they are audited, repaired and compacted like all others, also by programs that know no versions.
+
+mod age;
+mod edit;
+mod editor;
+mod label;
+mod listing;
+mod lookup;
+
+use iono_vault::{Object, ObjectName};
+
+pub use self::age::written_at;
+pub(crate) use self::edit::Edit;
+pub use self::edit::{Effect, Expected};
+pub(crate) use self::editor::Editor;
+pub use self::label::VersionId;
+use self::label::{Label, Rank};
+pub(crate) use self::listing::page;
+pub use self::listing::{VersionPage, VersionPlace};
+pub(crate) use self::lookup::read;
+
+/// The record of a delete marker has this header.
+const MARKER_HEADER: &str = "delete-marker";
+
+/// What becomes of the objects of a bucket that are replaced or removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Versioning {
+    /// They are gone. A bucket begins so, and never returns to it.
+    Off,
+    /// They are kept as earlier versions.
+    Enabled,
+    /// Each write makes the version `null` of its name, and replaces the one before. All other versions are kept.
+    Suspended,
+}
+
+impl Versioning {
+    /// The header of a bucket's record that has `Enabled` or `Suspended`.
+    pub const HEADER: &str = "versioning";
+
+    /// Reads the setting from a bucket's record.
+    #[must_use]
+    pub fn of(bucket: &Object) -> Self {
+        match bucket.headers.get(Self::HEADER).map(String::as_str) {
+            None => Self::Off,
+            Some("Suspended") => Self::Suspended,
+            Some(_) => Self::Enabled,
+        }
+    }
+}
+
+/// One version of an object, or a **delete marker**, which stands for the object's removal.
+#[derive(Clone)]
+pub struct Version {
+    /// The object's bucket and key.
+    pub name: ObjectName,
+    /// The version's record.
+    pub object: Object,
+    /// Whether it is the current object, or the marker that stands in its place.
+    pub is_latest: bool,
+    label: Label,
+}
+
+impl Version {
+    /// What the hidden names of a bucket's earlier versions and markers begin with.
+    #[must_use]
+    pub fn folder_of(bucket: &str) -> ObjectName {
+        ObjectName::internal(&format!("{}{bucket}/", &label::FOLDER[1..]))
+    }
+
+    /// The id by which it is read and removed.
+    #[must_use]
+    pub fn id(&self) -> VersionId {
+        self.label.id()
+    }
+
+    /// Whether it is a delete marker.
+    #[must_use]
+    pub fn is_marker(&self) -> bool {
+        self.object.headers.contains_key(MARKER_HEADER)
+    }
+
+    fn current(name: ObjectName, object: Object) -> Self {
+        Self { name, label: Label::of(&object), object, is_latest: true }
+    }
+
+    /// Whether it was written without versioning, and has not been replaced since.
+    fn is_unranked(&self) -> bool {
+        self.label.rank == Rank::NEWEST
+    }
+
+    /// The name that its record has in the journal.
+    fn record_name(&self) -> ObjectName {
+        if self.is_latest && !self.is_marker() {
+            self.name.clone()
+        } else {
+            self.label.hidden_name(&self.name)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,101 @@
+//! Changes of single versions. Their records are found at the commit, since each write to a name moves one.
+
+use std::collections::BTreeMap;
+
+use iono_vault::ObjectName;
+
+use super::{Version, VersionId};
+use crate::write::Write;
+
+pub(crate) struct Edit {
+    pub(crate) name: ObjectName,
+    /// `None` stands for the current object.
+    pub(super) version: Option<VersionId>,
+    pub(super) action: Action,
+}
+
+pub(super) enum Action {
+    Remove(Option<Expected>),
+    SetHeader { header: String, value: Option<String> },
+}
+
+/// What a version has to be like, or its removal is left out. The default asks only that it is there.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Expected {
+    /// Its ETag, without quotes.
+    pub etag: Option<String>,
+    /// Its size in bytes.
+    pub size: Option<u64>,
+    /// Unix seconds of its upload.
+    pub modified: Option<u64>,
+    /// Whether it is the latest version of its name.
+    pub is_latest: Option<bool>,
+    /// All its headers, with its tags.
+    pub headers: Option<BTreeMap<String, String>>,
+}
+
+impl Expected {
+    /// Asks that a version has been neither replaced, restored nor tagged since it was read.
+    #[must_use]
+    pub fn unchanged(version: &Version) -> Self {
+        Self {
+            etag: Some(version.object.etag.clone()),
+            size: None,
+            modified: Some(version.object.modified),
+            is_latest: Some(version.is_latest),
+            headers: Some(version.object.headers.clone()),
+        }
+    }
+
+    pub(super) fn is_met_by(&self, version: &Version) -> bool {
+        self.etag.as_ref().is_none_or(|etag| *etag == version.object.etag)
+            && self.size.is_none_or(|size| size == version.object.size())
+            && self.modified.is_none_or(|modified| modified == version.object.modified)
+            && self.is_latest.is_none_or(|is_latest| is_latest == version.is_latest)
+            && self.headers.as_ref().is_none_or(|headers| *headers == version.object.headers)
+    }
+}
+
+/// What a write has done to one name in a bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// It has added, changed or removed this version.
+    Version(VersionId),
+    /// It has added or removed this delete marker.
+    Marker(VersionId),
+    /// Nothing, since there is no such version.
+    Missing,
+    /// Nothing, since the version is not as [`Expected`].
+    Unexpected,
+}
+
+impl Effect {
+    pub(super) fn on(version: &Version) -> Self {
+        if version.is_marker() { Self::Marker(version.id()) } else { Self::Version(version.id()) }
+    }
+}
+
+/// These are made after the write's other changes, and each has an [`Effect`].
+impl Write {
+    /// Removes a version or a marker for good. If that was the latest, the one before it takes its place. Without an
+    /// id it removes the current object, which a bucket with versions keeps behind a marker.
+    pub fn remove(&mut self, name: ObjectName, version: Option<VersionId>, expected: Option<Expected>) {
+        self.edits.push(Edit { name, version, action: Action::Remove(expected) });
+    }
+
+    /// Sets or removes a header of a version, or of the current object. That makes no new version.
+    pub fn set_header(
+        &mut self,
+        name: ObjectName,
+        version: Option<VersionId>,
+        header: &str,
+        value: Option<String>,
+    ) {
+        self.edits.push(Edit {
+            name,
+            version,
+            action: Action::SetHeader { header: header.to_owned(), value },
+        });
+    }
+}

@@ -1,0 +1,173 @@
+//! Turns writes into the changes of a commit, with those that keep earlier versions.
+
+use iono_storage_api::Refusal;
+use iono_vault::{Change, Object, ObjectName};
+use sqlx::SqliteConnection;
+
+use super::age::note_chain_time;
+use super::edit::{Action, Edit, Effect};
+use super::label::{self, Label, Rank};
+use super::lookup::Lookup;
+use super::{MARKER_HEADER, Version, VersionId, Versioning};
+use crate::draft::Draft;
+use crate::write::Write;
+
+/// Makes one write in the draft of a commit.
+pub(crate) struct Editor<'a> {
+    lookup: Lookup<'a>,
+    /// The commit's changes so far. The draft has them all.
+    changes: &'a mut Vec<Change>,
+    write: &'a Write,
+}
+
+impl<'a> Editor<'a> {
+    pub(crate) fn new(
+        draft: &'a mut Draft,
+        reading: &'a mut SqliteConnection,
+        changes: &'a mut Vec<Change>,
+        write: &'a Write,
+    ) -> Self {
+        Self { lookup: Lookup { draft, reading }, changes, write }
+    }
+
+    /// Returns an effect for each change of a name in a bucket, and then one for each edit.
+    pub(crate) async fn run(mut self) -> Result<Vec<Effect>, Refusal> {
+        let mut effects = Vec::new();
+        for change in &self.write.changes {
+            match change {
+                Change::Put(name, object) if is_in_bucket(name) => {
+                    effects.push(self.put(name, object.clone()).await?)
+                }
+                Change::Delete(name) if is_in_bucket(name) => effects.push(self.delete(name).await?),
+                Change::DeletePrefix(prefix) if is_in_bucket(prefix) => self.delete_below(prefix).await?,
+                _ => self.apply(change.clone()).await?,
+            }
+        }
+        for edit in &self.write.edits {
+            effects.push(self.edit(edit).await?);
+        }
+        Ok(effects)
+    }
+
+    async fn put(&mut self, name: &ObjectName, mut object: Object) -> Result<Effect, Refusal> {
+        // A copy comes with the label of its source.
+        object.headers.remove(label::HEADER);
+        note_chain_time(&mut object, self.write.chain_time);
+        let versioning = self.versioning(name).await?;
+        if versioning != Versioning::Off {
+            self.make_way(name, versioning).await?;
+            self.give_label(&mut object, versioning == Versioning::Suspended);
+        }
+        let id = VersionId::of(&object);
+        self.apply(Change::Put(name.clone(), object)).await?;
+        Ok(Effect::Version(id))
+    }
+
+    async fn delete(&mut self, name: &ObjectName) -> Result<Effect, Refusal> {
+        let versioning = self.versioning(name).await?;
+        if versioning == Versioning::Off {
+            self.apply(Change::Delete(name.clone())).await?;
+            return Ok(Effect::Version(VersionId::NULL));
+        }
+        self.make_way(name, versioning).await?;
+        self.apply(Change::Delete(name.clone())).await?;
+        let mut marker = Object::empty(iono_time::unix_now());
+        marker.headers.insert(MARKER_HEADER.to_owned(), String::new());
+        note_chain_time(&mut marker, self.write.chain_time);
+        let label = self.give_label(&mut marker, versioning == Versioning::Suspended);
+        self.apply(Change::Put(label.hidden_name(name), marker)).await?;
+        Ok(Effect::Marker(label.id()))
+    }
+
+    async fn delete_below(&mut self, prefix: &ObjectName) -> Result<(), Refusal> {
+        if self.versioning(prefix).await? == Versioning::Off {
+            return self.apply(Change::DeletePrefix(prefix.clone())).await;
+        }
+        for name in self.lookup.draft.names(self.lookup.reading, &prefix.to_string(), u32::MAX).await? {
+            self.delete(&name.parse()?).await?;
+        }
+        Ok(())
+    }
+
+    async fn edit(&mut self, edit: &Edit) -> Result<Effect, Refusal> {
+        let found = match edit.version {
+            Some(id) => self.lookup.find(&edit.name, Some(id)).await?,
+            None => self.lookup.current(&edit.name).await?,
+        };
+        match (&edit.action, found) {
+            // As in S3, a name that has no object gets a marker too.
+            (Action::Remove(None), None) if edit.version.is_none() => self.delete(&edit.name).await,
+            (_, None) => Ok(Effect::Missing),
+            (Action::Remove(Some(expected)), Some(found)) if !expected.is_met_by(&found) => {
+                Ok(Effect::Unexpected)
+            }
+            (Action::Remove(_), Some(_)) if edit.version.is_none() => self.delete(&edit.name).await,
+            (Action::Remove(_), Some(found)) => self.destroy(&found).await,
+            (Action::SetHeader { .. }, Some(found)) if found.is_marker() => Ok(Effect::Missing),
+            (Action::SetHeader { header, value }, Some(mut found)) => {
+                found.object.headers.remove(header);
+                found.object.headers.extend(value.clone().map(|value| (header.clone(), value)));
+                let effect = Effect::on(&found);
+                self.apply(Change::Put(found.record_name(), found.object)).await?;
+                Ok(effect)
+            }
+        }
+    }
+
+    async fn destroy(&mut self, version: &Version) -> Result<Effect, Refusal> {
+        self.apply(Change::Delete(version.record_name())).await?;
+        if version.is_latest
+            && let Some(before) = self.lookup.newest_hidden(&version.name).await?
+            && !before.is_marker()
+        {
+            self.apply(Change::Delete(before.record_name())).await?;
+            self.apply(Change::Put(before.name, before.object)).await?;
+        }
+        Ok(Effect::on(version))
+    }
+
+    /// Prepares a name for a new latest version. The caller then replaces or removes the current record.
+    async fn make_way(&mut self, name: &ObjectName, versioning: Versioning) -> Result<(), Refusal> {
+        let current = self.lookup.current(name).await?;
+        if versioning == Versioning::Suspended {
+            if current.as_ref().is_some_and(|current| current.label.is_null) {
+                return Ok(());
+            }
+            if let Some(replaced) = self.lookup.hidden(name, VersionId::NULL).await? {
+                self.apply(Change::Delete(replaced.record_name())).await?;
+            }
+        }
+        let Some(mut current) = current else { return Ok(()) };
+        if current.is_unranked() {
+            // A program of 0.3.0 may have written a second version `null`. Both are kept, so this one gets an id.
+            let is_only_null = self.lookup.hidden(name, VersionId::NULL).await?.is_none();
+            current.label = self.give_label(&mut current.object, is_only_null);
+        }
+        self.apply(Change::Put(current.label.hidden_name(name), current.object)).await
+    }
+
+    /// Makes the record of the next change newer than all before it.
+    fn give_label(&self, object: &mut Object, is_null: bool) -> Label {
+        let commit = self.lookup.draft.base.number + 1;
+        let label = Label { rank: Rank::new(commit, self.changes.len() as u32, object.modified), is_null };
+        object.headers.insert(label::HEADER.to_owned(), label.to_string());
+        label
+    }
+
+    async fn versioning(&mut self, name: &ObjectName) -> Result<Versioning, Refusal> {
+        let Some(bucket) = name.bucket_record() else { return Ok(Versioning::Off) };
+        let setting = self.lookup.record(&bucket).await?.as_ref().map_or(Versioning::Off, Versioning::of);
+        let is_overruled = setting == Versioning::Suspended && self.write.keeps_all_versions;
+        Ok(if is_overruled { Versioning::Enabled } else { setting })
+    }
+
+    async fn apply(&mut self, change: Change) -> Result<(), Refusal> {
+        self.lookup.draft.change(self.lookup.reading, std::slice::from_ref(&change)).await?;
+        self.changes.push(change);
+        Ok(())
+    }
+}
+
+fn is_in_bucket(name: &ObjectName) -> bool {
+    !name.bucket().is_empty()
+}

@@ -1,0 +1,173 @@
+//! Lists current objects together with their earlier versions and markers: by name, and the newest first.
+
+use iono_storage_api::{Code, Refusal};
+use iono_vault::{Object, VaultKeys, decode};
+use sqlx::SqliteConnection;
+
+use super::label::{self, Rank};
+use super::lookup::Lookup;
+use super::{Version, VersionId};
+use crate::database::{self, end_of};
+use crate::index::Index;
+use crate::listing::{Listing, ROWS_PER_FOUND_ITEM};
+
+/// A part of a listing of versions.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct VersionPage {
+    /// The versions and markers.
+    pub versions: Vec<Version>,
+    /// The common prefixes.
+    pub prefixes: Vec<String>,
+    /// The place after which the next page begins, if there is one.
+    pub next: Option<VersionPlace>,
+}
+
+/// A place in a listing of versions. It stays valid when its version is removed.
+#[derive(Debug, Clone, Default)]
+pub struct VersionPlace {
+    /// `BUCKET/KEY`, or a common prefix.
+    pub name: String,
+    /// `None` for the place after all versions of the name.
+    pub version: Option<VersionId>,
+}
+
+/// Where the next rows begin.
+enum Cursor {
+    /// At this rank of a name.
+    At(String, Rank),
+    /// After all names that begin so.
+    Beyond(String),
+}
+
+impl VersionPage {
+    fn item_count(&self) -> usize {
+        self.versions.len() + self.prefixes.len()
+    }
+}
+
+pub(crate) async fn page(
+    index: &Index,
+    listing: Listing<'_>,
+    after: Option<VersionId>,
+) -> Result<VersionPage, Refusal> {
+    // Each write moves a record between the two ranges of names, so one transaction reads both.
+    let mut reading = index.pool.begin().await?;
+    let first_rank = rank_after(index, &mut reading, listing.after, after).await?;
+    let mut cursor = Cursor::At(listing.after.to_owned(), first_rank);
+    let mut last = VersionPlace { name: listing.after.to_owned(), version: after };
+    let mut page = VersionPage::default();
+    let mut wanted = ROWS_PER_FOUND_ITEM;
+    let mut is_complete = listing.limit == 0;
+    while !is_complete {
+        let versions = read_versions(&index.keys, &mut reading, listing.prefix, &cursor, wanted).await?;
+        is_complete = versions.len() < wanted;
+        let count_before = page.item_count();
+        for mut version in versions {
+            let name = version.name.to_string();
+            let common_prefix = listing.common_prefix(&name).map(str::to_owned);
+            let behind_version = Cursor::At(name.clone(), version.label.rank.next());
+            cursor = common_prefix.clone().map_or(behind_version, Cursor::Beyond);
+            match common_prefix {
+                Some(prefix) if prefix <= last.name => {}
+                _ if page.item_count() == listing.limit => {
+                    page.next = Some(last.clone());
+                    is_complete = true;
+                    break;
+                }
+                Some(prefix) => {
+                    page.prefixes.push(prefix.clone());
+                    last = VersionPlace { name: prefix, version: None };
+                }
+                None => {
+                    version.is_latest |= version.is_marker() && name != last.name;
+                    // Unlike the id `null`, a rank tells the place of a version that has been removed since.
+                    let rank = (!version.is_unranked()).then_some(version.label.rank);
+                    last = VersionPlace { name, version: Some(VersionId(rank)) };
+                    page.versions.push(version);
+                }
+            }
+        }
+        let found = page.item_count() - count_before;
+        wanted = (ROWS_PER_FOUND_ITEM * found).clamp(1, listing.limit - page.item_count() + 1);
+    }
+    reading.rollback().await?;
+    Ok(page)
+}
+
+async fn rank_after(
+    index: &Index,
+    reading: &mut SqliteConnection,
+    name: &str,
+    id: Option<VersionId>,
+) -> Result<Rank, Refusal> {
+    match (id, name.parse()) {
+        (None, _) | (_, Err(_)) => Ok(Rank::END),
+        (Some(VersionId(Some(rank))), _) => Ok(rank.next()),
+        (Some(null), Ok(name)) => {
+            let mut draft = index.new_draft(reading).await?;
+            let found = Lookup { draft: &mut draft, reading }.find(&name, Some(null)).await?;
+            Ok(found.map_or(Rank::NEWEST, |version| version.label.rank).next())
+        }
+    }
+}
+
+/// The first `count` versions from the cursor on. No marker among them is called the latest yet.
+async fn read_versions(
+    keys: &VaultKeys,
+    reading: &mut SqliteConnection,
+    prefix: &str,
+    cursor: &Cursor,
+    count: usize,
+) -> Result<Vec<Version>, Refusal> {
+    let mut versions = Vec::new();
+    // The first current object may be before the cursor's rank, so one more is read.
+    for (name, object) in read_records(keys, reading, prefix, cursor.first_current(), count + 1).await? {
+        let version = Version::current(name.parse()?, object);
+        let is_passed = matches!(cursor, Cursor::At(at, rank) if *at == name && version.label.rank < *rank);
+        if !is_passed {
+            versions.push(version);
+        }
+    }
+    let hidden_prefix = label::versions_below(prefix);
+    for (hidden, object) in read_records(keys, reading, &hidden_prefix, cursor.first_hidden(), count).await? {
+        let (name, label) = label::parse_hidden(&hidden)
+            .ok_or_else(|| Code::Invalid.because("a version has a damaged name"))?;
+        versions.push(Version { name, object, is_latest: false, label });
+    }
+    versions.sort_by_cached_key(|version| (version.name.to_string(), version.label.rank));
+    versions.truncate(count);
+    Ok(versions)
+}
+
+impl Cursor {
+    fn first_current(&self) -> Vec<u8> {
+        match self {
+            Self::At(name, _) => name.clone().into_bytes(),
+            Self::Beyond(prefix) => end_of(prefix),
+        }
+    }
+
+    fn first_hidden(&self) -> Vec<u8> {
+        match self {
+            Self::At(name, rank) => format!("{}{rank}", label::versions_of(name)).into_bytes(),
+            Self::Beyond(prefix) => end_of(&label::versions_below(prefix)),
+        }
+    }
+}
+
+async fn read_records(
+    keys: &VaultKeys,
+    reading: &mut SqliteConnection,
+    prefix: &str,
+    from: Vec<u8>,
+    count: usize,
+) -> Result<Vec<(String, Object)>, Refusal> {
+    let query =
+        sqlx::query_as("SELECT name, record FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?");
+    let query = query.bind(from.max(prefix.into())).bind(end_of(prefix)).bind(count as i64);
+    let rows: Vec<(Vec<u8>, Vec<u8>)> = query.fetch_all(reading).await?;
+    rows.into_iter()
+        .map(|(name, sealed)| Ok((database::text(name)?, decode(&keys.open(&sealed)?)?)))
+        .collect()
+}
