@@ -33,11 +33,15 @@ pub(crate) mod setup;
 #[cfg(feature = "storage")]
 pub(crate) mod sharing;
 pub(crate) mod slark;
+#[cfg(feature = "storage")]
+pub(crate) mod snapshot;
 pub(crate) mod spending_key;
 #[cfg(feature = "storage")]
 pub(crate) mod storage;
 pub(crate) mod swap;
 pub(crate) mod usage;
+#[cfg(feature = "vaults")]
+pub(crate) mod vaults;
 #[cfg(feature = "vpn")]
 pub(crate) mod vpn;
 #[cfg(feature = "watch")]
@@ -283,6 +287,8 @@ pub(crate) enum Command {
     Template(job::Templates),
     #[cfg(feature = "storage")]
     Storage(Box<storage::Storage>),
+    #[cfg(feature = "storage")]
+    Snapshot(Box<snapshot::Snapshot>),
     #[cfg(feature = "functions")]
     #[command(subcommand)]
     Fn(Box<functions::Function>),
@@ -298,7 +304,7 @@ pub(crate) enum Command {
     #[cfg(feature = "watch")]
     Watch(watch::Watch),
     // Leases
-    Deploy(lease::Deploy),
+    Deploy(Box<lease::Deploy>),
     SendManifest(lease::SendManifest),
     Resolve(lease::Resolve),
     Cancel(lease::Cancel),

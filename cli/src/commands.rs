@@ -3,6 +3,8 @@
 mod accesses;
 mod admin;
 mod bids;
+#[cfg(feature = "vaults")]
+mod byte_count;
 mod cash_out;
 mod check;
 mod completions;
@@ -18,6 +20,7 @@ mod fizz;
 mod functions;
 mod gov;
 mod init;
+mod interrupt;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod lease_name;
@@ -39,6 +42,8 @@ mod sent;
 mod service;
 mod shell;
 mod slark;
+#[cfg(feature = "storage")]
+mod snapshot;
 mod spending_key;
 #[cfg(feature = "ssh")]
 mod ssh;
@@ -60,9 +65,9 @@ mod wallet;
 mod watch;
 
 #[cfg(feature = "devnet")]
-pub(crate) use self::deploy::INTERRUPTED_STATUS;
+pub(crate) use self::interrupt::INTERRUPTED_STATUS;
 #[cfg(any(feature = "devnet", feature = "portal"))]
-pub(crate) use self::deploy::wait_for_signal;
+pub(crate) use self::interrupt::wait_for_signal;
 use crate::args::Command;
 use crate::context::Context;
 use crate::output::Report;
@@ -91,6 +96,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Jobs(args) => jobs::run(context, args).await,
         #[cfg(feature = "storage")]
         Command::Storage(args) => storage::run(context, *args).await,
+        #[cfg(feature = "storage")]
+        Command::Snapshot(args) => Box::pin(snapshot::run(context, *args)).await,
         #[cfg(feature = "functions")]
         Command::Fn(args) => functions::run(context, *args).await,
         #[cfg(feature = "functions")]

@@ -182,7 +182,7 @@ impl Context {
     }
 
     /// For a vault of the key that signs.
-    #[cfg(feature = "storage")]
+    #[cfg(feature = "vaults")]
     pub(crate) async fn vault_access(&self, name: String) -> Result<iono_storage::Access> {
         let client = self.client().await?.clone();
         let wallet = self.signer().await?;
@@ -191,12 +191,12 @@ impl Context {
             wallet,
             name,
             folder: self.vault_caches(),
-            slice_mib: crate::args::storage::DEFAULT_SLICE_MIB,
+            slice_mib: crate::args::vaults::DEFAULT_SLICE_MIB,
         })
     }
 
     /// The folder that has the caches of vaults.
-    #[cfg(feature = "storage")]
+    #[cfg(feature = "vaults")]
     pub(crate) fn vault_caches(&self) -> PathBuf {
         self.home.root().join("storage")
     }

@@ -6,13 +6,14 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Result, bail};
-use iono_testkit::free_port;
 use iono_testkit::lab::Namespace;
+use iono_testkit::{Program, binary, free_port};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use crate::{Network, ProviderPlan, TestProvider, workload};
+use crate::storage::StorageNetwork;
+use crate::{Network, ProviderPlan, ServiceDaemon, TestProvider, workload};
 
 /// Each test takes one of the blocks of four addresses in 198.51.100.0/24. The first is that of `iono devnet`.
 const BLOCKS: std::ops::Range<u8> = 1..64;
@@ -65,9 +66,51 @@ impl Outside {
     /// # Errors
     /// As [`Network::running_provider`].
     pub async fn running_provider(&mut self, network: &mut Network, name: &str) -> Result<TestProvider> {
+        self.provider_with(network, name, "").await
+    }
+
+    /// Starts three providers with holders, and an indexer, all of which a lease can reach.
+    ///
+    /// # Errors
+    /// When a daemon does not start.
+    pub async fn storage(&mut self, mut network: Network) -> Result<StorageNetwork> {
+        let owner = network.tenant("owner").await?;
+        let settings = format!("[indexer]\n{}\naccepts_anyone = true", self.listener()?);
+        let mut indexer =
+            ServiceDaemon::init(&network, Program::Indexer, binary("indexer")?, "indexer", &settings).await?;
+        indexer.start(None).await?;
+        let mut holders = Vec::new();
+        let mut providers = Vec::new();
+        for id in 1..=3 {
+            let settings = format!("[storage]\n{}\nprovider = {id}\nprice = 3.0", self.listener()?);
+            let name = format!("holder-{id}");
+            let mut holder =
+                ServiceDaemon::init(&network, Program::Holder, binary("storage-node")?, &name, &settings)
+                    .await?;
+            let offer = format!("services.storage = '{}'", holder.endpoint);
+            providers.push(self.provider_with(&mut network, &format!("provider-{id}"), &offer).await?);
+            holder.start(None).await?;
+            holders.push(holder);
+        }
+        Ok(StorageNetwork { holders, providers, indexer, owner, network })
+    }
+
+    /// The settings by which a holder or an indexer is reached at this address.
+    fn listener(&mut self) -> Result<String> {
+        let port = free_port()?;
+        Ok(format!("listen = '127.0.0.1:{port}'\nendpoint = '{}'", self.forward(port)?))
+    }
+
+    async fn provider_with(
+        &mut self,
+        network: &mut Network,
+        name: &str,
+        settings: &str,
+    ) -> Result<TestProvider> {
         let port = free_port()?;
         let endpoint = self.forward(port)?.to_string();
-        let extra = format!("listen.lease_api = '127.0.0.1:{port}'\npublic.endpoint = '{endpoint}'");
+        let extra =
+            format!("listen.lease_api = '127.0.0.1:{port}'\npublic.endpoint = '{endpoint}'\n{settings}");
         let mut provider =
             network.running_provider(ProviderPlan { extra, ..ProviderPlan::new(name) }).await?;
         provider.endpoint = endpoint;

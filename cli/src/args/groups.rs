@@ -12,7 +12,7 @@ const GROUPS: [(&str, &str); 9] = [
          restart update extend close rate mark delegate revoke bids send-manifest resolve cancel",
     ),
     ("Run", "run jobs template service"),
-    ("Store", "storage"),
+    ("Store", "storage snapshot"),
     ("Call", "fn db"),
     ("Connect", "vpn"),
     ("Pay", "deposit withdraw wallets spending-key costs watch transfer send usage swap cash-out"),

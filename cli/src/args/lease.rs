@@ -58,6 +58,9 @@ pub(crate) struct Deploy {
     /// Rent a light node, whose owner can see what runs on it
     #[arg(long, conflicts_with = "resume")]
     pub(crate) light_nodes: bool,
+    #[cfg(feature = "storage")]
+    #[command(flatten)]
+    pub(crate) origin: super::snapshot::Origin,
     /// Continue the deployments that were interrupted
     #[arg(long, conflicts_with_all = ["file", "wallet", "allow", "deny", "region", "verified", "token", "max_rate", "duration", "renew"])]
     pub(crate) resume: bool,

@@ -16,7 +16,7 @@ const OPTIONAL: [Optional; 5] = [
         commands: &["run", "jobs", "template", "service", "portal", "serve", "ssh"],
         network: "make devnet",
     },
-    Optional { commands: &["storage", "watch"], network: "make devnet SERVICES=storage" },
+    Optional { commands: &["storage", "snapshot", "watch"], network: "make devnet SERVICES=storage" },
     Optional { commands: &["fn", "db"], network: "make devnet SERVICES=functions" },
     Optional { commands: &["vpn"], network: "make devnet SERVICES=vpn" },
 ];

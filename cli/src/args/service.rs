@@ -34,7 +34,13 @@ pub(crate) enum Service {
     /// It needs only your key and the chain, and can be repeated after an interruption. A spending key that was not made
     /// for this service keeps its signer and its money.
     #[command(after_help = "Examples:\n  iono service down chat")]
-    Down(Named),
+    Down {
+        #[command(flatten)]
+        service: Named,
+        /// Take no last snapshot of a service with volumes, and lose what was written since the latest
+        #[arg(long)]
+        no_snapshot: bool,
+    },
     Run(Run),
     /// The API keys that a service's gateway accepts
     #[command(subcommand)]

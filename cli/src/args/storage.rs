@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use clap::{Args, Subcommand, ValueEnum};
 use iono_storage::{Endpoint, Filter, Moment, ObjectName, Price, UndoTime};
 
-pub(crate) const DEFAULT_SLICE_MIB: u8 = 16;
+pub(crate) use super::vaults::DEFAULT_SLICE_MIB;
 
 /// Keep files at providers, encrypted and replicated
 #[derive(Debug, Args)]

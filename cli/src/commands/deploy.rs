@@ -6,15 +6,13 @@ use iono_client::order::{Deployed, ProviderFilter};
 use iono_client::spending_keys::RenewalStatus;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, time};
 use serde::Serialize;
-use tokio::signal::unix::{SignalKind, signal};
 
+use super::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use super::{lease_name, status};
 use crate::args::lease::Deploy;
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
 
-/// Exit status of an interrupted process, as in shells.
-pub(crate) const INTERRUPTED_STATUS: u8 = 130;
 /// Time limit for reading the state of an order after an interrupt.
 const CHAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -61,6 +59,8 @@ pub(super) async fn unless_interrupted(
 }
 
 async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Report> {
+    #[cfg(feature = "storage")]
+    let client = &super::snapshot::origin::restoring(context, client, args).await?;
     if args.resume {
         let mut all = Vec::new();
         for deployed in client.resume(args.timeout.unwrap_or(OrderOptions::default().timeout)).await? {
@@ -75,6 +75,8 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
         iono_client::lease::check_name(name)?;
         manifest = manifest.named(name);
     }
+    #[cfg(feature = "storage")]
+    let manifest = Box::pin(super::snapshot::origin::apply(context, &args.origin, manifest)).await?;
     if let Some(name) = manifest.parse()?.name {
         lease_name::warn_if_running(context, &name).await?;
     }
@@ -121,18 +123,6 @@ fn describe(Running { deployed, renewal }: &Running) -> String {
     pairs.extend(deployed.ports.iter().map(|port| ("port", port.to_string())));
     pairs.extend(deployed.ips.iter().map(|ip| ("address", ip.clone())));
     format_pairs(&pairs)
-}
-
-/// Returns when the process receives SIGINT or SIGTERM.
-pub(crate) async fn wait_for_signal() {
-    let wait = async |kind| match signal(kind) {
-        Ok(mut signal) => _ = signal.recv().await,
-        Err(_) => std::future::pending().await,
-    };
-    tokio::select! {
-        () = wait(SignalKind::interrupt()) => {}
-        () = wait(SignalKind::terminate()) => {}
-    }
 }
 
 /// The report of an interrupted command about the deployments that this process started.

@@ -7,6 +7,7 @@ mod request;
 mod show;
 mod started;
 mod up;
+mod vault;
 mod waiting;
 
 use iono_client::{Error, ErrorKind, Result};
@@ -14,7 +15,7 @@ use iono_controller::{Control, Folder, RunOptions, ServiceKey, State, Status};
 use serde::Serialize;
 
 use crate::args::service::{Named, Run, Service};
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Report;
 
@@ -30,7 +31,7 @@ pub(super) async fn run(context: &Context, args: Service) -> Result<Report> {
         Service::Status(args) => status(context, &args).await,
         Service::Logs(args) => logs::run(context, &args).await,
         Service::Scale(args) => changes::scale(context, &args).await,
-        Service::Down(args) => down(context, &args).await,
+        Service::Down { service, no_snapshot } => Box::pin(down(context, &service, no_snapshot)).await,
         Service::Run(args) => Box::pin(run_controller(context, args)).await,
         Service::ApiKey(args) => changes::api_key(context, args).await,
     }
@@ -119,20 +120,32 @@ async fn status_from_elsewhere(context: &Context, service: &ServiceKey) -> Resul
     }
 }
 
-async fn down(context: &Context, args: &Named) -> Result<Report> {
+async fn down(context: &Context, args: &Named, skips_snapshot: bool) -> Result<Report> {
     let service = find(context, args).await?;
     let folder = folder_of(context, &args.name)?;
     let _lock = folder.lock_for_change().await?;
     let progress = context.output.progress();
     progress.wait(&format!("ending {}", service.name));
     let account = context.signer().await?;
+    let mut saved = None;
+    let save_data = async {
+        if !skips_snapshot && !context.global.dry_run {
+            saved = vault::save(context, &service).await?;
+        }
+        Ok(())
+    };
     let ended = tokio::select! {
-        ended = Box::pin(service.end(account, &folder)) => ended?,
+        ended = Box::pin(service.end(account, &folder, save_data)) => ended?,
         () = wait_for_signal() => {
             context.output.warn(&format!("interrupted: leases may still be billed; repeat `iono service down {}`", args.name));
             return Ok(Report::streamed(INTERRUPTED_STATUS));
         }
     };
+    if let Some(primary) = saved
+        && let Err(failure) = primary.retire().await
+    {
+        context.output.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
+    }
     ended.warnings.iter().for_each(|warning| context.output.warn(warning));
     Ok(Report::new(&ended, show::ended(&ended)))
 }

@@ -11,7 +11,7 @@ use iono_testkit::eventually;
 use tempfile::TempDir;
 
 /// A copy of `e2e/images/compose` with its programs.
-async fn project() -> TempDir {
+pub(crate) async fn project() -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let source = iono_testkit::repo_root().unwrap().join("e2e/images/compose");
     local(folder.path(), &format!("cp -r '{}/.' . && ./copy-programs", source.display())).await.unwrap();

@@ -61,6 +61,7 @@ mod service_init;
 mod service_models;
 mod services;
 mod sharing;
+mod snapshots;
 mod spending_keys;
 mod spot_checks;
 mod storage;

@@ -31,6 +31,14 @@ async fn the_tutorial_of_a_vault_works_as_written() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_guide_to_snapshots_works_as_written() {
+    let mut guide = open("docs/guides/snapshots.md").await;
+    let started = guide.run_section("Start a network").await.unwrap();
+    guide.value("YOUR_INDEXER", word_after(&started, "--indexer")).unwrap();
+    guide.run_all().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_tutorial_of_a_function_works_as_written() {
     let mut guide = open("docs/start/function.md").await;
     // `tools/setup` installs Go there if the machine has none.

@@ -1,17 +1,20 @@
 //! Arguments of `iono service up`.
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
 use iono_controller::ReplicaRange;
 use iono_primitives::{GpuModel, Region};
+use iono_storage::Endpoint;
 
 use super::Waiting;
 use super::hosted::Host;
 use crate::args::job::parameter;
 use crate::args::market::gpu;
 use crate::args::seconds;
+use crate::args::vaults::Consistency;
 
 /// Start a service, or update it one replica after the other
 ///
@@ -52,6 +55,8 @@ pub(crate) struct Up {
     pub(crate) money: Money,
     #[command(flatten)]
     pub(crate) gateway: Gateway,
+    #[command(flatten)]
+    pub(crate) snapshots: Snapshots,
     #[command(flatten)]
     pub(crate) host: Host,
 }
@@ -136,7 +141,7 @@ pub(crate) struct Replicas {
     /// How long a replica may be down before it is replaced [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) grace: Option<u32>,
-    /// How long it may be down before it is closed without a replacement [default: 5m]
+    /// How long it may be down before it is closed without a replacement [default: 5m; with volumes 10m]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) abandon: Option<u32>,
     /// How long a new replica may take to answer [default: 15m, or what `ready` allows]
@@ -209,4 +214,23 @@ pub(crate) struct Gateway {
     /// Serve /metrics, /healthz and /readyz here
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) metrics: Option<SocketAddr>,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Snapshots")]
+pub(crate) struct Snapshots {
+    /// Copy the persistent volumes into the service's vault this often; without --hook, the replica stops for that
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    pub(crate) snapshot_every: Option<u32>,
+    /// How many snapshots are kept [default: 7]
+    #[arg(long, value_name = "N")]
+    pub(crate) snapshot_keep: Option<NonZeroU32>,
+    #[command(flatten)]
+    pub(crate) consistency: Consistency,
+    /// The indexer of the vault service-NAME, if that has to be created
+    #[arg(long, value_name = "KEY@HOST:PORT", requires_all = ["vault_deposit", "snapshot_every"])]
+    pub(crate) vault_indexer: Option<Endpoint>,
+    /// Whole tokens for that vault's fund
+    #[arg(long, value_name = "AMOUNT", requires = "vault_indexer")]
+    pub(crate) vault_deposit: Option<String>,
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::view;
 use crate::args::functions::Rollout;
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::commands::text::date;
 use crate::context::Context;
 use crate::output::Report;

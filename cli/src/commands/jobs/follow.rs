@@ -11,7 +11,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::progress::STDOUT_CLOSED;
 use super::view::describe;
 use crate::OWN_FAILURE;
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Report;
 

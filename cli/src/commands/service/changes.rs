@@ -38,7 +38,7 @@ pub(super) async fn scale(context: &Context, args: &Scale) -> Result<Report> {
     let resize = |description: &mut Description| {
         description.replicas.min = args.replicas.min;
         description.replicas.max = args.replicas.max;
-        Ok(())
+        description.check_replica_count()
     };
     let Changed { control, description, has_controller } = change(context, &args.service, resize).await?;
     let mut exit_status = 0;

@@ -8,9 +8,9 @@ use iono_controller::setup::{Draft, Funding, Payer, Request, hand_over};
 use iono_hosted::{GasNeed, Host, HostOptions, OwnedHost, Owner, Plan, Survey};
 
 use super::started::{Started, report};
-use super::{folder_of, waiting};
+use super::{folder_of, vault, waiting};
 use crate::args::service::up::Up;
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Report;
 
@@ -43,6 +43,11 @@ pub(super) async fn up(context: &Context, args: &Up, found: Found) -> Result<Rep
     };
     let previous = survey.description.clone().or(folder.read_description()?);
     let mut draft = Box::pin(Draft::new(&request, &payer, previous.as_ref(), &folder)).await?;
+    if let Some(service) =
+        payer.service().filter(|_| previous.is_none() && draft.description.snapshots.is_none())
+    {
+        vault::require_no_data(context, service).await?;
+    }
     let reported = survey.status().cloned();
     let options = options(args);
     let plan = Plan::new(client, &folder, payer.token(), survey, &mut draft.description, &options, &progress);
@@ -60,6 +65,7 @@ pub(super) async fn up(context: &Context, args: &Up, found: Found) -> Result<Rep
         ));
     }
 
+    vault::provide(context, args, &mut draft.description).await?;
     let service = Box::pin(funding.carry_out()).await?;
     draft.description.wallet = service.wallet;
     let is_changed = draft.count_attempt(previous.as_ref(), reported.as_ref());

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_controller::setup::{
-    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, Source, TargetOptions,
-    TemplateOptions, WorkloadOptions,
+    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,
+    TargetOptions, TemplateOptions, WorkloadOptions,
 };
 use iono_controller::{CertificateFiles, Network};
 use iono_primitives::GpuModel;
@@ -27,6 +27,11 @@ pub(super) async fn from_arguments(context: &Context, args: &Up) -> Result<Reque
         replicas: replicas(&args.replicas),
         money: money(&args.money, context.credential().is_some()),
         entrance: entrance(&args.gateway, !args.no_start)?,
+        snapshots: SnapshotOptions {
+            every_secs: args.snapshots.snapshot_every,
+            keep: args.snapshots.snapshot_keep,
+            method: args.snapshots.consistency.method(),
+        },
     })
 }
 

@@ -1,7 +1,8 @@
 //! Services as text.
 
 use iono_client::time::format_span;
-use iono_controller::{ControllerStatus, Ended, FundsStatus, ReplicaStatus, Status};
+use iono_controller::{ControllerStatus, Ended, FundsStatus, ReplicaStatus, SnapshotStatus, Status};
+use iono_time::unix_now;
 
 use crate::output::{format_pairs, table};
 
@@ -22,6 +23,7 @@ pub(super) fn status(status: &Status, further: Vec<(&str, String)>) -> String {
         status.controller.as_ref().map(|running| ("controller", controller(running, status.host_lease))),
     );
     pairs.extend(status.funds.as_ref().map(|funds| ("funds", money(funds))));
+    pairs.extend(status.snapshots.as_ref().map(|all| ("snapshots", snapshots(all))));
     pairs.extend(further);
     let mut paragraphs = vec![format_pairs(&pairs)];
     if !status.replicas.is_empty() {
@@ -55,6 +57,18 @@ fn controller(controller: &ControllerStatus, host_lease: Option<u64>) -> String 
 fn money(funds: &FundsStatus) -> String {
     let FundsStatus { token, daily_limit, used, free, ether, .. } = funds;
     format!("{used} of {daily_limit} {token} a day used, {free} {token} free, {ether} ether for gas")
+}
+
+fn snapshots(status: &SnapshotStatus) -> String {
+    let mut parts = vec![format!("every {} into the vault {}", format_span(status.every_secs), status.vault)];
+    parts.push(match status.latest.as_ref().zip(status.taken_at) {
+        Some((name, taken_at)) => {
+            format!("{name} is {} old", format_span(unix_now().saturating_sub(taken_at)))
+        }
+        None => "none is known yet".to_owned(),
+    });
+    parts.extend(status.activity.clone());
+    parts.join("; ")
 }
 
 fn replica_row(replica: &ReplicaStatus) -> Vec<String> {

@@ -5,7 +5,7 @@ use iono_controller::Control as _;
 use iono_controller::setup::{Draft, Funding, Payer, Start, install};
 
 use super::started::{Started, report};
-use super::{folder_of, hosted, request, waiting};
+use super::{folder_of, hosted, request, vault, waiting};
 use crate::args::service::up::Up;
 use crate::context::Context;
 use crate::output::Report;
@@ -26,11 +26,17 @@ pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
     }
     let previous = folder.read_description()?;
     let mut draft = Box::pin(Draft::new(&request, &payer, previous.as_ref(), &folder)).await?;
+    if let Some(service) =
+        payer.service().filter(|_| previous.is_none() && draft.description.snapshots.is_none())
+    {
+        vault::require_no_data(context, service).await?;
+    }
     let funding = Funding::plan(payer, &draft, &request.money, None).await?;
     draft.warnings.iter().for_each(|warning| output.warn(warning));
     funding.announcements().iter().for_each(|line| output.note(line));
 
     draft.save_images(client, &folder).await?;
+    vault::provide(context, args, &mut draft.description).await?;
     let service = Box::pin(funding.carry_out()).await?;
     let secret = funding.local_signer(&service).await?;
     // A dry run that had no transaction to show ends here.

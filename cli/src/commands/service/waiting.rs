@@ -6,7 +6,7 @@ use iono_client::Level;
 use iono_controller::{Control, Description, Status, usual_timeout};
 
 use crate::args::service::Waiting;
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Output;
 

@@ -11,7 +11,7 @@ use super::progress::show_progress;
 use super::upkeep;
 use super::view::{count_of_objects, printable_name, warn_of_skipped};
 use crate::args::storage::Upload;
-use crate::commands::deploy::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::{Output, Report};
 

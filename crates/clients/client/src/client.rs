@@ -22,6 +22,7 @@ use crate::key_facts::{GroupClaim, KnownKeys};
 use crate::key_folder::{KeyFolder, Shared};
 use crate::local_account::LocalAccount;
 use crate::renewal_plan::RenewalPlan;
+use crate::restorer::Restorer;
 use crate::store::{DeploymentRecord, MemoryStore, Store};
 use crate::token::{Token, Tokens};
 use crate::tx::{Sender, Step, StepReceipt};
@@ -43,6 +44,7 @@ pub struct Client {
     pub(crate) renewable_only: bool,
     pub(crate) renewal_plan: Option<RenewalPlan>,
     pub(crate) group_claim: Option<GroupClaim>,
+    pub(crate) restorer: Option<Arc<dyn Restorer>>,
 }
 
 /// The right to pay from an account, until it is dropped. See [`Client::lock_funds`].
@@ -168,6 +170,7 @@ impl ClientBuilder {
             renewable_only: false,
             renewal_plan: None,
             group_claim: None,
+            restorer: None,
         })
     }
 }

@@ -28,6 +28,7 @@ mod status;
 pub(crate) mod terms;
 mod update;
 mod usage;
+mod volumes;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,12 +54,14 @@ pub use self::replica::Replica;
 pub use self::status::{LeaseDetails, OrderDetails, Status};
 pub use self::update::{Change, Updated};
 pub use self::usage::{LeaseUsage, ReplicaUsage};
+pub use self::volumes::{Volumes, awaits_restore};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::existing_lease;
 pub use crate::name::check_name;
 use crate::remote::{Permission, RemoteContext, RemoteLease};
+pub use crate::restorer::Restorer;
 use crate::tx::{Step, StepReceipt};
 
 /// A handle of a lease. Each operation reads the provider's address and the account's rights from the chain, so a

@@ -51,6 +51,7 @@ mod probe;
 pub mod providers;
 mod remote;
 mod renewal_plan;
+mod restorer;
 pub mod rewards;
 mod screening;
 pub mod seizures;

@@ -7,10 +7,10 @@ use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_lease_api::SaltedManifest;
+use iono_lease_api::{RESTORE_VARIABLE, SaltedManifest};
 use iono_manifest::{
     Addition, Build, BuildBase, Diagnostics, FileKind, LeaseManifest, MAX_FILE_BYTES, MAX_TEXT_BYTES, Mode,
-    Project, PullPolicy, Severity, Surroundings, UNBUILT_IMAGE,
+    Project, PullPolicy, Secret, Severity, Surroundings, UNBUILT_IMAGE,
 };
 pub use iono_manifest::{Deployment, Diagnostic, EnvFile};
 
@@ -39,6 +39,7 @@ pub struct Manifest {
     may_delete_volumes: bool,
     ordered_seconds: Option<u32>,
     name: Option<String>,
+    restore_source: Option<String>,
     /// The conditions of a [`PreparedManifest`], which its text lacks.
     placement: Option<Placement>,
 }
@@ -68,6 +69,7 @@ impl Manifest {
             may_delete_volumes: false,
             ordered_seconds: None,
             name: None,
+            restore_source: None,
             placement: None,
         }
     }
@@ -86,6 +88,12 @@ impl Manifest {
     /// Gives the lease this name, whatever the text says.
     pub fn named(self, name: &str) -> Self {
         Self { name: Some(name.to_owned()), ..self }
+    }
+
+    /// Has the lease wait for its volumes before its first start. `source` is for the [`Restorer`](crate::lease::Restorer),
+    /// and the provider can read it.
+    pub fn restored_from(self, source: &str) -> Self {
+        Self { restore_source: Some(source.to_owned()), ..self }
     }
 
     /// Orders light nodes, whatever the text says.
@@ -136,6 +144,9 @@ impl Manifest {
         }
         let deployment = &mut project.deployment;
         for entry in &mut deployment.services {
+            if let Some(source) = &self.restore_source {
+                entry.service.env.insert(RESTORE_VARIABLE.to_owned(), Secret::new(source.clone()));
+            }
             if let Some(image) = self.images.get(&entry.service.name) {
                 entry.service.image.clone_from(image);
                 entry.service.pull_policy = PullPolicy::IfNotPresent;

@@ -111,7 +111,7 @@ pub(crate) async fn copy_in(
     copy.await.map_err(|error| RuntimeError::Engine(error.to_string()))?
 }
 
-async fn unpack(
+pub(crate) async fn unpack(
     engine: &Engine,
     container: &str,
     path: &str,

@@ -8,6 +8,7 @@ use futures::future::try_join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::blobs::{BlobLimits, BlobStore};
+use iono_runtime::volumes::PersistentVolume;
 use iono_runtime::{
     ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventStream,
     ExecRequest, ExecSession, LeaseLocks, LeaseStream, LogOptions, LogStream, MAX_MEASURED_REPLICAS, Machine,
@@ -199,6 +200,21 @@ impl Runtime for DockerRuntime {
         path: &str,
     ) -> Result<ByteStream, RuntimeError> {
         self.parts.leases.copy_out_kept(lease, service, replica, path).await
+    }
+
+    async fn read_volume(&self, volume: &PersistentVolume) -> Result<ByteStream, RuntimeError> {
+        let PersistentVolume { lease, service, replica, volume } = volume;
+        self.parts.volumes.verify(*lease, |_| true).await?;
+        self.copy_out_kept(*lease, service, *replica, &volume.path).await
+    }
+
+    async fn write_volume(
+        &self,
+        _: &Workload,
+        volume: &PersistentVolume,
+        part: ByteStream,
+    ) -> Result<(), RuntimeError> {
+        self.parts.leases.write_volume(volume, part).await
     }
 
     async fn retire(&self) -> Result<(), RuntimeError> {

@@ -12,6 +12,7 @@
 //! - `inventory`: capacity of the nodes and its use. `check`: what the cluster enforces.
 //! - `manifests`, `pod_events`: stored manifests, and reactions to changes of pods.
 //! - `claim_records`: which volumes hold the data of leases. `scheduling`: which nodes take their pods.
+//! - `volumes`: what snapshots of volumes and their restore need.
 //! - `runtime` puts these together to an [`iono_runtime::Runtime`].
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -37,6 +38,7 @@ mod session;
 mod snapshot;
 #[cfg(test)]
 mod test_pods;
+mod volumes;
 
 pub use config::{ClusterConfig, KubernetesConfig};
 pub use names::Names;

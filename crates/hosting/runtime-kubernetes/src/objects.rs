@@ -23,6 +23,7 @@ use crate::names::key;
 use crate::quantity::mebibytes;
 use crate::{KubernetesConfig, Names};
 
+pub(crate) use pod::VOLUME_GROUP;
 pub(crate) use pod::{ROUTED_CONDITION, own_login_secret, template_label, volume_name};
 
 /// An object as sent to the API server.

@@ -6,6 +6,8 @@ use async_trait::async_trait;
 use futures::future::join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
+use iono_runtime::api::NoEndpointUpdater;
+use iono_runtime::volumes::PersistentVolume;
 use iono_runtime::{
     ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventLog,
     EventStream, ExecRequest, ExecSession, KeptLogs, LeaseLocks, LeaseStream, LogOptions, LogStream,
@@ -26,7 +28,7 @@ use crate::pod_events::PodEvents;
 use crate::pod_status::name_of;
 use crate::rollout::Rollouts;
 use crate::session::{Commands, Logs, PodOutputs, PodShell, forward, kept, running_pod, running_replicas};
-use crate::{KubernetesConfig, Names};
+use crate::{KubernetesConfig, Names, volumes};
 
 /// Runs leases on Kubernetes. Cheap to clone; its watches end when the last clone is dropped.
 #[derive(Debug, Clone)]
@@ -179,6 +181,31 @@ impl Runtime for KubernetesRuntime {
     ) -> Result<ByteStream, RuntimeError> {
         let Parts { config, cluster, commands, .. } = &*self.parts;
         kept::copy_out((config, cluster, commands), lease, &service.name, replica, path).await
+    }
+
+    async fn read_volume(&self, volume: &PersistentVolume) -> Result<ByteStream, RuntimeError> {
+        let PersistentVolume { lease, service, replica, volume } = volume;
+        self.parts.rollouts.require_data(*lease).await?;
+        let archive = match self.shell_of(*lease, &service.name, Some(*replica)).await {
+            // A second pod could land on a node that cannot attach a volume which is in use.
+            Ok(shell) => shell_copy::copy_out(&shell, &volume.path).await?,
+            Err(RuntimeError::NotFound(_)) => {
+                self.copy_out_kept(*lease, service, *replica, &volume.path).await?
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(volumes::portable(archive))
+    }
+
+    async fn write_volume(
+        &self,
+        workload: &Workload,
+        volume: &PersistentVolume,
+        part: ByteStream,
+    ) -> Result<(), RuntimeError> {
+        self.apply(&volumes::stand_in(&self.parts.config, workload)?, &NoEndpointUpdater).await?;
+        let shell = self.shell_of(volume.lease, &volume.service.name, Some(volume.replica)).await?;
+        volume.replace_by(&shell, part).await
     }
 
     async fn restart(

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use iono_primitives::LeaseId;
 
 use crate::blobs::BlobStore;
+use crate::volumes::PersistentVolume;
 use crate::{
     ByteStream, Capabilities, Connection, Disk, Enforcement, EventKind, EventStream, ExecRequest,
     ExecSession, LeaseStream, LogOptions, LogStream, Machine, ObservedLease, Owner, Problem, ReplicaShell,
@@ -91,6 +92,24 @@ pub trait Runtime: Send + Sync {
         replica: u32,
         path: &str,
     ) -> Result<ByteStream, RuntimeError>;
+
+    /// [`Runtime::copy_out`] of a whole persistent volume, whether its replica runs, is stopped or has ended.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NotFound`] if it was never made, [`RuntimeError::DataMissing`].
+    async fn read_volume(&self, volume: &PersistentVolume) -> Result<ByteStream, RuntimeError>;
+
+    /// Makes a persistent volume of a workload that has not been applied, with exactly the content of its part of a
+    /// [snapshot](crate::volumes). Nothing of the tenant's images runs for it.
+    ///
+    /// # Errors
+    /// [`RuntimeError::NoSpace`], [`RuntimeError::Refused`]; calling it again begins anew.
+    async fn write_volume(
+        &self,
+        workload: &Workload,
+        volume: &PersistentVolume,
+        part: ByteStream,
+    ) -> Result<(), RuntimeError>;
 
     /// Removes what belongs to no lease: fetched images, images of programs, firewall rules, and what the runtime
     /// has made in its folder. Other files there stay. For the moment when the owner leaves this engine.

@@ -76,10 +76,28 @@ pub fn rewrite(
     archive: ByteStream,
     each: impl FnMut(Entry<'_>, &mut Builder) -> io::Result<()> + Send + 'static,
 ) -> ByteStream {
+    rewrite_as(Form::Whole, archive, each)
+}
+
+/// What a rewritten archive is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    /// It is an archive of its own.
+    Whole,
+    /// It lacks the zeros that end an archive, so that more entries can follow.
+    Part,
+}
+
+/// [`rewrite`] with a choice of the result's form.
+pub fn rewrite_as(
+    form: Form,
+    archive: ByteStream,
+    each: impl FnMut(Entry<'_>, &mut Builder) -> io::Result<()> + Send + 'static,
+) -> ByteStream {
     let (reader, writer) = tokio::io::duplex(PIPE_BYTES);
     let source = SyncIoBridge::new(StreamReader::new(archive.map_err(io::Error::other)));
     let target = BufWriter::with_capacity(PIPE_BYTES, SyncIoBridge::new(writer));
-    let rewritten = tokio::task::spawn_blocking(move || rewrite_entries(source, target, each));
+    let rewritten = tokio::task::spawn_blocking(move || rewrite_entries(form, source, target, each));
     let end = async move {
         match rewritten.await {
             Ok(Ok(())) => None,
@@ -95,6 +113,7 @@ pub fn rewrite(
 }
 
 fn rewrite_entries(
+    form: Form,
     source: impl Read,
     target: impl Write + 'static,
     mut each: impl FnMut(Entry<'_>, &mut Builder) -> io::Result<()>,
@@ -103,7 +122,7 @@ fn rewrite_entries(
     let mut archive = tar::Archive::new(Budgeted { source, budget: &budget });
     let mut builder: Builder =
         tar::Builder::new(Box::new(Output { target, is_broken: Rc::clone(&is_broken) }));
-    let rewritten = archive.entries()?.try_for_each(|entry| {
+    let rewritten: io::Result<()> = archive.entries()?.try_for_each(|entry| {
         let mut entry = entry?;
         let (mut header, size) = (entry.header().clone(), entry.size());
         budget.set(size.saturating_add(MAX_HEADER_BYTES));
@@ -125,7 +144,15 @@ fn rewrite_entries(
     });
     // A builder ends its archive with zeros when it is dropped. They could complete a file that lacks its last bytes.
     is_broken.set(rewritten.is_err());
-    rewritten.and_then(|()| builder.into_inner()?.flush())
+    rewritten?;
+    if form == Form::Whole {
+        return builder.into_inner()?.flush();
+    }
+    let flushed = builder.get_mut().flush();
+    is_broken.set(true);
+    // A `tar` that could not read a file says so only after the end of its archive.
+    io::copy(&mut archive.into_inner(), &mut io::sink())?;
+    flushed
 }
 
 /// A path without a leading `/` or `./`; `.` if nothing else is left.

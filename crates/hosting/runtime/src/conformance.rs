@@ -43,7 +43,7 @@ pub use state::{
     adopts_containers_without_state, applies_twice_without_change, keeps_logs_of_replaced_containers,
     keeps_manifests, leaves_nothing_behind, restarts_and_reports_exits, streams_events,
 };
-pub use transfers::files_outlive_cuts_and_the_end;
+pub use transfers::{a_snapshot_is_restored_before_the_first_start, files_outlive_cuts_and_the_end};
 pub use update::{
     failed_update_keeps_old_replicas, scales_and_drops_services, updates_without_a_failed_request,
 };
@@ -104,7 +104,8 @@ macro_rules! conformance_tests {
             applies_twice_without_change, adopts_containers_without_state, keeps_manifests, leaves_nothing_behind,
             keeps_logs_of_replaced_containers, restarts_and_reports_exits, streams_events,
             follows_logs_over_restarts_and_updates, joins_parts_of_a_long_line,
-            a_hung_replica_is_restarted, readiness_waits_for_the_path, the_process_fits_its_lease, files_outlive_cuts_and_the_end
+            a_hung_replica_is_restarted, readiness_waits_for_the_path, the_process_fits_its_lease, files_outlive_cuts_and_the_end,
+            a_snapshot_is_restored_before_the_first_start
         );
     };
     (@each $harness:expr; $($test:ident),*) => {

@@ -29,6 +29,7 @@ pub mod unfinished;
 pub mod upload;
 pub mod usage;
 pub mod vault;
+pub mod volumes;
 pub mod workload;
 
 pub use api::{EndpointUpdater, Runtime};

@@ -108,7 +108,7 @@ pub enum EventKind {
     Replaced,
     /// An operation failed.
     Failed,
-    /// A service was asked to stop, since the lease ends.
+    /// A service was asked to stop, since the lease ends or for a snapshot.
     Stopping,
     /// A request exceeded a limit that the manifest sets.
     HttpLimit,

@@ -10,6 +10,7 @@ pub(crate) mod network;
 pub(crate) mod replicas;
 pub(crate) mod round;
 pub(crate) mod seat;
+pub(crate) mod volumes;
 
 use std::sync::Arc;
 

@@ -21,7 +21,9 @@ mod tests {
     use utoipa::OpenApi as _;
 
     use crate::ErrorBody;
-    use crate::handlers::{self, accesses, blobs, challenge, files, gpu_check, network, replicas, round};
+    use crate::handlers::{
+        self, accesses, blobs, challenge, files, gpu_check, network, replicas, round, volumes,
+    };
 
     /// The document as the handlers and types describe it.
     #[derive(utoipa::OpenApi)]
@@ -40,6 +42,7 @@ mod tests {
             files::copy_out, files::upload_state, files::upload_file, files::download, files::delete_volumes,
             replicas::forward, replicas::stats, replicas::unfinished_lines, accesses::accesses,
             blobs::blob_states, blobs::put_blob, blobs::copy_in_blob,
+            volumes::snapshot, volumes::restore_volume, volumes::finish_restore,
             network::join_network, network::network, network::leave_network,
             challenge::heartbeat, challenge::put_secret, challenge::challenge, challenge::answer,
             challenge::upload, challenge::download, round::join_round, round::ask_round, round::round_work,

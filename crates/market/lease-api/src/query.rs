@@ -9,7 +9,7 @@ use url::form_urlencoded;
 use crate::shell::MAX_WORDS;
 use crate::{
     ApiError, BlobDigest, BlobUpload, EventQuery, FilePath, FileUpload, LogQuery, MAX_TRANSFER, ReplicaPort,
-    ShellRequest, TransferQuery, TtySize,
+    ReplicaVolume, ShellRequest, TransferQuery, TtySize,
 };
 
 /// Maximum length of a query string, in bytes. Commands may be long.
@@ -204,6 +204,32 @@ pub(crate) fn blob_copy(query: Option<&str>) -> Result<BlobCopy, ApiError> {
     let mut query = Query::parse(query)?;
     let copy = BlobCopy { digest: query.digest()?, target: query.file()? };
     query.reject_unknown().map(|()| copy)
+}
+
+/// Parses `?stop`.
+pub(crate) fn stop(query: Option<&str>) -> Result<bool, ApiError> {
+    let mut query = Query::parse(query)?;
+    let stop = query.flag("stop")?;
+    query.reject_unknown().map(|()| stop)
+}
+
+/// Parses `?service&replica&volume`.
+pub(crate) fn volume(query: Option<&str>) -> Result<ReplicaVolume, ApiError> {
+    let mut query = Query::parse(query)?;
+    let volume = ReplicaVolume {
+        service: query.required_service()?,
+        replica: query.required("replica")?,
+        volume: query.required("volume")?,
+    };
+    query.reject_unknown().map(|()| volume)
+}
+
+/// The inverse of [`volume`].
+pub(crate) fn write_volume(volume: &ReplicaVolume) -> String {
+    let mut out = form_urlencoded::Serializer::new(String::new());
+    out.append_pair("service", &volume.service).append_pair("volume", &volume.volume);
+    out.append_pair("replica", &volume.replica.to_string());
+    out.finish()
 }
 
 /// Parses `?service&replica&port`.

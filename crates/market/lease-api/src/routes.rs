@@ -10,7 +10,9 @@ use axum::routing::{delete, get, post, put};
 use http::StatusCode;
 
 use crate::guard::Shared;
-use crate::handlers::{accesses, blobs, challenge, files, functions, gpu_check, network, replicas, round};
+use crate::handlers::{
+    accesses, blobs, challenge, files, functions, gpu_check, network, replicas, round, volumes,
+};
 use crate::peer::Peer;
 use crate::{ApiError, handlers, openapi};
 
@@ -56,6 +58,8 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/v1/leases/{lease}/uploads", put(files::upload_file).get(files::upload_state))
         .route("/v1/leases/{lease}/blobs", put(blobs::put_blob).get(blobs::blob_states))
         .route("/v1/leases/{lease}/blobs/unpack", post(blobs::copy_in_blob))
+        .route("/v1/leases/{lease}/snapshot", post(volumes::snapshot))
+        .route("/v1/leases/{lease}/restore", put(volumes::restore_volume).post(volumes::finish_restore))
         .route("/v1/leases/{lease}/downloads", post(files::download));
     with_timeout
         .merge(without_timeout)

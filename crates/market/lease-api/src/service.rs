@@ -8,8 +8,8 @@ use iono_primitives::{LeaseId, OrderId};
 use crate::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, DownloadRequest, EventQuery, FilePath,
     FileUpload, LeaseEvent, LeaseStats, LeaseStatus, LogLine, LogQuery, ManifestReceipt, NetworkRequest,
-    NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, RestartRequest, SaltedManifest, ShellRequest,
-    ShellSession, SignedQuote, UploadState,
+    NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, ReplicaVolume, RestartRequest, SaltedManifest,
+    ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 
 /// The data of a tar archive.
@@ -135,6 +135,38 @@ pub trait LeaseService: Send + Sync + 'static {
     /// # Errors
     /// `lease_open` before its end.
     async fn delete_kept(&self, _: LeaseId) -> Result<(), ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// All persistent volumes as one tar archive. With `stop`, the workload stands still until the archive is dropped.
+    ///
+    /// # Errors
+    /// `awaiting_restore`; `runs_once` for a stop that would end the workload.
+    async fn snapshot(&self, _: LeaseId, _stop: bool) -> Result<ByteStream, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// [`LeaseService::snapshot`] of the volumes of a lease that has ended.
+    ///
+    /// # Errors
+    /// `lease_closed` when none are kept.
+    async fn snapshot_kept(&self, _: LeaseId) -> Result<ByteStream, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Replaces a volume's content with its part of a snapshot.
+    ///
+    /// # Errors
+    /// `started` unless the lease waits for its restore.
+    async fn restore_volume(&self, _: LeaseId, _: ReplicaVolume, _: ByteStream) -> Result<(), ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Lets a lease start that waits for its restore.
+    ///
+    /// # Errors
+    /// As [`LeaseService::restore_volume`].
+    async fn finish_restore(&self, _: LeaseId) -> Result<(), ApiError> {
         Err(ApiError::unsupported())
     }
 

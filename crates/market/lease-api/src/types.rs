@@ -15,6 +15,7 @@ mod stats;
 mod status;
 mod stream;
 mod transfer;
+mod volumes;
 
 pub use accesses::{AccessEntry, LeaseAccesses};
 pub use blobs::{BlobState, BlobStates, BlobUpload};
@@ -39,3 +40,4 @@ pub use status::{
 };
 pub use stream::{EventQuery, FilePath, LeaseEvent, LogLine, LogQuery, OutputKind};
 pub use transfer::{DownloadRequest, FileUpload, ReplicaPort, UploadState};
+pub use volumes::{RESTORE_VARIABLE, ReplicaVolume, restore_source};

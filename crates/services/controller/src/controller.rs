@@ -3,6 +3,8 @@
 
 mod claim;
 mod connection;
+mod data;
+mod data_steps;
 mod jobs;
 mod link;
 mod order;
@@ -17,17 +19,20 @@ mod tidying;
 mod view;
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::{Gateway, Load};
 use iono_service_rules::{
-    self as rules, ChainView, Decision, Funds, LastOrder, Memory, Observation, Settings, Version, decide,
+    self as rules, ChainView, Decision, Funds, LastOrder, Memory, Observation, Settings, Times, Version,
+    decide,
 };
 use iono_time::unix_now;
 
 use self::claim::{Claim, Standing};
 use self::connection::Connection;
+use self::data::Data;
+use self::data_steps::DataOutcome;
 use self::jobs::Jobs;
 use self::order::{OrderCost, OrderFailure};
 use self::releases::Releases;
@@ -60,6 +65,7 @@ enum Outcome {
     /// `None` if the provider has not answered.
     Asked(u64, Option<ProviderReport>),
     MarketAsked(bool),
+    Data(Box<DataOutcome>),
     /// Files were written or deleted.
     Stored(Result<()>),
 }
@@ -103,6 +109,8 @@ struct Controller {
     changes_read: Option<u64>,
     replicas: Replicas,
     releases: Releases,
+    /// It stays empty unless the description has snapshots.
+    data: Data,
     memory: Memory,
     ordering: Ordering,
     order_cost: Option<OrderCost>,
@@ -139,6 +147,7 @@ impl Controller {
             view: None,
             changes: 0,
             changes_read: None,
+            data: Data::default(),
             releases,
             memory,
             ordering: Ordering::Told(LastOrder::Settled),
@@ -162,6 +171,7 @@ impl Controller {
         self.revision = None;
         self.order_cost = None;
         self.causes.workload = None;
+        self.data.retry_now();
         self.changes += 1;
     }
 
@@ -169,8 +179,16 @@ impl Controller {
     fn step(&mut self) {
         self.replicas.renew_links(&self.description, &self.secret);
         self.replicas.note_health(self.gateway.replicas());
+        let has_volumes = self.description.snapshots.is_some();
+        let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
+        self.data.observe(self.replicas.members(self.decision.as_ref()), start_timeout);
         if let Some(observation) = self.observe() {
-            let decision = decide(&self.settings(), &observation, &mut self.memory);
+            let mut decision = decide(&self.settings(), &observation, &mut self.memory);
+            if has_volumes {
+                // A replica that this decision closes must not become the primary.
+                self.data.observe(self.replicas.members(Some(&decision)), start_timeout);
+                self.data.correct_actions(&mut decision.actions, self.is_in_charge());
+            }
             self.releases.note_trial(decision.status.trial);
             if self.is_view_current() {
                 self.revision.get_or_insert_with(|| self.description.revision());
@@ -178,9 +196,24 @@ impl Controller {
             self.act(&decision.actions);
             self.decision = Some(decision);
         }
-        let draining = self.decision.as_ref().map_or(&[][..], |decision| &decision.draining);
-        self.gateway.set_replicas(self.replicas.for_gateway(draining));
         self.schedule();
+        self.gateway.set_replicas(self.replicas.for_gateway(&self.draining()));
+    }
+
+    /// The replicas that get no new requests.
+    fn draining(&self) -> Vec<u64> {
+        if self.description.snapshots.is_none() {
+            return self.decision.as_ref().map(|decision| decision.draining.clone()).unwrap_or_default();
+        }
+        // Only the controller that moves the data knows which replica has it.
+        let open = self.data.open_replica().filter(|_| self.claim.standing() != Standing::Other);
+        self.replicas.iter().map(|(id, _)| id).filter(|id| Some(*id) != open).collect()
+    }
+
+    /// Whether it holds the claim and the key, as of the latest read.
+    fn is_in_charge(&self) -> bool {
+        let key = self.view.as_ref().map(|view| view.key_state(self.secret.address()));
+        self.claim.standing() == Standing::Ours && matches!(key, Some(rules::KeyState::Valid { .. }))
     }
 
     fn is_view_current(&self) -> bool {
@@ -197,7 +230,10 @@ impl Controller {
             max_replicas: replicas.max.max(replicas.min).max(1),
             surge: SURGE,
             requests_per_replica: replicas.requests_per_replica.max(1),
-            times: replicas.times,
+            times: Times {
+                start_secs: replicas.times.start_secs + self.data.handover_time().as_secs(),
+                ..replicas.times
+            },
         }
     }
 
@@ -247,13 +283,9 @@ impl Controller {
             order_deposit: cost.deposit,
             transactions_left: view.transactions_left(),
         };
-        Some(ChainView {
-            claim,
-            key,
-            funds,
-            replicas: self.replicas.live(view, self.releases.to_order().workload.version),
-            ended: self.replicas.ended(),
-        })
+        let mut replicas = self.replicas.live(view, self.releases.to_order().workload.version);
+        replicas.iter_mut().for_each(|replica| self.data.correct_health(replica));
+        Some(ChainView { claim, key, funds, replicas, ended: self.replicas.ended() })
     }
 
     fn take_in(&mut self, outcome: Outcome) {
@@ -294,6 +326,7 @@ impl Controller {
             }
             Outcome::MarketAsked(true) => self.market_answered = Some(Instant::now()),
             Outcome::MarketAsked(false) => {}
+            Outcome::Data(outcome) => self.data.end_task(*outcome),
             Outcome::Stored(stored) => note(&mut self.causes.disk, stored),
         }
     }

@@ -1,16 +1,18 @@
 //! All that a controller needs to know of its service, apart from the signer's secret.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use alloy::primitives::{U256, keccak256};
 use iono_client::order::Price;
-use iono_client::{AddressBook, Result};
+use iono_client::{AddressBook, Error, ErrorKind, Result};
 use iono_gateway::{Access, AuthoritySettings, CertificateSource, GatewayConfig, Https, KeyHash};
 use iono_primitives::Rate;
 use iono_primitives::money::format_decimal;
 use iono_service_rules::Times;
+use iono_snapshots::Hook;
 use iono_time::HOUR;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -43,6 +45,22 @@ pub struct Description {
     pub replicas: Replicas,
     /// How visitors reach them.
     pub entrance: Entrance,
+    /// How its volumes are kept, if it has persistent ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshots: Option<Snapshots>,
+}
+
+/// The snapshots of a service with persistent volumes.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Snapshots {
+    /// The time from the end of one to the beginning of the next.
+    pub every_secs: u64,
+    /// The number that are kept.
+    pub keep: NonZeroU32,
+    /// What runs before each. Without a hook, the replica is stopped.
+    pub hook: Option<Hook>,
+    /// The secret that opens the service's vault. A draft has none before [`crate::vault::provide`].
+    pub credential: String,
 }
 
 /// How to reach a market.
@@ -156,6 +174,18 @@ impl Description {
     /// A hash of all of it, by which a controller tells which description it follows.
     pub fn revision(&self) -> String {
         hex::encode(&keccak256(self.to_json())[..8])
+    }
+
+    /// Fails if the service has volumes, and not exactly one replica.
+    pub fn check_replica_count(&self) -> Result<()> {
+        if self.snapshots.is_some() && (self.replicas.min != 1 || self.replicas.max != 1) {
+            let why =
+                "a service with persistent volumes has exactly one replica, since each would have other data";
+            return Err(
+                Error::new(ErrorKind::Usage, why).hint("run the part without data as a service of its own")
+            );
+        }
+        Ok(())
     }
 
     /// The images that no registry has, so that the controller uploads them.

@@ -34,7 +34,14 @@ pub struct Ended {
 impl ServiceKey {
     /// Closes all that the service has, and deletes its folder. If the account owns a key that was made for this service,
     /// that is revoked and emptied.
-    pub async fn end(&self, account: PrivateKeySigner, folder: &Folder) -> Result<Ended> {
+    ///
+    /// `save_data` runs when a revoked key's gateway has lost its way to the replicas. If it fails, no lease is closed.
+    pub async fn end(
+        &self,
+        account: PrivateKeySigner,
+        folder: &Folder,
+        save_data: impl Future<Output = Result<()>>,
+    ) -> Result<Ended> {
         if self.claim().await?.is_zero() {
             return Err(Error::new(
                 ErrorKind::NotFound,
@@ -47,6 +54,7 @@ impl ServiceKey {
         if signers.is_some() && self.key.info().await?.signer.is_some() {
             self.key.revoke().await?;
         }
+        save_data.await?;
         let mut closed = self.end_group(groups::replicas(&self.name)).await?;
         closed.extend(self.end_group(groups::host(&self.name)).await?);
         let mut tokens = U256::ZERO;

@@ -81,6 +81,11 @@ impl Folder {
         self.path.join("certificates")
     }
 
+    /// Where the controller caches the names in the service's vault.
+    pub(crate) fn vault_cache(&self) -> PathBuf {
+        self.path.join("vault")
+    }
+
     /// Where the controller's client keeps the manifests of its orders.
     pub(crate) fn client_folder(&self) -> PathBuf {
         self.path.join("client")

@@ -22,6 +22,7 @@ pub mod setup;
 mod signers;
 mod status;
 mod stored;
+pub mod vault;
 mod workload;
 
 pub use iono_service_rules::State as RuleState;
@@ -30,7 +31,8 @@ pub use self::changes::ReplicaRange;
 pub use self::control::{Control, until_followed, until_settled, usual_timeout};
 pub use self::controller::{RunOptions, run};
 pub use self::description::{
-    ApiKey, CertificateFiles, Description, Entrance, HttpsSettings, Network, RateOrigin, Replicas, Terms,
+    ApiKey, CertificateFiles, Description, Entrance, HttpsSettings, Network, RateOrigin, Replicas, Snapshots,
+    Terms,
 };
 pub use self::ending::Ended;
 pub use self::folder::Folder;
@@ -38,5 +40,5 @@ pub use self::listing::list;
 pub use self::logs::ReplicaLine;
 pub use self::service_key::ServiceKey;
 pub use self::signers::{SignerSecret, Signers};
-pub use self::status::{ControllerStatus, FundsStatus, ReplicaStatus, State, Status};
+pub use self::status::{ControllerStatus, FundsStatus, ReplicaStatus, SnapshotStatus, State, Status};
 pub use self::workload::{Target, Workload};

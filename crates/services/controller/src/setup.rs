@@ -10,6 +10,7 @@ mod funding;
 pub(crate) mod market;
 mod payer;
 mod request;
+mod snapshots;
 mod source;
 
 pub use self::background::{Start, hand_over, install};
@@ -17,7 +18,7 @@ pub use self::draft::Draft;
 pub use self::funding::{Funded, Funding};
 pub use self::payer::Payer;
 pub use self::request::{
-    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, Source, TemplateOptions,
-    WorkloadOptions,
+    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,
+    TemplateOptions, WorkloadOptions,
 };
 pub use crate::workload::TargetOptions;

@@ -62,6 +62,9 @@ pub struct Status {
     pub replicas: Vec<ReplicaStatus>,
     /// What the spending key can spend.
     pub funds: Option<FundsStatus>,
+    /// The snapshots of a service with persistent volumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshots: Option<SnapshotStatus>,
     /// What else needs the owner's attention.
     pub warnings: Vec<String>,
     /// When this was true, in unix seconds.
@@ -77,6 +80,25 @@ pub enum State {
     /// A controller reports this, or the chain shows it.
     #[serde(untagged)]
     Known(RuleState),
+}
+
+/// The snapshots of a service with persistent volumes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotStatus {
+    /// The name of their vault.
+    pub vault: String,
+    /// The time between two.
+    pub every_secs: u64,
+    /// The name of the latest.
+    pub latest: Option<String>,
+    /// When that was taken, in unix seconds.
+    pub taken_at: Option<u64>,
+    /// The lease that has the service's data.
+    pub primary: Option<u64>,
+    /// What the controller is doing with the data.
+    pub activity: Option<String>,
+    /// Why the last snapshot or restore has failed, or the vault cannot be used.
+    pub failure: Option<String>,
 }
 
 /// A running controller.
@@ -155,6 +177,7 @@ impl Status {
             host_lease: None,
             replicas: Vec::new(),
             funds: None,
+            snapshots: None,
             warnings: Vec::new(),
             written_at: unix_now(),
         }

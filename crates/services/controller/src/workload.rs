@@ -9,7 +9,8 @@ use iono_client::manifest::PreparedManifest;
 use iono_client::order::ProviderFilter;
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::ProbePath;
-use iono_manifest::{LeaseManifest, Protocol, Secret, Service, VolumeKind};
+use iono_lease_api::RESTORE_VARIABLE;
+use iono_manifest::{LeaseManifest, Protocol, Secret, Service, Volume, VolumeKind};
 use iono_service_rules::Version;
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +67,7 @@ impl Workload {
         denied: Vec<u32>,
     ) -> Self {
         make_private(&mut manifest.lease);
+        leave_start_to_controller(&mut manifest.lease);
         let mut workload = Self { version: Version(0), manifest, target, allowed, denied };
         let [a, b, c, d, ..] = keccak256(stored::encode(&workload)).0;
         workload.version = Version(u32::from_be_bytes([a, b, c, d]).into());
@@ -121,22 +123,36 @@ fn make_private(manifest: &mut LeaseManifest) {
     }
 }
 
+/// A replica with volumes waits until the controller has restored them, and no other one waits.
+fn leave_start_to_controller(manifest: &mut LeaseManifest) {
+    for service in &mut manifest.services {
+        service.env.remove(RESTORE_VARIABLE);
+        if persistent_volume(service).is_some() {
+            service.env.insert(RESTORE_VARIABLE.to_owned(), Secret::from("controller"));
+        }
+    }
+}
+
+fn persistent_volume(service: &Service) -> Option<&Volume> {
+    service.volumes.iter().find(|volume| volume.kind == VolumeKind::Persistent)
+}
+
 fn refusal(why: String, hint: &str) -> Error {
     Error::new(ErrorKind::Manifest, why).hint(hint)
 }
 
 /// Refuses what cannot be a replica, which is closed and ordered anew at any time.
-pub(crate) fn require_replaceable(services: &[Service]) -> Result<()> {
+pub(crate) fn require_replaceable(services: &[Service], has_snapshots: bool) -> Result<()> {
     for service in services {
         let name = &service.name;
-        if let Some(volume) = service.volumes.iter().find(|volume| volume.kind == VolumeKind::Persistent) {
+        if let Some(volume) = persistent_volume(service).filter(|_| !has_snapshots) {
             let why = format!(
                 "`{name}` keeps data in the persistent volume at {}, and replacing a replica would delete it",
                 volume.mount
             );
             return Err(refusal(
                 why,
-                "keep the data elsewhere, or run it as one lease: `iono deploy --renew`",
+                "add --snapshot-every, keep the data elsewhere, or run it as one lease: `iono deploy --renew`",
             ));
         }
         if service.run_once {

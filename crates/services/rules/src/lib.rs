@@ -25,6 +25,7 @@ mod report;
 mod retire;
 mod settings;
 mod state;
+pub mod succession;
 
 pub use self::decide::decide;
 pub use self::decision::{Action, CloseReason, Decision, ReplicaState, ReplicaStatus, Status, Trial};

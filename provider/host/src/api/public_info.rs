@@ -84,6 +84,7 @@ pub fn features(node: &HostNode) -> Vec<String> {
         Hosting::STATS,
         Hosting::UNFINISHED_LINES,
         Hosting::ACCESSES,
+        Hosting::SNAPSHOTS,
     ];
     let optional = [
         config.acme.as_ref().map(|_| Hosting::CERTIFICATES),

@@ -4,6 +4,7 @@ mod blobs;
 mod files;
 mod network;
 mod quotes;
+mod volumes;
 
 use std::sync::Arc;
 
@@ -11,8 +12,8 @@ use async_trait::async_trait;
 use iono_lease_api::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, ByteStream, DownloadRequest, EventQuery,
     EventStream, FilePath, FileUpload, LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream,
-    ManifestReceipt, NetworkRequest, NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, RestartRequest,
-    SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
+    ManifestReceipt, NetworkRequest, NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, ReplicaVolume,
+    RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_runtime::archive;
@@ -24,6 +25,7 @@ use super::stream::{self, api_error};
 use super::{forward, public_info, stats, status};
 use crate::faults::Subject;
 use crate::lease::actions::RouterUpdater;
+use crate::lease::holds::Turn;
 use crate::lease::reconcile::Reconciler;
 use crate::lease::routes;
 use crate::market::lease::LeaseFacts;
@@ -183,6 +185,9 @@ impl LeaseService for LeaseApiService {
             let why = "a lease is sealed from its start, and its manifest then never changes";
             return Err(ApiError::conflict("sealed", why, "close the lease, and deploy again"));
         }
+        if stored.is_none() {
+            self.await_restore_if_asked(lease, manifest.manifest()).await?;
+        }
         let changed = stored.is_none_or(|stored| stored.hash() != hash);
         if changed {
             self.node.manifests.put(lease, manifest).await.map_err(|error| api_error(&error))?;
@@ -288,6 +293,7 @@ impl LeaseService for LeaseApiService {
             return Err(ApiError::conflict("runs_once", why, "close the lease, and deploy again"));
         }
         let updater = RouterUpdater(Arc::clone(&self.node));
+        let _turn = Turn::wait(&self.node, lease).await;
         let restarted = self.node.runtime.restart(lease, request.service.as_deref(), &updater).await;
         self.node.leases_changed.notify_one();
         restarted.map_err(|error| api_error(&error))
@@ -355,6 +361,27 @@ impl LeaseService for LeaseApiService {
 
     async fn delete_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
         self.discard_kept(lease).await
+    }
+
+    async fn snapshot(&self, lease: LeaseId, stop: bool) -> Result<ByteStream, ApiError> {
+        self.read_volumes(lease, stop).await
+    }
+
+    async fn snapshot_kept(&self, lease: LeaseId) -> Result<ByteStream, ApiError> {
+        self.read_kept_volumes(lease).await
+    }
+
+    async fn restore_volume(
+        &self,
+        lease: LeaseId,
+        volume: ReplicaVolume,
+        part: ByteStream,
+    ) -> Result<(), ApiError> {
+        self.write_volume(lease, &volume, part).await
+    }
+
+    async fn finish_restore(&self, lease: LeaseId) -> Result<(), ApiError> {
+        self.start_restored(lease).await
     }
 
     async fn join_network(&self, lease: LeaseId, request: NetworkRequest) -> Result<NetworkStatus, ApiError> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use iono_lease_api::{
-    LastExit, LeaseStatus, MoneyWarning, PausedReason, PortStatus, ReplicaState, ReplicaStatus,
+    LastExit, LeaseStatus, MoneyWarning, PausedReason, PortStatus, Problem, ReplicaState, ReplicaStatus,
     SaltedManifest, ServiceStatus,
 };
 use iono_manifest::LeaseManifest;
@@ -13,9 +13,9 @@ use iono_runtime::{self as runtime, ObservedLease, ObservedService};
 
 use super::problems;
 use crate::config::Leases;
-use crate::lease::ending;
 use crate::lease::snapshot::ARBITER;
 use crate::lease::workload::{WorkloadState, workload_state};
+use crate::lease::{ending, holds};
 use crate::market::lease::{Lease, LeaseFacts};
 use crate::node::HostNode;
 use crate::public_addresses::{self, IngressName, PublicAddress};
@@ -50,6 +50,7 @@ pub fn status(
                 let mut services = services(node, lease, sent.manifest(), observed);
                 if runs {
                     add_problems(&mut services, sent, observed, known.as_ref(), &node.config().leases);
+                    name_hold(node, lease, &mut services);
                     name_outage(node, lease, &mut services);
                 } else {
                     // The containers of a closed lease run for a moment longer, and serve nobody.
@@ -68,6 +69,21 @@ pub fn status(
             .into_iter()
             .collect(),
         volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until),
+    }
+}
+
+/// Says why services do not run that the tenant itself keeps from it.
+fn name_hold(node: &HostNode, lease: LeaseId, services: &mut [ServiceStatus]) {
+    let awaits_restore = holds::awaits_restore(node, lease);
+    for service in services {
+        if awaits_restore {
+            let message =
+                format!("it waits for its volumes, which `iono snapshot restore {lease} SNAPSHOT` sends");
+            service.problem = Some(Problem { code: Problem::AWAITING_RESTORE.to_owned(), message });
+        } else if node.holds.is_held(lease) && service.problem.is_some() {
+            let message = "it starts again after the snapshot of its volumes".to_owned();
+            service.problem = Some(Problem { code: Problem::STARTING.to_owned(), message });
+        }
     }
 }
 
@@ -146,7 +162,7 @@ fn services(
         .unwrap_or_default();
     let routes = node.router.routes(lease);
     let of = |service: &iono_manifest::Service| {
-        let seen = seen.get(service.name.as_str()).copied();
+        let seen = seen.get(service.name.as_str()).copied().filter(|seen| !has_stand_in(seen));
         let replicas: Vec<ReplicaStatus> =
             seen.map(|seen| seen.replicas.iter().map(replica).collect()).unwrap_or_default();
         ServiceStatus {
@@ -164,6 +180,10 @@ fn services(
         }
     };
     manifest.services.iter().map(of).collect()
+}
+
+fn has_stand_in(service: &ObservedService) -> bool {
+    service.replicas.iter().any(|replica| replica.manifest_hash == runtime::volumes::STAND_IN_HASH)
 }
 
 /// URLs of a service.

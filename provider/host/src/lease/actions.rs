@@ -12,6 +12,7 @@ use iono_router::{PortLease, RouterError};
 use iono_runtime::{EndpointUpdater, RuntimeError, Workload};
 use iono_telemetry::fail_point;
 
+use super::holds::Turn;
 use super::used_ports::UsedPorts;
 use super::{ending, routes};
 use crate::market::lease::LeaseFacts;
@@ -149,9 +150,13 @@ pub async fn apply(
     node.challenge_room.give_way(|| node.free_beside_leases()).await;
     node.gpu_room.give_way(|| node.free_beside_leases()).await;
     let updater = RouterUpdater(Arc::clone(node));
+    let start = async {
+        let _turn = Turn::wait(node, lease).await;
+        node.runtime.apply(&workload, &updater).await
+    };
     tokio::select! {
         biased;
-        done = node.runtime.apply(&workload, &updater) => done?,
+        done = start => done?,
         () = node.manifests.wait_until_replaced(lease, sent.hash()) => return Err(StepError::Replaced),
         () = ending::wait_for_end(node, lease, manifest) => return Err(StepError::Ending),
     }

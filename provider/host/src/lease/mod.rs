@@ -9,6 +9,7 @@ pub mod downtime;
 pub mod ending;
 pub mod expiry_metrics;
 mod failures;
+pub(crate) mod holds;
 pub mod network;
 pub mod next;
 pub mod reconcile;

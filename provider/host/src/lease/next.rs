@@ -55,6 +55,8 @@ pub struct LeaseSnapshot {
     pub failing: Option<Failing>,
     /// Whether a fault of the host keeps it from serving this lease, whatever the containers do.
     pub host_is_down: bool,
+    /// Whether its tenant keeps it from starting, for a snapshot or a restore of its volumes.
+    pub is_held: bool,
     /// The count of its downtime.
     pub downtime: Downtime,
 }
@@ -180,6 +182,7 @@ pub fn next(now: &LeaseSnapshot) -> Step {
         // The time to fetch the results must not run out while the tenant cannot reach them.
         _ if now.has_completed && (now.paused_by_arbiter || now.host_is_down) => Step::Idle,
         LeaseState::Active | LeaseState::Paused if now.has_completed => Step::Complete,
+        _ if now.is_held => Step::Idle,
         LeaseState::Active | LeaseState::Paused => restore_workload(now),
     }
 }

@@ -14,6 +14,7 @@ use super::completion::{self, Progress};
 use super::crashes;
 use super::ending;
 use super::failures::{self, Evidence};
+use super::holds;
 use super::next::{Failing, FailureCause, LeaseSnapshot, ManifestState};
 use super::workload::{WorkloadState, has_processes, workload_state};
 use crate::faults::Subject;
@@ -84,6 +85,8 @@ pub fn snapshot(
         failing: failing(node, lease, facts, seen)
             .filter(|failing| workload != WorkloadState::Ready || failing.cause == FailureCause::Crashing),
         host_is_down: has_lost_gateway || node.faults.outage(lease.id).is_some(),
+        // The record in `lease` may be older than the manifest that has asked for the restore.
+        is_held: holds::awaits_restore(node, lease.id) || node.holds.is_held(lease.id),
         downtime: lease.downtime,
     }
 }

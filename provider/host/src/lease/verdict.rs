@@ -23,6 +23,10 @@ pub fn verdict(now: &LeaseSnapshot) -> Verdict {
     if now.host_is_down || now.workload.is_none() || has_lost_manifest(now) {
         return Verdict::ProviderFault;
     }
+    // No start is tried meanwhile, so a tenant could otherwise make a fault last.
+    if now.is_held {
+        return Verdict::Billed;
+    }
     if now.was_killed {
         // The contract takes stake for closing a lease that has earned nothing.
         return if now.closes_without_penalty && !now.has_processes {

@@ -51,6 +51,9 @@ pub struct Lease {
     /// Whether its tenant has asked for them to be deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discards_volumes: bool,
+    /// Whether it must not start before its tenant has restored its volumes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_restore: bool,
     /// Its place in a private network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<Membership>,
@@ -268,6 +271,7 @@ impl Lease {
             crash_notice_at: 0,
             kept: None,
             discards_volumes: false,
+            awaits_restore: false,
             network: None,
             working_manifest: None,
             last_upload_at: 0,

@@ -3,6 +3,7 @@
 mod bids;
 mod capacity;
 mod gas;
+mod holds;
 mod view;
 
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use iono_runtime::{EventKind, Runtime};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
 
+use self::holds::Holds;
 use crate::capacity::MachineOffer;
 use crate::challenge_room::ChallengeRoom;
 use crate::config::Config;
@@ -70,6 +72,8 @@ pub struct HostNode {
     pub challenge_room: Arc<ChallengeRoom>,
     /// The cards that a check of GPUs holds.
     pub gpu_room: GpuRoom,
+    /// The leases whose volumes are being copied.
+    pub(crate) holds: Holds,
     /// Incremented when owners, delegates or leases change.
     pub access_changed: watch::Sender<u64>,
     /// When this host's records begin, unix seconds.
@@ -139,6 +143,7 @@ impl HostNode {
             public_addresses: PublicAddresses::default(),
             orders_changed: Notify::new(),
             leases_changed: Notify::new(),
+            holds: Holds::default(),
             gpu_room: GpuRoom::beside(Arc::clone(&challenge_room)),
             challenge_room,
             access_changed: watch::Sender::new(0),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
-use iono_lease_api::{Hosting, SaltedManifest};
+use iono_lease_api::{Hosting, SaltedManifest, restore_source};
 use iono_manifest::{Deployment, Mode};
 use iono_primitives::Resources;
 use rand::seq::SliceRandom as _;
@@ -45,9 +45,11 @@ impl Needs {
             && hosting.keeps_volumes_seconds >= self.kept_volumes_seconds
     }
 
-    fn describe(&self, version: u16, images: &ImageNeeds, must_renew: bool) -> String {
+    fn describe(&self, deployment: &Deployment, images: &ImageNeeds, must_renew: bool) -> String {
+        let version = deployment.manifest_version();
         let all = [
             must_renew.then(|| "renews leases".to_owned()),
+            is_restored(deployment).then(|| "restores snapshots".to_owned()),
             Hosting::manifest_feature(version).map(|_| format!("serves {}", new_keys(version))),
             images.has_uploads().then(|| "takes uploaded images".to_owned()),
             self.private_network.then(|| "has private networks".to_owned()),
@@ -56,6 +58,11 @@ impl Needs {
         ];
         all.into_iter().flatten().collect::<Vec<_>>().join(" and ")
     }
+}
+
+/// Whether it has to wait for its volumes. A provider without snapshots would start it on empty ones.
+pub(super) fn is_restored(deployment: &Deployment) -> bool {
+    restore_source(deployment.services.iter().map(|entry| &entry.service)).is_some()
 }
 
 /// How likely a provider that may bid is to do so; the best is first.
@@ -186,6 +193,9 @@ pub(super) async fn serving_providers(
     if client.renewable_only {
         features.push(Hosting::RENEWAL.to_owned());
     }
+    if is_restored(deployment) {
+        features.push(Hosting::SNAPSHOTS.to_owned());
+    }
     let wanted = Wanted {
         mode: deployment.mode,
         features,
@@ -232,7 +242,7 @@ pub(super) async fn serving_providers(
     }
     left_out.report(client);
     if serving.is_empty() {
-        let lacking = needs.describe(deployment.manifest_version(), images, client.renewable_only);
+        let lacking = needs.describe(deployment, images, client.renewable_only);
         return Err(Error::new(ErrorKind::NoMatch, format!("no provider that may bid {lacking}"))
             .hint("nothing was sent; `iono market --json` shows each provider's features"));
     }
@@ -300,6 +310,11 @@ pub(super) async fn close_if_unserved(
     manifest: &SaltedManifest,
     images: &ImageNeeds,
 ) -> Result<()> {
+    if restore_source(&manifest.manifest().services).is_some()
+        && !remote.hosting().await?.has(Hosting::SNAPSHOTS)
+    {
+        return Err(close_for_misfit(&client.lease(remote.lease.0), "cannot restore snapshots").await);
+    }
     let version = manifest.manifest().version;
     let feature = Hosting::manifest_feature(version);
     if feature.is_none() && images.fit_everywhere() {

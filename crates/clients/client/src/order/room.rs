@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use iono_lease_api::Hosting;
 use iono_manifest::Mode;
 use rand::seq::SliceRandom as _;
 
+use super::features::is_restored;
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::OrderDraft;
@@ -74,7 +76,8 @@ impl Client {
         for (id, answer) in offers::fetch(asked, offers::ANSWER_TIMEOUT).await {
             let Ok(offer) = answer else { continue };
             let is_large_enough = offer.without_leases().missing_capacity(resources).is_none();
-            if is_large_enough && options.needs.are_met_by(&offer.hosting) {
+            let can_start = !is_restored(&deployment) || offer.hosting.has(Hosting::SNAPSHOTS);
+            if is_large_enough && can_start && options.needs.are_met_by(&offer.hosting) {
                 let has_room = free_on_chain.contains(&id) && offer.missing_capacity(resources).is_none();
                 let rent = offer.without_leases().estimate(resources);
                 let gas = per_hour(offer.gas_dollars(), draft.duration);

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest};
+use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest, restore_source};
 use iono_primitives::{CloseReason, LeaseState};
 use url::Url;
 
@@ -12,10 +12,10 @@ use super::pending::PendingOrder;
 use crate::error::Result;
 use crate::event::Event;
 use crate::images::upload::send_images;
-use crate::lease::completion;
 use crate::lease::endpoints::WorkloadEndpoints;
 use crate::lease::manifest::put_manifest;
 use crate::lease::problems::ProblemTracker;
+use crate::lease::{awaits_restore, completion};
 use crate::leases::lease_words;
 use crate::probe::Probe;
 use crate::remote::{self, RemoteLease, is_behind};
@@ -47,6 +47,7 @@ impl PendingOrder {
         self.seconds.manifest = self.elapsed_seconds();
         self.client.emit(Event::ManifestSent);
         let mut answered = false;
+        let mut restorer = self.client.restorer.clone();
         let mut problems = ProblemTracker::default();
         loop {
             let status = self.poll_status(remote, manifest).await?;
@@ -57,6 +58,15 @@ impl PendingOrder {
                 return Ok(WorkloadEndpoints::from_services(&[]));
             }
             if let Some(status) = status {
+                if awaits_restore(&status.services)
+                    && let Some(source) = restore_source(&manifest.manifest().services)
+                    && let Some(restorer) = restorer.take()
+                {
+                    let restore_started = Instant::now();
+                    restorer.restore(self.id, source).await?;
+                    self.timeout = self.timeout.saturating_add(restore_started.elapsed());
+                    continue;
+                }
                 if let Some(failure) =
                     problems.update(&status, Instant::now(), |event| self.client.emit(event))
                 {

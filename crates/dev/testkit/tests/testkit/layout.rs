@@ -18,7 +18,7 @@ const GROUPS: [(&str, &[&str]); 15] = [
     ("clients", &["base", "chain", "puzzles", "market", "slark", "hosting"]),
     ("daemon", &["base", "chain", "slark", "clients"]),
     ("usage", &["base", "chain", "clients"]),
-    ("storage", &["base", "hosting", "clients", "usage"]),
+    ("storage", &["base", "market", "hosting", "clients", "usage"]),
     ("functions", &["base", "chain", "market", "hosting", "clients"]),
     ("services", &["base", "chain", "market", "hosting", "clients", "usage", "storage"]),
     ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions"]),

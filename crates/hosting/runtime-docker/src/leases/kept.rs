@@ -1,8 +1,9 @@
-//! Reads the volumes of a lease that has ended. The engine gives files only of containers, so each replica gets one of
-//! an empty image, which is never started.
+//! Reads and writes volumes without their replicas. The engine copies files only of containers, so each replica gets
+//! one of an empty image, which is never started.
 
 use bollard::models::{ContainerCreateBody, HostConfig, Mount};
 use iono_primitives::LeaseId;
+use iono_runtime::volumes::PersistentVolume;
 use iono_runtime::{ByteStream, RuntimeError, Service};
 
 use super::Leases;
@@ -10,6 +11,8 @@ use crate::{copy, program_images};
 
 /// The kind of these containers in their labels.
 const KIND: &str = "kept-volumes";
+/// The folder at which a volume is mounted while it is restored.
+const RESTORED_FOLDER: &str = "volume";
 
 impl Leases {
     /// See [`iono_runtime::Runtime::copy_out_kept`].
@@ -25,19 +28,7 @@ impl Leases {
         // Each time: after a reboot they are not mounted.
         let mounts = self.volumes.mount_kept(lease, service, replica).await?;
         if !self.has_reader(&name, &mounts).await? {
-            let host = HostConfig {
-                mounts: Some(mounts),
-                network_mode: Some("none".to_owned()),
-                ..Default::default()
-            };
-            let body = ContainerCreateBody {
-                image: Some(program_images::import_empty(&self.engine).await?),
-                cmd: Some(vec!["none".to_owned()]),
-                labels: Some(self.engine.names.labels(lease, KIND)),
-                host_config: Some(host),
-                ..Default::default()
-            };
-            self.engine.create_container(&name, body).await?;
+            self.create_idle_container(lease, &name, mounts).await?;
         }
         drop(lock);
         copy::copy_out(&self.engine, &name, path).await.map_err(|error| match error {
@@ -46,6 +37,48 @@ impl Leases {
             }
             other => other,
         })
+    }
+
+    /// See [`iono_runtime::Runtime::write_volume`].
+    pub(crate) async fn write_volume(
+        &self,
+        volume: &PersistentVolume,
+        part: ByteStream,
+    ) -> Result<(), RuntimeError> {
+        let lease = volume.lease;
+        let name = self.engine.names.kept_volumes_container(lease, &volume.service.name, volume.replica);
+        let lock = self.lease_locks.lock(lease).await;
+        self.remove_readers(lease).await?;
+        let empty = self.volumes.make_anew(volume).await?;
+        let mount = Mount { target: Some(format!("/{RESTORED_FOLDER}")), ..empty };
+        self.create_idle_container(lease, &name, vec![mount]).await?;
+        drop(lock);
+
+        // The engine sets owner and mode of a folder only if it unpacks into the one above.
+        let unpacked =
+            copy::unpack(&self.engine, &name, "/", volume.archive_below(RESTORED_FOLDER, part)).await;
+        self.remove_readers(lease).await?;
+        unpacked?;
+        // This writes the files to the disk, before a database relies on them.
+        self.volumes.unmount_lease(lease).await
+    }
+
+    async fn create_idle_container(
+        &self,
+        lease: LeaseId,
+        name: &str,
+        mounts: Vec<Mount>,
+    ) -> Result<(), RuntimeError> {
+        let host =
+            HostConfig { mounts: Some(mounts), network_mode: Some("none".to_owned()), ..Default::default() };
+        let body = ContainerCreateBody {
+            image: Some(program_images::import_empty(&self.engine).await?),
+            cmd: Some(vec!["none".to_owned()]),
+            labels: Some(self.engine.names.labels(lease, KIND)),
+            host_config: Some(host),
+            ..Default::default()
+        };
+        self.engine.create_container(name, body).await.map(drop)
     }
 
     /// Whether the container exists with these mounts. It has others after the data folder was moved.

@@ -16,6 +16,7 @@ mod file_system;
 mod image_volumes;
 mod missing;
 mod moved;
+mod restore;
 mod trial;
 
 use std::os::unix::fs::MetadataExt;

@@ -31,7 +31,7 @@ const SHARED_MEMORY_PATH: &str = "/dev/shm";
 /// The folder of a persistent volume that is mounted into the container.
 const VOLUME_FOLDER: &str = "data";
 /// The group that owns persistent volumes; a number that images do not use.
-const VOLUME_GROUP: i64 = 1_013_000;
+pub(crate) const VOLUME_GROUP: i64 = 1_013_000;
 
 /// Secrets for environment variables, secret files and the registry login. Pod specs, which more accounts can
 /// read, only refer to them.

@@ -38,7 +38,7 @@ impl Rollouts {
     }
 
     /// Fails if the lease has lost a volume.
-    pub(super) async fn require_data(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+    pub(crate) async fn require_data(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         let lost = self.claims.lost(lease).await?;
         let Some(message) = self.claims.explain(&lost) else { return Ok(()) };
         self.stop_users_of(&lost).await?;

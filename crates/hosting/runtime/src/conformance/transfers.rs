@@ -10,6 +10,7 @@ use super::support::{eventually, log_text, run, shell, workload};
 use super::{Harness, with_lease};
 use crate::api::NoEndpointUpdater;
 use crate::upload::{BLOCK_BYTES, Upload};
+use crate::volumes::{self, PersistentVolume};
 use crate::{ByteStream, RuntimeError, VolumeKind};
 
 /// These bytes, and then an error unless they are all.
@@ -82,6 +83,56 @@ pub async fn files_outlive_cuts_and_the_end(harness: &dyn Harness) {
             .read_to_string(&mut text)
             .expect("text");
         assert_eq!(text, "last\n");
+        runtime.remove(lease).await.expect("removed");
+        assert_eq!(harness.leftovers(lease).await, Vec::<String>::new());
+    })
+    .await;
+}
+
+/// Owners, modes, times and links arrive in another lease and at another path, and nothing of an earlier attempt stays.
+pub async fn a_snapshot_is_restored_before_the_first_start(harness: &dyn Harness) {
+    const FILL: &str = "cd /data && mkdir empty && seq 100000 > file && ln file hard && ln -s /nowhere soft && \
+        echo long > $(seq -s _ 60) && touch -t 202001020304 file && chmod 640 file && chmod 750 . && chown 999:998 . file";
+    const DESCRIBE: &str =
+        "ls; stat -c '%n %F %u %g %a' . 1* empty file; readlink soft; stat -c '%h %Y' hard; md5sum file";
+    let runtime = harness.runtime();
+    let workload_at = |lease, path: &str| {
+        let line =
+            format!("(cd {path}; {DESCRIBE}) > /seen; mv /seen /at-start; trap exit TERM; sleep 1000 & wait");
+        let mut service = shell(harness, "app", &line);
+        service.volumes = vec![volume("data", path, 32, VolumeKind::Persistent)];
+        workload(lease, vec![service])
+    };
+
+    let (expected, earlier, last) = with_lease(harness, async |lease| {
+        let source = workload_at(lease, "/data");
+        let inside = async |line: &str| run(&*runtime, lease, "app", line, "").await;
+        let take = async || {
+            let archive = volumes::snapshot(harness.runtime(), &source).await.expect("a snapshot");
+            archive.try_collect::<Vec<Bytes>>().await.expect("whole").concat()
+        };
+        runtime.apply(&source, &NoEndpointUpdater).await.expect("applied");
+        assert_eq!(inside(&format!("{FILL} && touch stale")).await.err, "");
+        let while_running = take().await;
+        let expected = inside(&format!("cd /data; rm stale; {DESCRIBE}")).await.out;
+        runtime.stop(lease, "app").await.expect("stopped");
+        let while_stopped = take().await;
+        runtime.apply(&source, &NoEndpointUpdater).await.expect("started again");
+        (expected, while_running, while_stopped)
+    })
+    .await;
+    assert!(expected.contains(". directory 999 998"), "{expected}");
+
+    with_lease(harness, async |lease| {
+        let target = workload_at(lease, "/var/other");
+        let volume = &PersistentVolume::all(&target)[0];
+        runtime.write_volume(&target, volume, pieces(&last[..300_000], true)).await.expect_err("cut");
+        for archive in [&earlier, &last] {
+            runtime.write_volume(&target, volume, pieces(archive, false)).await.expect("restored");
+        }
+        runtime.apply(&target, &NoEndpointUpdater).await.expect("applied");
+        let read = "until cat /at-start; do sleep 1; done";
+        assert_eq!(run(&*runtime, lease, "app", read, "").await.out, expected);
         runtime.remove(lease).await.expect("removed");
         assert_eq!(harness.leftovers(lease).await, Vec::<String>::new());
     })

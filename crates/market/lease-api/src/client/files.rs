@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::{Client, ClientError, RequestResult};
 use crate::batches::batches;
-use crate::{DownloadRequest, FilePath, FileUpload, UploadState, query};
+use crate::{DownloadRequest, FilePath, FileUpload, ReplicaVolume, UploadState, query};
 
 type Archive = BoxStream<'static, Result<Bytes, ClientError>>;
 
@@ -87,6 +87,39 @@ impl Client {
     /// [`ClientError`].
     pub async fn delete_kept_volumes(&self, lease: LeaseId) -> Result<(), ClientError> {
         let request = self.request(Method::DELETE, &format!("leases/{lease}/volumes")).body(Body::empty());
+        self.send_and_read(request).await.map(drop)
+    }
+
+    /// Gets all persistent volumes as one tar archive. With `stop`, the workload stands still until that has ended or
+    /// is dropped.
+    ///
+    /// # Errors
+    /// As [`Client::copy_out`].
+    pub async fn snapshot(&self, lease: LeaseId, stop: bool) -> Result<Archive, ClientError> {
+        let path = format!("leases/{lease}/snapshot?stop={stop}");
+        self.archive(self.request(Method::POST, &path).body(Body::empty())).await
+    }
+
+    /// Replaces a volume's content with its part of a snapshot.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn restore_volume(
+        &self,
+        lease: LeaseId,
+        volume: &ReplicaVolume,
+        archive: impl Stream<Item = std::io::Result<Bytes>> + Send + 'static,
+    ) -> Result<(), ClientError> {
+        let path = format!("leases/{lease}/restore?{}", query::write_volume(volume));
+        self.put(&path, "application/x-tar", Body::from_stream(archive)).await
+    }
+
+    /// Lets a lease start that waits for its volumes.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn finish_restore(&self, lease: LeaseId) -> Result<(), ClientError> {
+        let request = self.request(Method::POST, &format!("leases/{lease}/restore")).body(Body::empty());
         self.send_and_read(request).await.map(drop)
     }
 

@@ -22,7 +22,7 @@ use crate::types::*;
 use crate::{Action, ApiError, ByteStream, query};
 
 /// Media type of archives.
-const TAR_MEDIA_TYPE: &str = "application/x-tar";
+pub(super) const TAR_MEDIA_TYPE: &str = "application/x-tar";
 /// A copy ends when its client sends or takes nothing for this long. An engine may do nothing else with the container
 /// meanwhile.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
@@ -151,7 +151,7 @@ pub(crate) async fn delete_volumes(
 
 /// Aborts the download when the caller loses access or stalls; it notices the missing end of the body. A task of its own
 /// does that, since a body is not polled while its client does not read.
-fn while_allowed(archive: ByteStream, mut open: OpenStream) -> ByteStream {
+pub(super) fn while_allowed(archive: ByteStream, mut open: OpenStream) -> ByteStream {
     let ((sender, mut pieces), (finished, end)) = (mpsc::channel(MAX_QUEUED_PIECES), oneshot::channel());
     tokio::spawn(async move {
         let forward = async {

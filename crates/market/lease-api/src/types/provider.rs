@@ -61,6 +61,8 @@ impl Hosting {
     pub const RESUMABLE_COPIES: &str = "resumable-copies";
     /// `/blobs`, and images that are made of them.
     pub const BLOBS: &str = "blobs";
+    /// `/snapshot` and `/restore`.
+    pub const SNAPSHOTS: &str = "snapshots";
     /// `/forward`.
     pub const FORWARD: &str = "forward";
     /// `user` of `/shell`.

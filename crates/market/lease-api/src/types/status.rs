@@ -105,6 +105,8 @@ impl Problem {
     pub const PROVIDER_FAULT: &str = "provider_fault";
     /// The image's registry is busy or down.
     pub const REGISTRY_UNAVAILABLE: &str = "registry_unavailable";
+    /// It starts when the tenant has restored the lease's volumes.
+    pub const AWAITING_RESTORE: &str = "awaiting_restore";
     /// Anything else that keeps it from running.
     pub const NOT_READY: &str = "not_ready";
 }

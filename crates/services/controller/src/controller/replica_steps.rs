@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use iono_client::lease::awaits_restore;
 use iono_client::{Client, ErrorKind, Result};
 use iono_lease_api::{self as api, Client as ApiClient, ClientError, LeaseStatus, PausedReason};
 use iono_manifest::LeaseManifest;
@@ -21,6 +22,7 @@ pub(super) struct ProviderReport {
     pub(super) problem: Problem,
     pub(super) message: Option<String>,
     pub(super) has_lost_manifest: bool,
+    pub(super) awaits_restore: bool,
 }
 
 /// What the search for a replica's manifest has found.
@@ -89,9 +91,12 @@ pub(super) async fn ask_provider(api: ApiClient, id: u64) -> Option<ProviderRepo
     match tokio::time::timeout(ANSWER_TIMEOUT, api.status(LeaseId(id))).await.ok()? {
         Ok(status) => Some(report_of(&status)),
         // A provider that is behind the chain refuses the lease, but it can be reached.
-        Err(ClientError::Refused { .. }) => {
-            Some(ProviderReport { problem: Problem::NoAnswer, message: None, has_lost_manifest: false })
-        }
+        Err(ClientError::Refused { .. }) => Some(ProviderReport {
+            problem: Problem::NoAnswer,
+            message: None,
+            has_lost_manifest: false,
+            awaits_restore: false,
+        }),
         Err(_) => None,
     }
 }
@@ -105,11 +110,12 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
         problem: lasting_problem(&codes),
         message: telling.map(|problem| problem.message.chars().take(MAX_MESSAGE_CHARS).collect()),
         has_lost_manifest: status.paused_reason == Some(PausedReason::AwaitingManifest),
+        awaits_restore: awaits_restore(&status.services),
     }
 }
 
 fn is_starting(code: &str) -> bool {
-    matches!(code, api::Problem::STARTING | api::Problem::NO_ANSWER)
+    matches!(code, api::Problem::STARTING | api::Problem::NO_ANSWER | api::Problem::AWAITING_RESTORE)
 }
 
 /// What the codes of all services' problems mean together.

@@ -7,7 +7,8 @@ use iono_bindings::LeaseWords;
 use iono_gateway::{self as gateway, Health as ProbedHealth, ReplicaId};
 use iono_lease_api::Client as ApiClient;
 use iono_primitives::CloseReason;
-use iono_service_rules::{self as rules, EndCause, Health, Phase, Problem, Version};
+use iono_service_rules::succession::{Activity, Member};
+use iono_service_rules::{self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Version};
 use iono_time::{HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 
@@ -109,6 +110,15 @@ impl Replica {
 
     pub(super) fn has_lasting_problem(&self) -> bool {
         self.report.as_ref().is_some_and(|report| report.problem != Problem::NoAnswer)
+    }
+
+    fn activity(&self) -> Activity {
+        match &self.report {
+            _ if self.is_serving() => Activity::Serving,
+            _ if self.is_provider_silent => Activity::Unreachable,
+            Some(report) if report.awaits_restore => Activity::AwaitingRestore,
+            _ => Activity::NotServing,
+        }
     }
 
     fn health(&self) -> Health {
@@ -287,6 +297,18 @@ impl Replicas {
             Some(rules::Replica { id, version: replica.version().unwrap_or(assumed), phase })
         };
         self.iter().filter_map(observe).collect()
+    }
+
+    /// The open orders and leases, as the rules of succession see them.
+    pub(super) fn members(&self, decision: Option<&Decision>) -> Vec<Member> {
+        let member = |(id, replica): (u64, &Replica)| {
+            let mut judged = decision.iter().flat_map(|decision| &decision.status.replicas);
+            let state = judged.find(|known| known.id == id).map(|known| known.state);
+            let is_abandoned = state == Some(ReplicaState::Closing);
+            let is_given_up = is_abandoned || state == Some(ReplicaState::Failed);
+            Member { id, activity: replica.activity(), is_given_up, is_abandoned }
+        };
+        self.iter().map(member).collect()
     }
 
     /// The orders and leases that have ended, as the rules see them.

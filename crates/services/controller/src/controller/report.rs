@@ -41,13 +41,17 @@ pub(super) fn status(controller: &Controller, is_hosted: bool) -> Status {
     status.waiting = Some(load.waiting);
     let ordering = controller.claim.standing() == Standing::Ours;
     status.controller = Some(ControllerStatus { pid: std::process::id(), hosted: is_hosted, ordering });
-    let draining = decision.as_ref().map_or(&[][..], |decision| &decision.draining);
+    let draining = controller.draining();
     for (id, replica) in controller.replicas.iter() {
         status.serving += u32::from(replica.is_serving() && !draining.contains(&id));
         status.replicas.push(replica_status(controller, id, replica));
     }
     status.funds = view.as_ref().map(|view| FundsStatus::new(&view.token, &view.key, view.wei));
     status.warnings = warnings(controller, &status.also);
+    if let Some(settings) = &description.snapshots {
+        status.snapshots = Some(controller.data.status(name, settings));
+        status.warnings.extend(controller.data.warnings(description, settings));
+    }
     status
 }
 
@@ -69,7 +73,7 @@ fn replica_status(controller: &Controller, id: u64, replica: &Replica) -> Replic
         state: decided.map_or(observed, |decided| decided.state).name().to_owned(),
         version: replica.version().map(version_name),
         in_flight: replica.in_flight(),
-        problem: replica.problem(),
+        problem: replica.problem().filter(|_| !controller.data.is_excused(id)),
         is_problem_lasting: replica.has_lasting_problem(),
         ..replica.order.as_ref().map(|order| ReplicaStatus::on_chain(order, now)).unwrap_or_default()
     }
@@ -148,6 +152,10 @@ impl Monitoring {
         let has_lost_claim = status.state == State::Known(RuleState::Superseded) && !self.serves_only;
         if status.state.needs_attention() || has_lost_claim {
             self.controlling.fail(status.message.clone());
+        } else if let Some(failure) =
+            status.snapshots.as_ref().and_then(|snapshots| snapshots.failure.clone())
+        {
+            self.controlling.fail(failure);
         } else {
             self.controlling.ok();
         }
@@ -159,6 +167,9 @@ impl Monitoring {
         metrics::gauge!("iono_service_replicas_wanted").set(status.wanted.unwrap_or(0));
         metrics::gauge!("iono_service_replicas_serving").set(status.serving);
         metrics::gauge!("iono_service_leases").set(status.replicas.len() as f64);
+        if let Some(taken_at) = status.snapshots.as_ref().and_then(|snapshots| snapshots.taken_at) {
+            metrics::gauge!("iono_service_snapshot_timestamp_seconds").set(taken_at as f64);
+        }
         if let Some(funds) = &status.funds {
             metrics::gauge!("iono_service_daily_limit_tokens").set(as_number(&funds.daily_limit));
             metrics::gauge!("iono_service_used_tokens").set(as_number(&funds.used));

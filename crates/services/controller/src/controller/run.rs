@@ -70,6 +70,10 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
         Error::new(ErrorKind::NotFound, format!("{} has no {DESCRIPTION_FILE}", folder.path().display()))
             .hint("`iono service up NAME … --no-start` writes a service's folder")
     })?;
+    if options.serve_only && description.snapshots.is_some() {
+        let why = "a service with volumes has one gateway, since a second could write to a replica that is being replaced";
+        return Err(Error::new(ErrorKind::Usage, why));
+    }
     let secret =
         SignerSecret::read(&options.secret_file.clone().unwrap_or_else(|| folder.path().join(SIGNER_FILE)))?;
     let _lock = folder.lock_for_controller().await?;

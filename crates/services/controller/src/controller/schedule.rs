@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_service_rules::{Action, LastOrder};
 use iono_time::{DAY, HOUR, MINUTE};
 
 use super::claim::Standing;
 use super::connection::Connection;
+use super::data_steps::{DataJob, DataOutcome};
 use super::link::Route;
 use super::order::{self, OrderPlan};
 use super::view::{self, Search};
@@ -53,6 +54,7 @@ pub(super) enum Job {
     WriteStatus,
     WriteState,
     Tidy,
+    Data,
     LookUp(u64),
     Route(u64),
     Deliver(u64),
@@ -127,11 +129,35 @@ impl Controller {
             _ => true,
         });
         self.ask_providers();
+        self.schedule_for_data();
         let Some(connection) = self.connection.clone() else { return self.connect() };
         self.read_chain(&connection);
         if self.view.is_some() {
             self.schedule_for_service(&connection);
             self.schedule_for_replicas(&connection);
+        }
+    }
+
+    fn schedule_for_data(&mut self) {
+        let Some(settings) = &self.description.snapshots else { return };
+        if self.data.is_task_in_vain() || matches!(self.claim.standing(), Standing::Other | Standing::Ended) {
+            self.jobs.retain(|job| job != Job::Data);
+            let failure = Error::new(ErrorKind::Failed, "the controller has lost that replica");
+            self.data.end_task(DataOutcome { failure: Some(failure), ..DataOutcome::default() });
+        }
+        let Some(connection) = self.connection.as_ref().filter(|_| self.is_in_charge()) else {
+            return self.data.cancel_drain();
+        };
+        let in_flight = self.replicas.iter().filter_map(|(_, replica)| replica.in_flight()).sum();
+        if let Some(task) = self.data.begin_task(settings, in_flight) {
+            let job = DataJob {
+                client: connection.client.clone(),
+                service: self.description.name.clone(),
+                settings: settings.clone(),
+                cache: self.folder.vault_cache(),
+                parting_snapshot: self.data.parting_snapshot,
+            };
+            self.jobs.start(Job::Data, async move { Outcome::Data(Box::new(job.run(task.step).await)) });
         }
     }
 
@@ -197,7 +223,9 @@ impl Controller {
             });
         }
 
-        if self.replicas.is_unanswered() && self.jobs.is_due(Job::AskMarket, RETRY_PAUSE) {
+        let may_seem_blind =
+            self.replicas.is_unanswered() || self.replicas.iter().any(|(id, _)| self.data.waits_in_vain(id));
+        if may_seem_blind && self.jobs.is_due(Job::AskMarket, RETRY_PAUSE) {
             let connection = Arc::clone(connection);
             let ask =
                 async move { Outcome::MarketAsked(order::reaches_market(&connection).await == Ok(true)) };

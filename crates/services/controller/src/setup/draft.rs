@@ -10,7 +10,7 @@ use iono_time::MINUTE;
 
 use super::payer::Payer;
 use super::request::{ReplicaOptions, Request};
-use super::{entrance, market, source};
+use super::{entrance, market, snapshots, source};
 use crate::changes::MAX_REPLICAS;
 use crate::description::{Description, RateOrigin, Replicas, Terms, order_price};
 use crate::folder::Folder;
@@ -55,11 +55,13 @@ impl Draft {
         let gateway = entrance.gateway_config(&folder.certificates());
         gateway.validate().map_err(|error| Error::new(ErrorKind::Usage, error))?;
 
+        let snapshots = snapshots::merge(request, previous)?;
         let mut priced_file = None;
         let mut needs_api_key = request.entrance.needs_api_key;
         let workload = match (&request.workload, previous) {
             (Some(options), _) => {
-                let prepared = source::prepare(&payer.client, options, payer.token.id).await?;
+                let prepared =
+                    source::prepare(&payer.client, options, payer.token.id, snapshots.is_some()).await?;
                 priced_file = prepared.priced_file;
                 needs_api_key |= prepared.needs_api_key;
                 prepared.workload
@@ -80,9 +82,12 @@ impl Draft {
             previous.map(|previous| previous.replicas),
             workload.ready_within_secs(),
         )?;
+        if snapshots.is_some() && previous.is_none() && request.replicas.abandon_secs.is_none() {
+            replicas.times.abandon_secs = snapshots::DEFAULT_ABANDON_SECS.max(replicas.times.grace_secs);
+        }
         let found_replicas = if previous.is_none() { payer.replica_count().await? } else { 0 };
         // The default of one replica would close healthy ones of a service whose folder is elsewhere.
-        if found_replicas > 0 && request.replicas.range.is_none() {
+        if found_replicas > 0 && request.replicas.range.is_none() && snapshots.is_none() {
             replicas.min = found_replicas.min(MAX_REPLICAS);
             replicas.max = replicas.min;
         }
@@ -97,7 +102,9 @@ impl Draft {
             terms,
             replicas,
             entrance,
+            snapshots,
         };
+        snapshots::check(&description, previous)?;
 
         let price = order_price(payer.token.id, terms.max_rate, &replicas.times);
         let order = market::quote(&payer.client, &description.workload.manifest.manifest(), price).await?;

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 use iono_primitives::Region;
+use iono_snapshots::Method;
 
 use crate::changes::ReplicaRange;
 use crate::description::{CertificateFiles, Network};
@@ -24,6 +26,19 @@ pub struct Request {
     pub money: MoneyOptions,
     /// How visitors reach the service.
     pub entrance: EntranceOptions,
+    /// How its volumes are kept.
+    pub snapshots: SnapshotOptions,
+}
+
+/// The snapshots of a service with persistent volumes.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct SnapshotOptions {
+    /// The time between two.
+    pub every_secs: Option<u32>,
+    /// The number that are kept.
+    pub keep: Option<NonZeroU32>,
+    /// How the files are made consistent.
+    pub method: Option<Method>,
 }
 
 /// What each replica runs, and where. These options replace all of their earlier values.

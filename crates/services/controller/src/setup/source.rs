@@ -18,7 +18,12 @@ pub(super) struct Prepared {
 }
 
 /// Checks the source, and then builds its images and reads its secrets.
-pub(super) async fn prepare(client: &Client, options: &WorkloadOptions, token: u16) -> Result<Prepared> {
+pub(super) async fn prepare(
+    client: &Client,
+    options: &WorkloadOptions,
+    token: u16,
+    has_snapshots: bool,
+) -> Result<Prepared> {
     let (manifest, needs_api_key) = match &options.source {
         Source::File(path) => (Manifest::from_file(path)?, false),
         Source::Template(template) => from_template(template)?,
@@ -29,7 +34,7 @@ pub(super) async fn prepare(client: &Client, options: &WorkloadOptions, token: u
             .hint("the controller chooses providers by their room, which light nodes do not publish"));
     }
     let services: Vec<Service> = deployment.services.into_iter().map(|entry| entry.service).collect();
-    require_replaceable(&services)?;
+    require_replaceable(&services, has_snapshots)?;
     let target = Target::choose(&services, &options.target)?;
 
     let wanted = &options.providers;

@@ -35,7 +35,8 @@ fn the_target_is_the_only_public_port_or_the_named_one() {
 #[test]
 fn a_persistent_volume_is_refused_with_its_place() {
     let compose = "services: {db: {image: redis, volumes: ['data:/data']}}\nvolumes: {data: {}}";
-    let refusal = require_replaceable(&services(compose)).unwrap_err();
+    assert_eq!(require_replaceable(&services(compose), true), Ok(()));
+    let refusal = require_replaceable(&services(compose), false).unwrap_err();
     assert_eq!(
         refusal.message,
         "`db` keeps data in the persistent volume at /data, and replacing a replica would delete it"

@@ -7,4 +7,5 @@ mod placement;
 mod scaling;
 mod scene;
 mod states;
+mod succession;
 mod updates;

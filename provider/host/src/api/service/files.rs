@@ -1,9 +1,12 @@
 //! Uploads that can be continued, and the volumes that are kept after a lease's end.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use futures::StreamExt as _;
-use iono_lease_api::{ApiError, ByteStream, DownloadRequest, FilePath, FileUpload, UploadState};
+use iono_lease_api::{
+    ApiError, ByteStream, DownloadRequest, FilePath, FileUpload, SaltedManifest, UploadState,
+};
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::upload::Upload;
 use iono_runtime::{ReplicaShell, VolumeKind, Workload, archive};
@@ -56,23 +59,7 @@ impl LeaseApiService {
         source: FilePath,
         request: DownloadRequest,
     ) -> Result<ByteStream, ApiError> {
-        let known = self.node.market().leases().get(&lease).cloned();
-        let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
-        let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, unix_now()));
-        let (true, Some(manifest)) = (is_kept, &manifest) else {
-            if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
-                return Err(ApiError::unavailable(
-                    "stopping",
-                    format!("lease {lease} has ended and is being stopped"),
-                    2,
-                ));
-            }
-            let hint = "only persistent volumes of a lease that you did not close are kept, for the time that the offer states";
-            return Err(ApiError::lease_closed(
-                format!("lease {lease} has ended, and none of its files are kept"),
-                hint,
-            ));
-        };
+        let manifest = self.manifest_of_kept(lease).await?;
         let (workload, replica) =
             (Workload::from_manifest(lease, "", manifest.manifest()), source.replica.unwrap_or(0));
         let service = workload
@@ -94,10 +81,37 @@ impl LeaseApiService {
             return Err(ApiError::not_found(message, ""));
         };
         let archive = self.node.runtime.copy_out_kept(lease, service, replica, &source.path).await;
-        let mut archive = archive::without_known(archive.map_err(|error| api_error(&error))?, request.known);
+        let archive = archive::without_known(archive.map_err(|error| api_error(&error))?, request.known);
+        Ok(self.while_kept(lease, archive))
+    }
+
+    /// The manifest of a lease that has ended; an error unless its volumes are kept.
+    pub(super) async fn manifest_of_kept(&self, lease: LeaseId) -> Result<Arc<SaltedManifest>, ApiError> {
+        let known = self.node.market().leases().get(&lease).cloned();
+        let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, unix_now()));
+        let (true, Some(manifest)) = (is_kept, &manifest) else {
+            if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
+                return Err(ApiError::unavailable(
+                    "stopping",
+                    format!("lease {lease} has ended and is being stopped"),
+                    2,
+                ));
+            }
+            let hint = "only persistent volumes of a lease that you did not close are kept, for the time that the offer states";
+            return Err(ApiError::lease_closed(
+                format!("lease {lease} has ended, and none of its files are kept"),
+                hint,
+            ));
+        };
+        Ok(Arc::clone(manifest))
+    }
+
+    /// Ends an archive when its volumes are to be deleted.
+    pub(super) fn while_kept(&self, lease: LeaseId, archive: iono_runtime::ByteStream) -> ByteStream {
         // An engine removes nothing while it is read.
         let node = self.node.clone();
-        archive = archive
+        let archive = archive
             .map(move |piece| {
                 let is_kept = node
                     .market()
@@ -111,7 +125,7 @@ impl LeaseApiService {
                 }
             })
             .boxed();
-        Ok(stream::outgoing(archive))
+        stream::outgoing(archive)
     }
 
     pub(super) async fn discard_kept(&self, lease: LeaseId) -> Result<(), ApiError> {

@@ -36,6 +36,7 @@ pub(crate) fn running() -> LeaseSnapshot {
         closes_without_penalty: true,
         has_processes: true,
         host_is_down: false,
+        is_held: false,
         downtime: Downtime::default(),
     }
 }
@@ -163,4 +164,23 @@ proptest! {
     fn an_unobserved_workload_is_not_removed(now in anything()) {
         prop_assert_ne!(next(&LeaseSnapshot { workload: None, ..now }), Step::Remove);
     }
+}
+
+#[test]
+fn a_held_lease_is_billed_is_not_started_and_ends_on_time() {
+    use crate::lease::verdict::{Verdict, verdict};
+
+    let held = LeaseSnapshot {
+        is_held: true,
+        workload: Some(WorkloadState::Unready),
+        has_processes: false,
+        ..running()
+    };
+    assert_eq!(next(&held), Step::Idle);
+    assert_eq!(verdict(&held), Verdict::Billed);
+    assert_eq!(next(&LeaseSnapshot { is_held: false, ..held.clone() }), Step::Apply);
+    assert_eq!(
+        next(&LeaseSnapshot { chain_now: held.end, host_now: held.end, ..held }),
+        Step::Expire { remove: true }
+    );
 }

@@ -60,6 +60,7 @@ impl Reconciler {
         if let Some(manifest) = &manifest
             && (step == Step::Idle || (step == Step::Apply && is_first_pass))
             && lease.kept.is_none()
+            && !now.is_held
         {
             self.update_replica_addresses(lease.id, seen, manifest).await;
         }
@@ -85,7 +86,8 @@ impl Reconciler {
         let is_removed = lease.removed && lease.kept.is_none();
         let should_run = matches!(now.state, LeaseState::Active | LeaseState::Paused)
             && now.manifest == ManifestState::Current
-            && !now.has_completed;
+            && !now.has_completed
+            && !now.is_held;
         let has_data_again = self.has_data_again(lease.id);
         match next(now) {
             Step::Idle | Step::Apply if is_stopping && now.workload.is_some() => Step::Stop,
@@ -213,6 +215,11 @@ impl Reconciler {
     pub(super) fn read_again(&self, lease: LeaseId) {
         self.node.market().change_lease(lease, |lease| lease.stale = true);
         self.node.leases_changed.notify_one();
+    }
+
+    /// Has the next pass give the router a lease's replicas again.
+    pub(crate) fn forget_routes(&self, lease: LeaseId) {
+        self.progress().entry(lease).or_default().routed = None;
     }
 
     /// Ends the backoff of a lease, for example after a new manifest.

@@ -1,0 +1,29 @@
+//! What the arguments of storage and of services share.
+
+use clap::Args;
+use iono_snapshots::{Hook, Method};
+
+pub(crate) const DEFAULT_SLICE_MIB: u8 = 16;
+
+#[derive(Debug, Args)]
+pub(crate) struct Consistency {
+    /// Stop the workload while a snapshot is copied
+    #[arg(long, conflicts_with_all = ["hook", "hook_service"])]
+    stop: bool,
+    /// Run this shell command in the container before a snapshot, and let the workload go on
+    #[arg(long, value_name = "COMMAND", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    hook: Option<String>,
+    /// The service in which it runs [default: the one with a persistent volume]
+    #[arg(long, value_name = "NAME", requires = "hook")]
+    hook_service: Option<String>,
+}
+
+impl Consistency {
+    /// `None` if no option names one.
+    pub(crate) fn method(&self) -> Option<Method> {
+        match self.hook.clone() {
+            Some(command) => Some(Method::Hook(Hook { command, service: self.hook_service.clone() })),
+            None => self.stop.then_some(Method::Stop),
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! What `iono service up` and `down` do with the vault of a service that has volumes.
+
+use iono_client::{Error, ErrorKind, Result};
+use iono_controller::vault::{self, Primary};
+use iono_controller::{Description, ServiceKey};
+use iono_storage::InitOptions;
+
+use crate::args::service::up::Up;
+use crate::commands::byte_count::progress;
+use crate::context::Context;
+
+pub(super) async fn provide(context: &Context, args: &Up, description: &mut Description) -> Result<()> {
+    let access = context.vault_access(vault::name(&args.name)).await?;
+    let options = InitOptions {
+        indexer: args.snapshots.vault_indexer.clone(),
+        deposit: args.snapshots.vault_deposit.clone(),
+        token: args.money.token.clone(),
+        ..InitOptions::default()
+    };
+    Box::pin(vault::provide(description, &access, &options, &|text| context.output.note(text))).await
+}
+
+/// A machine without the service's description would otherwise replace a replica with data by one without.
+pub(super) async fn require_no_data(context: &Context, service: &ServiceKey) -> Result<()> {
+    if primary(context, service).await?.is_none_or(|primary| !primary.is_open) {
+        return Ok(());
+    }
+    Err(Error::new(
+        ErrorKind::Usage,
+        format!("{} has data in persistent volumes, and this would delete it", service.name),
+    )
+    .hint("give its file and --snapshot-every, or run `iono service down` first"))
+}
+
+/// Takes the last snapshot, if the service has a replica with data.
+pub(super) async fn save(context: &Context, service: &ServiceKey) -> Result<Option<Primary>> {
+    let name = &service.name;
+    let saved = async {
+        let Some(primary) = primary(context, service).await? else { return Ok(None) };
+        let last = match primary.save(context.client().await?, &progress(&context.output, "stored")).await {
+            // Ending the service deletes nothing of a lease that has ended.
+            Err(failure) if !primary.is_open => {
+                context
+                    .output
+                    .warn(&format!("what was written since the latest snapshot is not saved: {failure}"));
+                return Ok(None);
+            }
+            last => last?,
+        };
+        let vault = vault::name(name);
+        context
+            .output
+            .note(&format!("the last snapshot is {}; the vault {vault} stays, and is billed", last.name()));
+        Ok(Some(primary))
+    };
+    saved.await.map_err(|failure: Error| {
+        Error::new(failure.kind, format!("cannot take a last snapshot: {failure}")).hint(format!(
+            "the leases go on: repeat the command, add --no-snapshot, or go back with `iono service up {name}`"
+        ))
+    })
+}
+
+async fn primary(context: &Context, service: &ServiceKey) -> Result<Option<Primary>> {
+    Box::pin(vault::primary(service, &context.vault_access(vault::name(&service.name)).await?)).await
+}

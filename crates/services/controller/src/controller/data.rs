@@ -1,0 +1,351 @@
+//! What the controller of a service with volumes knows of its data, and what follows for the gateway and the rules.
+
+use std::time::{Duration, Instant};
+
+use iono_client::time::format_span;
+use iono_service_rules::succession::{Activity, LastSnapshot, Member, Roles, Step};
+use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem};
+use iono_snapshots::declared_volumes;
+use iono_time::{Backoff, DAY, HOUR, MINUTE, Retries, unix_now};
+
+use super::data_steps::{DataOutcome, Holdings};
+use crate::description::{Description, Snapshots};
+use crate::status::SnapshotStatus;
+use crate::vault;
+
+/// How long requests get to finish before a stop. All new ones wait meanwhile.
+const DRAIN: Duration = Duration::from_secs(10);
+/// The vault is read this often, to learn of its alarm.
+const READ_PAUSE: Duration = Duration::from_secs(HOUR);
+const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
+/// Each attempt may stop the primary, and pays for what it has uploaded.
+const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_secs(HOUR));
+/// The owner is told of lost writes for this long.
+const LOSS_WARNING_SECS: u64 = DAY;
+/// A replica that still waits after so many handovers is given up, or its provider could keep the service down.
+const MAX_HANDOVERS: u32 = 3;
+/// The time in which a provider's answers show that a handover has ended.
+const HANDOVER_PAUSE: Duration = Duration::from_secs(15);
+/// The latest snapshot is overdue after two intervals and this time.
+const OVERDUE_MARGIN_SECS: u64 = 15 * MINUTE;
+
+/// The state of a service's data. At most one job works on it at a time.
+#[derive(Default)]
+pub(super) struct Data {
+    members: Vec<Member>,
+    holdings: Option<Holdings>,
+    /// When the vault is read next, which comes before any step; `None` for at once.
+    read_at: Option<Instant>,
+    vault_failure: Option<String>,
+    task: Option<Task>,
+    setback: Option<Setback>,
+    stop: Option<Stop>,
+    /// When the last snapshot of this run ended, in unix seconds.
+    snapshot_ended_at: u64,
+    /// The time of the handovers to the replica that is starting.
+    handover_time: Duration,
+    handovers: Option<Handovers>,
+    /// The number of the snapshot that the last handover has taken.
+    pub(super) parting_snapshot: Option<u32>,
+}
+
+/// The handovers to one replica, whether or not they have succeeded.
+#[derive(Debug, Clone, Copy)]
+struct Handovers {
+    successor: u64,
+    count: u32,
+    last_ended: Instant,
+}
+
+/// The job that runs.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Task {
+    /// `None` if it only reads the vault.
+    pub(super) step: Option<Step>,
+    began: Instant,
+}
+
+/// A step that has failed.
+struct Setback {
+    step: Step,
+    message: String,
+    retries: Retries,
+    retry_at: Instant,
+}
+
+/// A stop of the primary, from the drain of its requests until it serves again.
+#[derive(Debug, Clone, Copy)]
+struct Stop {
+    primary: u64,
+    /// A primary that was down before has no excuse.
+    was_serving: bool,
+    began: Instant,
+    /// When its step has ended.
+    ended: Option<Instant>,
+}
+
+impl Data {
+    pub(super) fn observe(&mut self, members: Vec<Member>, start_timeout: Duration) {
+        self.members = members;
+        if let Some(Stop { primary, ended: Some(ended), .. }) = self.stop {
+            let is_restarting =
+                self.primary() == Some(primary) && self.activity_of(primary) == Some(Activity::NotServing);
+            self.stop.take_if(|_| !is_restarting || ended.elapsed() > start_timeout);
+        }
+        if self.members.iter().all(|member| Some(member.id) == self.primary()) {
+            self.handover_time = Duration::ZERO;
+        }
+    }
+
+    /// The job that has to start now. `in_flight` is the number of requests at the replicas.
+    pub(super) fn begin_task(&mut self, settings: &Snapshots, in_flight: usize) -> Option<Task> {
+        if self.task.is_some() {
+            return None;
+        }
+        let draining_since = self.stop.filter(|stop| stop.ended.is_none()).map(|stop| stop.began);
+        let is_excused = self.primary().is_some_and(|primary| self.is_excused(primary));
+        self.cancel_drain();
+        let now = Instant::now();
+        let step =
+            if self.read_at.is_none_or(|at| at <= now) { None } else { Some(self.next_step(settings)?) };
+        if let Some(primary) = step.and_then(|step| stopped_by(step, settings)) {
+            let was_serving = is_excused || self.activity_of(primary) == Some(Activity::Serving);
+            self.stop =
+                Some(Stop { primary, was_serving, began: draining_since.unwrap_or(now), ended: None });
+            // A count of requests tells something only if it was taken after the gateway had stopped sending more.
+            if draining_since.is_none_or(|since| in_flight > 0 && since.elapsed() < DRAIN) {
+                return None;
+            }
+        }
+        self.task = Some(Task { step, began: now });
+        self.task
+    }
+
+    /// Lets requests pass again, if a stop has not begun yet.
+    pub(super) fn cancel_drain(&mut self) {
+        self.stop.take_if(|stop| stop.ended.is_none() && self.task.is_none());
+    }
+
+    /// Whether the job waits for a replica that is lost, and so holds up the next step.
+    pub(super) fn is_task_in_vain(&self) -> bool {
+        let Some(Step::Snapshot(id) | Step::HandOver(_, id)) = self.running_step() else { return false };
+        let is_lost = |member: &Member| member.is_given_up && member.activity == Activity::Unreachable;
+        self.members.iter().find(|member| member.id == id).is_none_or(is_lost)
+    }
+
+    pub(super) fn end_task(&mut self, outcome: DataOutcome) {
+        let now = Instant::now();
+        self.handover_time = self.handover_time();
+        let Some(task) = self.task.take() else { return };
+        self.holdings = outcome.holdings.or(self.holdings.take());
+        if let Some(stop) = &mut self.stop {
+            stop.ended.get_or_insert(now);
+        }
+        self.parting_snapshot = outcome.parting_snapshot.or(self.parting_snapshot);
+        if let Some(Step::HandOver(_, successor)) = task.step {
+            let count = self.handovers_to(successor).map_or(1, |earlier| earlier.count + 1);
+            self.handovers = Some(Handovers { successor, count, last_ended: now });
+        }
+        match (task.step, outcome.failure) {
+            (None, failure) => {
+                self.read_at = Some(now + if failure.is_some() { READ_RETRY_PAUSE } else { READ_PAUSE });
+                super::note(&mut self.vault_failure, failure.map_or(Ok(()), Err));
+            }
+            (Some(step), Some(failure)) => self.note_setback(step, failure.message),
+            (Some(step), None) => {
+                self.setback = None;
+                if matches!(step, Step::Snapshot(_)) {
+                    self.snapshot_ended_at = unix_now();
+                }
+            }
+        }
+    }
+
+    /// Ends the pause after a failure, since the owner may have mended its cause.
+    pub(super) fn retry_now(&mut self) {
+        self.setback = None;
+        self.read_at = None;
+    }
+
+    /// The only replica that may get requests.
+    pub(super) fn open_replica(&self) -> Option<u64> {
+        if self.stop.is_some() || matches!(self.running_step(), Some(Step::HandOver(..))) {
+            return None;
+        }
+        match (self.roles(), self.members.as_slice()) {
+            (Some(roles), members) => roles.open_replica(members),
+            // An outage of the vault or the chain must not keep a restarted controller from serving.
+            (None, [only]) => Some(only.id),
+            (None, _) => None,
+        }
+    }
+
+    /// The rules must neither replace a primary for its stop, nor count on a replica that gets no requests.
+    pub(super) fn correct_health(&self, replica: &mut rules::Replica) {
+        let Phase::Running(lease) = &mut replica.phase else { return };
+        if self.is_excused(replica.id) {
+            lease.health = Health::Serving;
+        } else if self.waits_in_vain(replica.id) {
+            // The rules then blame its provider, and not the version.
+            lease.health = Health::Unreachable;
+        } else if lease.health == Health::Serving
+            && self.roles().is_some_and(|roles| roles.primary != Some(replica.id))
+        {
+            lease.health = Health::NotServing(Problem::NoAnswer);
+        }
+    }
+
+    /// A close deletes volumes, so the primary is closed only after another replica has taken its place.
+    pub(super) fn correct_actions(&self, actions: &mut Vec<Action>, is_ordering: bool) {
+        let is_changing = matches!(self.running_step(), Some(Step::HandOver(..) | Step::Record(_)));
+        let roles = self.roles().filter(|_| !is_changing);
+        actions.retain(|action| match *action {
+            Action::Close { reason: CloseReason::Ended, .. }
+            | Action::Extend { .. }
+            | Action::Order { .. } => true,
+            Action::Close { replica, .. } => roles.is_some_and(|roles| roles.primary != Some(replica)),
+        });
+        if let Some(roles) = roles.filter(|_| is_ordering) {
+            let strays = self.members.iter().filter(|member| roles.is_stray(member, self.saved_lease()));
+            actions.extend(
+                strays.map(|stray| Action::Close { replica: stray.id, reason: CloseReason::Surplus }),
+            );
+        }
+    }
+
+    /// The time that does not count against the start of a new replica.
+    pub(super) fn handover_time(&self) -> Duration {
+        let running =
+            self.task.filter(|task| matches!(task.step, Some(Step::HandOver(..) | Step::Snapshot(_))));
+        self.handover_time + running.map_or(Duration::ZERO, |task| task.began.elapsed())
+    }
+
+    /// Whether a replica stands still only because the controller has asked for that.
+    pub(super) fn is_excused(&self, id: u64) -> bool {
+        let is_stopped = self.stop.is_some_and(|stop| stop.primary == id && stop.was_serving);
+        is_stopped && self.activity_of(id) == Some(Activity::NotServing)
+    }
+
+    pub(super) fn status(&self, service: &str, settings: &Snapshots) -> SnapshotStatus {
+        let latest = self.holdings.as_ref().and_then(|holdings| holdings.latest.as_ref());
+        let activity = match self.running_step() {
+            Some(Step::Snapshot(primary)) => Some(format!("taking one of lease {primary}")),
+            Some(Step::HandOver(_, successor)) => Some(format!("moving the data to lease {successor}")),
+            _ if self.holdings.is_none() => Some("reading the vault".to_owned()),
+            _ => self.stop.map(|stop| format!("requests wait for lease {}", stop.primary)),
+        };
+        SnapshotStatus {
+            vault: vault::name(service),
+            every_secs: settings.every_secs,
+            latest: latest.map(|latest| latest.name().to_string()),
+            taken_at: latest.map(|latest| latest.taken_at),
+            primary: self.primary(),
+            activity,
+            failure: self.failure(),
+        }
+    }
+
+    pub(super) fn warnings(&self, description: &Description, settings: &Snapshots) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.failure());
+        let Some(holdings) = &self.holdings else { return warnings };
+        warnings.extend(holdings.alarm.clone());
+        if unix_now().saturating_sub(holdings.stored.written_at) < LOSS_WARNING_SECS {
+            warnings.extend(holdings.stored.loss.clone());
+        }
+        let overdue_secs = 2 * settings.every_secs + OVERDUE_MARGIN_SECS;
+        if self.primary().is_some() && self.unsaved_secs() > overdue_secs {
+            warnings.push(format!("No snapshot was stored for more than {}.", format_span(overdue_secs)));
+        }
+        if let Some(latest) = &holdings.latest
+            && let Ok(declared) = declared_volumes(&description.workload.manifest.lease.services)
+            && let Err(misfit) = latest.require_fit(&declared)
+        {
+            warnings.push(format!("No replacement could start: {misfit}."));
+        }
+        warnings
+    }
+
+    fn failure(&self) -> Option<String> {
+        let of_vault = self.vault_failure.as_ref().map(|why| format!("The vault cannot be used: {why}"));
+        of_vault.or_else(|| self.setback.as_ref().map(|setback| setback.message.clone()))
+    }
+
+    fn next_step(&self, settings: &Snapshots) -> Option<Step> {
+        let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
+        let step =
+            roles.next_step(&self.members, self.saved_lease(), self.unsaved_secs() >= settings.every_secs)?;
+        if let Step::HandOver(_, successor) = step
+            && let Some(earlier) = self.handovers_to(successor)
+            && (earlier.count >= MAX_HANDOVERS || earlier.last_ended.elapsed() < HANDOVER_PAUSE)
+        {
+            return None;
+        }
+        let is_paused = |setback: &Setback| setback.step == step && Instant::now() < setback.retry_at;
+        (!self.setback.as_ref().is_some_and(is_paused)).then_some(step)
+    }
+
+    /// The time since the vault last had all of the primary's data.
+    fn unsaved_secs(&self) -> u64 {
+        let Some(Holdings { stored, latest, .. }) = &self.holdings else { return 0 };
+        let now = unix_now();
+        let times =
+            [stored.written_at, latest.as_ref().map_or(0, |latest| latest.taken_at), self.snapshot_ended_at];
+        // A clock that was ahead must not put snapshots off.
+        now - times.into_iter().filter(|time| *time <= now).max().unwrap_or(0)
+    }
+
+    fn note_setback(&mut self, step: Step, why: String) {
+        let message = match step {
+            Step::Snapshot(primary) => format!("The snapshot of lease {primary} has failed: {why}"),
+            Step::HandOver(_, successor) => format!("The data cannot be moved to lease {successor}: {why}"),
+            Step::Record(_) => format!("The vault has not recorded which replica has the data: {why}"),
+        };
+        tracing::warn!("{message}");
+        metrics::counter!("iono_service_snapshot_failures_total").increment(1);
+        let earlier = self.setback.take().filter(|setback| setback.step == step);
+        let mut retries = earlier.map_or_else(|| STEP_RETRY.start(), |setback| setback.retries);
+        let retry_at = Instant::now() + retries.next_delay().unwrap_or_default();
+        self.setback = Some(Setback { step, message, retries, retry_at });
+        // No visitor waits for another attempt while the vault is at fault.
+        self.read_at = None;
+    }
+
+    fn handovers_to(&self, id: u64) -> Option<Handovers> {
+        self.handovers.filter(|handovers| handovers.successor == id)
+    }
+
+    pub(super) fn waits_in_vain(&self, id: u64) -> bool {
+        let has_had_all = self.handovers_to(id).is_some_and(|earlier| earlier.count >= MAX_HANDOVERS);
+        has_had_all && self.activity_of(id) == Some(Activity::AwaitingRestore)
+    }
+
+    /// The lease of the latest snapshot.
+    fn saved_lease(&self) -> Option<u64> {
+        Some(self.holdings.as_ref()?.latest.as_ref()?.lease)
+    }
+
+    fn running_step(&self) -> Option<Step> {
+        self.task?.step
+    }
+
+    fn roles(&self) -> Option<Roles> {
+        self.holdings.as_ref().map(|holdings| holdings.stored.roles)
+    }
+
+    fn primary(&self) -> Option<u64> {
+        self.roles()?.primary
+    }
+
+    fn activity_of(&self, id: u64) -> Option<Activity> {
+        self.members.iter().find(|member| member.id == id).map(|member| member.activity)
+    }
+}
+
+/// The replica that a step stops.
+fn stopped_by(step: Step, settings: &Snapshots) -> Option<u64> {
+    match step {
+        Step::Snapshot(primary) if settings.hook.is_none() => Some(primary),
+        Step::HandOver(LastSnapshot::Required(primary) | LastSnapshot::Tried(primary), _) => Some(primary),
+        _ => None,
+    }
+}

@@ -1,0 +1,192 @@
+//! The slow steps about the data of a service with volumes. Each can be repeated after a kill at any point.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use iono_client::lease::awaits_restore;
+use iono_client::time::format_timestamp;
+use iono_client::{Client, Error, ErrorKind, Result};
+use iono_service_rules::succession::{LastSnapshot, Roles, Step};
+use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
+use iono_storage::{CredentialAccess, Vault, Writer};
+use iono_time::Backoff;
+
+use crate::description::Snapshots;
+use crate::vault::StoredRoles;
+
+const SLICE_MIB: u8 = 16;
+/// The attempts to read the volumes of a failed primary, before its last writes are given up.
+const RESCUE_RETRY: Backoff = Backoff::constant(Duration::from_secs(10)).attempts(3);
+
+/// What the vault has.
+#[derive(Debug, Clone)]
+pub(super) struct Holdings {
+    pub(super) stored: StoredRoles,
+    pub(super) latest: Option<Snapshot>,
+    /// Why holders will delete it.
+    pub(super) alarm: Option<String>,
+}
+
+/// What a job has found and done. Also one that has failed may have changed the holdings.
+#[derive(Debug, Default)]
+pub(super) struct DataOutcome {
+    pub(super) holdings: Option<Holdings>,
+    /// The number of the snapshot that a handover has taken.
+    pub(super) parting_snapshot: Option<u32>,
+    pub(super) failure: Option<Error>,
+}
+
+/// All that one job needs.
+pub(super) struct DataJob {
+    pub(super) client: Client,
+    pub(super) service: String,
+    pub(super) settings: Snapshots,
+    pub(super) cache: PathBuf,
+    /// The number of the snapshot that an earlier handover has taken.
+    pub(super) parting_snapshot: Option<u32>,
+}
+
+/// A job whose vault is open.
+struct Work {
+    job: DataJob,
+    series: Series,
+    holdings: Holdings,
+}
+
+impl DataJob {
+    /// Takes a step. Without one, it only reads the vault and sees whether that takes writes.
+    pub(super) async fn run(self, step: Option<Step>) -> DataOutcome {
+        let mut work = match Box::pin(self.open()).await {
+            Ok(work) => work,
+            Err(failure) => return DataOutcome { failure: Some(failure), ..DataOutcome::default() },
+        };
+        let done = match step {
+            None => Writer::new(Arc::clone(work.series.vault())).await.map(drop),
+            Some(Step::Snapshot(primary)) => Box::pin(work.snapshot(primary)).await,
+            Some(Step::HandOver(last, successor)) => Box::pin(work.hand_over(last, successor)).await,
+            Some(Step::Record(roles)) => work.record(roles).await,
+        };
+        work.series.vault().close().await;
+        DataOutcome {
+            holdings: Some(work.holdings),
+            parting_snapshot: work.job.parting_snapshot,
+            failure: done.err(),
+        }
+    }
+
+    async fn open(self) -> Result<Work> {
+        let damaged = |_| Error::new(ErrorKind::Setup, "the description has no credential for the vault");
+        let access = CredentialAccess {
+            client: self.client.clone(),
+            credential: self.settings.credential.parse().map_err(damaged)?,
+            folder: self.cache.clone(),
+            slice_mib: SLICE_MIB,
+        };
+        let series = Series::new(Arc::new(Vault::open_with(&access).await?), &self.service)?;
+        let holdings = Holdings {
+            stored: StoredRoles::read(&series).await?,
+            latest: series.latest().await?,
+            alarm: series.vault().alarm().map(ToString::to_string),
+        };
+        Ok(Work { job: self, series, holdings })
+    }
+}
+
+impl Work {
+    /// Only this prunes, so the older snapshots stay for as long as no primary serves.
+    async fn snapshot(&mut self, primary: u64) -> Result<()> {
+        let method = self.job.settings.hook.clone().map_or(Method::Stop, Method::Hook);
+        self.take(primary, &method).await?;
+        self.series.prune(self.job.settings.keep).await?;
+        if let Err(error) = self.series.vault().tidy().await {
+            tracing::warn!(error = error.message, "tidying the vault is left to the next snapshot");
+        }
+        Ok(())
+    }
+
+    async fn hand_over(&mut self, last: LastSnapshot, successor: u64) -> Result<()> {
+        let lease = self.job.client.lease(successor);
+        // The controller's last question may have been answered before the last handover ended.
+        if !awaits_restore(&lease.services().await?) {
+            return Ok(());
+        }
+        let lost_primary = match last {
+            LastSnapshot::Needless => None,
+            LastSnapshot::Required(primary) => self.take_parting(primary).await.map(|()| None)?,
+            LastSnapshot::Tried(primary) => (!self.rescue(primary).await?).then_some(primary),
+            LastSnapshot::Impossible(primary) => Some(primary),
+        };
+        if let Some(latest) = &self.holdings.latest {
+            tracing::info!(lease = successor, snapshot = %latest.name(), "restoring a snapshot");
+            restore(&self.series, latest, &lease, Arc::new(|_| {})).await?;
+        }
+        let loss = lost_primary.map(|primary| describe_loss(primary, self.holdings.latest.as_ref()));
+        let roles =
+            Roles { successor: Some(successor), is_lossy: loss.is_some(), ..self.holdings.stored.roles };
+        self.holdings.stored = StoredRoles::write(&self.series, roles, loss).await?;
+        lease.volumes().await?.finish_restore().await
+    }
+
+    /// Returns whether the volumes could be read. A fault of the vault or the chain is no reason to give them up.
+    async fn rescue(&mut self, primary: u64) -> Result<bool> {
+        let mut retries = RESCUE_RETRY.start();
+        loop {
+            match self.take_parting(primary).await {
+                Ok(()) => return Ok(true),
+                Err(TakeError::Lease(error)) if error.kind != ErrorKind::Rpc => {
+                    tracing::warn!(lease = primary, error = error.message, "cannot take a last snapshot");
+                    if error.is_lease_closed() || error.kind == ErrorKind::NotFound || !retries.wait().await {
+                        return Ok(false);
+                    }
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    /// This takes the place of that of a handover that has failed, so that retries do not push out older snapshots.
+    async fn take_parting(&mut self, primary: u64) -> Result<(), TakeError> {
+        let before = self
+            .holdings
+            .latest
+            .as_ref()
+            .filter(|latest| latest.lease == primary)
+            .map(|latest| latest.number);
+        let outdated = before.filter(|_| before == self.job.parting_snapshot);
+        self.take(primary, &Method::Stop).await?;
+        self.job.parting_snapshot = self.holdings.latest.as_ref().map(|latest| latest.number);
+        if let Some(number) = outdated {
+            self.series.remove(number).await.map_err(TakeError::Vault)?;
+        }
+        Ok(())
+    }
+
+    async fn take(&mut self, lease: u64, method: &Method) -> Result<(), TakeError> {
+        let taken = Box::pin(take(&self.series, &self.job.client.lease(lease), method, &|_| {})).await?;
+        tracing::info!(lease, snapshot = %taken.name(), bytes = taken.bytes, "a snapshot is stored");
+        self.holdings.latest = Some(taken);
+        Ok(())
+    }
+
+    async fn record(&mut self, roles: Roles) -> Result<()> {
+        let before = &self.holdings.stored;
+        // Nothing is lost unless the successor takes over.
+        let loss = before.loss.clone().filter(|_| roles.primary == before.roles.successor);
+        self.holdings.stored = StoredRoles::write(&self.series, roles, loss).await?;
+        Ok(())
+    }
+}
+
+fn describe_loss(primary: u64, latest: Option<&Snapshot>) -> String {
+    let Some(latest) = latest else {
+        return format!(
+            "The volumes of lease {primary} were lost before any snapshot, so the service has started empty."
+        );
+    };
+    let time = format_timestamp(latest.taken_at.saturating_mul(1_000));
+    format!(
+        "The volumes of lease {primary} were lost, so the service has gone back to the snapshot {} of {time}.",
+        latest.name()
+    )
+}

@@ -1,0 +1,150 @@
+//! Which replica of a service with volumes has its data, and how that passes to the next one.
+//!
+//! Only the **primary** gets requests, and only its volumes go into snapshots. A new replica waits until it has got the
+//! latest snapshot, and is then the **successor**. It becomes the primary when it serves. Meanwhile nobody gets
+//! requests, so the old primary can go on without a loss if the successor never starts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::observation::ReplicaId;
+
+/// Who has the data. It is kept beside the snapshots, so that every later controller knows it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Roles {
+    /// Its lease may have ended.
+    pub primary: Option<ReplicaId>,
+    /// It is recorded before it may start.
+    pub successor: Option<ReplicaId>,
+    /// Whether the successor lacks the primary's last writes.
+    pub is_lossy: bool,
+}
+
+/// An open order or lease of the service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Member {
+    /// Its number.
+    pub id: ReplicaId,
+    /// What it does.
+    pub activity: Activity,
+    /// Whether [`decide`](crate::decide) calls it failed, or wants to close it.
+    pub is_given_up: bool,
+    /// Whether it wants to close it, as it does after the abandon time.
+    pub is_abandoned: bool,
+}
+
+/// What a replica does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Activity {
+    /// It answers probes.
+    Serving,
+    /// Its provider waits for its volumes.
+    AwaitingRestore,
+    /// It starts, or is down.
+    NotServing,
+    /// Its provider does not answer.
+    Unreachable,
+}
+
+/// What the controller does next about the data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// Take a snapshot of the primary, and prune the older ones.
+    Snapshot(ReplicaId),
+    /// Send this replica the latest snapshot, record it as the successor, and let it start.
+    HandOver(LastSnapshot, ReplicaId),
+    /// Store these roles.
+    Record(Roles),
+}
+
+/// The snapshot of the primary with which a handover begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LastSnapshot {
+    /// There was no primary yet.
+    Needless,
+    /// The handover waits until it succeeds.
+    Required(ReplicaId),
+    /// The primary is abandoned or has ended, and its provider may still have the volumes.
+    Tried(ReplicaId),
+    /// The primary's provider is gone, or has lost the volumes.
+    Impossible(ReplicaId),
+}
+
+fn find(id: Option<ReplicaId>, members: &[Member]) -> Option<&Member> {
+    members.iter().find(|member| Some(member.id) == id)
+}
+
+impl Roles {
+    /// The next step. `members` are sorted by number, and the latest snapshot is of the lease `saved`.
+    #[must_use]
+    pub fn next_step(
+        self,
+        members: &[Member],
+        saved: Option<ReplicaId>,
+        is_snapshot_due: bool,
+    ) -> Option<Step> {
+        if self.successor.is_some() {
+            return self.step_of_successor(members);
+        }
+        let first_in =
+            |activity| members.iter().find(|member| member.activity == activity && !member.is_given_up);
+        if let Some(serving) = first_in(Activity::Serving).filter(|serving| self.may_adopt(serving, saved)) {
+            return Some(record_only(Some(serving.id)));
+        }
+        if let Some(waiting) = first_in(Activity::AwaitingRestore) {
+            return Some(Step::HandOver(self.last_snapshot(members)?, waiting.id));
+        }
+        let primary = find(self.primary, members)?;
+        (is_snapshot_due && primary.activity == Activity::Serving).then_some(Step::Snapshot(primary.id))
+    }
+
+    fn step_of_successor(self, members: &[Member]) -> Option<Step> {
+        let way_back = Some(record_only(self.primary));
+        let Some(successor) = find(self.successor, members) else { return way_back };
+        let is_primary_back =
+            find(self.primary, members).is_some_and(|primary| primary.activity == Activity::Serving);
+        match successor.activity {
+            _ if self.is_lossy && is_primary_back => way_back,
+            // A primary is never closed, so one that has failed again must not keep its replacement waiting.
+            _ if successor.is_given_up => way_back.filter(|_| self.successor == self.primary),
+            Activity::Serving => Some(record_only(self.successor)),
+            Activity::AwaitingRestore => Some(Step::HandOver(self.last_snapshot(members)?, successor.id)),
+            Activity::NotServing | Activity::Unreachable => None,
+        }
+    }
+
+    /// Somebody may have removed the record. A replica then keeps its data, unless the vault has another one's.
+    fn may_adopt(self, member: &Member, saved: Option<ReplicaId>) -> bool {
+        self == Self::default() && saved.is_none_or(|lease| lease == member.id)
+    }
+
+    /// The replica that may get requests.
+    #[must_use]
+    pub fn open_replica(self, members: &[Member]) -> Option<ReplicaId> {
+        self.primary.filter(|_| find(self.successor, members).is_none())
+    }
+
+    /// Whether a replica has to be closed: it is a former primary, or has started without the data.
+    #[must_use]
+    pub fn is_stray(self, member: &Member, saved: Option<ReplicaId>) -> bool {
+        let has_role =
+            [self.primary, self.successor].contains(&Some(member.id)) || self.may_adopt(member, saved);
+        let is_former = self.primary.is_some_and(|primary| member.id < primary);
+        !has_role && (is_former || member.activity == Activity::Serving)
+    }
+
+    /// `None` while the primary's provider is silent, and may only be rebooting.
+    fn last_snapshot(self, members: &[Member]) -> Option<LastSnapshot> {
+        let Some(id) = self.primary else { return Some(LastSnapshot::Needless) };
+        let Some(primary) = find(self.primary, members) else { return Some(LastSnapshot::Tried(id)) };
+        match primary.activity {
+            Activity::AwaitingRestore => Some(LastSnapshot::Impossible(id)),
+            Activity::Unreachable => primary.is_abandoned.then_some(LastSnapshot::Impossible(id)),
+            Activity::NotServing if primary.is_abandoned => Some(LastSnapshot::Tried(id)),
+            Activity::Serving | Activity::NotServing => Some(LastSnapshot::Required(id)),
+        }
+    }
+}
+
+fn record_only(primary: Option<ReplicaId>) -> Step {
+    Step::Record(Roles { primary, ..Roles::default() })
+}

@@ -1,0 +1,99 @@
+//! How the data of a service with volumes passes from one replica to the next.
+
+use iono_service_rules::succession::Activity::{self, AwaitingRestore, NotServing, Serving, Unreachable};
+use iono_service_rules::succession::LastSnapshot::{Impossible, Needless, Required, Tried};
+use iono_service_rules::succession::{Member, Roles, Step};
+
+const FIRST: Roles = Roles { primary: Some(1), successor: None, is_lossy: false };
+const PASSING: Roles = Roles { primary: Some(1), successor: Some(2), is_lossy: false };
+const SECOND: Roles = Roles { primary: Some(2), successor: None, is_lossy: false };
+
+fn member(id: u64, activity: Activity) -> Member {
+    Member { id, activity, is_given_up: false, is_abandoned: false }
+}
+
+fn given_up(id: u64, activity: Activity) -> Member {
+    Member { id, activity, is_given_up: true, is_abandoned: true }
+}
+
+#[test]
+fn only_a_primary_that_has_failed_is_replaced_without_its_last_writes() {
+    let waiting = member(2, AwaitingRestore);
+    for (primary, last) in [
+        (Some(member(1, Serving)), Required(1)),
+        (Some(given_up(1, Serving)), Required(1)),
+        (Some(member(1, NotServing)), Required(1)),
+        (Some(given_up(1, NotServing)), Tried(1)),
+        (None, Tried(1)),
+        (Some(given_up(1, Unreachable)), Impossible(1)),
+        (Some(given_up(1, AwaitingRestore)), Impossible(1)),
+    ] {
+        let members: Vec<Member> = primary.into_iter().chain([waiting]).collect();
+        assert_eq!(FIRST.next_step(&members, Some(1), true), Some(Step::HandOver(last, 2)), "{primary:?}");
+    }
+    assert_eq!(Roles::default().next_step(&[waiting], Some(1), true), Some(Step::HandOver(Needless, 2)));
+}
+
+#[test]
+fn nobody_gets_requests_until_the_successor_serves_or_has_ended() {
+    for (successor, step, open) in [
+        (Some(member(2, AwaitingRestore)), Some(Step::HandOver(Required(1), 2)), None),
+        (Some(member(2, NotServing)), None, None),
+        (Some(member(2, Serving)), Some(Step::Record(SECOND)), None),
+        (Some(given_up(2, Serving)), None, None),
+        (None, Some(Step::Record(FIRST)), Some(1)),
+    ] {
+        let members: Vec<Member> = [member(1, Serving)].into_iter().chain(successor).collect();
+        assert_eq!(PASSING.next_step(&members, Some(1), true), step, "{successor:?}");
+        assert_eq!(PASSING.open_replica(&members), open, "{successor:?}");
+        assert!(!members.iter().any(|member| PASSING.is_stray(member, None)));
+    }
+}
+
+#[test]
+fn neither_an_empty_replica_nor_a_former_primary_gets_into_a_snapshot() {
+    for stray in [member(1, Serving), member(1, Unreachable), member(3, Serving)] {
+        assert!(SECOND.is_stray(&stray, None));
+        assert_eq!(SECOND.next_step(&[stray], Some(1), true), None);
+    }
+    assert!(!SECOND.is_stray(&member(3, AwaitingRestore), None));
+    assert_eq!(SECOND.next_step(&[member(2, NotServing)], Some(1), true), None);
+    assert_eq!(SECOND.next_step(&[member(2, Serving)], Some(1), false), None);
+    assert_eq!(SECOND.next_step(&[member(2, Serving)], Some(1), true), Some(Step::Snapshot(2)));
+}
+
+#[test]
+fn a_primary_whose_volume_is_lost_gets_the_latest_snapshot_itself() {
+    assert_eq!(
+        FIRST.next_step(&[member(1, AwaitingRestore)], Some(1), true),
+        Some(Step::HandOver(Impossible(1), 1))
+    );
+    let restored = Roles { primary: Some(1), successor: Some(1), is_lossy: false };
+    for primary in [member(1, Serving), given_up(1, NotServing)] {
+        assert_eq!(restored.next_step(&[primary], Some(1), true), Some(Step::Record(FIRST)));
+    }
+}
+
+#[test]
+fn without_a_record_the_replica_that_serves_keeps_its_data() {
+    let members = [member(1, Serving), member(2, AwaitingRestore)];
+    assert_eq!(Roles::default().next_step(&members, Some(1), true), Some(Step::Record(FIRST)));
+}
+
+#[test]
+fn without_a_primary_an_empty_replica_displaces_no_snapshot() {
+    let empty = member(2, Serving);
+    assert_eq!(Roles::default().next_step(&[empty], Some(1), true), None);
+    assert!(Roles::default().is_stray(&empty, Some(1)));
+}
+
+#[test]
+fn a_provider_that_reboots_loses_no_write() {
+    let rebooting = Member { is_abandoned: false, ..given_up(1, Unreachable) };
+    assert_eq!(FIRST.next_step(&[rebooting, member(2, AwaitingRestore)], Some(1), true), None);
+    let back_late = [given_up(1, Serving), member(2, Serving)];
+    assert_eq!(
+        Roles { is_lossy: true, ..PASSING }.next_step(&back_late, Some(1), true),
+        Some(Step::Record(FIRST))
+    );
+}

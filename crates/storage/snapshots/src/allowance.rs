@@ -1,0 +1,86 @@
+//! How many bytes and how much time a provider gets. The tenant pays for each stored byte, and its workload may stand
+//! still meanwhile.
+
+use std::time::Duration;
+
+use iono_client::size::format_bytes;
+use iono_client::{Error, ErrorKind, Result};
+use iono_time::MINUTE;
+
+/// The headers of many small files can make an archive larger than its volumes.
+const MAX_ARCHIVE_MULTIPLE: u64 = 2;
+/// A cluster may take three minutes to attach a volume.
+const MAX_PAUSE: Duration = Duration::from_secs(5 * MINUTE);
+const MIN_BYTES_PER_SECOND: f64 = 100_000.0;
+
+/// What is left for the rest of an archive.
+#[derive(Debug)]
+pub(crate) struct Allowance {
+    volume_bytes: u64,
+    received_bytes: u64,
+    patience: Duration,
+}
+
+impl Allowance {
+    pub(crate) fn for_volumes(volume_bytes: u64) -> Self {
+        Self { volume_bytes, received_bytes: 0, patience: MAX_PAUSE }
+    }
+
+    /// How long the next piece may take.
+    pub(crate) fn patience(&self) -> Duration {
+        self.patience
+    }
+
+    /// Counts a piece. Waiting uses patience up and bytes restore it, so a trickle ends as silence does.
+    pub(crate) fn count(&mut self, bytes: u64, waited: Duration) -> Result<()> {
+        self.patience = MAX_PAUSE.min(self.patience.saturating_sub(waited) + time_for(bytes));
+        self.received_bytes += bytes;
+        if self.received_bytes > self.volume_bytes.saturating_mul(MAX_ARCHIVE_MULTIPLE) {
+            let why = format!(
+                "the provider sends far more than the {} of the volumes",
+                format_bytes(self.volume_bytes)
+            );
+            return Err(
+                Error::new(ErrorKind::Provider, why).hint("sparse files count with their full length")
+            );
+        }
+        Ok(())
+    }
+}
+
+/// The longest time for sending so many bytes to a provider.
+pub(crate) fn upload_timeout(bytes: u64) -> Duration {
+    MAX_PAUSE + time_for(bytes)
+}
+
+pub(crate) fn too_slow() -> Error {
+    Error::new(ErrorKind::Timeout, "the copy of the volumes stands still, or has less than 100 kB a second")
+        .hint("try again, from a machine with a faster link if you have one")
+}
+
+fn time_for(bytes: u64) -> Duration {
+    Duration::from_secs_f64(bytes as f64 / MIN_BYTES_PER_SECOND)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    #[test]
+    fn a_provider_that_sends_without_end_is_cut_off() {
+        let mut allowance = Allowance::for_volumes(10 << 20);
+        assert_eq!((0..100).take_while(|_| allowance.count(1 << 20, SECOND).is_ok()).count(), 20);
+    }
+
+    #[test]
+    fn a_trickle_ends_also_after_a_fast_beginning_and_a_slow_link_does_not() {
+        for (bytes_per_second, is_given_up) in [(1, true), (40_000, true), (100_000, false)] {
+            let mut allowance = Allowance::for_volumes(1 << 40);
+            allowance.count(1 << 39, SECOND).unwrap();
+            (0..10 * MINUTE).for_each(|_| allowance.count(bytes_per_second, SECOND).unwrap());
+            assert_eq!(allowance.patience() < SECOND, is_given_up, "{bytes_per_second}");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Sends a snapshot to a lease that waits for its volumes.
+
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryStreamExt as _};
+use iono_client::lease::awaits_restore;
+use iono_client::{Error, ErrorKind, Lease, Result};
+
+use crate::allowance::{too_slow, upload_timeout};
+use crate::series::Series;
+use crate::snapshot::Snapshot;
+use crate::volumes::declared_volumes;
+
+/// Fills the lease's volumes, and can be repeated after a failure. `progress` gets the bytes of each piece. The lease
+/// starts with [`Volumes::finish_restore`](iono_client::lease::Volumes::finish_restore).
+pub async fn restore(
+    series: &Series,
+    snapshot: &Snapshot,
+    lease: &Lease,
+    progress: Arc<dyn Fn(u64) + Send + Sync>,
+) -> Result<()> {
+    let volumes = lease.volumes().await?;
+    if !awaits_restore(&lease.services().await?) {
+        let why = format!("lease {} waits for no restore, and its volumes stay as they are", lease.id());
+        return Err(
+            Error::new(ErrorKind::Usage, why).hint("`iono deploy --from` starts a new lease from a snapshot")
+        );
+    }
+    let agreed = lease.manifest().await?.manifest;
+    snapshot.require_fit(&declared_volumes(&agreed.manifest().services)?)?;
+    let name = series.archive(snapshot.number, snapshot.attempt)?;
+    let archive = series.vault().object(&name).await?.filter(|archive| archive.size() == snapshot.bytes);
+    let archive = archive.ok_or_else(|| {
+        Error::new(ErrorKind::NotFound, format!("the archive {name} was removed or replaced"))
+            .hint(format!("use an earlier snapshot; `iono snapshot rm {}` removes this one", snapshot.name()))
+    })?;
+    for volume in &snapshot.volumes {
+        let progress = Arc::clone(&progress);
+        let part = series.vault().read_object(archive.clone(), volume.range.clone());
+        let part = part.inspect_ok(move |piece| progress(piece.len() as u64)).boxed();
+        let limit = upload_timeout(volume.range.end.saturating_sub(volume.range.start));
+        tokio::time::timeout(limit, volumes.write(&volume.place, part)).await.map_err(|_| too_slow())??;
+    }
+    Ok(())
+}

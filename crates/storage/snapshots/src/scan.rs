@@ -1,0 +1,69 @@
+//! Checks a provider's archive while it passes, and finds the volumes in it.
+
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, Read};
+
+use iono_lease_api::ReplicaVolume;
+use tar::EntryType;
+
+use crate::snapshot::StoredVolume;
+use crate::volumes::DeclaredVolume;
+
+const BLOCK_BYTES: u64 = 512;
+/// The beginning of a long path tells its volume.
+const KEPT_PATH_BYTES: u64 = 512;
+
+/// Fails unless the archive is complete, and has exactly these volumes, each in one piece.
+pub(crate) fn scan(archive: impl Read, declared: &[DeclaredVolume]) -> io::Result<Vec<StoredVolume>> {
+    let mut archive = tar::Archive::new(archive);
+    let mut found: Vec<StoredVolume> = Vec::new();
+    let mut long_path = None;
+    // Otherwise the library would hold a path of any length in memory.
+    for entry in archive.entries()?.raw(true) {
+        let entry = entry?;
+        match entry.header().entry_type() {
+            EntryType::GNULongName => {
+                entry.take(KEPT_PATH_BYTES).read_to_end(long_path.insert(Vec::new()))?;
+            }
+            EntryType::GNULongLink => {}
+            EntryType::Regular
+            | EntryType::Directory
+            | EntryType::Symlink
+            | EntryType::Link
+            | EntryType::Fifo => {
+                let path = long_path.take().unwrap_or_else(|| entry.path_bytes().into_owned());
+                let volume = volume_of(&path, &mut found, declared)?;
+                volume.file_bytes += entry.size();
+                volume.range.end = entry.raw_file_position() + entry.size().next_multiple_of(BLOCK_BYTES);
+            }
+            other => return Err(io::Error::other(format!("it has an entry of the kind {other:?}"))),
+        }
+    }
+    // Two empty blocks end an archive, of which the library has read the first.
+    if io::copy(&mut archive.into_inner(), &mut io::sink())? != BLOCK_BYTES {
+        return Err(io::Error::other("it does not end as an archive does"));
+    }
+    match declared.iter().find(|volume| found.iter().all(|found| found.place != volume.place)) {
+        Some(missing) => Err(io::Error::other(format!("it lacks the volume {}", missing.place))),
+        None => Ok(found),
+    }
+}
+
+/// The volume that a path belongs to: the last one that was found, or one that begins here.
+fn volume_of<'a>(
+    path: &[u8],
+    found: &'a mut Vec<StoredVolume>,
+    declared: &[DeclaredVolume],
+) -> io::Result<&'a mut StoredVolume> {
+    let has_path = |place: &ReplicaVolume| path.starts_with(format!("{place}/").as_bytes());
+    if !found.last().is_some_and(|last| has_path(&last.place)) {
+        let mut places = declared.iter().map(|volume| &volume.place);
+        let place = places.find(|place| has_path(place) && found.iter().all(|found| found.place != **place));
+        let place = place.ok_or_else(|| io::Error::other("it has an entry outside of its volume"))?.clone();
+        let start = found.last().map_or(0, |last| last.range.end);
+        found.push(StoredVolume { place, file_bytes: 0, range: start..start });
+    }
+    Ok(found.last_mut().expect("the volume was there or has been added"))
+}
