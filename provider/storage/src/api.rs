@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy::primitives::B256;
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{Path, Query, State};
 use axum::http::HeaderMap;
 use axum::routing::{get, post};
@@ -217,7 +217,7 @@ async fn read(
     Extension(caller): Extension<Caller>,
     Path((id, root)): Path<(B256, B256)>,
     Query(Wanted { start, end, audit }): Query<Wanted>,
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Bytes, Refusal> {
     node.downloads.read(caller, id, Read { root, range: start..end, is_audit: audit }).await
 }
 

@@ -4,11 +4,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use alloy::primitives::B256;
+use bytes::Bytes;
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, PAGE_ITEMS, Refusal, database};
 use iono_storage_rules::undo::require_unlocked;
 use iono_time::unix_now;
-use iono_vault::{Piece, Receipt, Signed};
+use iono_vault::{Piece, Receipt, Recycled, Signed};
 use tokio::sync::Semaphore;
 
 use crate::admission::{self, Charge, Read, Reader};
@@ -40,7 +41,7 @@ impl Downloads {
     }
 
     /// Returns a range with its proof.
-    pub(crate) async fn read(&self, caller: Caller, id: B256, read: Read) -> Result<Vec<u8>, Refusal> {
+    pub(crate) async fn read(&self, caller: Caller, id: B256, read: Read) -> Result<Bytes, Refusal> {
         let (vault, piece) =
             Vault::load_with_piece(&self.parts.database, id, read.root, read.has_form_of_audit()).await?;
         vault.require_access(caller)?;
@@ -122,11 +123,11 @@ pub(crate) async fn prove_or_mark_damaged(
     vault: B256,
     piece: Piece,
     range: Range<u32>,
-) -> Result<Vec<u8>, Refusal> {
+) -> Result<Bytes, Refusal> {
     let files = parts.files.clone();
     let proof = tokio::task::spawn_blocking(move || files.prove(vault, piece, &range)).await??;
     if let Some(proof) = proof {
-        return Ok(proof);
+        return Ok(Bytes::from_owner(Recycled(proof)));
     }
     let marked =
         sqlx::query("UPDATE pieces SET is_damaged = 1 WHERE vault = ? AND root = ? AND NOT is_damaged")

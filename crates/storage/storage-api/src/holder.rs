@@ -13,8 +13,8 @@ use iono_metered::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
 use iono_metered::{Code, DrainState, Refusal};
 use iono_usage::SignedVoucher;
 use iono_vault::{
-    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SignedUndoTime, SigningKey, decode,
-    encode,
+    Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SignedUndoTime, SigningKey, Verifier,
+    decode, encode,
 };
 use parking_lot::Mutex;
 use reqwest::{Body, Method};
@@ -32,8 +32,6 @@ const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
 /// Largest answer to an upload, which has a statement of each holder.
 const MAX_STATEMENTS_BYTES: usize = 8 << 10;
-/// Hashing a shorter proof takes less time than a switch of threads.
-const LONG_PROOF_BYTES: usize = 128 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
 pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
@@ -146,6 +144,12 @@ impl Holder {
         data
     }
 
+    /// The number of ranges that the holder is sending to this reader.
+    #[must_use]
+    pub fn running_reads(&self) -> usize {
+        self.meter.running_reads()
+    }
+
     /// Verifies the block with this byte. It is free for the indexer.
     pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), Refusal> {
         self.fetch(piece, at..at + 1, "&audit=true").await.map(drop)
@@ -243,11 +247,13 @@ impl Holder {
     async fn fetch(&self, piece: Piece, range: Range<u32>, further_query: &str) -> Result<Bytes, Refusal> {
         let path = self
             .path(&format!("/pieces/{}?start={}&end={}{further_query}", piece.root, range.start, range.end));
-        let proof = self.peer.get_bytes(&path, Piece::max_proof_bytes(&range)).await?;
-        let is_long = proof.len() >= LONG_PROOF_BYTES;
-        let verify = move || piece.verify(&proof, &range);
-        let data = if is_long { tokio::task::spawn_blocking(verify).await?? } else { verify()? };
-        Ok(data.into())
+        let max_bytes = Piece::max_proof_bytes(&range);
+        let mut verifier = Verifier::new(piece, range)?;
+        let mut proof = self.peer.get_chunks(&path, max_bytes).await?;
+        while let Some(chunk) = proof.next_chunk().await? {
+            verifier.push(&chunk)?;
+        }
+        Ok(verifier.finish()?.into())
     }
 
     fn path(&self, rest: &str) -> String {

@@ -47,6 +47,8 @@ struct Counts {
     has_timer: bool,
     /// The unix time at which a holder's claim was last accepted.
     accepted_claim_at: u64,
+    /// The reads that have begun and not ended.
+    running_reads: usize,
 }
 
 impl Counts {
@@ -87,6 +89,7 @@ impl<'a> Reading<'a> {
     pub(crate) async fn begin(meter: &'a Arc<Meter>, bytes: u64) -> Self {
         let permits = bytes.min(MAX_PIECE_BYTES.into()) as u32;
         let permit = Arc::clone(&meter.window).acquire_many_owned(permits).await.ok();
+        meter.counts.lock().running_reads += 1;
         Self { meter, bytes, permit }
     }
 
@@ -100,6 +103,7 @@ impl<'a> Reading<'a> {
 impl Drop for Reading<'_> {
     fn drop(&mut self) {
         let mut counts = self.meter.counts.lock();
+        counts.running_reads -= 1;
         counts.unsigned_bytes += self.bytes;
         counts.unsigned_permits.extend(self.permit.take());
         if counts.unsigned_bytes >= RECEIPT_BYTES {
@@ -124,6 +128,10 @@ impl Meter {
             is_due: Notify::new(),
             sending: Default::default(),
         }
+    }
+
+    pub(crate) fn running_reads(&self) -> usize {
+        self.counts.lock().running_reads
     }
 
     /// See [`Counts::accept_claim`].

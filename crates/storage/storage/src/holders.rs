@@ -48,6 +48,13 @@ struct Known {
     hang: Hang,
 }
 
+impl Known {
+    fn standing_now(&self) -> Standing {
+        let running_reads = self.holder.as_ref().map_or(0, Holder::running_reads);
+        Standing { running_reads, ..self.standing }
+    }
+}
+
 /// A holder that has told its state.
 pub(crate) struct Answer {
     pub(crate) provider: u32,
@@ -265,7 +272,8 @@ impl Holders {
     /// The holders that have been found, in the order that `rank` gives their providers.
     fn ranked(&self, rank: impl FnOnce(&BTreeMap<u32, Standing>) -> Vec<u32>) -> Vec<(u32, Holder)> {
         let by_provider = self.by_provider.lock();
-        let standings = by_provider.iter().map(|(provider, known)| (*provider, known.standing)).collect();
+        let standings =
+            by_provider.iter().map(|(provider, known)| (*provider, known.standing_now())).collect();
         let with_holder = |provider| Some((provider, by_provider[&provider].holder.clone()?));
         rank(&standings).into_iter().filter_map(with_holder).collect()
     }

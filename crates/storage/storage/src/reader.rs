@@ -1,28 +1,32 @@
 //! Reads objects. Each range is verified, and comes from the next holder if one fails.
 
+mod ahead;
+mod fetch;
+
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Instant;
 
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, stream};
 use iono_client::Result;
 use iono_storage_api::{Code, Refusal};
-use iono_vault::{BLOCK_BYTES, Object, Part, PartCipher};
+use iono_vault::{BLOCK_BYTES, Object, Part, PartCipher, Recycled, WINDOW_BYTES};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::ahead::{Demand, MEMORY_BYTES};
+use self::fetch::Fetch;
 use crate::index::Index;
 use crate::journal::Journal;
 use crate::slices::SliceStore;
 
 const BLOCK: u64 = BLOCK_BYTES as u64;
-/// The memory with which all readers of a vault read ahead.
-const MEMORY_BYTES: usize = 32 << 20;
 /// The number of blocks that are fetched together, while there is memory for them.
-const WINDOW_BLOCKS: u64 = 32;
-/// The number of windows that one stream fetches at a time.
-const CONCURRENT_WINDOWS: usize = 4;
+const WINDOW_BLOCKS: u64 = WINDOW_BYTES as u64 / BLOCK;
+/// Without memory a stream goes on with so many blocks at a time, so that streams that stall cannot stop the others.
+const SMALL_WINDOW_BLOCKS: u64 = 4;
 
 /// Turns records of objects into streams of their plain bytes.
 pub(crate) struct Reader {
@@ -42,13 +46,13 @@ struct PartRange {
 
 /// Plain bytes, which count as memory for reading until they are dropped.
 struct Counted {
-    plain: Vec<u8>,
+    plain: Recycled,
     _memory: Option<OwnedSemaphorePermit>,
 }
 
 impl AsRef<[u8]> for Counted {
     fn as_ref(&self) -> &[u8] {
-        &self.plain
+        self.plain.as_ref()
     }
 }
 
@@ -67,22 +71,14 @@ impl Reader {
         object: Object,
         range: Range<u64>,
     ) -> BoxStream<'static, Result<Bytes>> {
-        let reader = Arc::clone(self);
-        let mut unread = split_among_parts(object.parts, &range);
-        let windows = std::iter::from_fn(move || {
-            let PartRange { part, range } = unread.pop_front()?;
-            let full_window = first_blocks(&range, WINDOW_BLOCKS);
-            let full_bytes = (full_window.end - full_window.start) as u32;
-            let memory = Arc::clone(&reader.memory).try_acquire_many_owned(full_bytes).ok();
-            // Without memory it goes on block by block, so that readers that stall cannot stop the others.
-            let window = if memory.is_some() { full_window } else { first_blocks(&range, 1) };
-            if window.end < range.end {
-                unread.push_front(PartRange { part: Arc::clone(&part), range: window.end..range.end });
-            }
-            let reader = Arc::clone(&reader);
-            Some(async move { reader.read_window(&part, window, memory).await })
-        });
-        stream::iter(windows).buffered(CONCURRENT_WINDOWS).boxed()
+        let windows = Windows {
+            reader: Arc::clone(self),
+            unread: split_among_parts(object.parts, &range),
+            fetches: VecDeque::new(),
+            demand: Demand::default(),
+        };
+        let take = |mut windows: Windows| async move { Some((windows.take().await?, windows)) };
+        stream::unfold(windows, take).fuse().boxed()
     }
 
     async fn read_window(
@@ -110,7 +106,47 @@ impl Reader {
         if plain.len() < end {
             return Err(Code::Invalid.because("the object's record is damaged").into());
         }
-        Ok(Bytes::from_owner(Counted { plain, _memory: memory }).slice(start..end))
+        Ok(Bytes::from_owner(Counted { plain: Recycled(plain), _memory: memory }).slice(start..end))
+    }
+}
+
+/// One stream's way through its object. Its windows are fetched side by side, each from any holder that has it.
+struct Windows {
+    reader: Arc<Reader>,
+    /// What no holder has been asked for yet.
+    unread: VecDeque<PartRange>,
+    fetches: VecDeque<Fetch>,
+    demand: Demand,
+}
+
+impl Windows {
+    async fn take(&mut self) -> Option<Result<Bytes>> {
+        while self.wants_another()
+            && let Some(fetch) = self.start_next()
+        {
+            self.fetches.push_back(fetch);
+        }
+        let window = self.fetches.pop_front()?.finish().await;
+        self.demand.note_taken(Instant::now());
+        Some(window)
+    }
+
+    fn wants_another(&self) -> bool {
+        let free_bytes = self.reader.memory.available_permits();
+        self.demand.wants_another(self.fetches.len(), free_bytes, Instant::now())
+    }
+
+    fn start_next(&mut self) -> Option<Fetch> {
+        let PartRange { part, range } = self.unread.pop_front()?;
+        let full_window = first_blocks(&range, WINDOW_BLOCKS);
+        let full_bytes = (full_window.end - full_window.start) as u32;
+        let memory = Arc::clone(&self.reader.memory).try_acquire_many_owned(full_bytes).ok();
+        let window = if memory.is_some() { full_window } else { first_blocks(&range, SMALL_WINDOW_BLOCKS) };
+        if window.end < range.end {
+            self.unread.push_front(PartRange { part: Arc::clone(&part), range: window.end..range.end });
+        }
+        let reader = Arc::clone(&self.reader);
+        Some(Fetch::start(Box::pin(async move { reader.read_window(&part, window, memory).await })))
     }
 }
 

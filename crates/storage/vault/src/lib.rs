@@ -1,6 +1,7 @@
 //! Formats of storage: keys, encrypted objects, pieces with proofs, and the signed journal. No I/O.
 //! `docs/guides/storage.md` is the manual.
 
+mod buffers;
 mod change;
 mod commit;
 mod descriptor;
@@ -14,9 +15,11 @@ mod rent;
 mod slice;
 mod snapshot;
 mod undo;
+mod verifier;
 
 pub use iono_records::{Endpoint, FormatError, MONTH, Price, Prices, PublicKey, SigningKey, decode, encode};
 
+pub use self::buffers::{Recycled, WINDOW_BYTES};
 pub use self::change::{Change, Move};
 pub use self::commit::{Commit, Custody, Grant, Head};
 pub use self::descriptor::{Descriptor, Manager, SignedDescriptor};
@@ -34,3 +37,4 @@ pub use self::slice::{
 };
 pub use self::snapshot::{Rollback, Snapshot};
 pub use self::undo::{SignedUndoTime, UndoTime};
+pub use self::verifier::Verifier;

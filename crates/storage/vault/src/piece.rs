@@ -4,12 +4,15 @@ use std::io::{self, Read};
 use std::ops::Range;
 
 use alloy::primitives::B256;
+use bao_tree::io::EncodeError;
 use bao_tree::io::outboard::PreOrderMemOutboard;
-use bao_tree::io::sync::{DecodeResponseIter, ReadAt, encode_ranges_validated, outboard};
-use bao_tree::io::{BaoContentItem, EncodeError};
+use bao_tree::io::sync::{ReadAt, encode_ranges_validated, outboard};
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
 use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
+
+use crate::buffers;
+use crate::verifier::Verifier;
 
 /// Largest size of a piece.
 pub const MAX_PIECE_BYTES: u32 = 16 << 20;
@@ -63,7 +66,7 @@ impl Piece {
         if hashes.len() != self.outboard_bytes() {
             return Ok(None);
         }
-        let mut proof = Vec::with_capacity(Self::max_proof_bytes(range));
+        let mut proof = buffers::with_room_for(Self::max_proof_bytes(range));
         match encode_ranges_validated(data, self.with_hashes(hashes), &self.chunks(range), &mut proof) {
             Ok(()) => Ok(Some(proof)),
             Err(EncodeError::Io(error)) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
@@ -73,20 +76,9 @@ impl Piece {
 
     /// The bytes of a range, from its proof.
     pub fn verify(&self, proof: &[u8], range: &Range<u32>) -> Result<Vec<u8>, FormatError> {
-        let damaged = FormatError::Invalid("the data does not have the piece's hash");
-        if !self.contains(range) {
-            return Err(FormatError::Invalid("the range is outside the piece"));
-        }
-        let chunks = self.chunks(range);
-        let mut data = Vec::with_capacity(range.len());
-        for item in DecodeResponseIter::new(self.root.0.into(), self.tree(), proof, &chunks) {
-            if let BaoContentItem::Leaf(leaf) = item.map_err(|_| damaged.clone())? {
-                let within =
-                    |at: u32| (u64::from(at).saturating_sub(leaf.offset) as usize).min(leaf.data.len());
-                data.extend_from_slice(&leaf.data[within(range.start)..within(range.end)]);
-            }
-        }
-        if data.len() == range.len() { Ok(data) } else { Err(damaged) }
+        let mut verifier = Verifier::new(*self, range.clone())?;
+        verifier.push(proof)?;
+        verifier.finish()
     }
 
     /// Whether a range is not empty, and within the piece.

@@ -39,6 +39,50 @@ fn commit() -> Signed<Commit> {
     )
 }
 
+#[test]
+fn a_proof_is_verified_in_any_chunks_for_any_shape_of_tree() {
+    let block = PROOF_BLOCK_BYTES;
+    let edges = (0..6).flat_map(|blocks| [0, 1, 1_025, block - 1].map(|bytes| blocks * block + bytes));
+    let edges: Vec<u32> = edges.collect();
+    let mut chunk_sizes = [63, 64, 1_000, 16_385, usize::MAX].into_iter().cycle();
+    for &size in &edges[1..] {
+        let data = data(size as usize);
+        let piece = Piece::of(&data);
+        let hashes = piece.outboard(&data[..]).unwrap().unwrap();
+        let ranges = edges.iter().flat_map(|start| edges.iter().map(|end| *start..*end));
+        for range in ranges.filter(|range| piece.contains(range)) {
+            let proof = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
+            let mut verifier = Verifier::new(piece, range.clone()).unwrap();
+            for chunk in proof.chunks(chunk_sizes.next().unwrap()) {
+                verifier.push(chunk).unwrap();
+            }
+            let wanted = &data[range.start as usize..range.end as usize];
+            assert!(verifier.finish().unwrap() == wanted, "{range:?} of {size}");
+        }
+    }
+}
+
+#[test]
+fn a_verifier_gives_nothing_after_a_wrong_block() {
+    let mut verifier = Verifier::new(Piece::of(b"right"), 0..5).unwrap();
+    assert!(verifier.push(b"wrong").is_err());
+    assert!(verifier.push(b"right").is_err());
+    assert!(verifier.finish().is_err());
+}
+
+#[test]
+fn a_recycled_buffer_has_nothing_of_its_earlier_read() {
+    for size in [WINDOW_BYTES, WINDOW_BYTES / 2] {
+        let data = data(size);
+        let piece = Piece::of(&data);
+        let range = 0..piece.size;
+        let hashes = piece.outboard(&data[..]).unwrap().unwrap();
+        let proof = Recycled(piece.prove(&data[..], hashes, &range).unwrap().unwrap());
+        let verified = Recycled(piece.verify(proof.as_ref(), &range).unwrap());
+        assert!(verified.as_ref() == data);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 

@@ -106,13 +106,15 @@ impl Peer {
 
     /// Reads a record.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
-        let answer = self.get_bytes(path, MAX_BODY_BYTES).await?;
+        let answer = send(self.request(Method::GET, path), PATIENCE, MAX_BODY_BYTES).await?;
         Ok(decode(&answer)?)
     }
 
-    /// Reads an answer of at most `limit` bytes.
-    pub async fn get_bytes(&self, path: &str, limit: usize) -> Result<Bytes, Refusal> {
-        send(self.request(Method::GET, path), PATIENCE, limit).await
+    /// Begins to read an answer of at most `limit` bytes.
+    pub async fn get_chunks(&self, path: &str, limit: usize) -> Result<Chunks, Refusal> {
+        let request = self.request(Method::GET, path);
+        let response = timeout(PATIENCE, request.send()).await.map_err(|_| too_slow())?;
+        Chunks::of_success(response, limit).await
     }
 
     /// Sends a request, and reads an answer in JSON. The server has `patience` to begin its answer.
@@ -147,24 +149,44 @@ async fn send(request: RequestBuilder, head_timeout: Duration, max_bytes: usize)
 
 /// Reads a body of at most `limit` bytes. If the status is no success, the body is the server's refusal.
 pub async fn read_answer(response: reqwest::Result<Response>, limit: usize) -> Result<Bytes, Refusal> {
-    let response = response.map_err(no_connection)?;
-    let status = response.status();
-    let body = read_body(response, limit).await?;
-    if status.is_success() { Ok(body.into()) } else { Err(refusal_in(status, &body)) }
+    Chunks::of_success(response, limit).await?.read_all().await
 }
 
-async fn read_body(mut response: Response, max_bytes: usize) -> Result<Vec<u8>, Refusal> {
-    let started = Instant::now();
-    let announced_bytes = response.content_length().unwrap_or(0) as usize;
-    let mut body = Vec::with_capacity(announced_bytes.min(max_bytes));
-    loop {
-        let deadline = answer_deadline(started, body.len(), Instant::now());
-        let next = timeout_at(deadline, response.chunk()).await.map_err(|_| too_slow())?;
-        let Some(chunk) = next.map_err(no_connection)? else { return Ok(body) };
-        if body.len() + chunk.len() > max_bytes {
+/// The body of an answer, as it arrives.
+pub struct Chunks {
+    response: Response,
+    started: Instant,
+    received_bytes: usize,
+    max_bytes: usize,
+}
+
+impl Chunks {
+    async fn of_success(response: reqwest::Result<Response>, max_bytes: usize) -> Result<Self, Refusal> {
+        let response = response.map_err(no_connection)?;
+        let status = response.status();
+        let body = Self { response, started: Instant::now(), received_bytes: 0, max_bytes };
+        if status.is_success() { Ok(body) } else { Err(refusal_in(status, &body.read_all().await?)) }
+    }
+
+    /// Returns the next bytes, or `None` at the end. It fails if they come too slowly, or exceed the limit.
+    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, Refusal> {
+        let deadline = answer_deadline(self.started, self.received_bytes, Instant::now());
+        let next = timeout_at(deadline, self.response.chunk()).await.map_err(|_| too_slow())?;
+        let Some(chunk) = next.map_err(no_connection)? else { return Ok(None) };
+        self.received_bytes += chunk.len();
+        if self.received_bytes > self.max_bytes {
             return Err(Code::Invalid.because("the answer is too long"));
         }
-        body.extend_from_slice(&chunk);
+        Ok(Some(chunk))
+    }
+
+    async fn read_all(mut self) -> Result<Bytes, Refusal> {
+        let announced_bytes = self.response.content_length().unwrap_or(0) as usize;
+        let mut body = Vec::with_capacity(announced_bytes.min(self.max_bytes));
+        while let Some(chunk) = self.next_chunk().await? {
+            body.extend_from_slice(&chunk);
+        }
+        Ok(body.into())
     }
 }
 

@@ -21,6 +21,8 @@ pub(super) struct Standing {
     pub(super) latency: Option<Duration>,
     /// The room that the holder reported then.
     pub(super) free_bytes: Option<u64>,
+    /// The number of ranges that it is sending.
+    pub(super) running_reads: usize,
 }
 
 /// The providers of `among` that can take a piece. Those with fewer failures come first. Among equals the order is
@@ -53,6 +55,8 @@ struct ReadRank {
     has_failed: bool,
     is_not_preferred: bool,
     latency_class: u32,
+    /// Each further read at a holder needs another connection, which takes many round trips to gain speed.
+    running_reads: usize,
     /// Spreads the reads among equal holders.
     lot: u8,
 }
@@ -71,6 +75,7 @@ pub(super) fn for_reading(
             has_failed: standing.failures > 0,
             is_not_preferred: !preferred.contains(provider),
             latency_class: latency_class(standing.latency),
+            running_reads: standing.running_reads,
             lot: random.random(),
         }
     });

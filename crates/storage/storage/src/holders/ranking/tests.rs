@@ -5,6 +5,7 @@ const GOOD: Standing = Standing {
     failures: 0,
     latency: Some(Duration::from_millis(5)),
     free_bytes: Some(1 << 30),
+    running_reads: 0,
 };
 
 #[test]
@@ -42,6 +43,17 @@ fn reads_go_by_presence_then_failures_then_preference_then_speed() {
         (6, slow),
     ]);
     assert_eq!(for_reading(&standings, &[1, 2, 6], &mut rand::rng()), [6, 5, 4, 3, 2, 1]);
+}
+
+#[test]
+fn among_equally_near_holders_the_least_busy_is_read_first() {
+    let standings = BTreeMap::from([
+        (1, Standing { latency: Some(Duration::from_secs(1)), ..GOOD }),
+        (2, Standing { running_reads: 2, ..GOOD }),
+        (3, Standing { running_reads: 1, ..GOOD }),
+        (4, GOOD),
+    ]);
+    assert_eq!(for_reading(&standings, &[], &mut rand::rng()), [4, 3, 2, 1]);
 }
 
 #[test]

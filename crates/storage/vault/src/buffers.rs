@@ -1,0 +1,50 @@
+//! Keeps the buffers of long reads for the next ones.
+//!
+//! The allocator returns memory of this size to the kernel, which then has to map and clear each page again. In a
+//! virtual machine that takes longer than verifying and decrypting the bytes.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// The plain bytes that a reader of a large object asks for at once.
+pub const WINDOW_BYTES: usize = 2 << 20;
+/// Every kept buffer has this capacity, which is enough for a window with its tags and its proof.
+const BUFFER_BYTES: usize = WINDOW_BYTES + (128 << 10);
+/// The most buffers that a process keeps while it does not use them.
+const MAX_SPARE_BUFFERS: usize = 16;
+
+static SPARE: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
+
+/// A proof or a verified range, whose memory serves a later read once this is dropped.
+pub struct Recycled(pub Vec<u8>);
+
+impl AsRef<[u8]> for Recycled {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Drop for Recycled {
+    fn drop(&mut self) {
+        if self.0.capacity() != BUFFER_BYTES {
+            return;
+        }
+        self.0.clear();
+        let mut spare = spare();
+        if spare.len() < MAX_SPARE_BUFFERS {
+            spare.push(std::mem::take(&mut self.0));
+        }
+    }
+}
+
+/// An empty buffer with room for so many bytes. A short read gets no kept one, since it would waste most of it.
+pub(crate) fn with_room_for(bytes: usize) -> Vec<u8> {
+    if !(WINDOW_BYTES / 2..=BUFFER_BYTES).contains(&bytes) {
+        return Vec::with_capacity(bytes);
+    }
+    let kept = spare().pop();
+    kept.unwrap_or_else(|| Vec::with_capacity(BUFFER_BYTES))
+}
+
+fn spare() -> MutexGuard<'static, Vec<Vec<u8>>> {
+    SPARE.lock().unwrap_or_else(PoisonError::into_inner)
+}
