@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use alloy::primitives::{B256, keccak256};
+use alloy::primitives::B256;
 use futures::FutureExt as _;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Market};
@@ -15,10 +15,7 @@ use crate::history::History;
 use crate::holders::Holders;
 use crate::index::Index;
 use crate::journal::{Journal, Pulling, Synced};
-use crate::undo;
-
-/// So many digits of a fund's id stand for its vault. Fewer could be meant as the name of a new one, such as `2027`.
-const MIN_ID_DIGITS: usize = 8;
+use crate::naming::{abbreviates, salt_of};
 
 /// Says which vault is meant, and whose it is.
 #[derive(Clone)]
@@ -63,30 +60,13 @@ pub(crate) fn dialer(identity: &SigningKey) -> Result<Dialer> {
     Ok(Dialer::new(identity, true)?)
 }
 
-/// The salt of the fund of a vault with this name, by which the fund is found again.
-pub(crate) fn salt_of(name: &str) -> B256 {
-    keccak256(["ionosphere vault ", name].concat())
-}
-
 /// The chain does not say what a fund is for. A vault's fund has a manager until it is closed, and channels to several
 /// holders. That of a VPN pass has no manager, and one channel.
 pub(crate) fn may_be_vault(view: &FundView) -> bool {
     !view.fund.settings.manager.is_zero() || view.all_providers().len() > 1
 }
 
-pub(crate) fn abbreviates(text: &str, id: B256) -> bool {
-    let digits = text.strip_prefix("0x").unwrap_or(text).to_ascii_lowercase();
-    digits.len() >= MIN_ID_DIGITS && format!("{id:x}").starts_with(&digits)
-}
-
 impl Access {
-    /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
-    /// holders guard the vault's undo time against it.
-    pub async fn credential(&self) -> Result<Credential> {
-        Box::pin(undo::guard(self)).await?;
-        Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
-    }
-
     /// Looks up the vault's fund. The result is for this machine; give others only [`Access::credential`].
     pub async fn resolve(&self) -> Result<CredentialAccess> {
         let fund = Box::pin(self.existing_fund()).await?;
@@ -194,6 +174,3 @@ impl CredentialAccess {
         Ok(Found { journal, fund, synced, signed })
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -7,9 +7,10 @@ use iono_usage::UsageBook;
 use iono_vault::{Change, Object, ObjectName};
 use serde::Serialize;
 
-use crate::access::{Access, Found, may_be_vault, salt_of};
+use crate::access::{Access, Found, may_be_vault};
 use crate::alarm::Alarm;
 use crate::index::Index;
+use crate::naming::salt_of;
 use crate::stage::now;
 use crate::terms::Terms;
 use crate::vault::Vault;

@@ -8,6 +8,7 @@ pub(crate) mod consent;
 pub(crate) mod prepare;
 mod promises;
 mod signatures;
+pub(crate) mod undo_marker;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

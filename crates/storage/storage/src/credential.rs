@@ -10,7 +10,7 @@ use iono_vault::{SigningKey, VaultSecrets, decode, encode};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::access::{abbreviates, salt_of};
+use crate::naming::{abbreviates, salt_of};
 
 /// The beginning of the line, by which scanners for leaked secrets can find it.
 const PREFIX: &str = "iono-vault-credential:";

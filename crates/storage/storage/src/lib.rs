@@ -46,6 +46,7 @@ mod index;
 mod journal;
 mod limit;
 mod listing;
+mod naming;
 mod operations;
 mod past;
 mod pay;

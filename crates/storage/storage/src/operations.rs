@@ -11,6 +11,7 @@ use tokio::io::AsyncWrite;
 use crate::access::{Access, CredentialAccess};
 use crate::catalog::{self, VaultSummary};
 use crate::census::Effort;
+use crate::credential::Credential;
 use crate::files::{self, Transferred, UploadOptions, Uploaded};
 use crate::filter::Filter;
 use crate::limit::fit_daily_limit;
@@ -29,6 +30,15 @@ use crate::vault::Vault;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
 use crate::write::{Write, WriteError};
 use crate::{checkpoints, compact, recover};
+
+impl Access {
+    /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
+    /// holders guard the vault's undo time against it.
+    pub async fn credential(&self) -> Result<Credential> {
+        Box::pin(undo::guard(self)).await?;
+        Ok(Credential { owners_reader: None, ..self.resolve().await?.credential })
+    }
+}
 
 /// Settings, money and upkeep.
 impl Vault {
@@ -285,6 +295,7 @@ impl Vault {
 
     /// Ends a site, and removes its copy.
     pub async fn remove_site(&self, name: &SiteName) -> Result<()> {
+        domains::forget_site(self, name).await?;
         sites::remove(self, name).await
     }
 }

@@ -1,6 +1,5 @@
 //! Sets and shows for how long a vault keeps removed data. [`iono_storage_rules::undo`] says how that works.
 
-pub(crate) mod marker;
 pub(crate) mod notices;
 
 use futures::future::join_all;
@@ -9,10 +8,11 @@ use iono_storage_api::{Code, Indexer, Refusal};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
 use iono_time::unix_now;
-use iono_vault::{Descriptor, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader};
+use iono_vault::{Change, Descriptor, Object, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader};
 use serde::Serialize;
 
 use crate::access::{Access, Found};
+use crate::commit::undo_marker;
 use crate::holders::Holders;
 use crate::journal::Journal;
 use crate::terms::indexer_failure;
@@ -91,7 +91,7 @@ pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
         return Ok(Some("the vault is locked; `iono storage unlock` ends that".to_owned()));
     }
     if needs_notices(time) {
-        if !marker::is_set(&vault.index().pool).await? {
+        if !undo_marker::is_set(&vault.index().pool).await? {
             return Ok(Some(format!(
                 "somebody with the vault's keys has told writers to ignore the undo time: run \
                  `iono storage init --undo-days {}`, and move to a new vault",
@@ -119,13 +119,29 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
     let signed = sign(vault, access, |present| with_days(present, days, unix_now())).await?;
     // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
     if needs_notices(signed.time) {
-        marker::set(vault).await?;
+        set_marker(vault).await?;
         publish(vault, &signed).await?;
         notices::update(vault).await
     } else {
         publish(vault, &signed).await?;
-        marker::remove(vault).await
+        remove_marker(vault).await
     }
+}
+
+async fn set_marker(vault: &Vault) -> Result<()> {
+    if undo_marker::is_set(&vault.index().pool).await? {
+        return Ok(());
+    }
+    vault.commit(&[], &[Change::Put(undo_marker::name(), Object::empty(0))]).await
+}
+
+async fn remove_marker(vault: &Vault) -> Result<()> {
+    if !undo_marker::is_set(&vault.index().pool).await? {
+        return Ok(());
+    }
+    vault.commit(&[], &[Change::Delete(undo_marker::name())]).await?;
+    // The first commit without the marker frees the slices that have waited.
+    vault.commit(&[], &[]).await
 }
 
 /// Sees to it that the vault has a signed undo time. Only then do its holders distrust the vault's own keys.

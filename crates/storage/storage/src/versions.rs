@@ -13,9 +13,9 @@ mod lookup;
 use iono_vault::{Object, ObjectName};
 
 pub use self::age::written_at;
-pub(crate) use self::edit::Edit;
+pub(crate) use self::edit::{Action, Edit};
 pub use self::edit::{Effect, Expected};
-pub(crate) use self::editor::Editor;
+pub(crate) use self::editor::{Editor, Steps};
 pub use self::label::VersionId;
 use self::label::{Label, Rank};
 pub(crate) use self::listing::page;
@@ -24,6 +24,11 @@ pub(crate) use self::lookup::read;
 
 /// The record of a delete marker has this header.
 const MARKER_HEADER: &str = "delete-marker";
+
+/// Whether this hidden name is that of an earlier version or a delete marker.
+pub(crate) fn is_hidden_version(name: &ObjectName) -> bool {
+    name.to_string().starts_with(label::FOLDER)
+}
 
 /// What becomes of the objects of a bucket that are replaced or removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

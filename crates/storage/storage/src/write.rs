@@ -1,5 +1,7 @@
 //! Changes that enter the journal together, if their conditions hold.
 
+mod edits;
+
 use std::io;
 use std::time::SystemTime;
 
@@ -8,7 +10,7 @@ use iono_storage_api::Refusal;
 use iono_vault::{Change, Commit, Extent, MAX_PIECE_BYTES, ObjectName, Slice, encode};
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::versions::{Edit, Effect};
+use crate::versions::{Edit, Effect, Steps};
 
 /// Largest size of the changes and added slices of a commit. The rest is for the slices that it frees.
 pub(crate) const MAX_RECORD_BYTES: usize = Commit::MAX_BYTES / 8 * 7;
@@ -131,6 +133,15 @@ pub(crate) struct Tail {
 }
 
 impl Write {
+    pub(crate) fn steps(&self) -> Steps<'_> {
+        Steps {
+            changes: &self.changes,
+            edits: &self.edits,
+            chain_time: self.chain_time,
+            keeps_all_versions: self.keeps_all_versions,
+        }
+    }
+
     /// Conditions are checked in their order, also when another client has come first.
     pub fn require(&mut self, condition: Condition) {
         self.conditions.push(condition);

@@ -8,11 +8,10 @@ use iono_storage_rules::freeing::{SliceState, room_for_freed};
 use iono_vault::{Change, Commit, Signed, Slice, decode, encode};
 use sqlx::{Row as _, SqliteConnection};
 
-use super::{clock, consent};
+use super::{clock, consent, undo_marker};
 use crate::database::{self, Cell, with_rows};
 use crate::draft::{Draft, names_in};
 use crate::index::Index;
-use crate::undo;
 use crate::versions::Editor;
 use crate::write::{Condition, MAX_RECORD_BYTES, Outcome, Write, WriteError};
 
@@ -57,7 +56,7 @@ pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared,
         } else if !states.may_all_be_named_by(write) {
             outcomes.push(Err(WriteError::Freed));
         } else {
-            let effects = Editor::new(&mut draft, &mut reading, &mut changes, write).run().await?;
+            let effects = Editor::new(&mut draft, &mut reading, &mut changes, write.steps()).run().await?;
             uploaded.extend(write.added.iter().map(|slice| (slice.piece.root, slice)));
             outcomes.push(Ok(effects));
         }
@@ -149,7 +148,7 @@ async fn unused_slices(
     room: usize,
 ) -> Result<Vec<B256>, Refusal> {
     states.load(reading, &draft.shrunk_slices()).await?;
-    if undo::marker::is_set_by(draft) || undo::marker::is_set(&mut *reading).await? {
+    if undo_marker::is_set_by(draft) || undo_marker::is_set(&mut *reading).await? {
         // The copy of a link cannot be brought back, so it alone does not wait for the undo time.
         states.by_root.retain(|root, state| state.is_freed(draft.growth_of(*root)));
         let mut temporary = temporary_among(reading, states.by_root.into_keys().collect()).await?;

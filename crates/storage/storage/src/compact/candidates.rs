@@ -8,8 +8,9 @@ use sqlx::Row as _;
 use sqlx::sqlite::SqliteRow;
 
 use super::plan::{Candidate, MAX_SLICES, OldSlice, SHORT_STEP_BYTES, SIZE_CLASSES, Step};
+use crate::commit::undo_marker;
+use crate::database;
 use crate::index::Index;
-use crate::{database, undo};
 
 /// To free fewer bytes than these is not worth a commit, which is billed too.
 const MIN_UNUSED_BYTES: u32 = 16 << 10;
@@ -54,7 +55,7 @@ pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<V
 /// The emptiest of the slices of which at most half is used.
 async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candidate>, Refusal> {
     // No step could free an unused slice that waits for its undo time.
-    let min_used_bytes = u32::from(undo::marker::is_set(&index.pool).await?);
+    let min_used_bytes = u32::from(undo_marker::is_set(&index.pool).await?);
     let query = sqlx::query(
         "SELECT root, size, used FROM slices INDEXED BY half_empty_slices
          WHERE is_freed = 0 AND size >= used * 2 AND (used = 0 OR size - used >= ?) AND size <= ? AND used >= ?

@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::commits;
 use crate::commit::clock;
 use crate::holders::Answer;
+use crate::versions::is_hidden_version;
 
 /// What one commit did to the objects of buckets.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -21,7 +22,7 @@ pub struct LogEntry {
     pub time: Option<u64>,
     /// The number of objects that it writes. A snapshot of the journal writes all again, with their old times.
     pub written: usize,
-    /// The number of objects and whole folders that it removes.
+    /// The number of objects, earlier versions and whole folders that it removes.
     pub removed: usize,
     /// The first name that it removes, or else the first that it writes.
     pub name: Option<ObjectName>,
@@ -42,7 +43,7 @@ impl LogEntry {
             }
         }
         written.retain(|name| !name.bucket().is_empty());
-        removed.retain(|name| !name.bucket().is_empty());
+        removed.retain(|name| !name.bucket().is_empty() || is_hidden_version(name));
         let name = *removed.first().or(written.first())?;
         Some(Self {
             commit,

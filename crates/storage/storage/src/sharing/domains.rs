@@ -49,8 +49,8 @@ pub(crate) async fn remove(vault: &Vault, claim: &SiteDomain) -> Result<()> {
     remove_copies(vault, vec![record_name(claim)]).await
 }
 
-/// Removes the records of a site that the indexer has deleted.
-pub(super) async fn forget_site(vault: &Vault, site: &SiteName) -> Result<()> {
+/// Removes the records of a site that is about to be deleted.
+pub(crate) async fn forget_site(vault: &Vault, site: &SiteName) -> Result<()> {
     let claims = stored(vault).await?;
     let records = claims.iter().filter(|claim| claim.site == *site).map(record_name).collect();
     remove_copies(vault, records).await

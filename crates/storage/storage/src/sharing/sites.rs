@@ -19,7 +19,7 @@ use ts_rs::TS;
 
 use self::folder::{LocalFile, SiteFolder};
 use super::copy::{CopyWriter, StoredCopy};
-use super::{domains, overview, post_to_indexer, remove_copies, require_origins, usage_error};
+use super::{overview, post_to_indexer, remove_copies, require_origins, usage_error};
 use crate::files::FILE_BUFFER_BYTES;
 use crate::progress::{Progress, ProgressCounter};
 use crate::vault::Vault;
@@ -147,7 +147,6 @@ pub(crate) async fn remove(vault: &Vault, name: &SiteName) -> Result<()> {
             .hint("`iono storage site ls` shows all"));
     }
     post_to_indexer::<()>(vault, "/sites/delete", name).await?;
-    domains::forget_site(vault, name).await?;
     let versions = stored_versions_of(vault, name).await?;
     remove_versions(vault, name, versions).await
 }

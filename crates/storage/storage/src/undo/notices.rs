@@ -9,8 +9,9 @@ use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, Refusal};
 use iono_storage_rules::undo::Upkeep;
 use iono_time::HOUR;
 
-use super::{marked_for_deletion, marker};
+use super::marked_for_deletion;
 use crate::commit::prepare::prepare_empty;
+use crate::commit::undo_marker;
 use crate::database::{self, Cell, with_rows};
 use crate::index::Index;
 use crate::vault::Vault;
@@ -30,7 +31,7 @@ pub(crate) async fn update_if_due(vault: &Vault) -> Result<()> {
 
 /// It sends no request for a vault with the default undo time.
 pub(crate) async fn update(vault: &Vault) -> Result<()> {
-    if !marker::is_set(&vault.index().pool).await? {
+    if !undo_marker::is_set(&vault.index().pool).await? {
         return Ok(());
     }
     let upkeep = Box::pin(compare(vault)).await?;

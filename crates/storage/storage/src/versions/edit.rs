@@ -5,16 +5,15 @@ use std::collections::BTreeMap;
 use iono_vault::ObjectName;
 
 use super::{Version, VersionId};
-use crate::write::Write;
 
 pub(crate) struct Edit {
     pub(crate) name: ObjectName,
     /// `None` stands for the current object.
-    pub(super) version: Option<VersionId>,
-    pub(super) action: Action,
+    pub(crate) version: Option<VersionId>,
+    pub(crate) action: Action,
 }
 
-pub(super) enum Action {
+pub(crate) enum Action {
     Remove(Option<Expected>),
     SetHeader { header: String, value: Option<String> },
 }
@@ -73,29 +72,5 @@ pub enum Effect {
 impl Effect {
     pub(super) fn on(version: &Version) -> Self {
         if version.is_marker() { Self::Marker(version.id()) } else { Self::Version(version.id()) }
-    }
-}
-
-/// These are made after the write's other changes, and each has an [`Effect`].
-impl Write {
-    /// Removes a version or a marker for good. If that was the latest, the one before it takes its place. Without an
-    /// id it removes the current object, which a bucket with versions keeps behind a marker.
-    pub fn remove(&mut self, name: ObjectName, version: Option<VersionId>, expected: Option<Expected>) {
-        self.edits.push(Edit { name, version, action: Action::Remove(expected) });
-    }
-
-    /// Sets or removes a header of a version, or of the current object. That makes no new version.
-    pub fn set_header(
-        &mut self,
-        name: ObjectName,
-        version: Option<VersionId>,
-        header: &str,
-        value: Option<String>,
-    ) {
-        self.edits.push(Edit {
-            name,
-            version,
-            action: Action::SetHeader { header: header.to_owned(), value },
-        });
     }
 }

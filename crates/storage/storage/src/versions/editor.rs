@@ -10,14 +10,21 @@ use super::label::{self, Label, Rank};
 use super::lookup::Lookup;
 use super::{MARKER_HEADER, Version, VersionId, Versioning};
 use crate::draft::Draft;
-use crate::write::Write;
+
+/// What one write asks for, without its data and its conditions.
+pub(crate) struct Steps<'a> {
+    pub(crate) changes: &'a [Change],
+    pub(crate) edits: &'a [Edit],
+    pub(crate) chain_time: u64,
+    pub(crate) keeps_all_versions: bool,
+}
 
 /// Makes one write in the draft of a commit.
 pub(crate) struct Editor<'a> {
     lookup: Lookup<'a>,
     /// The commit's changes so far. The draft has them all.
     changes: &'a mut Vec<Change>,
-    write: &'a Write,
+    write: Steps<'a>,
 }
 
 impl<'a> Editor<'a> {
@@ -25,7 +32,7 @@ impl<'a> Editor<'a> {
         draft: &'a mut Draft,
         reading: &'a mut SqliteConnection,
         changes: &'a mut Vec<Change>,
-        write: &'a Write,
+        write: Steps<'a>,
     ) -> Self {
         Self { lookup: Lookup { draft, reading }, changes, write }
     }
@@ -33,7 +40,7 @@ impl<'a> Editor<'a> {
     /// Returns an effect for each change of a name in a bucket, and then one for each edit.
     pub(crate) async fn run(mut self) -> Result<Vec<Effect>, Refusal> {
         let mut effects = Vec::new();
-        for change in &self.write.changes {
+        for change in self.write.changes {
             match change {
                 Change::Put(name, object) if is_in_bucket(name) => {
                     effects.push(self.put(name, object.clone()).await?)
@@ -43,7 +50,7 @@ impl<'a> Editor<'a> {
                 _ => self.apply(change.clone()).await?,
             }
         }
-        for edit in &self.write.edits {
+        for edit in self.write.edits {
             effects.push(self.edit(edit).await?);
         }
         Ok(effects)
