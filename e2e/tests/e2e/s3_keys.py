@@ -129,6 +129,13 @@ def no_key_destroys_a_version(owner: BaseClient) -> None:
         assert error(s3.put_bucket_lifecycle_configuration, LifecycleConfiguration=rules) == "AccessDenied"
     assert error(appender.get_object, **version) == "AccessDenied"
 
+    tag = {"Key": "temporary", "Value": "yes"}
+    tagging = {"Key": "web/c", "Tagging": {"TagSet": [tag]}}
+    assert error(writer.put_object_tagging, **tagging) is None
+    by_tag = {"Status": "Enabled", "Filter": {"Tag": tag}, "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
+    owner.put_bucket_lifecycle_configuration(**BUCKET, LifecycleConfiguration={"Rules": [by_tag]})
+    assert error(writer.put_object_tagging, **tagging) == "AccessDenied"
+
     owner.put_bucket_versioning(**BUCKET, **suspension)
     appender.put_object(**BUCKET, Key="web/b", Body=b"appended")
     assert writer.get_object(**BUCKET, **version)["Body"].read() == b"first"

@@ -16,6 +16,7 @@ use s3s::{S3Error, S3Request, S3Result, s3_error};
 
 use crate::errors::failed;
 use crate::keys::LimitedKey;
+use crate::lifecycle::ends_versions_by_tag;
 use crate::rights::{Permission, Rights};
 use crate::seats::Seat;
 use crate::settings::Settings;
@@ -113,6 +114,14 @@ impl S3Access for Keys {
     }
 
     async fn put_object_tagging(&self, request: &mut S3Request<PutObjectTaggingInput>) -> S3Result {
+        // A thief would give an object the tag of the shortest rule, and then replace it.
+        let is_limited = request.extensions.get::<Rights>().is_some();
+        if is_limited && ends_versions_by_tag(&self.vault, &request.input.bucket).await? {
+            return Err(s3_error!(
+                AccessDenied,
+                "a limited key cannot change tags where a rule ends versions by them"
+            ));
+        }
         require_current(&request.extensions, request.input.version_id.as_deref())
     }
 

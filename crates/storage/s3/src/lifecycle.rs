@@ -82,6 +82,13 @@ pub(crate) async fn refuse_cdata(request: Request) -> S3Result<Request> {
     Ok(Request::from_parts(head, Body::from(xml)))
 }
 
+/// Whether the tags of an object in this bucket decide how long it is kept as an earlier version.
+pub(crate) async fn ends_versions_by_tag(vault: &Vault, bucket: &str) -> S3Result<bool> {
+    let record = records::current(vault, &bucket_record(bucket)?).await?;
+    let Some(xml) = record.headers.get(RULES_HEADER) else { return Ok(false) };
+    Ok(rules_in(xml)?.end_versions_by_tag())
+}
+
 /// The value of `x-amz-expiration` for a current object, if a rule of its bucket ends it.
 pub(crate) fn expiration_header(bucket: &Object, key: &str, object: &Object) -> Option<String> {
     let rules = rules_in(bucket.headers.get(RULES_HEADER)?).ok()?;

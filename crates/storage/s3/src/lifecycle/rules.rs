@@ -73,6 +73,10 @@ impl Rules {
             .min()
     }
 
+    pub(super) fn end_versions_by_tag(&self) -> bool {
+        self.0.iter().any(|rule| rule.earlier.is_some() && !rule.filter.tags.is_empty())
+    }
+
     pub(super) fn has_upload_expired(&self, key: &str, began_at: u64, now: u64) -> bool {
         let applying = self.0.iter().filter(|rule| key.starts_with(&rule.filter.prefix));
         applying.filter_map(|rule| rule.upload_days).any(|days| midnight_after(began_at, days) <= now)
