@@ -60,7 +60,7 @@ struct Args {
     /// File for the results, in place of `bench/results.json` and `docs/reference/bench.md`.
     #[arg(long)]
     out: Option<PathBuf>,
-    /// Divides the sizes and numbers of objects of the parts `storage` and `small-objects`, to try them.
+    /// Divides the sizes and numbers of objects of the parts that measure a vault, to try them.
     #[arg(long, default_value_t = 1, requires = "out", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     shrink: u64,
     /// Measures nothing, and writes `docs/reference/bench.md` and its chart anew from `bench/results.json`.
@@ -126,8 +126,12 @@ enum Part {
     TunnelOutages,
     /// Memory and CPU time of idle light nodes, with the tunnel and with rathole.
     TunnelIdle,
-    /// A vault by rclone against SeaweedFS and Garage; memory for a large object; pages of listings.
+    /// A vault by rclone against SeaweedFS and Garage, plain and encrypted, and with distant holders.
     Storage,
+    /// Peak memory of the programs of storage, for an object of 5 GiB.
+    StorageMemory,
+    /// Pages of listings in a vault of a million objects.
+    StorageListing,
     /// A vault after 100,000 puts and 90,000 removals: the time until a new machine has opened it, and a holder's files.
     SmallObjects,
     /// Trusted functions: gas, blocks until a callback, calls over HTTP against the runner alone.
@@ -173,6 +177,8 @@ impl Part {
             Self::TunnelOutages => tunnel::outages().await,
             Self::TunnelIdle => tunnel::idle().await,
             Self::Storage => storage::measure(shrink).await,
+            Self::StorageMemory => storage::memory::measure(shrink).await,
+            Self::StorageListing => storage::listing::measure(shrink).await,
             Self::SmallObjects => small_objects::measure(shrink).await,
             Self::Functions => functions::measure().await,
             Self::Vpn => vpn::measure().await,

@@ -87,10 +87,10 @@ fn line((millis, rate): (u64, u32)) -> Result<Vec<Figure>> {
     lab.client().run(|| near.block_on(measure))
 }
 
-/// Limits what a machine sends to so many Mbit/s.
-fn limit(machine: &Namespace, rate: u32) -> Result<()> {
+/// Limits what a machine sends to others to so many Mbit/s.
+pub(crate) fn limit(machine: &Namespace, rate: u32) -> Result<()> {
     let script = format!(
-        "for device in $(ls /sys/class/net); do tc qdisc add dev $device root tbf rate {rate}mbit burst 256kb latency 200ms || exit; done"
+        "for device in $(ls /sys/class/net | grep -vx lo); do tc qdisc add dev $device root tbf rate {rate}mbit burst 256kb latency 200ms || exit; done"
     );
     let output = machine.command("sh").args(["-c", &script]).output()?;
     ensure!(output.status.success(), "tc: {}", String::from_utf8_lossy(&output.stderr));

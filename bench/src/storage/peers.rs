@@ -1,6 +1,6 @@
-//! SeaweedFS and Garage on loopback, each with three replicas and synced writes.
+//! SeaweedFS and Garage on loopback, each with three replicas and synced writes. Each has a plain port, and one with TLS.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use alloy::hex;
@@ -13,10 +13,13 @@ use super::bucket::{Bucket, REGION};
 use super::programs::{output, program};
 
 const WAIT: Duration = Duration::from_secs(120);
+/// The file in a peer's folder that has its certificate and key.
+const CERTIFICATE: &str = "certificate.pem";
 
 /// Runs until it is dropped.
 pub(super) struct Peer {
-    pub(super) bucket: Bucket,
+    pub(super) plain: Bucket,
+    pub(super) encrypted: Bucket,
     _daemons: Vec<Daemon>,
 }
 
@@ -47,10 +50,14 @@ pub(super) async fn seaweed(dir: &Path) -> Result<Peer> {
     }
     let filer = [free_port()?, free_port()?];
     start("filer", filer, &master).await?;
-    start("s3", [s3, free_port()?], &format!("-filer=127.0.0.1:{}.{} -port.iceberg=0", filer[0], filer[1]))
-        .await?;
-    let bucket = Bucket::create(&format!("http://127.0.0.1:{s3}"), &access_key, &secret_key).await?;
-    Ok(Peer { bucket, _daemons: daemons })
+    let certificate = write_certificate(dir)?;
+    let tls_port = free_port()?;
+    let tls = format!("-port.https={tls_port} -cert.file=../{CERTIFICATE} -key.file=../{CERTIFICATE}");
+    let options = format!("-filer=127.0.0.1:{}.{} -port.iceberg=0 {tls}", filer[0], filer[1]);
+    start("s3", [s3, free_port()?], &options).await?;
+    let plain = Bucket::create(&format!("http://127.0.0.1:{s3}"), &access_key, &secret_key).await?;
+    let encrypted = plain.encrypted(tls_port, &certificate).await?;
+    Ok(Peer { plain, encrypted, _daemons: daemons })
 }
 
 /// Three nodes; the first gets the requests.
@@ -87,8 +94,38 @@ pub(super) async fn garage(dir: &Path) -> Result<Peer> {
     garage(0, &["layout", "apply", "--version", "1"]).await?;
     garage(0, &["key", "import", "--yes", &access_key, &secret_key]).await?;
     garage(0, &["key", "allow", "--create-bucket", &access_key]).await?;
-    let bucket = Bucket::create(&format!("http://127.0.0.1:{}", ports[0]), &access_key, &secret_key).await?;
-    Ok(Peer { bucket, _daemons: daemons })
+    let plain = Bucket::create(&format!("http://127.0.0.1:{}", ports[0]), &access_key, &secret_key).await?;
+    let certificate = write_certificate(dir)?;
+    let tls_port = free_port()?;
+    daemons.push(start_tls_proxy(dir, tls_port, ports[0]).await?);
+    let encrypted = plain.encrypted(tls_port, &certificate).await?;
+    Ok(Peer { plain, encrypted, _daemons: daemons })
+}
+
+/// Garage's S3 port has no TLS. HAProxy adds it, and passes the bytes on without parsing them.
+async fn start_tls_proxy(dir: &Path, tls_port: u16, plain_port: u16) -> Result<Daemon> {
+    let config = format!(
+        "global
+           maxconn 256
+         listen s3
+           mode tcp
+           timeout client 60s
+           timeout server 60s
+           timeout connect 5s
+           bind 127.0.0.1:{tls_port} ssl crt {CERTIFICATE}
+           server one 127.0.0.1:{plain_port}\n"
+    );
+    std::fs::write(dir.join("haproxy.cfg"), config)?;
+    let proxy = Daemon::launch("haproxy").args(["-f", "haproxy.cfg"]).current_dir(dir).start()?;
+    listening(&proxy, tls_port).await?;
+    Ok(proxy)
+}
+
+fn write_certificate(dir: &Path) -> Result<PathBuf> {
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
+    let path = dir.join(CERTIFICATE);
+    std::fs::write(&path, made.cert.pem() + &made.signing_key.serialize_pem())?;
+    Ok(path)
 }
 
 /// An access key and a secret key, in the form that Garage demands.
