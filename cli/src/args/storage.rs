@@ -64,21 +64,24 @@ Examples:
         /// Days for which removed and replaced data can be read with --at, and is billed [default: 7]
         #[arg(long, value_name = "DAYS", value_parser = undo_days)]
         undo_days: Option<u16>,
+        /// Agree that fewer --undo-days give up older states for good
+        #[arg(long, requires = "undo_days")]
+        forget_older: bool,
     },
     /// Write the vault's credential, for a machine that is not to have your key
     ///
     /// It reads and writes this vault, and cannot be revoked. It cannot withdraw, raise limits or shorten the undo time.
     /// Commands use it when IONO_VAULT_CREDENTIAL_FILE names its file, or IONO_VAULT_CREDENTIAL holds its line.
-    #[command(after_help = "Examples:\n  iono storage --vault web credential web.credential")]
+    #[command(after_help = "Examples:\n  iono storage credential web.credential --vault web")]
     Credential {
         /// A new file, or - for stdout
         to: PathBuf,
     },
     /// Stop all writing and reading after the theft of a credential; only your `get --at` still reads
-    #[command(after_help = "Examples:\n  iono storage --vault web lock")]
+    #[command(after_help = "Examples:\n  iono storage lock --vault web")]
     Lock,
     /// End a lock, which lets every copy of the credential in again
-    #[command(after_help = "Examples:\n  iono storage --vault web unlock")]
+    #[command(after_help = "Examples:\n  iono storage unlock --vault web")]
     Unlock,
     /// Store a file, the files of a folder, or stdin
     ///

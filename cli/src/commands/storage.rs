@@ -109,6 +109,7 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
             standby,
             no_standby,
             undo_days,
+            forget_older,
         } => {
             let changes_standby = *no_standby || standby.is_some();
             let options = InitOptions {
@@ -124,6 +125,11 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
             };
             let vault = Vault::init(access.wallet()?, &options, &note).await?;
             if let Some(days) = undo_days {
+                if !forget_older && vault.undo_status().await?.loses_data_with(*days) {
+                    let why =
+                        format!("the undo time stays, since {days} days would give up the states before");
+                    return Err(Error::new(ErrorKind::Usage, why).hint("add --forget-older if you mean that"));
+                }
                 vault.set_undo_days(access.wallet()?, *days).await?;
             }
             Ok(vault)

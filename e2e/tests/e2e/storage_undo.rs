@@ -110,7 +110,8 @@ async fn removed_data_is_repaired_within_the_undo_time_and_deleted_after_it() {
     // A shorter undo time ends the rent of what has waited.
     scene.on_server(&["storage", "put", &scene.file, "backup"], 0).await;
     scene.on_server(&["storage", "rm", "backup/dump"], 0).await;
-    let shortened = scene.storage.storage(&["init", "--undo-days", "7"]).await.unwrap();
+    scene.storage.storage(&["init", "--undo-days", "7"]).await.unwrap_err();
+    let shortened = scene.storage.storage(&["init", "--undo-days", "7", "--forget-older"]).await.unwrap();
     assert_eq!(shortened["undo"]["days"], 7);
     assert_eq!(shortened["undo"]["kept_bytes"], 0);
 }

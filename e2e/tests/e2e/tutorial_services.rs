@@ -28,6 +28,21 @@ async fn the_tutorial_of_a_vault_works_as_written() {
     for expected in ["stored 2 objects", "3 of 3", "fetched 2 objects", "sent 32 B", "order 2"] {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
     }
+    a_lock_ends_sites_and_uploads(&mut guide).await;
+}
+
+async fn a_lock_ends_sites_and_uploads(guide: &mut Guide) {
+    let publish = "iono devnet && iono storage unlock && site=$(iono storage site publish shop)";
+    guide.check(publish).await.unwrap();
+    let visit = "curl --silent --noproxy '*' \"${site%/}/prices.csv\"";
+    assert!(guide.check(visit).await.unwrap().contains("lamp"));
+
+    guide.check("iono storage lock").await.unwrap();
+    assert!(guide.check(visit).await.unwrap().contains("cannot be read now"));
+    let refusal =
+        guide.check("! head -c 20M /dev/zero | iono storage put - backup/zeros 2>&1").await.unwrap();
+    assert!(refusal.contains("the vault is locked"), "{refusal}");
+    guide.check("iono devnet stop").await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

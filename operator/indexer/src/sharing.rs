@@ -54,9 +54,13 @@ pub(crate) enum Outcome {
 impl Slices for Node {
     async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
         let managed = self.find(vault)?;
-        require_unlocked(managed.vault.index.undo.time().await?)?;
+        self.require_unlocked(vault).await?;
         let slice = managed.vault.index.pieces.slice(root).await?;
         read_slice(&managed.vault.members, &slice, range).await
+    }
+
+    async fn require_unlocked(&self, vault: B256) -> Result<(), Refusal> {
+        require_unlocked(self.find(vault)?.vault.index.undo.time().await?)
     }
 
     async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal> {

@@ -55,7 +55,8 @@ pub(super) async fn save(context: &Context, service: &ServiceKey) -> Result<Opti
     };
     saved.await.map_err(|failure: Error| {
         Error::new(failure.kind, format!("cannot take a last snapshot: {failure}")).hint(format!(
-            "the leases go on: repeat the command, add --no-snapshot, or go back with `iono service up {name}`"
+            "the leases go on: repeat the command, or go back with `iono service up {name}`; \
+             --no-snapshot gives up the latest writes"
         ))
     })
 }

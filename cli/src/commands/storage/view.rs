@@ -106,6 +106,9 @@ pub(super) fn status(status: &Status, undo: &UndoStatus, alarm: Option<&Alarm>) 
         ("rent", or_dash(rent)),
         ("money", format!("{}{lasts}", status.money_left)),
     ];
+    if undo.version_bytes > 0 {
+        pairs.push(("versions", format_bytes(undo.version_bytes)));
+    }
     if undo.is_locked {
         pairs.push(("locked", "yes".to_owned()));
     }

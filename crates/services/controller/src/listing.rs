@@ -18,12 +18,17 @@ use crate::status::{FundsStatus, ReplicaStatus, State, Status, explain};
 pub async fn list(client: &Client, services_folder: &Path, wallet: Option<u64>) -> Result<Vec<Status>> {
     let mut all = Vec::new();
     for service in ServiceKey::all(client, wallet).await? {
-        let reported = Folder::of_service(services_folder, &service.name)?.status().await?;
+        let folder = Folder::of_service(services_folder, &service.name)?;
+        let reported = folder.status().await?;
         match reported.filter(|status| status.wallet == service.wallet) {
             Some(status) if !status.state.may_be_replaced() || service.host_lease().await?.is_none() => {
                 all.push(status)
             }
-            _ => all.push(service.status_on_chain().await?),
+            _ => {
+                let mut status = service.status_on_chain().await?;
+                status.warnings.extend(warning_of_unsaved_data(&folder, &status));
+                all.push(status);
+            }
         }
     }
     Ok(all)
@@ -78,6 +83,16 @@ impl ServiceKey {
         status.replicas = replicas;
         Ok(status)
     }
+}
+
+fn warning_of_unsaved_data(folder: &Folder, status: &Status) -> Option<String> {
+    let has_volumes = folder.read_description().ok()??.snapshots.is_some();
+    let is_unattended = matches!(status.state, State::NoController) && status.host_lease.is_none();
+    (has_volumes && is_unattended).then(|| {
+        "Without a controller no snapshots are taken, and a provider keeps the volumes of an ended lease only for a \
+         while. `iono service up` and `iono service down` both save the latest writes."
+            .to_owned()
+    })
 }
 
 fn without_controller(name: &str) -> String {

@@ -26,7 +26,7 @@ pub fn needs_notices(time: UndoTime) -> bool {
 pub fn require_unlocked(time: UndoTime) -> Result<(), Refusal> {
     if time.is_locked {
         return Err(Code::Forbidden
-            .because("the vault is locked: only `iono storage get --at` with the owner's key reads it"));
+            .because("the vault is locked until `iono storage unlock`; its owner reads it with `get --at`"));
     }
     Ok(())
 }

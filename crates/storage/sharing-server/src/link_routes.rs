@@ -86,6 +86,7 @@ async fn claim(
     if bearer_proof(&request).map(LinkKey::verifier_of) != Some(stored.link.verifier) {
         return Err(Failure::WRONG_KEY);
     }
+    sharing.slices.require_unlocked(stored.vault).await?;
     if link_store::claim_expiry(&sharing.database, id, &token).await?.is_none() {
         if stored.state != LinkState::Open {
             return Err(Failure::ended(stored.state));

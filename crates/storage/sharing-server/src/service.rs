@@ -34,6 +34,8 @@ const GIB: u64 = 1 << 30;
 pub trait Slices: Send + Sync {
     /// Reads a range of a slice, and verifies it.
     async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal>;
+    /// Fails while the vault's owner has locked it. Its links and sites then give nothing, not even from the cache.
+    async fn require_unlocked(&self, vault: B256) -> Result<(), Refusal>;
     /// Has holders delete temporary slices at once. It can be repeated.
     async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal>;
 }
@@ -46,7 +48,7 @@ pub struct Sharing {
     pub(crate) link_ended: Notify,
     pub(crate) site_cache: SiteCache,
     traffic: Traffic,
-    slices: Arc<dyn Slices>,
+    pub(crate) slices: Arc<dyn Slices>,
 }
 
 impl Sharing {

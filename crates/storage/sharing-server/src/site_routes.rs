@@ -39,6 +39,7 @@ async fn answer(sharing: Arc<Sharing>, label: String, mut request: Parts) -> Res
     if site.is_removed {
         return Err(Failure::SITE_REMOVED);
     }
+    sharing.slices.require_unlocked(site.vault).await?;
     let find = |path: &str| site.files.iter().find(|file| file.path == path).cloned();
     if let Some(file) = find(&path) {
         return Source { sharing, label, site, file }.respond(&request).await;

@@ -32,7 +32,7 @@ pub async fn restore(
     let archive = series.vault().object(&name).await?.filter(|archive| archive.size() == snapshot.bytes);
     let archive = archive.ok_or_else(|| {
         Error::new(ErrorKind::NotFound, format!("the archive {name} was removed or replaced"))
-            .hint(format!("use an earlier snapshot; `iono snapshot rm {}` removes this one", snapshot.name()))
+            .hint(format!("use an earlier snapshot, and remove {} with `iono snapshot rm`", snapshot.name()))
     })?;
     for volume in &snapshot.volumes {
         let progress = Arc::clone(&progress);

@@ -103,7 +103,7 @@ impl Series {
         let name = self.object(file)?;
         let Some(object) = self.vault.object(&name).await? else { return Ok(None) };
         let pieces: Vec<_> = self.vault.read_object(object, 0..MAX_DOCUMENT_BYTES).try_collect().await?;
-        let hint = format!("a newer iono may have written it; otherwise `iono storage rm {name}` removes it");
+        let hint = "a newer iono may have written it; otherwise remove it with `iono storage rm`";
         serde_json::from_slice(&pieces.concat()).map(Some).or_hint(
             ErrorKind::Failed,
             format!("cannot read {name}"),

@@ -171,7 +171,7 @@ fn require_kept(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<()> {
     if unix_time + MINUTE < earliest {
         let why = format!("the vault reaches back only to {}", format_timestamp(earliest * 1_000));
         return Err(Error::new(ErrorKind::Usage, why).hint(format!(
-            "it keeps removed data for {} days; `iono storage init --undo-days` changes that for later removals",
+            "its undo time is {} days; a time that `iono storage init --undo-days` sets counts only from then on",
             undo_time.days
         )));
     }

@@ -17,6 +17,7 @@ use crate::holders::Holders;
 use crate::journal::Journal;
 use crate::terms::indexer_failure;
 use crate::vault::Vault;
+use crate::versions;
 
 /// How far back a vault can be read.
 #[derive(Debug, Clone, Serialize)]
@@ -28,8 +29,18 @@ pub struct UndoStatus {
     pub earliest: u64,
     /// The size of the slices that no object uses, and that are not freed yet.
     pub kept_bytes: u64,
+    /// The size of the earlier versions that buckets keep, whatever the undo time is.
+    pub version_bytes: u64,
     /// Whether the owner has [locked](Vault::set_locked) the vault.
     pub is_locked: bool,
+}
+
+impl UndoStatus {
+    /// Whether an undo time of so many days could give up data that the vault keeps now.
+    #[must_use]
+    pub fn loses_data_with(&self, days: u16) -> bool {
+        days < self.days && self.kept_bytes > 0
+    }
 }
 
 /// What the holders that answer know of the undo time.
@@ -77,6 +88,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
         days: time.days,
         earliest: earliest_time(time, unix_now()),
         kept_bytes,
+        version_bytes: versions::earlier_bytes(vault.index()).await?,
         is_locked: time.is_locked,
     })
 }

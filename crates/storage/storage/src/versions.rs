@@ -10,6 +10,7 @@ mod label;
 mod listing;
 mod lookup;
 
+use iono_storage_api::Refusal;
 use iono_vault::{Object, ObjectName};
 
 pub use self::age::written_at;
@@ -21,6 +22,8 @@ use self::label::{Label, Rank};
 pub(crate) use self::listing::page;
 pub use self::listing::{VersionPage, VersionPlace};
 pub(crate) use self::lookup::read;
+use crate::database::end_of;
+use crate::index::Index;
 
 /// The record of a delete marker has this header.
 const MARKER_HEADER: &str = "delete-marker";
@@ -28,6 +31,12 @@ const MARKER_HEADER: &str = "delete-marker";
 /// Whether this hidden name is that of an earlier version or a delete marker.
 pub(crate) fn is_hidden_version(name: &ObjectName) -> bool {
     name.to_string().starts_with(label::FOLDER)
+}
+
+/// The size of the earlier versions in all buckets.
+pub(crate) async fn earlier_bytes(index: &Index) -> Result<u64, Refusal> {
+    let query = sqlx::query_scalar("SELECT COALESCE(SUM(size), 0) FROM objects WHERE name >= ? AND name < ?");
+    Ok(query.bind(label::FOLDER.as_bytes()).bind(end_of(label::FOLDER)).fetch_one(&index.pool).await?)
 }
 
 /// What becomes of the objects of a bucket that are replaced or removed.

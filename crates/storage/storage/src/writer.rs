@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
+use iono_storage_api::KnownUndoTime;
+use iono_storage_rules::undo::require_unlocked;
 use iono_vault::{Change, ObjectName};
 use tokio::io::AsyncRead;
 use tokio_util::sync::CancellationToken;
@@ -78,7 +80,14 @@ impl Batch {
 impl Writer {
     /// Fails at once if the vault's indexer cannot be reached, since no write would succeed.
     pub async fn new(vault: Arc<Vault>) -> Result<Self> {
-        vault.terms.writable_providers().await?;
+        let indexer = vault.indexer();
+        let (providers, undo_time) =
+            tokio::join!(vault.terms.writable_providers(), Box::pin(indexer.undo_time()));
+        providers?;
+        // Holders refuse a locked vault in the middle of an upload, which looks like a broken connection.
+        if let Ok(Some(KnownUndoTime { signed: Some(signed) })) = undo_time {
+            require_unlocked(signed.time)?;
+        }
         Ok(Self { vault, batch: Batch::default(), growth: Growth::default() })
     }
 

@@ -23,6 +23,10 @@ pub(crate) struct Memory(pub(crate) Mutex<HashMap<B256, Bytes>>);
 
 #[async_trait::async_trait]
 impl Slices for Memory {
+    async fn require_unlocked(&self, _: B256) -> Result<(), Refusal> {
+        Ok(())
+    }
+
     async fn read(&self, _: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
         let slice = self.0.lock().get(&root).cloned().ok_or(Code::UnknownPiece.because("gone"))?;
         Ok(slice.slice(range.start as usize..range.end as usize))
