@@ -8,11 +8,9 @@ use bao_tree::io::EncodeError;
 use bao_tree::io::outboard::PreOrderMemOutboard;
 use bao_tree::io::sync::{ReadAt, encode_ranges_validated, outboard};
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
-use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
 
 use crate::buffers;
-use crate::verifier::Verifier;
 
 /// Largest size of a piece.
 pub const MAX_PIECE_BYTES: u32 = 16 << 20;
@@ -72,13 +70,6 @@ impl Piece {
             Err(EncodeError::Io(error)) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
             Err(_) => Ok(None),
         }
-    }
-
-    /// The bytes of a range, from its proof.
-    pub fn verify(&self, proof: &[u8], range: &Range<u32>) -> Result<Vec<u8>, FormatError> {
-        let mut verifier = Verifier::new(*self, range.clone())?;
-        verifier.push(proof)?;
-        verifier.finish()
     }
 
     /// Whether a range is not empty, and within the piece.

@@ -15,6 +15,15 @@ use crate::piece::{PROOF_BLOCK_BYTES, Piece};
 const HASH_BYTES: usize = blake3::OUT_LEN;
 const DAMAGED: FormatError = FormatError::Invalid("the data does not have the piece's hash");
 
+impl Piece {
+    /// The bytes of a range, from a proof that has arrived whole.
+    pub fn verify(&self, proof: &[u8], range: &Range<u32>) -> Result<Vec<u8>, FormatError> {
+        let mut verifier = Verifier::new(*self, range.clone())?;
+        verifier.push(proof)?;
+        verifier.finish()
+    }
+}
+
 /// Turns the proof of a range into its bytes.
 pub struct Verifier {
     piece: Piece,
