@@ -121,6 +121,8 @@ pub(crate) struct Read {
     pub(crate) range: Range<u32>,
     /// The caller says that it is an audit.
     pub(crate) is_audit: bool,
+    /// The holder need not verify the range, since the caller asks once more if it finds a damage.
+    pub(crate) is_unchecked: bool,
 }
 
 impl Read {

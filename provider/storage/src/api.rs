@@ -50,6 +50,8 @@ struct Wanted {
     end: u32,
     #[serde(default)]
     audit: bool,
+    #[serde(default)]
+    unchecked: bool,
 }
 
 pub(crate) fn routes(node: Arc<Node>) -> Router {
@@ -216,9 +218,10 @@ async fn read(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path((id, root)): Path<(B256, B256)>,
-    Query(Wanted { start, end, audit }): Query<Wanted>,
+    Query(Wanted { start, end, audit, unchecked }): Query<Wanted>,
 ) -> Result<Bytes, Refusal> {
-    node.downloads.read(caller, id, Read { root, range: start..end, is_audit: audit }).await
+    let read = Read { root, range: start..end, is_audit: audit, is_unchecked: unchecked };
+    node.downloads.read(caller, id, read).await
 }
 
 async fn receipts(

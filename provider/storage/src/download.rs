@@ -52,8 +52,7 @@ impl Downloads {
         self.unreceipted.take(id, allowance, bytes)?;
         self.signable.add_sent(id, bytes);
         // A task of its own does the reading, since a bad sector can take longer to fail than the caller waits.
-        let proof =
-            tokio::spawn(prove_or_mark_damaged(Arc::clone(&self.parts), id, piece, read.range)).await?;
+        let proof = tokio::spawn(prove_as_asked(Arc::clone(&self.parts), id, piece, read)).await?;
         match proof {
             Ok(_) => metrics::counter!("iono_storage_sent_bytes_total").increment(bytes),
             Err(_) => self.unreceipted.restore(id, allowance, bytes),
@@ -114,6 +113,18 @@ fn reader_of(caller: Caller, vault: &Vault) -> Result<Reader, Refusal> {
         require_unlocked(vault.undo_time())?;
     }
     Ok(if caller.is(&vault.readers_key()) { Reader::Vault } else { Reader::Indexer })
+}
+
+async fn prove_as_asked(parts: Arc<Parts>, vault: B256, piece: Piece, read: Read) -> Result<Bytes, Refusal> {
+    if read.is_unchecked {
+        let files = parts.files.clone();
+        let range = read.range.clone();
+        let proof = tokio::task::spawn_blocking(move || files.prove_unchecked(vault, piece, &range)).await?;
+        if let Some(proof) = proof {
+            return Ok(Bytes::from_owner(Recycled(proof)));
+        }
+    }
+    prove_or_mark_damaged(parts, vault, piece, read.range).await
 }
 
 /// Reads a range with its proof. A damaged piece leaves the holder's list, so that the indexer replaces it. Its file

@@ -107,9 +107,7 @@ impl PieceFiles {
     /// A range with its proof; `None` if the file is missing or damaged.
     pub(crate) fn prove(&self, vault: B256, piece: Piece, range: &Range<u32>) -> io::Result<Option<Vec<u8>>> {
         let read = || {
-            let file = File::open(self.path(vault, piece.root))?;
-            let mut hashes = vec![0; piece.outboard_bytes()];
-            file.read_exact_at(&mut hashes, piece.size.into())?;
+            let (file, hashes) = self.open_with_hashes(vault, piece)?;
             piece.prove(&file, hashes, range)
         };
         // A disk may fail once and then read the sector.
@@ -117,6 +115,12 @@ impl PieceFiles {
             Err(error) if is_loss(&error) => self.require_disk().map(|()| None),
             other => other,
         }
+    }
+
+    /// A range with its proof, as the disk has them. If they cannot be read, [`Self::prove`] tells why.
+    pub(crate) fn prove_unchecked(&self, vault: B256, piece: Piece, range: &Range<u32>) -> Option<Vec<u8>> {
+        let (file, hashes) = self.open_with_hashes(vault, piece).ok()?;
+        piece.prove_unchecked(&file, hashes, range)
     }
 
     pub(crate) fn has(&self, vault: B256, root: B256) -> bool {
@@ -138,6 +142,13 @@ impl PieceFiles {
             uploads.extend(parse_incoming(&entry?));
         }
         Ok(uploads)
+    }
+
+    fn open_with_hashes(&self, vault: B256, piece: Piece) -> io::Result<(File, Vec<u8>)> {
+        let file = File::open(self.path(vault, piece.root))?;
+        let mut hashes = vec![0; piece.outboard_bytes()];
+        file.read_exact_at(&mut hashes, piece.size.into())?;
+        Ok((file, hashes))
     }
 
     /// Fails while the whole disk is away. A missing file then says nothing about its piece.

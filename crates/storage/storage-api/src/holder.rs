@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use alloy::primitives::B256;
@@ -32,6 +33,8 @@ const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
 /// Largest answer to an upload, which has a statement of each holder.
 const MAX_STATEMENTS_BYTES: usize = 8 << 10;
+/// A holder verifies a shorter range before it sends it, since that costs little beside the request.
+const MIN_UNCHECKED_BYTES: usize = 256 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
 pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
@@ -48,6 +51,8 @@ pub struct Holder {
     peer: Peer,
     key: Arc<SigningKey>,
     pub(crate) meter: Arc<Meter>,
+    /// Wrong bytes get no receipt, and so use up what the holder sends without one. After the first, it checks each range.
+    has_sent_damage: Arc<AtomicBool>,
 }
 
 impl Holder {
@@ -56,7 +61,7 @@ impl Holder {
         let peer = dialer.peer(&endpoint)?;
         let key = Arc::clone(&dialer.secret);
         let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
-        Ok(Self { endpoint, vault, peer, key, meter })
+        Ok(Self { endpoint, vault, peer, key, meter, has_sent_damage: Arc::default() })
     }
 
     /// Asks for the holder's terms for a new vault.
@@ -137,7 +142,7 @@ impl Holder {
     /// A verified range of a piece. A receipt for it follows.
     pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
         let mut reading = Reading::begin(&self.meter, piece.sent_bytes(&range)).await;
-        let data = self.fetch(piece, range, "").await;
+        let data = self.fetch_unchecked_first(piece, range).await;
         if data.is_err() {
             reading.count_nothing();
         }
@@ -242,6 +247,20 @@ impl Holder {
             Some(()) => Ok(()),
             None => self.pay(&signed.statement.voucher).await,
         }
+    }
+
+    /// The reader verifies every range, so the holder is spared doing the same for a long one. It checks a range that has
+    /// proved wrong, and so learns that its copy has to be repaired.
+    async fn fetch_unchecked_first(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
+        if range.len() >= MIN_UNCHECKED_BYTES && !self.has_sent_damage.load(Ordering::Relaxed) {
+            let answer = self.fetch(piece, range.clone(), "&unchecked=true").await;
+            let is_wrong = answer.as_ref().is_err_and(|refusal| refusal.code == Code::Invalid);
+            if !is_wrong {
+                return answer;
+            }
+            self.has_sent_damage.store(true, Ordering::Relaxed);
+        }
+        self.fetch(piece, range, "").await
     }
 
     async fn fetch(&self, piece: Piece, range: Range<u32>, further_query: &str) -> Result<Bytes, Refusal> {

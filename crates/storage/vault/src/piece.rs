@@ -6,7 +6,7 @@ use std::ops::Range;
 use alloy::primitives::B256;
 use bao_tree::io::EncodeError;
 use bao_tree::io::outboard::PreOrderMemOutboard;
-use bao_tree::io::sync::{ReadAt, encode_ranges_validated, outboard};
+use bao_tree::io::sync::{ReadAt, Size, encode_ranges, encode_ranges_validated, outboard};
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +70,21 @@ impl Piece {
             Err(EncodeError::Io(error)) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
             Err(_) => Ok(None),
         }
+    }
+
+    /// The same proof without hashing the data, so that only its reader notices a damage. `None` if it cannot be read.
+    pub fn prove_unchecked(
+        &self,
+        data: impl ReadAt + Size,
+        hashes: Vec<u8>,
+        range: &Range<u32>,
+    ) -> Option<Vec<u8>> {
+        if hashes.len() != self.outboard_bytes() {
+            return None;
+        }
+        let mut proof = buffers::with_room_for(Self::max_proof_bytes(range));
+        encode_ranges(data, self.with_hashes(hashes), &self.chunks(range), &mut proof).ok()?;
+        Some(proof)
     }
 
     /// Whether a range is not empty, and within the piece.

@@ -52,6 +52,8 @@ fn a_proof_is_verified_in_any_chunks_for_any_shape_of_tree() {
         let ranges = edges.iter().flat_map(|start| edges.iter().map(|end| *start..*end));
         for range in ranges.filter(|range| piece.contains(range)) {
             let proof = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
+            let unchecked = piece.prove_unchecked(&data[..], hashes.clone(), &range).unwrap();
+            assert!(unchecked == proof, "{range:?} of {size}");
             let mut verifier = Verifier::new(piece, range.clone()).unwrap();
             for chunk in proof.chunks(chunk_sizes.next().unwrap()) {
                 verifier.push(chunk).unwrap();
@@ -104,7 +106,9 @@ proptest! {
         let mut damaged = data.clone();
         damaged[start as usize] ^= 1;
         prop_assert_eq!(piece.outboard(&damaged[..]).unwrap(), None);
-        prop_assert_eq!(piece.prove(&damaged[..], hashes, &range).unwrap(), None);
+        prop_assert_eq!(piece.prove(&damaged[..], hashes.clone(), &range).unwrap(), None);
+        let unchecked = piece.prove_unchecked(&damaged[..], hashes, &range).unwrap();
+        prop_assert!(piece.verify(&unchecked, &range).is_err());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! What holders earn by traffic, and what they and their readers cannot gain by it.
 
 use std::ops::Range;
+use std::os::unix::fs::FileExt as _;
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::{IERC20, IEscrow, ITrafficPool};
@@ -113,8 +114,8 @@ async fn a_stranger_gets_no_piece_and_cannot_tell_whether_it_exists() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_reader_that_signs_no_receipts_is_stopped() {
+/// A vault with one piece of two megabytes, and what it takes to read from its first holder.
+async fn vault_with_one_piece() -> (StorageNetwork, (SigningKey, Endpoint, B256)) {
     // A round forgets what was read without a receipt.
     let mut storage = network(3, 3_600, &[("storage.round_seconds", "3600")]).await;
     let wallet = storage.network.fresh_key();
@@ -128,9 +129,32 @@ async fn a_reader_that_signs_no_receipts_is_stopped() {
     let (book, salt) =
         ((storage.network.book.chain_id, book_address(&storage)), fund_of(&storage, fund).await.salt);
     let key = VaultKeys::derive(&wallet, book, fund, salt).signing;
+    let reader = (key, storage.holders[0].endpoint.parse().unwrap(), fund);
+    (storage, reader)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_holder_learns_of_the_damage_that_a_reader_finds_in_a_long_range() {
+    let (mut storage, reader) = vault_with_one_piece().await;
+    // An audit could find the damage first.
+    storage.indexer.kill().await;
+    let piece = first_piece(&storage);
+    let middle = piece.size / 2;
+    let path = &storage.holders[0].pieces().unwrap()[0];
+    let file = std::fs::OpenOptions::new().write(true).open(path).unwrap();
+    file.write_all_at(&[0; 64], u64::from(piece.size) - 64).unwrap();
+
+    assert_eq!(read_without_receipt(reader.clone(), piece, 0..middle).await.unwrap(), middle as usize);
+    let refusal = read_without_receipt(reader, piece, middle..piece.size).await.unwrap_err();
+    assert_eq!(refusal.code, Code::Damaged, "{refusal}");
+    assert_eq!(sql(&storage.holders[0], "SELECT is_damaged FROM pieces"), [1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_that_signs_no_receipts_is_stopped() {
+    let (mut storage, reader) = vault_with_one_piece().await;
     let piece = first_piece(&storage);
     let size = u64::from(piece.size);
-    let reader = (key, storage.holders[0].endpoint.parse().unwrap(), fund);
     let mut read = 0;
     let refusal = loop {
         match read_without_receipt(reader.clone(), piece, 0..piece.size).await {

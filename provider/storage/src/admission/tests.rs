@@ -90,7 +90,7 @@ fn writes_need_a_paid_vault_and_room() {
 
 #[test]
 fn in_arrears_only_the_indexers_audits_are_read() {
-    let read = |range| Read { root: PIECE.root, range, is_audit: false };
+    let read = |range| Read { root: PIECE.root, range, is_audit: false, is_unchecked: false };
     let audit = |range| Read { is_audit: true, ..read(range) };
     let one_block = |allowance| Ok(Charge { allowance, bytes: PROOF_BLOCK_BYTES.into() });
     let paid = account(false, false);
