@@ -189,6 +189,10 @@ impl Controller {
                 self.data.observe(self.replicas.members(Some(&decision)), start_timeout);
                 self.data.correct_actions(&mut decision.actions, self.is_in_charge());
             }
+            if let Some(primary) = self.data.primary() {
+                // The rules never extend a replica that they believe closed, so one that returns would run out.
+                self.memory.call_off_close(primary);
+            }
             self.releases.note_trial(decision.status.trial);
             if self.is_view_current() {
                 self.revision.get_or_insert_with(|| self.description.revision());

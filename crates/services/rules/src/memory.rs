@@ -63,6 +63,13 @@ struct Failure {
 }
 
 impl Memory {
+    /// Notes that the controller does not carry out a decided close. The next decision judges that replica anew.
+    pub fn call_off_close(&mut self, id: ReplicaId) {
+        if let Some(track) = self.tracks.get_mut(&id) {
+            track.recent.closing = None;
+        }
+    }
+
     /// Learns what does not depend on the chain: the time, the settings, and an order that was not placed.
     pub(crate) fn begin(&mut self, settings: &Settings, observation: &Observation) -> Tick {
         let tick = self.clock.tick(observation.now, observation.chain.is_some());

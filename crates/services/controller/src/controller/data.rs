@@ -332,7 +332,7 @@ impl Data {
         self.holdings.as_ref().map(|holdings| holdings.stored.roles)
     }
 
-    fn primary(&self) -> Option<u64> {
+    pub(super) fn primary(&self) -> Option<u64> {
         self.roles()?.primary
     }
 

@@ -3,6 +3,10 @@
 use iono_service_rules::succession::Activity::{self, AwaitingRestore, NotServing, Serving, Unreachable};
 use iono_service_rules::succession::LastSnapshot::{Impossible, Needless, Required, Tried};
 use iono_service_rules::succession::{Member, Roles, Step};
+use iono_service_rules::{CloseReason, Health};
+use iono_time::HOUR;
+
+use super::scene::{Scene, closed, extended};
 
 const FIRST: Roles = Roles { primary: Some(1), successor: None, is_lossy: false };
 const PASSING: Roles = Roles { primary: Some(1), successor: Some(2), is_lossy: false };
@@ -96,4 +100,20 @@ fn a_provider_that_reboots_loses_no_write() {
         Roles { is_lossy: true, ..PASSING }.next_step(&back_late, Some(1), true),
         Some(Step::Record(FIRST))
     );
+}
+
+#[test]
+fn an_abandoned_primary_that_returns_is_extended_again() {
+    let mut scene = Scene::steady(1, 1);
+    scene.lease(1).health = Health::Unreachable;
+    assert!(scene.secs_until_close(HOUR).is_some());
+    scene.memory.call_off_close(1);
+    assert_eq!(closed(&scene.decide()), [(1, CloseReason::Abandoned)], "it is still away");
+    scene.memory.call_off_close(1);
+
+    scene.lease(1).health = Health::Serving;
+    scene.lease(1).secs_left = HOUR;
+    let decision = scene.decide();
+    assert_eq!(closed(&decision), []);
+    assert_eq!(extended(&decision), [(1, 6 * HOUR)]);
 }
