@@ -117,6 +117,17 @@ impl Roles {
         self == Self::default() && saved.is_none_or(|lease| lease == member.id)
     }
 
+    /// Corrects a record that is older than the primary which the controller knows. The owner may have removed the
+    /// record or restored the vault to an earlier time, and the replica with the data would then be closed as a stray.
+    #[must_use]
+    pub fn with_known_primary(self, known: ReplicaId) -> Self {
+        if self.primary.is_some_and(|recorded| recorded >= known) {
+            return self;
+        }
+        let successor = self.successor.filter(|successor| *successor > known);
+        Self { primary: Some(known), successor, is_lossy: self.is_lossy && successor.is_some() }
+    }
+
     /// The replica that may get requests.
     #[must_use]
     pub fn open_replica(self, members: &[Member]) -> Option<ReplicaId> {

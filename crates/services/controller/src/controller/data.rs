@@ -1,5 +1,8 @@
 //! What the controller of a service with volumes knows of its data, and what follows for the gateway and the rules.
 
+#[cfg(test)]
+mod tests;
+
 use std::time::{Duration, Instant};
 
 use iono_client::time::format_span;
@@ -34,6 +37,8 @@ const OVERDUE_MARGIN_SECS: u64 = 15 * MINUTE;
 pub(super) struct Data {
     members: Vec<Member>,
     holdings: Option<Holdings>,
+    /// Whether the roles in the holdings were corrected, so that the vault has others.
+    is_record_outdated: bool,
     /// When the vault is read next, which comes before any step; `None` for at once.
     read_at: Option<Instant>,
     vault_failure: Option<String>,
@@ -137,7 +142,10 @@ impl Data {
         let now = Instant::now();
         self.handover_time = self.handover_time();
         let Some(task) = self.task.take() else { return };
-        self.holdings = outcome.holdings.or(self.holdings.take());
+        if let Some(holdings) = outcome.holdings {
+            let has_recorded = matches!(task.step, Some(Step::Record(_))) && outcome.failure.is_none();
+            self.take_holdings(holdings, has_recorded);
+        }
         if let Some(stop) = &mut self.stop {
             stop.ended.get_or_insert(now);
         }
@@ -265,6 +273,17 @@ impl Data {
         warnings
     }
 
+    /// `has_recorded` says that the controller has just chosen these roles itself.
+    fn take_holdings(&mut self, mut holdings: Holdings, has_recorded: bool) {
+        let recorded = holdings.stored.roles;
+        let open_primary = self.primary().filter(|primary| self.activity_of(*primary).is_some());
+        if !has_recorded && let Some(known) = open_primary {
+            holdings.stored.roles = recorded.with_known_primary(known);
+        }
+        self.is_record_outdated = holdings.stored.roles != recorded;
+        self.holdings = Some(holdings);
+    }
+
     fn failure(&self) -> Option<String> {
         let of_vault = self.vault_failure.as_ref().map(|why| format!("The vault cannot be used: {why}"));
         of_vault.or_else(|| self.setback.as_ref().map(|setback| setback.message.clone()))
@@ -272,8 +291,12 @@ impl Data {
 
     fn next_step(&self, settings: &Snapshots) -> Option<Step> {
         let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
-        let step =
-            roles.next_step(&self.members, self.saved_lease(), self.unsaved_secs() >= settings.every_secs)?;
+        let is_snapshot_due = self.unsaved_secs() >= settings.every_secs;
+        let step = if self.is_record_outdated {
+            Step::Record(roles)
+        } else {
+            roles.next_step(&self.members, self.saved_lease(), is_snapshot_due)?
+        };
         if let Step::HandOver(_, successor) = step
             && let Some(earlier) = self.handovers_to(successor)
             && (earlier.count >= MAX_HANDOVERS || earlier.last_ended.elapsed() < HANDOVER_PAUSE)

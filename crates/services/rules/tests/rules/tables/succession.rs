@@ -117,3 +117,19 @@ fn an_abandoned_primary_that_returns_is_extended_again() {
     assert_eq!(closed(&decision), []);
     assert_eq!(extended(&decision), [(1, 6 * HOUR)]);
 }
+
+#[test]
+fn only_a_record_from_before_the_known_primary_is_corrected() {
+    let third = Roles { primary: Some(3), ..SECOND };
+    let passing_on = Roles { successor: Some(3), ..SECOND };
+    for (recorded, corrected) in [
+        (Roles::default(), SECOND),
+        (FIRST, SECOND),
+        (Roles { is_lossy: true, ..PASSING }, SECOND),
+        (Roles { successor: Some(3), ..FIRST }, passing_on),
+        (passing_on, passing_on),
+        (third, third),
+    ] {
+        assert_eq!(recorded.with_known_primary(2), corrected, "{recorded:?}");
+    }
+}

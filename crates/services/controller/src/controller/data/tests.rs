@@ -1,0 +1,50 @@
+use std::num::NonZeroU32;
+
+use super::*;
+use crate::vault::StoredRoles;
+
+fn observe(data: &mut Data, replicas: &[(u64, Activity)]) {
+    let member =
+        |&(id, activity): &(u64, Activity)| Member { id, activity, is_given_up: false, is_abandoned: false };
+    data.observe(replicas.iter().map(member).collect(), Duration::from_secs(HOUR));
+}
+
+/// Begins the next job, after the drain that it may need.
+fn begin(data: &mut Data) -> Option<Step> {
+    let settings =
+        Snapshots { every_secs: DAY, keep: NonZeroU32::MIN, hook: None, credential: String::new() };
+    let task = data.begin_task(&settings, 0).or_else(|| data.begin_task(&settings, 0));
+    task.expect("a job is due").step
+}
+
+/// The outcome of a job that has found this primary in the vault.
+fn found(primary: Option<u64>) -> DataOutcome {
+    let stored = StoredRoles { roles: Roles { primary, ..Roles::default() }, ..StoredRoles::default() };
+    DataOutcome { holdings: Some(Holdings { stored, latest: None, alarm: None }), ..DataOutcome::default() }
+}
+
+fn with_primary(primary: u64) -> Data {
+    let mut data = Data::default();
+    observe(&mut data, &[(primary, Activity::Serving)]);
+    assert_eq!(begin(&mut data), None, "the vault is read first");
+    data.end_task(found(Some(primary)));
+    data
+}
+
+#[test]
+fn a_vault_that_goes_back_in_time_does_not_close_the_primary() {
+    for earlier_primary in [Some(1), None] {
+        let mut data = with_primary(2);
+        data.retry_now();
+        assert_eq!(begin(&mut data), None);
+        data.end_task(found(earlier_primary));
+
+        let mut actions = Vec::new();
+        data.correct_actions(&mut actions, true);
+        assert_eq!(actions, []);
+        assert_eq!(data.open_replica(), Some(2));
+        assert_eq!(begin(&mut data), Some(Step::Record(Roles { primary: Some(2), ..Roles::default() })));
+        data.end_task(found(Some(2)));
+        assert_eq!(begin(&mut data), Some(Step::Snapshot(2)));
+    }
+}
