@@ -50,8 +50,15 @@ pub(super) struct Data {
     /// The time of the handovers to the replica that is starting.
     handover_time: Duration,
     handovers: Option<Handovers>,
-    /// The number of the snapshot that the last handover has taken.
-    pub(super) parting_snapshot: Option<u32>,
+    parting_snapshot: Option<PartingSnapshot>,
+}
+
+/// The snapshot that the last handover has taken.
+#[derive(Debug, Clone, Copy)]
+struct PartingSnapshot {
+    number: u32,
+    /// Whether the primary has served until its stop.
+    was_serving: bool,
 }
 
 /// The handovers to one replica, whether or not they have succeeded.
@@ -149,7 +156,10 @@ impl Data {
         if let Some(stop) = &mut self.stop {
             stop.ended.get_or_insert(now);
         }
-        self.parting_snapshot = outcome.parting_snapshot.or(self.parting_snapshot);
+        if let Some(number) = outcome.parting_snapshot {
+            self.parting_snapshot =
+                Some(PartingSnapshot { number, was_serving: self.has_stopped_serving_primary() });
+        }
         if let Some(Step::HandOver(_, successor)) = task.step {
             let count = self.handovers_to(successor).map_or(1, |earlier| earlier.count + 1);
             self.handovers = Some(Handovers { successor, count, last_ended: now });
@@ -167,6 +177,14 @@ impl Data {
                 }
             }
         }
+    }
+
+    /// The snapshot of an earlier handover that the running one may replace. A primary may be down because its files
+    /// are damaged, so a copy of those never replaces one from a time when it served.
+    pub(super) fn replaceable_snapshot(&self) -> Option<u32> {
+        let earlier = self.parting_snapshot?;
+        let is_replaceable = !earlier.was_serving || self.has_stopped_serving_primary();
+        is_replaceable.then_some(earlier.number)
     }
 
     /// Ends the pause after a failure, since the owner may have mended its cause.
@@ -331,6 +349,10 @@ impl Data {
         self.setback = Some(Setback { step, message, retries, retry_at });
         // No visitor waits for another attempt while the vault is at fault.
         self.read_at = None;
+    }
+
+    fn has_stopped_serving_primary(&self) -> bool {
+        self.stop.is_some_and(|stop| stop.was_serving)
     }
 
     fn handovers_to(&self, id: u64) -> Option<Handovers> {

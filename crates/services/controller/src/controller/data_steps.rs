@@ -43,7 +43,7 @@ pub(super) struct DataJob {
     pub(super) service: String,
     pub(super) settings: Snapshots,
     pub(super) cache: PathBuf,
-    /// The number of the snapshot that an earlier handover has taken.
+    /// The number of the snapshot that an earlier handover has taken, if this one may replace it.
     pub(super) parting_snapshot: Option<u32>,
 }
 

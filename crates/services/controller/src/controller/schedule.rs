@@ -155,7 +155,7 @@ impl Controller {
                 service: self.description.name.clone(),
                 settings: settings.clone(),
                 cache: self.folder.vault_cache(),
-                parting_snapshot: self.data.parting_snapshot,
+                parting_snapshot: self.data.replaceable_snapshot(),
             };
             self.jobs.start(Job::Data, async move { Outcome::Data(Box::new(job.run(task.step).await)) });
         }

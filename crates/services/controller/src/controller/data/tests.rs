@@ -48,3 +48,23 @@ fn a_vault_that_goes_back_in_time_does_not_close_the_primary() {
         assert_eq!(begin(&mut data), Some(Step::Snapshot(2)));
     }
 }
+
+#[test]
+fn a_copy_of_a_failed_primary_does_not_replace_one_of_a_serving_primary() {
+    let mut data = with_primary(1);
+    // Each handover fails after it has taken the next snapshot, and another replica is ordered.
+    for (number, activity, replaceable) in [
+        (1, Activity::Serving, None),
+        (2, Activity::Serving, Some(1)),
+        (3, Activity::NotServing, None),
+        (4, Activity::NotServing, Some(3)),
+        (5, Activity::Serving, Some(4)),
+    ] {
+        let successor = u64::from(number) + 1;
+        observe(&mut data, &[(1, Activity::Serving)]);
+        observe(&mut data, &[(1, activity), (successor, Activity::AwaitingRestore)]);
+        assert_eq!(begin(&mut data), Some(Step::HandOver(LastSnapshot::Required(1), successor)));
+        assert_eq!(data.replaceable_snapshot(), replaceable, "before snapshot {number}");
+        data.end_task(DataOutcome { parting_snapshot: Some(number), ..found(Some(1)) });
+    }
+}
