@@ -23,6 +23,8 @@ const READ_PAUSE: Duration = Duration::from_secs(HOUR);
 const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// Each attempt may stop the primary, and pays for what it has uploaded.
 const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_secs(HOUR));
+/// The pause after a failed snapshot lasts so many times as long as the attempt, up to the interval.
+const PAUSE_PER_ATTEMPT_TIME: u32 = 10;
 /// The owner is told of lost writes for this long.
 const LOSS_WARNING_SECS: u64 = DAY;
 /// A replica that still waits after so many handovers is given up, or its provider could keep the service down.
@@ -82,7 +84,10 @@ struct Setback {
     step: Step,
     message: String,
     retries: Retries,
-    retry_at: Instant,
+    failed_at: Instant,
+    /// The delay that the number of failures asks for.
+    backoff: Duration,
+    attempt_time: Duration,
 }
 
 /// A stop of the primary, from the drain of its requests until it serves again.
@@ -94,6 +99,18 @@ struct Stop {
     began: Instant,
     /// When its step has ended.
     ended: Option<Instant>,
+}
+
+impl Setback {
+    /// The time until the next attempt. A large snapshot that keeps failing near its end would otherwise keep the
+    /// primary stopped, and store a billed copy every hour. A handover is urgent, and has few attempts.
+    fn pause(&self, interval: Duration) -> Duration {
+        if !matches!(self.step, Step::Snapshot(_)) {
+            return self.backoff;
+        }
+        let by_attempt = interval.min(self.attempt_time * PAUSE_PER_ATTEMPT_TIME);
+        self.backoff.max(by_attempt)
+    }
 }
 
 impl Data {
@@ -169,7 +186,7 @@ impl Data {
                 self.read_at = Some(now + if failure.is_some() { READ_RETRY_PAUSE } else { READ_PAUSE });
                 super::note(&mut self.vault_failure, failure.map_or(Ok(()), Err));
             }
-            (Some(step), Some(failure)) => self.note_setback(step, failure.message),
+            (Some(step), Some(failure)) => self.note_setback(step, failure.message, task.began.elapsed()),
             (Some(step), None) => {
                 self.setback = None;
                 if matches!(step, Step::Snapshot(_)) {
@@ -321,7 +338,9 @@ impl Data {
         {
             return None;
         }
-        let is_paused = |setback: &Setback| setback.step == step && Instant::now() < setback.retry_at;
+        let interval = Duration::from_secs(settings.every_secs);
+        let is_paused =
+            |setback: &Setback| setback.step == step && setback.failed_at.elapsed() < setback.pause(interval);
         (!self.setback.as_ref().is_some_and(is_paused)).then_some(step)
     }
 
@@ -335,7 +354,7 @@ impl Data {
         now - times.into_iter().filter(|time| *time <= now).max().unwrap_or(0)
     }
 
-    fn note_setback(&mut self, step: Step, why: String) {
+    fn note_setback(&mut self, step: Step, why: String, attempt_time: Duration) {
         let message = match step {
             Step::Snapshot(primary) => format!("The snapshot of lease {primary} has failed: {why}"),
             Step::HandOver(_, successor) => format!("The data cannot be moved to lease {successor}: {why}"),
@@ -345,8 +364,9 @@ impl Data {
         metrics::counter!("iono_service_snapshot_failures_total").increment(1);
         let earlier = self.setback.take().filter(|setback| setback.step == step);
         let mut retries = earlier.map_or_else(|| STEP_RETRY.start(), |setback| setback.retries);
-        let retry_at = Instant::now() + retries.next_delay().unwrap_or_default();
-        self.setback = Some(Setback { step, message, retries, retry_at });
+        let backoff = retries.next_delay().unwrap_or_default();
+        self.setback =
+            Some(Setback { step, message, retries, failed_at: Instant::now(), backoff, attempt_time });
         // No visitor waits for another attempt while the vault is at fault.
         self.read_at = None;
     }

@@ -97,12 +97,16 @@ impl Work {
     /// Only this prunes, so the older snapshots stay for as long as no primary serves.
     async fn snapshot(&mut self, primary: u64) -> Result<()> {
         let method = self.job.settings.hook.clone().map_or(Method::Stop, Method::Hook);
-        self.take(primary, &method).await?;
-        self.series.prune(self.job.settings.keep).await?;
-        if let Err(error) = self.series.vault().tidy().await {
+        let taken = self.take(primary, &method).await;
+        if taken.is_ok() {
+            self.series.prune(self.job.settings.keep).await?;
+        }
+        // Only tidying removes what broken uploads have stored, so it must not wait for one that succeeds.
+        let is_vault_usable = !matches!(taken, Err(TakeError::Vault(_)));
+        if is_vault_usable && let Err(error) = self.series.vault().tidy().await {
             tracing::warn!(error = error.message, "tidying the vault is left to the next snapshot");
         }
-        Ok(())
+        Ok(taken?)
     }
 
     async fn hand_over(&mut self, last: LastSnapshot, successor: u64) -> Result<()> {

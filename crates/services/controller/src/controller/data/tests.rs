@@ -68,3 +68,19 @@ fn a_copy_of_a_failed_primary_does_not_replace_one_of_a_serving_primary() {
         data.end_task(DataOutcome { parting_snapshot: Some(number), ..found(Some(1)) });
     }
 }
+
+#[test]
+fn a_long_snapshot_that_fails_is_not_repeated_at_once() {
+    let hand_over = Step::HandOver(LastSnapshot::Required(1), 2);
+    for (step, attempt_secs, pause_secs) in [
+        (Step::Snapshot(1), 1, 15),
+        (Step::Snapshot(1), HOUR, 10 * HOUR),
+        (Step::Snapshot(1), 3 * HOUR, DAY),
+        (hand_over, HOUR, 15),
+    ] {
+        let mut data = Data::default();
+        data.note_setback(step, "it broke off".to_owned(), Duration::from_secs(attempt_secs));
+        let pause = data.setback.expect("the step has failed").pause(Duration::from_secs(DAY));
+        assert_eq!(pause.as_secs(), pause_secs, "{step:?} after {attempt_secs} s");
+    }
+}
