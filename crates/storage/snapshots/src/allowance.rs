@@ -1,16 +1,21 @@
 //! How many bytes and how much time a provider gets. The tenant pays for each stored byte, and its workload may stand
 //! still meanwhile.
 
+use std::pin::pin;
 use std::time::Duration;
 
+use futures::{Stream, StreamExt as _};
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
 use iono_time::MINUTE;
+use tokio::time::{Instant, sleep, timeout};
 
 /// The headers of many small files can make an archive larger than its volumes.
 const MAX_ARCHIVE_MULTIPLE: u64 = 2;
 /// A cluster may take three minutes to attach a volume.
-const MAX_PAUSE: Duration = Duration::from_secs(5 * MINUTE);
+pub(crate) const MAX_PAUSE: Duration = Duration::from_secs(5 * MINUTE);
+/// After the last piece of a restore, the provider writes what it has in memory to its disk. It gets so many pauses.
+const FLUSH_PAUSES: u32 = 2;
 const MIN_BYTES_PER_SECOND: f64 = 100_000.0;
 
 /// What is left for the rest of an archive.
@@ -31,9 +36,9 @@ impl Allowance {
         self.patience
     }
 
-    /// Counts a piece. Waiting uses patience up and bytes restore it, so a trickle ends as silence does.
+    /// Counts a piece.
     pub(crate) fn count(&mut self, bytes: u64, waited: Duration) -> Result<()> {
-        self.patience = MAX_PAUSE.min(self.patience.saturating_sub(waited) + time_for(bytes));
+        self.patience = MAX_PAUSE.min(patience_after(self.patience, bytes, waited));
         self.received_bytes += bytes;
         if self.received_bytes > self.volume_bytes.saturating_mul(MAX_ARCHIVE_MULTIPLE) {
             let why = format!(
@@ -48,9 +53,23 @@ impl Allowance {
     }
 }
 
-/// The longest time for sending so many bytes to a provider.
-pub(crate) fn upload_timeout(bytes: u64) -> Duration {
-    MAX_PAUSE + time_for(bytes)
+/// Returns when an upload has to be given up. `piece_bytes` has the size of each piece that the provider takes.
+pub(crate) async fn until_stalled(piece_bytes: impl Stream<Item = u64>, max_pause: Duration) {
+    let mut piece_bytes = pin!(piece_bytes);
+    let mut patience = max_pause;
+    loop {
+        let asked = Instant::now();
+        match timeout(patience, piece_bytes.next()).await {
+            Ok(Some(bytes)) => patience = max_pause.min(patience_after(patience, bytes, asked.elapsed())),
+            Ok(None) => return sleep(max_pause * FLUSH_PAUSES).await,
+            Err(_) => return,
+        }
+    }
+}
+
+/// Waiting uses patience up and bytes restore it, so a trickle ends as silence does.
+fn patience_after(patience: Duration, bytes: u64, waited: Duration) -> Duration {
+    patience.saturating_sub(waited) + time_for(bytes)
 }
 
 pub(crate) fn too_slow() -> Error {
@@ -64,9 +83,22 @@ fn time_for(bytes: u64) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use futures::stream;
+
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
+
+    #[tokio::test]
+    async fn a_restore_that_stands_still_is_given_up_however_large_it_is() {
+        let max_pause = Duration::from_millis(10);
+        let terabyte = || stream::iter([1_000_000_000_u64; 1_000]);
+        let hangs_midway = terabyte().chain(stream::pending()).boxed();
+        let is_never_confirmed = terabyte().boxed();
+        for piece_bytes in [hangs_midway, is_never_confirmed] {
+            timeout(Duration::from_secs(MINUTE), until_stalled(piece_bytes, max_pause)).await.unwrap();
+        }
+    }
 
     #[test]
     fn a_provider_that_sends_without_end_is_cut_off() {

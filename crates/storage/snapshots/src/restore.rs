@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
+use futures::channel::mpsc;
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::lease::awaits_restore;
 use iono_client::{Error, ErrorKind, Lease, Result};
 
-use crate::allowance::{too_slow, upload_timeout};
+use crate::allowance::{MAX_PAUSE, too_slow, until_stalled};
 use crate::series::Series;
 use crate::snapshot::Snapshot;
 use crate::volumes::declared_volumes;
@@ -37,9 +39,18 @@ pub async fn restore(
     for volume in &snapshot.volumes {
         let progress = Arc::clone(&progress);
         let part = series.vault().read_object(archive.clone(), volume.range.clone());
-        let part = part.inspect_ok(move |piece| progress(piece.len() as u64)).boxed();
-        let limit = upload_timeout(volume.range.end.saturating_sub(volume.range.start));
-        tokio::time::timeout(limit, volumes.write(&volume.place, part)).await.map_err(|_| too_slow())??;
+        let (to_watch, piece_bytes) = mpsc::unbounded();
+        let count = move |piece: &Bytes| {
+            let bytes = piece.len() as u64;
+            progress(bytes);
+            // This fails only if the upload has been given up.
+            to_watch.unbounded_send(bytes).ok();
+        };
+        let part = part.inspect_ok(count).boxed();
+        tokio::select! {
+            written = volumes.write(&volume.place, part) => written?,
+            () = until_stalled(piece_bytes, MAX_PAUSE) => return Err(too_slow()),
+        }
     }
     Ok(())
 }
