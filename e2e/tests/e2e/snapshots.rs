@@ -215,6 +215,7 @@ async fn postgres_comes_back_at_another_provider_with_all_rows_of_its_last_snaps
 
     std::fs::write(project.path().join(".env"), "GREETING=welcome\n").unwrap();
     service.kill_controller().await.unwrap();
+    the_folder_of_a_service_without_volumes_is_refused(owner).await;
     service.up_again(&["--snapshot-every", "1h"]).await.unwrap();
     until(owner, "service status shop", |status| status["warnings"][0] == replaced["warnings"][0]).await;
     let third = an_update_loses_no_answered_write(owner, &service, &file, second).await;
@@ -223,6 +224,17 @@ async fn postgres_comes_back_at_another_provider_with_all_rows_of_its_last_snaps
     service.down().await.unwrap();
     let copy = run(owner, &format!("deploy {file} --from shop --vault service-shop")).await;
     assert_eq!(sql(owner, number(&copy, "/lease").unwrap(), "SELECT count(*) FROM orders").await, "7");
+}
+
+/// Another machine may still have the folder of an earlier service of this name.
+async fn the_folder_of_a_service_without_volumes_is_refused(owner: &Iono) {
+    let file = owner.home().join("services/shop/description.json");
+    let original = std::fs::read(&file).unwrap();
+    let mut earlier: Value = serde_json::from_slice(&original).unwrap();
+    earlier["snapshots"] = Value::Null;
+    std::fs::write(&file, earlier.to_string()).unwrap();
+    assert_refused(owner, "service up shop", "has data in persistent volumes").await;
+    std::fs::write(&file, original).unwrap();
 }
 
 /// Each visit gets the next number of a sequence, which would repeat after a lost write. Returns the new lease.

@@ -43,10 +43,8 @@ pub(super) async fn up(context: &Context, args: &Up, found: Found) -> Result<Rep
     };
     let previous = survey.description.clone().or(folder.read_description()?);
     let mut draft = Box::pin(Draft::new(&request, &payer, previous.as_ref(), &folder)).await?;
-    if let Some(service) =
-        payer.service().filter(|_| previous.is_none() && draft.description.snapshots.is_none())
-    {
-        vault::require_no_data(context, service).await?;
+    if let Some(service) = payer.service().filter(|_| draft.description.snapshots.is_none()) {
+        vault::require_no_data(context, service, previous.is_some()).await?;
     }
     let reported = survey.status().cloned();
     let options = options(args);

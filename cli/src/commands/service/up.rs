@@ -26,10 +26,8 @@ pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
     }
     let previous = folder.read_description()?;
     let mut draft = Box::pin(Draft::new(&request, &payer, previous.as_ref(), &folder)).await?;
-    if let Some(service) =
-        payer.service().filter(|_| previous.is_none() && draft.description.snapshots.is_none())
-    {
-        vault::require_no_data(context, service).await?;
+    if let Some(service) = payer.service().filter(|_| draft.description.snapshots.is_none()) {
+        vault::require_no_data(context, service, previous.is_some()).await?;
     }
     let funding = Funding::plan(payer, &draft, &request.money, None).await?;
     draft.warnings.iter().for_each(|warning| output.warn(warning));

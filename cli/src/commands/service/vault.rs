@@ -20,9 +20,21 @@ pub(super) async fn provide(context: &Context, args: &Up, description: &mut Desc
     Box::pin(vault::provide(description, &access, &options, &|text| context.output.note(text))).await
 }
 
-/// A machine without the service's description would otherwise replace a replica with data by one without.
-pub(super) async fn require_no_data(context: &Context, service: &ServiceKey) -> Result<()> {
-    if primary(context, service).await?.is_none_or(|primary| !primary.is_open) {
+/// A machine without the service's description, or with that of an earlier service of this name, would otherwise
+/// replace a replica with data by one without.
+pub(super) async fn require_no_data(
+    context: &Context,
+    service: &ServiceKey,
+    has_description: bool,
+) -> Result<()> {
+    let has_data = match primary(context, service).await {
+        Ok(primary) => primary.is_some_and(|primary| primary.is_open),
+        // The closed vault of an earlier service never opens again, and must not block its name for ever.
+        Err(_) if has_description => false,
+        Err(_) if service.status_on_chain().await?.replicas.is_empty() => false,
+        Err(failure) => return Err(failure),
+    };
+    if !has_data {
         return Ok(());
     }
     Err(Error::new(
