@@ -46,7 +46,7 @@ async fn a_credential_backs_up_and_restores_and_can_neither_withdraw_nor_shorten
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_state_before_an_unreadable_commit_is_restored() {
-    let scene = Scene::start().await;
+    let mut scene = Scene::start().await;
     let mut wrong_keys =
         VaultKeys::derive(&PrivateKeySigner::random(), Default::default(), scene.fund, B256::ZERO);
     wrong_keys.signing = SigningKey::from_seed((*scene.keys.signing.seed()).into());
@@ -81,6 +81,7 @@ async fn the_state_before_an_unreadable_commit_is_restored() {
 
     storage.storage(&["unlock"]).await.unwrap();
     scene.assert_restored(&["--at", "0s"]).await;
+    scene.holders_take_a_lock_while_the_indexer_is_down().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,6 +255,22 @@ impl Scene {
         assert!(status["problem"].as_str().unwrap().contains("for deletion"), "{status:#}");
         assert_eq!(self.kept_bytes_after_a_write().await, 0);
         assert_eq!(self.indexer().notices(B256::ZERO).await.unwrap(), []);
+    }
+
+    async fn holders_take_a_lock_while_the_indexer_is_down(&mut self) {
+        let piece = Piece { root: self.slices().await[0], size: 1 };
+        self.storage.indexer.kill().await;
+        let failure = self.storage.storage(&["lock"]).await.unwrap_err();
+        assert!(format!("{failure:#}").contains("only the holders have locked"), "{failure:#}");
+        let refusal = self.holder().read(piece, 0..1).await.unwrap_err();
+        assert!(refusal.message.contains("the vault is locked"), "{refusal}");
+
+        self.storage.indexer.start(None).await.unwrap();
+        let learnt_lock = async || {
+            let known = self.indexer().undo_time().await.ok().flatten();
+            known.and_then(|known| known.signed).filter(|signed| signed.time.is_locked)
+        };
+        until(&self.storage, "the lock at the indexer", learnt_lock).await;
     }
 
     /// Without its record, a holder takes commits from the vault as one of 0.3.0 does.

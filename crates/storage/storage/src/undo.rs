@@ -167,7 +167,28 @@ pub(crate) async fn guard(access: &Access) -> Result<()> {
 pub(crate) async fn set_locked(vault: &Vault, access: &Access, is_locked: bool) -> Result<()> {
     let owners_reader = owners_reader(&access.wallet, &vault.index().keys).public().0;
     let signed = sign(vault, access, |present| UndoTime { is_locked, owners_reader, ..present }).await?;
-    publish(vault, &signed).await
+    let Err(refusal) = vault.indexer().give_undo_time(&signed).await else {
+        return require_keepers(vault, &signed).await;
+    };
+    let failure = vault.terms.indexer_failure(refusal);
+    // A vault without a record has given out no credential, and its indexer may be one that ignores locks.
+    if Survey::of_vault(vault).await.latest.is_none() {
+        return Err(failure);
+    }
+    // A thief needs no indexer to read, so the lock must not wait for one.
+    give_to_holders(vault, &signed).await;
+    require_keepers(vault, &signed).await?;
+    let done = if is_locked { "locked" } else { "unlocked" };
+    let message = format!("only the holders have {done} the vault; {failure}");
+    let hint = "the indexer learns that from them when it starts, or at its next audit; repeat the command to be sure";
+    Err(Error::new(ErrorKind::Provider, message).hint(hint))
+}
+
+async fn give_to_holders(vault: &Vault, signed: &SignedUndoTime) {
+    let journal = &vault.journal;
+    let answers = journal.holders.ask_present(&journal.index).await.answers;
+    let requests: Vec<_> = answers.iter().map(|answer| answer.holder.give_undo_time(signed)).collect();
+    join_all(requests).await;
 }
 
 /// The vault's record with a change. It fails unless most holders can keep to it.
@@ -191,6 +212,11 @@ async fn sign(
 /// Gives the record to the indexer, and checks that enough holders have got it for any later indexer to find it.
 async fn publish(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
     vault.indexer().give_undo_time(signed).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    require_keepers(vault, signed).await
+}
+
+/// Fails unless most holders have this record as their latest.
+async fn require_keepers(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
     let survey = Survey::of_vault(vault).await;
     let keepers = if survey.latest.as_ref() == Some(signed) { survey.keepers } else { 0 };
     require_majority(vault, keepers, "have taken it")
