@@ -7,7 +7,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, Indexer, Refusal};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
-use iono_time::unix_now;
+use iono_time::{DAY, unix_now};
 use iono_vault::{Change, Descriptor, Object, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader};
 use serde::Serialize;
 
@@ -33,13 +33,18 @@ pub struct UndoStatus {
     pub version_bytes: u64,
     /// Whether the owner has [locked](Vault::set_locked) the vault.
     pub is_locked: bool,
+    /// How long before this status `earliest` lies.
+    #[serde(skip)]
+    reach_seconds: u64,
 }
 
 impl UndoStatus {
     /// Whether an undo time of so many days could give up data that the vault keeps now.
     #[must_use]
     pub fn loses_data_with(&self, days: u16) -> bool {
-        days < self.days && self.kept_bytes > 0
+        // A small file shares its slice with others, so it can be read from the past although no slice is unused.
+        let has_older_states = self.reach_seconds > u64::from(days) * DAY;
+        days < self.days && (self.kept_bytes > 0 || has_older_states)
     }
 }
 
@@ -84,12 +89,15 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
         "SELECT COALESCE(SUM(size), 0) FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0";
     let kept_bytes =
         sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
+    let now = unix_now();
+    let earliest = earliest_time(time, now);
     Ok(UndoStatus {
         days: time.days,
-        earliest: earliest_time(time, unix_now()),
+        earliest,
         kept_bytes,
         version_bytes: versions::earlier_bytes(vault.index()).await?,
         is_locked: time.is_locked,
+        reach_seconds: now - earliest,
     })
 }
 
@@ -256,4 +264,26 @@ async fn require_capable_indexers(holders: &Holders, descriptor: &Descriptor) ->
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shorter_undo_time_loses_older_states_even_if_no_slice_is_unused() {
+        for (reach_days, kept_bytes, new_days, expected) in
+            [(30, 0, 14, true), (14, 0, 14, false), (7, 0, 7, false), (7, 1, 7, true), (30, 1, 30, false)]
+        {
+            let month = UndoStatus {
+                days: 30,
+                earliest: 0,
+                kept_bytes,
+                version_bytes: 0,
+                is_locked: false,
+                reach_seconds: reach_days * DAY,
+            };
+            assert_eq!(month.loses_data_with(new_days), expected, "{month:?} with {new_days} days");
+        }
+    }
 }
