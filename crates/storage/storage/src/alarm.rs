@@ -158,7 +158,8 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
         Cause::Money { .. } => format!("add money with {top_up}"),
         Cause::DailyLimit if is_automatic(U256::from(view.fund.settings.dailyLimit)) => {
             format!(
-                "`{storage} pay` pays the debts today, and `{storage} init --daily-limit AMOUNT` sets more"
+                "`{storage} pay` pays the debts today; with your key, `{storage} init` fits the limit to the rent, \
+                 and `{storage} init --daily-limit AMOUNT` sets more"
             )
         }
         Cause::DailyLimit => format!("`{storage} init --daily-limit auto` lets the limit follow the rent"),

@@ -171,7 +171,8 @@ fn require_kept(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<()> {
     if unix_time + MINUTE < earliest {
         let why = format!("the vault reaches back only to {}", format_timestamp(earliest * 1_000));
         return Err(Error::new(ErrorKind::Usage, why).hint(format!(
-            "its undo time is {} days; a time that `iono storage init --undo-days` sets counts only from then on",
+            "its undo time is {} days; a time that `iono storage init --undo-days` sets counts only from then on; \
+             older data may still be there, so try the number of a commit from `iono storage log`",
             undo_time.days
         )));
     }
@@ -190,5 +191,7 @@ mod tests {
         for (day, expected) in [(101, false), (100, true), (70, true), (69, false)] {
             assert_eq!(require_kept(day * DAY, month, 100 * DAY).is_ok(), expected, "{day}");
         }
+        let refusal = require_kept(69 * DAY, month, 100 * DAY).unwrap_err();
+        assert!(refusal.hint.unwrap().contains("the number of a commit"));
     }
 }

@@ -36,3 +36,11 @@ fn reserved_money_is_named_with_the_end_of_its_notice() {
         assert_eq!(text.contains(&format_timestamp(closes_at * 1_000)), has_date, "{text}");
     }
 }
+
+#[test]
+fn an_automatic_limit_can_be_raised_without_making_it_a_fixed_one() {
+    let mut view = fund_with(Channel::default());
+    view.fund.settings.dailyLimit = U256::from(2_000_777).saturating_to();
+    let text = remedy(Cause::DailyLimit, B256::ZERO, &view);
+    assert!(text.contains("init` fits the limit to the rent"), "{text}");
+}
