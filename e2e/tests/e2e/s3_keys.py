@@ -5,13 +5,17 @@ import os
 import ssl
 import subprocess
 import sys
+from collections.abc import Callable
 from http.client import HTTPSConnection
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import boto3
+from botocore.auth import S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
 from botocore.client import BaseClient
 from botocore.config import Config
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 STORAGE = [os.environ["IONO"], "storage", "--json"]
@@ -111,6 +115,46 @@ def writing():
     assert error(s3.list_objects_v2, Prefix="web/") == "InvalidAccessKeyId"
 
 
+def hold_back_body(key: dict[str, str], method: str, path: str, body: bytes) -> Callable[[], bytes]:
+    """Begins a request, and returns a function that sends its body and returns that of the answer."""
+    request = AWSRequest(method, PUBLIC_URL + path)
+    S3SigV4QueryAuth(Credentials(key["access_key"], key["secret_key"]), "s3", "us-east-1").add_auth(request)
+    context = ssl.create_default_context(cafile="certificate.pem")
+    connection = HTTPSConnection(PUBLIC_URL.removeprefix("https://"), context=context)
+    headers = {"Content-Length": str(len(body)), "Expect": "100-continue"}
+    connection.request(method, request.url.removeprefix(PUBLIC_URL), headers=headers)
+    # The server asks for the body only after it has accepted the key.
+    assert connection.sock.recv(1024).startswith(b"HTTP/1.1 100 "), path
+
+    def finish() -> bytes:
+        connection.send(body)
+        return connection.getresponse().read()
+
+    return finish
+
+
+def a_revocation_ends_begun_writes(owner: BaseClient) -> None:
+    key = storage("key add slow backup/web --permission write")
+    kept = BUCKET | {"Key": "web/kept"}
+    owner.put_object(**kept, Body=b"kept")
+    upload_id = owner.create_multipart_upload(**kept)["UploadId"]
+    etag = owner.upload_part(**kept, UploadId=upload_id, PartNumber=1, Body=b"part")["ETag"]
+    part = f"<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>"
+    upload = f"/backup/web/kept?uploadId={upload_id}"
+    requests = [
+        ("PUT", "/backup/web/kept", "late"),
+        ("PUT", f"{upload}&partNumber=2", "late"),
+        ("POST", upload, f"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>"),
+        ("PUT", "/backup/web/kept?tagging", "<Tagging><TagSet></TagSet></Tagging>"),
+        ("POST", "/backup?delete", "<Delete><Object><Key>web/kept</Key></Object></Delete>"),
+    ]
+    begun = {path: hold_back_body(key, method, path, body.encode()) for method, path, body in requests}
+    storage("key revoke slow")
+    answers = {path: finish() for path, finish in begun.items()}
+    assert all(b"InvalidAccessKeyId" in answer for answer in answers.values()), answers
+    assert owner.get_object(**kept)["Body"].read() == b"kept"
+
+
 def no_key_destroys_a_version(owner: BaseClient) -> None:
     writer = client(storage("key show write"))
     appender = client(storage("key show append"))
@@ -174,6 +218,7 @@ def check(settings):
     appending()
     reading()
     writing()
+    a_revocation_ends_begun_writes(owner)
     no_key_destroys_a_version(owner)
     strangers_make_room()
 

@@ -67,7 +67,8 @@ impl S3Access for Keys {
         if self.owner_with(&credentials.access_key).is_some() {
             return Ok(());
         }
-        let rights = self.limited(&credentials.access_key).await?.rights;
+        let key = self.limited(&credentials.access_key).await?;
+        let rights = key.rights.clone();
         if !rights.allow(context.s3_op().name(), context.s3_path()) {
             return Err(denied(&rights));
         }
@@ -81,6 +82,7 @@ impl S3Access for Keys {
             seat.keep();
         }
         context.extensions_mut().insert(rights);
+        context.extensions_mut().insert(key);
         Ok(())
     }
 
@@ -178,6 +180,14 @@ fn require_current(request: &Extensions, version: Option<&str>) -> S3Result {
         return Err(s3_error!(AccessDenied, "a limited key cannot remove or change a version by its id"));
     }
     Ok(())
+}
+
+/// A key is checked before its request's body. A thief could hold the end of the body back for days, and so replace or
+/// remove objects after the owner has revoked the key and restored them. So the commit checks the key again.
+pub(crate) fn require_unrevoked(request: &Extensions, write: &mut Write) {
+    if let Some(key) = request.get::<LimitedKey>() {
+        write.require(key.unrevoked());
+    }
 }
 
 /// While versioning is suspended, even a write to a free name replaces the version `null` behind its delete marker.

@@ -92,6 +92,7 @@ async fn commit_object(
         object.headers.insert(UPLOAD_ID.to_owned(), input.upload_id.clone());
         let mut write = upload.removal();
         conditions.add_to(&mut write, &name);
+        access::require_unrevoked(&request.extensions, &mut write);
         access::protect_versions(&request.extensions, &mut write);
         write.change(Change::Put(name.clone(), object.clone()));
         match vault.write_with_effects(write).await {

@@ -9,12 +9,12 @@ use s3s::dto::{
 };
 use s3s::{S3Request, S3Response, S3Result, s3_error};
 
-use crate::Answer;
 use crate::errors::precondition_failed;
 use crate::headers::unix_seconds;
 use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::versions::Target;
+use crate::{Answer, access};
 
 /// Largest number of objects that one request removes.
 const MAX_DELETED: usize = 1_000;
@@ -49,6 +49,7 @@ pub(crate) async fn many(
         return Err(s3_error!(MalformedXML, "a request removes at most 1,000 objects"));
     }
     let mut write = write_in(bucket_record(&bucket)?);
+    access::require_unrevoked(&request.extensions, &mut write);
     write.allow_division();
     let mut targets = Vec::new();
     for object in delete.objects {

@@ -8,7 +8,7 @@ use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
 use s3s::{S3Error, S3ErrorCode, s3_error};
 
-use crate::names::UPLOADS;
+use crate::names::{KEYS, UPLOADS};
 
 /// Why the vault failed, as far as that tells a client whether to try again.
 #[derive(Debug, Clone, Copy)]
@@ -78,13 +78,15 @@ pub(crate) fn not_written(failure: WriteError) -> S3Error {
     }
 }
 
-/// S3's error for a bucket, an upload or an object that is not there.
+/// S3's error for a bucket, an upload, a limited key or an object that is not there.
 pub(crate) fn missing(name: &ObjectName) -> S3Error {
     let name = name.to_string();
     if name.starts_with(ObjectName::BUCKETS) {
         s3_error!(NoSuchBucket, "there is no such bucket")
     } else if name.starts_with(UPLOADS) {
         s3_error!(NoSuchUpload, "there is no such upload")
+    } else if name.starts_with(KEYS) {
+        s3_error!(InvalidAccessKeyId, "this key was revoked")
     } else {
         s3_error!(NoSuchKey, "there is no such key")
     }

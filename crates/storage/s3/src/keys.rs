@@ -9,11 +9,9 @@ use iono_storage::{Condition, Vault, Write, WriteError, now};
 use iono_vault::{Change, Object, ObjectName};
 use serde::{Deserialize, Serialize};
 
-use crate::names::internal_name;
+use crate::names::{KEYS, internal_name};
 use crate::rights::{Permission, Rights};
 
-/// A key's record has this name, followed by its access key.
-const KEYS: &str = "/s3-keys/";
 /// An empty record of this name, followed by a key's name, keeps two machines from giving out that name twice.
 const KEY_NAMES: &str = "/s3-key-names/";
 /// The header of a key's record that has the key as JSON.
@@ -84,10 +82,10 @@ impl LimitedKey {
         })
     }
 
-    /// Ends it for all requests that begin afterwards, at every server of the vault.
+    /// Ends it at every server of the vault, also for the writes whose bodies are still arriving.
     pub async fn revoke(&self, vault: &Arc<Vault>) -> Result<()> {
         let mut write = Write::default();
-        write.require(Condition::Exists(key_record(&self.access_key)));
+        write.require(self.unrevoked());
         write.change(Change::Delete(key_record(&self.access_key)));
         write.change(Change::Delete(name_record(&self.name)));
         match vault.write(write).await {
@@ -103,6 +101,11 @@ impl LimitedKey {
         let secret =
             blake3::keyed_hash(&vault.secret("ionosphere s3 limited key 1"), self.access_key.as_bytes());
         hex::encode(&secret.as_bytes()[..20])
+    }
+
+    /// The condition of a write that must not be made after the key's revocation.
+    pub(crate) fn unrevoked(&self) -> Condition {
+        Condition::Exists(key_record(&self.access_key))
     }
 
     /// The key as this machine's index has it.

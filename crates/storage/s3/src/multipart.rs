@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use axum::http::Extensions;
 use futures::TryStreamExt as _;
 use iono_storage::{Listing, Staged, Vault, now};
 use iono_vault::{Change, Object, ObjectName};
@@ -23,7 +24,7 @@ use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::upload::{MAX_PARTS, Upload};
 use crate::versions::Target;
-use crate::{Answer, body, ranges, tags};
+use crate::{Answer, access, body, ranges, tags};
 
 pub(crate) async fn create(
     vault: &Arc<Vault>,
@@ -67,7 +68,7 @@ pub(crate) async fn put_part(
     let staged = body::receive(vault, &request, data, algorithm).await?;
     let output = UploadPartOutput { e_tag: Some(etag(&staged.object.etag)), ..UploadPartOutput::default() };
     let response = S3Response::with_headers(output, headers::of_checksums(&staged.object));
-    commit_part(vault, upload, part_name, staged).await?;
+    commit_part(vault, &request.extensions, upload, part_name, staged).await?;
     Ok(response)
 }
 
@@ -113,7 +114,7 @@ pub(crate) async fn copy_part(
         e_tag: Some(etag(&staged.object.etag)),
         last_modified: Some(time(staged.object.modified)),
     };
-    commit_part(vault, upload, part_name, staged).await?;
+    commit_part(vault, &request.extensions, upload, part_name, staged).await?;
     Ok(S3Response::new(UploadPartCopyOutput {
         copy_part_result: Some(result),
         copy_source_version_id,
@@ -177,8 +178,15 @@ fn describe_part(name: &ObjectName, part: &Object) -> Part {
     }
 }
 
-async fn commit_part(vault: &Arc<Vault>, upload: Upload, name: ObjectName, staged: Staged) -> S3Result {
+async fn commit_part(
+    vault: &Arc<Vault>,
+    request: &Extensions,
+    upload: Upload,
+    name: ObjectName,
+    staged: Staged,
+) -> S3Result {
     let mut write = write_in(upload.record);
+    access::require_unrevoked(request, &mut write);
     write.put(name, staged).await.map_err(not_written)?;
     records::commit(vault, write).await.map(drop)
 }

@@ -7,6 +7,8 @@ use s3s::{S3Result, s3_error};
 pub(crate) const UPLOADS: &str = "/uploads/";
 /// A part of an upload has this name, followed by `BUCKET/ID/NUMBER`.
 pub(crate) const PARTS: &str = "/parts/";
+/// The record of a limited key has this name, followed by its access key.
+pub(crate) const KEYS: &str = "/s3-keys/";
 /// The length of an upload's id.
 pub(crate) const ID_BYTES: usize = 32;
 

@@ -42,6 +42,7 @@ pub(crate) async fn put(
         WriteConditions { if_match: request.input.if_match, if_none_match: request.input.if_none_match };
     let mut write = write_in(bucket);
     conditions.add_to(&mut write, &name);
+    access::require_unrevoked(&request.extensions, &mut write);
     access::protect_versions(&request.extensions, &mut write);
     write.put(name, staged).await.map_err(not_written)?;
     response.output.version_id = written_id(&records::commit(vault, write).await?);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use axum::http::Extensions;
 use iono_storage::{Effect, Vault};
 use iono_vault::Object;
 use s3s::dto::{
@@ -15,7 +16,7 @@ use url::form_urlencoded;
 
 use crate::names::bucket_record;
 use crate::versions::{Target, written_id};
-use crate::{Answer, records};
+use crate::{Answer, access, records};
 
 /// The header in a record, and in a request that writes an object.
 pub(crate) const HEADER: &str = "x-amz-tagging";
@@ -46,7 +47,7 @@ pub(crate) async fn set_of_object(
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let tags = encode(input.tagging.tag_set, MAX_OBJECT_TAGS)?;
-    let version_id = replace(vault, &target, tags).await?;
+    let version_id = replace(vault, &request.extensions, &target, tags).await?;
     Ok(S3Response::new(PutObjectTaggingOutput { version_id }))
 }
 
@@ -56,7 +57,7 @@ pub(crate) async fn delete_of_object(
 ) -> Answer<DeleteObjectTaggingOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
-    let version_id = replace(vault, &target, None).await?;
+    let version_id = replace(vault, &request.extensions, &target, None).await?;
     Ok(S3Response::new(DeleteObjectTaggingOutput { version_id }))
 }
 
@@ -105,8 +106,14 @@ pub(crate) fn of_record(record: &Object) -> Vec<Tag> {
 }
 
 /// Gives a version other tags, and returns its id for the answer.
-async fn replace(vault: &Arc<Vault>, target: &Target, tags: Option<String>) -> S3Result<Option<String>> {
+async fn replace(
+    vault: &Arc<Vault>,
+    request: &Extensions,
+    target: &Target,
+    tags: Option<String>,
+) -> S3Result<Option<String>> {
     let mut write = records::write_in(bucket_record(target.name.bucket())?);
+    access::require_unrevoked(request, &mut write);
     write.set_header(target.name.clone(), target.version, HEADER, tags);
     let effects = records::commit(vault, write).await?;
     if effects == [Effect::Missing] { Err(target.absence(None)) } else { Ok(written_id(&effects)) }

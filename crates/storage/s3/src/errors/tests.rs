@@ -40,6 +40,7 @@ fn a_write_says_what_stopped_it() {
     for (failure, code) in [
         (WriteError::Unmet(Condition::Exists(internal_name("/buckets/bucket"))), "NoSuchBucket"),
         (WriteError::Unmet(Condition::Exists(internal_name("/uploads/bucket/key"))), "NoSuchUpload"),
+        (WriteError::Unmet(Condition::Exists(internal_name("/s3-keys/IONK"))), "InvalidAccessKeyId"),
         (WriteError::Unmet(Condition::Exists(object.clone())), "NoSuchKey"),
         (WriteError::Unmet(Condition::Empty(object.clone())), "BucketNotEmpty"),
         (WriteError::Unmet(Condition::Absent(object)), "PreconditionFailed"),
