@@ -305,7 +305,21 @@ impl Data {
         {
             warnings.push(format!("No replacement could start: {misfit}."));
         }
+        warnings.extend(self.warning_of_silent_primary());
         warnings
+    }
+
+    /// Tells the owner before writes are lost, since a longer `--abandon` may still save them.
+    fn warning_of_silent_primary(&self) -> Option<String> {
+        let primary = self.primary().filter(|id| self.activity_of(*id) == Some(Activity::Unreachable))?;
+        let start = match &self.holdings.as_ref()?.latest {
+            Some(latest) => format!("from the snapshot {}, without later writes", latest.name()),
+            None => "empty, since there is no snapshot yet".to_owned(),
+        };
+        Some(format!(
+            "Lease {primary} has the data, and its provider is silent. A replacement waits for the time of \
+             --abandon, and then starts {start}."
+        ))
     }
 
     /// `has_recorded` says that the controller has just chosen these roles itself.

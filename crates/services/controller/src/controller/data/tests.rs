@@ -84,3 +84,12 @@ fn a_long_snapshot_that_fails_is_not_repeated_at_once() {
         assert_eq!(pause.as_secs(), pause_secs, "{step:?} after {attempt_secs} s");
     }
 }
+
+#[test]
+fn the_owner_learns_what_a_silent_primary_would_lose() {
+    let mut data = with_primary(1);
+    assert_eq!(data.warning_of_silent_primary(), None);
+    observe(&mut data, &[(1, Activity::Unreachable), (2, Activity::AwaitingRestore)]);
+    let warning = data.warning_of_silent_primary().expect("the primary is silent");
+    assert!(warning.ends_with("starts empty, since there is no snapshot yet."), "{warning}");
+}
