@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use chrono::DateTime;
 use clap::{Args, Subcommand, ValueEnum};
 use iono_storage::{Endpoint, Filter, Moment, ObjectName, Price, UndoTime};
 
@@ -304,6 +305,11 @@ fn moment(text: &str) -> Result<Moment, String> {
     if let Ok(number) = text.parse() {
         return Ok(Moment::Commit(number));
     }
+    if let Ok(with_offset) = DateTime::parse_from_rfc3339(text)
+        && let Ok(unix_time) = with_offset.timestamp().try_into()
+    {
+        return Ok(Moment::Time(unix_time));
+    }
     let time = match humantime::parse_duration(text) {
         Ok(ago) => SystemTime::now().checked_sub(ago),
         Err(_) => humantime::parse_rfc3339_weak(text).ok(),
@@ -311,4 +317,17 @@ fn moment(text: &str) -> Result<Moment, String> {
     let since_epoch = time.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
     let expected = "write a time in UTC such as 2026-01-05T09:30:00Z, how long ago such as 1d, or the number of a commit";
     since_epoch.map(|span| Moment::Time(span.as_secs())).ok_or_else(|| expected.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_in_utc_unless_it_has_an_offset() {
+        for text in ["2026-01-05T09:30:00Z", "2026-01-05 09:30:00", "2026-01-05T10:30:00+01:00"] {
+            assert!(matches!(moment(text), Ok(Moment::Time(1_767_605_400))), "{text}");
+        }
+        assert!(moment("2026-01-05").is_err(), "it could mean the beginning or the end of that day");
+    }
 }

@@ -31,7 +31,9 @@ impl ChosenAccess {
     pub(super) async fn of(context: &Context, name: &str, slice_mib: u8) -> Result<Self> {
         let credential: Option<Credential> =
             if context.global.key.is_some() { None } else { VARIABLES.read()? };
+        let client = context.client().await?.clone();
         let Some(credential) = credential else {
+            context.key().map_err(suggest_credential)?;
             return Ok(Self::Wallet(Access { slice_mib, ..context.vault_access(name.to_owned()).await? }));
         };
         if name != DEFAULT_VAULT && !credential.is_for(name) {
@@ -39,7 +41,6 @@ impl ChosenAccess {
                 format!("the credential is for vault {}, and not for `{name}`", short_id(credential.vault()));
             return Err(Error::new(ErrorKind::Usage, why).hint("each vault has a credential of its own"));
         }
-        let client = context.client().await?.clone();
         Ok(Self::Credential(CredentialAccess {
             client,
             credential,
@@ -80,6 +81,12 @@ impl ChosenAccess {
             Self::Credential(access) => Vault::recover_with(access, is_forced, note).await,
         }
     }
+}
+
+/// A backup server has no key. If it followed the usual hint and made one, that would not open its vault.
+fn suggest_credential(error: Error) -> Error {
+    let usual = error.hint.clone().unwrap_or_default();
+    error.hint(format!("{usual}; to use a vault's credential instead, set {}", VARIABLES.file))
 }
 
 pub(super) async fn write(access: &Access, to: &Path) -> Result<Report> {

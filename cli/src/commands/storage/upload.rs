@@ -150,6 +150,11 @@ fn steps(uploaded: &Uploaded) -> String {
         lines.push(format!("{action:6}  {}", printable_name(&step.name)));
     }
     let sent = format_bytes(uploaded.sent_bytes);
-    lines.push(format!("dry run: would send {sent}, and remove {}", count_of_objects(uploaded.removed)));
+    let mut removed = count_of_objects(uploaded.removed);
+    let removals = uploaded.steps.iter().filter(|step| matches!(step.action, Action::Remove)).count();
+    if removals > uploaded.removed {
+        removed += ", besides the marks of folders";
+    }
+    lines.push(format!("dry run: would send {sent}, and remove {removed}"));
     lines.join("\n")
 }

@@ -68,6 +68,9 @@ pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<Stri
     for provider in second.unheard {
         message += &format!("; provider {provider} gives no list");
     }
+    if second.is_explained_by_silence {
+        message += "; a silent holder may be away, or only out of this machine's reach";
+    }
     message += "; if that number does not fall within a day, name another indexer with `iono storage init --indexer`";
     Ok(Some(message))
 }

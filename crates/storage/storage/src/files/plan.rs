@@ -56,8 +56,7 @@ impl Exclusions {
     pub(super) fn new(patterns: &[String]) -> Result<Self> {
         let mut builder = GitignoreBuilder::new(".");
         for pattern in patterns {
-            // In a file of patterns, a line that begins with this sign is a comment.
-            let line = if pattern.starts_with('#') { format!("\\{pattern}") } else { pattern.clone() };
+            let line = gitignore_line(pattern);
             builder.add_line(None, &line).or_fail(ErrorKind::Usage, "a pattern to exclude is not valid")?;
         }
         builder.build().map(Self).or_fail(ErrorKind::Usage, "the patterns to exclude are not valid")
@@ -69,6 +68,15 @@ impl Exclusions {
         self.0.matched(relative, is_folder).is_ignore()
             || folders.any(|folder| self.0.matched(folder, true).is_ignore())
     }
+}
+
+fn gitignore_line(pattern: &str) -> String {
+    // Users of tar write a path at the top in this way, which would match nothing.
+    if let Some(path) = pattern.strip_prefix("./") {
+        return format!("/{path}");
+    }
+    // In a file of patterns, a line that begins with this sign is a comment.
+    if pattern.starts_with('#') { format!("\\{pattern}") } else { pattern.to_owned() }
 }
 
 impl Plan {

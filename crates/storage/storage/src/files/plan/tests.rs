@@ -13,12 +13,14 @@ fn keys(plan: &Plan) -> Vec<&str> {
 
 #[test]
 fn patterns_are_those_of_gitignore() {
-    let exclusions = exclusions(&["*.tmp", "!keep.tmp", "/top", "cache/", "#*#"]);
+    let exclusions = exclusions(&["*.tmp", "!keep.tmp", "/top", "./logs", "cache/", "#*#"]);
     for (path, is_folder, expected) in [
         ("a/b.tmp", false, true),
         ("a/keep.tmp", false, false),
         ("top/a", false, true),
         ("a/top", false, false),
+        ("logs/a", false, true),
+        ("a/logs", true, false),
         ("a/cache", true, true),
         ("a/cache", false, false),
         ("cache/keep.tmp", false, true),
