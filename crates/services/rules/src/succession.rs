@@ -83,7 +83,7 @@ impl Roles {
         is_snapshot_due: bool,
     ) -> Option<Step> {
         if self.successor.is_some() {
-            return self.step_of_successor(members);
+            return self.step_of_successor(members, saved);
         }
         let first_in =
             |activity| members.iter().find(|member| member.activity == activity && !member.is_given_up);
@@ -91,13 +91,13 @@ impl Roles {
             return Some(record_only(Some(serving.id)));
         }
         if let Some(waiting) = first_in(Activity::AwaitingRestore) {
-            return Some(Step::HandOver(self.last_snapshot(members)?, waiting.id));
+            return Some(Step::HandOver(self.last_snapshot(members, saved)?, waiting.id));
         }
         let primary = find(self.primary, members)?;
         (is_snapshot_due && primary.activity == Activity::Serving).then_some(Step::Snapshot(primary.id))
     }
 
-    fn step_of_successor(self, members: &[Member]) -> Option<Step> {
+    fn step_of_successor(self, members: &[Member], saved: Option<ReplicaId>) -> Option<Step> {
         let way_back = Some(record_only(self.primary));
         let Some(successor) = find(self.successor, members) else { return way_back };
         let is_primary_back =
@@ -107,7 +107,9 @@ impl Roles {
             // A primary is never closed, so one that has failed again must not keep its replacement waiting.
             _ if successor.is_given_up => way_back.filter(|_| self.successor == self.primary),
             Activity::Serving => Some(record_only(self.successor)),
-            Activity::AwaitingRestore => Some(Step::HandOver(self.last_snapshot(members)?, successor.id)),
+            Activity::AwaitingRestore => {
+                Some(Step::HandOver(self.last_snapshot(members, saved)?, successor.id))
+            }
             Activity::NotServing | Activity::Unreachable => None,
         }
     }
@@ -144,11 +146,13 @@ impl Roles {
     }
 
     /// `None` while the primary's provider is silent, and may only be rebooting.
-    fn last_snapshot(self, members: &[Member]) -> Option<LastSnapshot> {
+    fn last_snapshot(self, members: &[Member], saved: Option<ReplicaId>) -> Option<LastSnapshot> {
         let Some(id) = self.primary else { return Some(LastSnapshot::Needless) };
         let Some(primary) = find(self.primary, members) else { return Some(LastSnapshot::Tried(id)) };
         match primary.activity {
             Activity::AwaitingRestore => Some(LastSnapshot::Impossible(id)),
+            // The close after a handover would delete the only copy of the data, so the primary has until its lease ends.
+            Activity::Unreachable if saved.is_none() => None,
             Activity::Unreachable => primary.is_abandoned.then_some(LastSnapshot::Impossible(id)),
             Activity::NotServing if primary.is_abandoned => Some(LastSnapshot::Tried(id)),
             Activity::Serving | Activity::NotServing => Some(LastSnapshot::Required(id)),

@@ -25,6 +25,8 @@ const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
 const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_secs(HOUR));
 /// The pause after a failed snapshot lasts so many times as long as the attempt, up to the interval.
 const PAUSE_PER_ATTEMPT_TIME: u32 = 10;
+/// The first snapshot comes early. It saves what the owner has set up, and shows whether the hook works.
+const FIRST_SNAPSHOT_SECS: u64 = 15 * MINUTE;
 /// The owner is told of lost writes for this long.
 const LOSS_WARNING_SECS: u64 = DAY;
 /// A replica that still waits after so many handovers is given up, or its provider could keep the service down.
@@ -312,14 +314,18 @@ impl Data {
     /// Tells the owner before writes are lost, since a longer `--abandon` may still save them.
     fn warning_of_silent_primary(&self) -> Option<String> {
         let primary = self.primary().filter(|id| self.activity_of(*id) == Some(Activity::Unreachable))?;
-        let start = match &self.holdings.as_ref()?.latest {
-            Some(latest) => format!("from the snapshot {}, without later writes", latest.name()),
-            None => "empty, since there is no snapshot yet".to_owned(),
+        let outlook = match &self.holdings.as_ref()?.latest {
+            Some(latest) => {
+                format!(
+                    "After the time of --abandon, a replacement starts from the snapshot {}",
+                    latest.name()
+                )
+            }
+            None => format!(
+                "There is no snapshot yet, so a replacement starts empty when that lease ends, or after `iono close {primary}`"
+            ),
         };
-        Some(format!(
-            "Lease {primary} has the data, and its provider is silent. A replacement waits for the time of \
-             --abandon, and then starts {start}."
-        ))
+        Some(format!("Lease {primary} has the data, and its provider is silent. {outlook}."))
     }
 
     /// `has_recorded` says that the controller has just chosen these roles itself.
@@ -340,7 +346,7 @@ impl Data {
 
     fn next_step(&self, settings: &Snapshots) -> Option<Step> {
         let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
-        let is_snapshot_due = self.unsaved_secs() >= settings.every_secs;
+        let is_snapshot_due = self.unsaved_secs() >= self.secs_between_snapshots(settings);
         let step = if self.is_record_outdated {
             Step::Record(roles)
         } else {
@@ -356,6 +362,13 @@ impl Data {
         let is_paused =
             |setback: &Setback| setback.step == step && setback.failed_at.elapsed() < setback.pause(interval);
         (!self.setback.as_ref().is_some_and(is_paused)).then_some(step)
+    }
+
+    fn secs_between_snapshots(&self, settings: &Snapshots) -> u64 {
+        match self.saved_lease() {
+            Some(_) => settings.every_secs,
+            None => settings.every_secs.min(FIRST_SNAPSHOT_SECS),
+        }
     }
 
     /// The time since the vault last had all of the primary's data.

@@ -91,5 +91,17 @@ fn the_owner_learns_what_a_silent_primary_would_lose() {
     assert_eq!(data.warning_of_silent_primary(), None);
     observe(&mut data, &[(1, Activity::Unreachable), (2, Activity::AwaitingRestore)]);
     let warning = data.warning_of_silent_primary().expect("the primary is silent");
-    assert!(warning.ends_with("starts empty, since there is no snapshot yet."), "{warning}");
+    assert!(warning.contains("There is no snapshot yet"), "{warning}");
+}
+
+#[test]
+fn the_first_snapshot_does_not_wait_for_a_long_interval() {
+    let mut data = with_primary(1);
+    let mut outcome = found(Some(1));
+    let stored = &mut outcome.holdings.as_mut().expect("the vault was read").stored;
+    stored.written_at = unix_now() - FIRST_SNAPSHOT_SECS;
+    data.retry_now();
+    assert_eq!(begin(&mut data), None);
+    data.end_task(outcome);
+    assert_eq!(begin(&mut data), Some(Step::Snapshot(1)));
 }

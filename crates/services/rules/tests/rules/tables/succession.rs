@@ -103,6 +103,13 @@ fn a_provider_that_reboots_loses_no_write() {
 }
 
 #[test]
+fn a_silent_primary_without_a_snapshot_keeps_its_place_until_its_lease_ends() {
+    let waiting = member(2, AwaitingRestore);
+    assert_eq!(FIRST.next_step(&[given_up(1, Unreachable), waiting], None, true), None);
+    assert_eq!(FIRST.next_step(&[waiting], None, true), Some(Step::HandOver(Tried(1), 2)));
+}
+
+#[test]
 fn an_abandoned_primary_that_returns_is_extended_again() {
     let mut scene = Scene::steady(1, 1);
     scene.lease(1).health = Health::Unreachable;
