@@ -104,6 +104,11 @@ impl<'a> Editor<'a> {
         match (&edit.action, found) {
             // As in S3, a name that has no object gets a marker too.
             (Action::Remove(None), None) if edit.version.is_none() => self.delete(&edit.name).await,
+            // A name with a marker is there, but has no object that could meet the condition.
+            (Action::Remove(Some(_)), None) if edit.version.is_none() => {
+                let marker = self.lookup.find(&edit.name, None).await?;
+                Ok(if marker.is_some() { Effect::Unexpected } else { Effect::Missing })
+            }
             (_, None) => Ok(Effect::Missing),
             (Action::Remove(Some(expected)), Some(found)) if !expected.is_met_by(&found) => {
                 Ok(Effect::Unexpected)

@@ -240,3 +240,13 @@ async fn a_clock_that_is_behind_makes_nothing_older() {
     let versions = bucket.list("", 2).await.versions;
     assert!(versions.iter().map(|version| written_at(&version.object)).eq([chain_time; 2]));
 }
+
+#[tokio::test]
+async fn a_marker_meets_no_condition_of_a_removal() {
+    let bucket = Bucket::new().await;
+    bucket.commit(&[set_versioning("Enabled"), put("a", 1), remove("a", None, None)]).await;
+    let remove_if_present = |key| remove(key, None, Some(Expected::default()));
+    // A commit needs a change, which the last write brings.
+    let effects = bucket.commit(&[remove_if_present("a"), remove_if_present("b"), put("c", 2)]).await;
+    assert_eq!(effects[..2], [Effect::Unexpected, Effect::Missing]);
+}
