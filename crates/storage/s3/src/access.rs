@@ -182,14 +182,6 @@ fn require_current(request: &Extensions, version: Option<&str>) -> S3Result {
     Ok(())
 }
 
-/// A key is checked before its request's body. A thief could hold the end of the body back for days, and so replace or
-/// remove objects after the owner has revoked the key and restored them. So the commit checks the key again.
-pub(crate) fn require_unrevoked(request: &Extensions, write: &mut Write) {
-    if let Some(key) = request.get::<LimitedKey>() {
-        write.require(key.unrevoked());
-    }
-}
-
 /// While versioning is suspended, even a write to a free name replaces the version `null` behind its delete marker.
 pub(crate) fn protect_versions(request: &Extensions, write: &mut Write) {
     if request.get::<Rights>().is_some_and(|rights| rights.permission == Permission::Append) {

@@ -17,7 +17,7 @@ use crate::names::object_name;
 use crate::records::{self, SHARING_ATTEMPTS};
 use crate::upload::Upload;
 use crate::versions::{unless_null, written_id};
-use crate::{Answer, access};
+use crate::{Answer, access, keys};
 
 /// An object keeps the id of its upload under this name among its headers. It is never served.
 const UPLOAD_ID: &str = "upload-id";
@@ -92,7 +92,7 @@ async fn commit_object(
         object.headers.insert(UPLOAD_ID.to_owned(), input.upload_id.clone());
         let mut write = upload.removal();
         conditions.add_to(&mut write, &name);
-        access::require_unrevoked(&request.extensions, &mut write);
+        keys::require_unrevoked(&request.extensions, &mut write);
         access::protect_versions(&request.extensions, &mut write);
         write.change(Change::Put(name.clone(), object.clone()));
         match vault.write_with_effects(write).await {

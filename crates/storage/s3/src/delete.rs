@@ -14,7 +14,7 @@ use crate::headers::unix_seconds;
 use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::versions::Target;
-use crate::{Answer, access};
+use crate::{Answer, keys};
 
 /// Largest number of objects that one request removes.
 const MAX_DELETED: usize = 1_000;
@@ -49,7 +49,7 @@ pub(crate) async fn many(
         return Err(s3_error!(MalformedXML, "a request removes at most 1,000 objects"));
     }
     let mut write = write_in(bucket_record(&bucket)?);
-    access::require_unrevoked(&request.extensions, &mut write);
+    keys::require_unrevoked(&request.extensions, &mut write);
     write.allow_division();
     let mut targets = Vec::new();
     for object in delete.objects {

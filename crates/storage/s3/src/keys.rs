@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use alloy::hex;
+use axum::http::Extensions;
 use iono_client::lease::check_name;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Condition, Vault, Write, WriteError, now};
@@ -104,7 +105,7 @@ impl LimitedKey {
     }
 
     /// The condition of a write that must not be made after the key's revocation.
-    pub(crate) fn unrevoked(&self) -> Condition {
+    fn unrevoked(&self) -> Condition {
         Condition::Exists(key_record(&self.access_key))
     }
 
@@ -117,6 +118,14 @@ impl LimitedKey {
     async fn read(vault: &Vault, record: &ObjectName) -> Result<Option<Self>> {
         let record = vault.object(record).await?;
         Ok(record.and_then(|record| serde_json::from_str(record.headers.get(HEADER)?).ok()))
+    }
+}
+
+/// A key is checked before its request's body. A thief could hold the end of the body back for days, and so replace or
+/// remove objects after the owner has revoked the key and restored them. So the commit checks the key again.
+pub(crate) fn require_unrevoked(request: &Extensions, write: &mut Write) {
+    if let Some(key) = request.get::<LimitedKey>() {
+        write.require(key.unrevoked());
     }
 }
 

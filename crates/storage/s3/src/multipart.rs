@@ -24,7 +24,7 @@ use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::upload::{MAX_PARTS, Upload};
 use crate::versions::Target;
-use crate::{Answer, access, body, ranges, tags};
+use crate::{Answer, body, keys, ranges, tags};
 
 pub(crate) async fn create(
     vault: &Arc<Vault>,
@@ -186,7 +186,7 @@ async fn commit_part(
     staged: Staged,
 ) -> S3Result {
     let mut write = write_in(upload.record);
-    access::require_unrevoked(request, &mut write);
+    keys::require_unrevoked(request, &mut write);
     write.put(name, staged).await.map_err(not_written)?;
     records::commit(vault, write).await.map(drop)
 }

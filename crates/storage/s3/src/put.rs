@@ -16,7 +16,7 @@ use crate::headers::{self, etag, time};
 use crate::names::{bucket_record, object_name};
 use crate::records::{self, SHARING_ATTEMPTS, write_in};
 use crate::versions::{Target, written_id};
-use crate::{Answer, access, body, checksums, lifecycle, tags};
+use crate::{Answer, access, body, checksums, keys, lifecycle, tags};
 
 pub(crate) async fn put(
     vault: &Arc<Vault>,
@@ -42,7 +42,7 @@ pub(crate) async fn put(
         WriteConditions { if_match: request.input.if_match, if_none_match: request.input.if_none_match };
     let mut write = write_in(bucket);
     conditions.add_to(&mut write, &name);
-    access::require_unrevoked(&request.extensions, &mut write);
+    keys::require_unrevoked(&request.extensions, &mut write);
     access::protect_versions(&request.extensions, &mut write);
     write.put(name, staged).await.map_err(not_written)?;
     response.output.version_id = written_id(&records::commit(vault, write).await?);

@@ -16,7 +16,7 @@ use url::form_urlencoded;
 
 use crate::names::bucket_record;
 use crate::versions::{Target, written_id};
-use crate::{Answer, access, records};
+use crate::{Answer, keys, records};
 
 /// The header in a record, and in a request that writes an object.
 pub(crate) const HEADER: &str = "x-amz-tagging";
@@ -113,7 +113,7 @@ async fn replace(
     tags: Option<String>,
 ) -> S3Result<Option<String>> {
     let mut write = records::write_in(bucket_record(target.name.bucket())?);
-    access::require_unrevoked(request, &mut write);
+    keys::require_unrevoked(request, &mut write);
     write.set_header(target.name.clone(), target.version, HEADER, tags);
     let effects = records::commit(vault, write).await?;
     if effects == [Effect::Missing] { Err(target.absence(None)) } else { Ok(written_id(&effects)) }
