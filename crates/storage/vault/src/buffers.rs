@@ -28,7 +28,6 @@ impl Drop for Recycled {
         if self.0.capacity() != BUFFER_BYTES {
             return;
         }
-        self.0.clear();
         let mut spare = spare();
         if spare.len() < MAX_SPARE_BUFFERS {
             spare.push(std::mem::take(&mut self.0));
@@ -36,8 +35,21 @@ impl Drop for Recycled {
     }
 }
 
-/// An empty buffer with room for so many bytes. A short read gets no kept one, since it would waste most of it.
+/// An empty buffer with room for so many bytes.
 pub(crate) fn with_room_for(bytes: usize) -> Vec<u8> {
+    let mut buffer = take(bytes);
+    buffer.clear();
+    buffer
+}
+
+/// A buffer of this length. It may have the bytes of an earlier read, so the caller has to overwrite all of it.
+pub(crate) fn to_overwrite(bytes: usize) -> Vec<u8> {
+    let mut buffer = take(bytes);
+    buffer.resize(bytes, 0);
+    buffer
+}
+
+fn take(bytes: usize) -> Vec<u8> {
     if !(WINDOW_BYTES / 2..=BUFFER_BYTES).contains(&bytes) {
         return Vec::with_capacity(bytes);
     }

@@ -1,12 +1,13 @@
 //! Pieces are named by their BLAKE3 hash. Its tree lets a reader verify any range (the Bao encoding).
 
-use std::io::{self, Read};
+use std::io::{self, IoSliceMut, Read, Seek, SeekFrom};
 use std::ops::Range;
 
 use alloy::primitives::B256;
 use bao_tree::io::EncodeError;
 use bao_tree::io::outboard::PreOrderMemOutboard;
-use bao_tree::io::sync::{ReadAt, Size, encode_ranges, encode_ranges_validated, outboard};
+use bao_tree::io::sync::{Outboard as _, ReadAt, encode_ranges_validated, outboard};
+use bao_tree::iter::BaoChunk;
 use bao_tree::{BaoTree, BlockSize, ChunkNum, ChunkRanges};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,8 @@ pub const MAX_PIECE_BYTES: u32 = 16 << 20;
 pub const PROOF_BLOCK_BYTES: u32 = 16 << 10;
 /// The same size as the library states it: 2^4 of BLAKE3's chunks of 1 KiB.
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
+/// What a proof has for a subtree of several blocks: the hashes of its two halves.
+const HASH_PAIR_BYTES: usize = 2 * blake3::OUT_LEN;
 
 /// What a holder keeps in one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -73,17 +76,38 @@ impl Piece {
     }
 
     /// The same proof without hashing the data, so that only its reader notices a damage. `None` if it cannot be read.
+    ///
+    /// The library's encoder reads each block with a system call of its own, and then copies it. This leaves gaps between
+    /// the hashes, and fills all of them with one call.
     pub fn prove_unchecked(
         &self,
-        data: impl ReadAt + Size,
+        mut data: impl Read + Seek,
         hashes: Vec<u8>,
         range: &Range<u32>,
     ) -> Option<Vec<u8>> {
         if hashes.len() != self.outboard_bytes() {
             return None;
         }
-        let mut proof = buffers::with_room_for(Self::max_proof_bytes(range));
-        encode_ranges(data, self.with_hashes(hashes), &self.chunks(range), &mut proof).ok()?;
+        let hashes = self.with_hashes(hashes);
+        let chunks = self.chunks(range);
+        let items: Vec<_> = self.tree().ranges_pre_order_chunks_iter_ref(&chunks, 0).collect();
+        let mut proof = buffers::to_overwrite(items.iter().map(bytes_in_proof).sum());
+
+        let mut gaps = Vec::new();
+        let mut rest = &mut proof[..];
+        for item in &items {
+            let place = rest.split_off_mut(..bytes_in_proof(item))?;
+            match item {
+                BaoChunk::Parent { node, .. } => {
+                    let (left, right) = hashes.load(*node).ok()??;
+                    place[..blake3::OUT_LEN].copy_from_slice(left.as_bytes());
+                    place[blake3::OUT_LEN..].copy_from_slice(right.as_bytes());
+                }
+                BaoChunk::Leaf { .. } => gaps.push(IoSliceMut::new(place)),
+            }
+        }
+        data.seek(SeekFrom::Start(whole_blocks(range).start)).ok()?;
+        fill_gaps(data, &mut gaps).ok()?;
         Some(proof)
     }
 
@@ -119,6 +143,25 @@ impl Piece {
         let blocks = whole_blocks(range);
         ChunkRanges::from(ChunkNum::chunks(blocks.start)..ChunkNum::chunks(blocks.end))
     }
+}
+
+fn bytes_in_proof<R>(item: &BaoChunk<R>) -> usize {
+    match item {
+        BaoChunk::Parent { .. } => HASH_PAIR_BYTES,
+        BaoChunk::Leaf { size, .. } => *size,
+    }
+}
+
+/// Reads until all gaps are full, and fails if the data ends before that.
+fn fill_gaps(mut data: impl Read, mut gaps: &mut [IoSliceMut<'_>]) -> io::Result<()> {
+    while !gaps.is_empty() {
+        let read_bytes = data.read_vectored(gaps)?;
+        if read_bytes == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        IoSliceMut::advance_slices(&mut gaps, read_bytes);
+    }
+    Ok(())
 }
 
 /// Widens a range of bytes to the bounds of the blocks that are verified at once.

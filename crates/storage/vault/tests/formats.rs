@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
+use std::io::Cursor;
+
 use alloy::primitives::{Address, B256, U256};
 use alloy::signers::local::PrivateKeySigner;
 use iono_time::DAY;
@@ -52,7 +54,7 @@ fn a_proof_is_verified_in_any_chunks_for_any_shape_of_tree() {
         let ranges = edges.iter().flat_map(|start| edges.iter().map(|end| *start..*end));
         for range in ranges.filter(|range| piece.contains(range)) {
             let proof = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
-            let unchecked = piece.prove_unchecked(&data[..], hashes.clone(), &range).unwrap();
+            let unchecked = piece.prove_unchecked(Cursor::new(&data), hashes.clone(), &range).unwrap();
             assert!(unchecked == proof, "{range:?} of {size}");
             let mut verifier = Verifier::new(piece, range.clone()).unwrap();
             for chunk in proof.chunks(chunk_sizes.next().unwrap()) {
@@ -70,6 +72,22 @@ fn a_verifier_gives_nothing_after_a_wrong_block() {
     assert!(verifier.push(b"wrong").is_err());
     assert!(verifier.push(b"right").is_err());
     assert!(verifier.finish().is_err());
+}
+
+#[test]
+fn an_unchecked_proof_has_nothing_of_an_earlier_read() {
+    let data = data(3 * WINDOW_BYTES);
+    let piece = Piece::of(&data);
+    let hashes = piece.outboard(&data[..]).unwrap().unwrap();
+    let window = WINDOW_BYTES as u32;
+    for range in [0..window, window + 5..2 * window - 99_999, 2 * window..3 * window] {
+        let unchecked = Recycled(piece.prove_unchecked(Cursor::new(&data), hashes.clone(), &range).unwrap());
+        let checked = piece.prove(&data[..], hashes.clone(), &range).unwrap().unwrap();
+        assert!(unchecked.0 == checked, "{range:?}");
+
+        let cut_short = Cursor::new(&data[..range.end as usize - 1]);
+        assert!(piece.prove_unchecked(cut_short, hashes.clone(), &range).is_none(), "{range:?}");
+    }
 }
 
 #[test]
@@ -107,7 +125,7 @@ proptest! {
         damaged[start as usize] ^= 1;
         prop_assert_eq!(piece.outboard(&damaged[..]).unwrap(), None);
         prop_assert_eq!(piece.prove(&damaged[..], hashes.clone(), &range).unwrap(), None);
-        let unchecked = piece.prove_unchecked(&damaged[..], hashes, &range).unwrap();
+        let unchecked = piece.prove_unchecked(Cursor::new(&damaged), hashes, &range).unwrap();
         prop_assert!(piece.verify(&unchecked, &range).is_err());
     }
 
