@@ -5,8 +5,11 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The plain bytes that a reader of a large object asks for at once.
-pub const WINDOW_BYTES: usize = 2 << 20;
+/// The plain bytes that a reader of a large object asks for at once. A window ends with its part, and many S3
+/// clients upload parts of 5 MiB, the least that S3 allows. Such a part takes two requests of this size.
+pub const WINDOW_BYTES: usize = 2_560 << 10;
+/// A shorter read gets no kept buffer, since it would waste most of it.
+const MIN_RECYCLED_BYTES: usize = 1 << 20;
 /// Every kept buffer has this capacity, which is enough for a window with its tags and its proof.
 const BUFFER_BYTES: usize = WINDOW_BYTES + (128 << 10);
 /// The most buffers that a process keeps while it does not use them.
@@ -50,7 +53,7 @@ pub(crate) fn to_overwrite(bytes: usize) -> Vec<u8> {
 }
 
 fn take(bytes: usize) -> Vec<u8> {
-    if !(WINDOW_BYTES / 2..=BUFFER_BYTES).contains(&bytes) {
+    if !(MIN_RECYCLED_BYTES..=BUFFER_BYTES).contains(&bytes) {
         return Vec::with_capacity(bytes);
     }
     let kept = spare().pop();
