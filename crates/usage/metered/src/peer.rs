@@ -14,10 +14,12 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout, timeout_at};
 use url::{Host, Url};
 
+use self::bulk::BulkClient;
 pub use crate::pace::PATIENCE;
 use crate::pace::{answer_deadline, transfer_time};
 use crate::refusal::{Code, Refusal};
 
+mod bulk;
 #[cfg(test)]
 mod tests;
 
@@ -25,6 +27,8 @@ mod tests;
 pub const MAX_BODY_BYTES: usize = 6 << 20;
 /// The largest answer in JSON.
 const MAX_JSON_BYTES: usize = 256 << 10;
+/// An answer that may have so many bytes is worth a connection of the [`BulkClient`].
+const MIN_BULK_BYTES: usize = 512 << 10;
 /// A client drops an idle connection before the server does, so that no request meets one that is being closed.
 const POOL_TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest text of a stranger that is shown or logged.
@@ -64,6 +68,7 @@ impl Dialer {
         let accepted_keys = vec![Pin::of_ed25519(endpoint.key.0)];
         let tls = peer_client_config(accepted_keys, &self.identity, vec![b"http/1.1".to_vec()])
             .map_err(|error| unusable(endpoint, error))?;
+        let bulk = BulkClient::new(tls.clone(), self.allows_private);
         let mut builder = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
             .no_proxy()
@@ -74,7 +79,7 @@ impl Dialer {
             builder = builder.dns_resolver(Arc::new(PublicResolver));
         }
         let http = builder.build().map_err(|error| unusable(endpoint, error))?;
-        Ok(Peer { http, base: base.as_str().into() })
+        Ok(Peer { http, bulk: Arc::new(bulk), base: base.as_str().into() })
     }
 }
 
@@ -95,6 +100,7 @@ fn unusable(endpoint: &Endpoint, reason: impl Display) -> Refusal {
 #[derive(Clone)]
 pub struct Peer {
     http: reqwest::Client,
+    bulk: Arc<BulkClient>,
     base: Arc<str>,
 }
 
@@ -112,9 +118,16 @@ impl Peer {
 
     /// Begins to read an answer of at most `limit` bytes.
     pub async fn get_chunks(&self, path: &str, limit: usize) -> Result<Chunks, Refusal> {
-        let request = self.request(Method::GET, path);
-        let response = timeout(PATIENCE, request.send()).await.map_err(|_| too_slow())?;
+        let response = timeout(PATIENCE, self.begin_get(path, limit)).await.map_err(|_| too_slow())??;
         Chunks::of_success(response, limit).await
+    }
+
+    async fn begin_get(&self, path: &str, limit: usize) -> Result<Response, Refusal> {
+        if limit < MIN_BULK_BYTES {
+            return self.request(Method::GET, path).send().await.map_err(no_connection);
+        }
+        let url = format!("{}{path}", self.base);
+        self.bulk.get(&url).await.map_err(|error| Code::Unavailable.because(error.root_cause()))
     }
 
     /// Sends a request, and reads an answer in JSON. The server has `patience` to begin its answer.
@@ -149,6 +162,7 @@ async fn send(request: RequestBuilder, head_timeout: Duration, max_bytes: usize)
 
 /// Reads a body of at most `limit` bytes. If the status is no success, the body is the server's refusal.
 pub async fn read_answer(response: reqwest::Result<Response>, limit: usize) -> Result<Bytes, Refusal> {
+    let response = response.map_err(no_connection)?;
     Chunks::of_success(response, limit).await?.read_all().await
 }
 
@@ -161,8 +175,7 @@ pub struct Chunks {
 }
 
 impl Chunks {
-    async fn of_success(response: reqwest::Result<Response>, max_bytes: usize) -> Result<Self, Refusal> {
-        let response = response.map_err(no_connection)?;
+    async fn of_success(response: Response, max_bytes: usize) -> Result<Self, Refusal> {
         let status = response.status();
         let body = Self { response, started: Instant::now(), received_bytes: 0, max_bytes };
         if status.is_success() { Ok(body) } else { Err(refusal_in(status, &body.read_all().await?)) }
