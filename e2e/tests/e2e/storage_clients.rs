@@ -64,9 +64,15 @@ async fn get(machine: &Iono, vault: &str, name: &str) -> String {
 
 /// Sends a request with these further options of curl.
 async fn request(server: &S3Server, path: &str, options: &[&str]) -> Response {
+    request_with_hash(server, path, "UNSIGNED-PAYLOAD", options).await
+}
+
+/// Does the same, and signs this hash for the body.
+async fn request_with_hash(server: &S3Server, path: &str, sha256: &str, options: &[&str]) -> Response {
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--show-error", "--noproxy", "*", "--write-out", "\n%{http_code}"]);
-    curl.args(["--aws-sigv4", "aws:amz:us-east-1:s3", "--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]);
+    curl.args(["--aws-sigv4", "aws:amz:us-east-1:s3"]);
+    curl.arg("--header").arg(format!("x-amz-content-sha256: {sha256}"));
     curl.arg("--user").arg(format!("{}:{}", server.access_key, server.secret_key));
     let output = curl.args(options).arg(format!("{}/{path}", server.url)).output().await.unwrap();
     assert!(output.status.success(), "{output:?}");
@@ -103,6 +109,27 @@ async fn a_server_stays_right_beside_a_recovery_and_without_its_cache() {
     put(&storage, "default", "files/key", "by a command").await;
     assert_all_reads_give(&server, "files/key", "by a command").await;
     assert_all_reads_give(&later_server, "files/key", "by a command").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_needs_the_body_that_was_signed() {
+    const SHA256_OF_ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+    let storage = vault(3).await;
+    put(&storage, "default", "files/key", "old").await;
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    let upload = async |body: &str| {
+        request_with_hash(&server, "files/key", SHA256_OF_ABC, &["--request", "PUT", "--data", body]).await
+    };
+
+    for wrong_body in ["abd", "abcd", ""] {
+        let refused = upload(wrong_body).await;
+        assert_eq!(refused.status, 400, "{wrong_body}");
+        assert!(refused.body.contains("XAmzContentSHA256Mismatch"), "{refused:?}");
+    }
+    assert_eq!(request(&server, "files/key", &[]).await, Response::ok("old"));
+
+    assert_eq!(upload("abc").await, Response::ok(""));
+    assert_eq!(request(&server, "files/key", &[]).await, Response::ok("abc"));
 }
 
 /// Takes the port of the stopped indexer, answers nothing there, and counts who asks.

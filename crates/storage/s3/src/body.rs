@@ -6,19 +6,20 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_storage::{Staged, Vault};
 use s3s::dto::StreamingBlob;
-use s3s::{S3Error, S3ErrorCode, S3Request, S3Result, s3_error};
+use s3s::{S3Error, S3Request, S3Result, s3_error};
 use tokio_util::io::StreamReader;
 
 use crate::checksums;
 use crate::errors::not_written;
 use crate::headers::text;
+use crate::payload::{Payload, Sha256Check, sha256_mismatch};
 
 /// A client that sends nothing for so long gives up its memory.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -63,13 +64,20 @@ pub(crate) async fn receive<T>(
     let mut hasher = checksums::hasher(&wanted_checksums(headers, also_algorithm)?);
     let stated_md5 = stated_md5(headers)?;
     let unread = request.extensions.get::<Unread>().cloned().unwrap_or_default();
+    let (body, mut sha256_check) = choose_body(request, body);
     let chunks = Box::pin(stream::try_unfold(body, next_chunk)).map_err(io::Error::other);
     let data = StreamReader::new(chunks.inspect_ok(|chunk| {
         unread.reset();
         hasher.update(chunk);
+        if let Some(check) = &mut sha256_check {
+            check.update(chunk);
+        }
     }));
     let mut staged = vault.stage(data, stated_size(headers), &|_| {}).await.map_err(not_written)?;
 
+    if let Some(check) = sha256_check {
+        check.finish()?;
+    }
     if stated_md5.is_some_and(|md5| md5 != staged.object.etag) {
         return Err(s3_error!(BadDigest, "the body does not have its Content-MD5"));
     }
@@ -80,6 +88,17 @@ pub(crate) async fn receive<T>(
     }
     metrics::counter!("iono_s3_received_bytes_total").increment(staged.object.size());
     Ok(staged)
+}
+
+/// Prefers the body that has not passed the library, whose SHA-256 is then left to check.
+fn choose_body<T>(
+    request: &S3Request<T>,
+    from_library: Option<StreamingBlob>,
+) -> (Option<StreamingBlob>, Option<Sha256Check>) {
+    let Some(payload) = request.extensions.get::<Payload>() else { return (from_library, None) };
+    let (body, check) = payload.take();
+    let body = s3s::Body::http_body_unsync(body);
+    (Some(body.into()), Some(check))
 }
 
 /// With `aws-chunked`, the length of the body includes its framing, so the object's is stated apart.
@@ -138,10 +157,7 @@ async fn next_chunk(body: Option<StreamingBlob>) -> S3Result<Option<(Bytes, Opti
 /// The library does not export the types of these errors, so only their text tells them apart. Its version is pinned.
 fn unreadable(why: &str) -> S3Error {
     if why.contains("Sha256Mismatch") {
-        let code = S3ErrorCode::Custom("XAmzContentSHA256Mismatch".into());
-        let mut error = S3Error::with_message(code, "the body does not have its x-amz-content-sha256");
-        error.set_status_code(StatusCode::BAD_REQUEST);
-        error
+        sha256_mismatch()
     } else if why.contains("SignatureMismatch") {
         s3_error!(SignatureDoesNotMatch, "a chunk has a wrong signature")
     } else {

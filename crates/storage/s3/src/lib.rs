@@ -25,6 +25,7 @@ mod multipart;
 mod names;
 mod old_signatures;
 mod operations;
+mod payload;
 mod put;
 mod ranges;
 mod records;

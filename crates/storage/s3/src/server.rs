@@ -23,6 +23,7 @@ use crate::access::Keys;
 use crate::body::Unread;
 use crate::cors::{self, PageRequest};
 use crate::operations::Operations;
+use crate::payload::Payload;
 use crate::seats::Seats;
 use crate::settings::Settings;
 use crate::tls::Certificate;
@@ -199,6 +200,7 @@ async fn carry_out(mut s3: S3Service, request: Request) -> Response {
     let unread = Unread::default();
     request.extensions_mut().insert(unread.clone());
     let request = request.map(|body| unread.limit(body));
+    let request = Payload::share(request);
     let mut response = match tower::Service::call(&mut s3, request).await {
         Ok(mut response) => {
             attributes::unquote_etag(&mut response);
