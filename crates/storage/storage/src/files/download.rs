@@ -88,21 +88,11 @@ impl Download<'_> {
         let attributes = Attributes::of_object(&object);
         match self.destination(&entry, object.headers.contains_key(ESCAPED_HEADER)) {
             Destination::File(path) => self.fetch_file(&entry, object, &path, attributes).await,
-            Destination::Folder(path) => Ok(self.create_folder(path, attributes)),
+            Destination::Folder(path) => create_folder(self.to, path, self.is_archive, attributes),
             Destination::Outside => {
                 let reason = format!("{:?} is no path within the folder", name.to_string());
                 Ok(Fetched::Skipped { reason })
             }
-        }
-    }
-
-    fn create_folder(&self, path: PathBuf, attributes: Option<Attributes>) -> Fetched {
-        if let Err(error) = Folder::create(self.to, &path, self.is_archive) {
-            return Fetched::Skipped { reason: format!("cannot create {}: {error}", path.display()) };
-        }
-        match attributes.filter(|_| self.is_archive) {
-            Some(attributes) => Fetched::ArchivedFolder { path, attributes },
-            None => Fetched::Folder,
         }
     }
 
@@ -213,6 +203,21 @@ impl Download<'_> {
             Destination::File(to.to_owned())
         }
     }
+}
+
+/// Creates a folder that is `to` or below it. An empty one has no file that would fail in its place.
+fn create_folder(
+    to: &Path,
+    path: PathBuf,
+    is_archive: bool,
+    attributes: Option<Attributes>,
+) -> Result<Fetched> {
+    let created = Folder::create(to, &path, is_archive);
+    created.or_fail(ErrorKind::Failed, format_args!("cannot create the folder {}", path.display()))?;
+    Ok(match attributes.filter(|_| is_archive) {
+        Some(attributes) => Fetched::ArchivedFolder { path, attributes },
+        None => Fetched::Folder,
+    })
 }
 
 pub(crate) async fn get_into(

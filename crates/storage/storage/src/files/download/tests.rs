@@ -29,3 +29,18 @@ fn a_single_object_keeps_the_last_part_of_its_key() {
         assert_eq!(destination_in_folder(key, Path::new("to"), false), expected, "{key}");
     }
 }
+
+#[test]
+fn a_folder_that_cannot_be_created_fails_the_download() {
+    let to = tempfile::tempdir().unwrap();
+    std::fs::write(to.path().join("taken"), "a file").unwrap();
+    for is_archive in [true, false] {
+        let mut tally = Tally::default();
+        for name in ["taken", "free"] {
+            tally.add(create_folder(to.path(), to.path().join(name), is_archive, None));
+        }
+        let failure = tally.finish().unwrap_err();
+        assert!(failure.message.contains("cannot create the folder"), "{failure}");
+        assert!(to.path().join("free").is_dir());
+    }
+}
