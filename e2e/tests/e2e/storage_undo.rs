@@ -37,6 +37,8 @@ async fn a_credential_backs_up_and_restores_and_can_neither_withdraw_nor_shorten
     let mut scene = Scene::start().await;
     scene.on_server(&["storage", "recover"], 0).await;
     scene.assert_restored(&[]).await;
+    scene.a_lock_names_its_remedy().await;
+    scene.a_time_before_the_raise_is_read().await;
     scene.the_server_has_no_say_over_money_or_settings().await;
     scene.the_indexer_frees_nothing_early().await;
     scene.holders_take_nothing_that_goes_around_the_indexer().await;
@@ -203,6 +205,29 @@ impl Scene {
         self.storage.indexer.json("accept-loss").await.unwrap();
         self.storage.indexer.start(None).await.unwrap();
         self.on_server(&["storage", "recover"], 0).await;
+    }
+
+    async fn a_lock_names_its_remedy(&self) {
+        self.storage.storage(&["lock"]).await.unwrap();
+        let copy = format!("{}.copy", self.file);
+        for words in [
+            &["storage", "get", "backup/dump", &copy][..],
+            &["storage", "get", "--at", "0s", "backup/dump", &copy],
+            &["storage", "put", &self.file, "backup/other"],
+            &["storage", "rm", "backup/dump"],
+            &["storage", "snapshot"],
+        ] {
+            let failure = self.on_server(words, 8).await.to_string();
+            assert!(failure.contains("a lock lasts until"), "{words:?}: {failure}");
+        }
+        self.storage.storage(&["unlock"]).await.unwrap();
+    }
+
+    async fn a_time_before_the_raise_is_read(&self) {
+        let output = self.storage.owner.output(&["storage", "ls", "--at", "20d"]).await.unwrap();
+        let warning = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && warning.contains("no longer be there"), "{warning}");
+        self.on_server(&["storage", "ls", "--at", "31d"], 2).await;
     }
 
     async fn the_server_has_no_say_over_money_or_settings(&self) {

@@ -46,13 +46,16 @@ pub(super) async fn run(
     };
     output.note(&format!("reading the vault as it was {when}"));
     let vault = PastVault::open(access, moment).await?;
-    if let Some(warning) = vault.warning() {
+    for warning in [vault.warning(), vault.gaps()].into_iter().flatten() {
         output.warn(warning);
     }
     let report = read(output, &vault, command).await;
     vault.close().await;
     report.map_err(|failure| match failure.kind {
         ErrorKind::NotFound => failure.hint("`iono storage ls --at WHEN` shows what the vault had then"),
+        ErrorKind::Provider if vault.gaps().is_some() => failure.hint(
+            "if `iono storage status` shows the holders as healthy, that data is gone; try a later time",
+        ),
         _ => failure,
     })
 }

@@ -113,8 +113,7 @@ impl Search<'_> {
                 let second_half = self.read_any_copy(number, middle..range.end).await?;
                 return Ok([first_half, second_half].concat().into());
             }
-            let code = if codes.contains(&Code::Unpaid) { Code::Unpaid } else { Code::Unavailable };
-            Err(code.because(format_args!("no holder gives piece {:#}{reasons}", piece.root)))
+            Err(common_cause(&codes).because(format_args!("no holder gives piece {:#}{reasons}", piece.root)))
         })
     }
 
@@ -189,6 +188,19 @@ impl Search<'_> {
     }
 }
 
+/// Why a piece cannot be read, from the refusal of each holder.
+fn common_cause(codes: &[Code]) -> Code {
+    // A single holder must not make an outage look like a lock.
+    let forbidding = codes.iter().filter(|code| **code == Code::Forbidden).count();
+    if 2 * forbidding > codes.len() {
+        Code::Forbidden
+    } else if codes.contains(&Code::Unpaid) {
+        Code::Unpaid
+    } else {
+        Code::Unavailable
+    }
+}
+
 fn asks_for_receipt(answer: &Result<Bytes, Refusal>) -> bool {
     answer.as_ref().is_err_and(|refusal| refusal.code == Code::ReceiptNeeded)
 }
@@ -198,4 +210,22 @@ fn block_boundary_within(range: &Range<u32>) -> Option<u32> {
     let after_middle = range.start.midpoint(range.end).next_multiple_of(PROOF_BLOCK_BYTES);
     let boundary = if after_middle < range.end { after_middle } else { after_middle - PROOF_BLOCK_BYTES };
     (boundary > range.start).then_some(boundary)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Code::{Forbidden, Unavailable, UnknownPiece, Unpaid};
+    use super::*;
+
+    #[test]
+    fn a_read_is_forbidden_only_if_most_holders_say_so() {
+        for (codes, cause) in [
+            (&[Forbidden, Forbidden, Unavailable][..], Forbidden),
+            (&[Forbidden, Unavailable, UnknownPiece], Unavailable),
+            (&[Forbidden, Unpaid], Unpaid),
+            (&[], Unavailable),
+        ] {
+            assert_eq!(common_cause(codes), cause, "{codes:?}");
+        }
+    }
 }

@@ -30,6 +30,7 @@ use crate::journal::Journal;
 use crate::refresh::Refresher;
 use crate::slices::SliceStore;
 use crate::terms::CurrentTerms;
+use crate::undo::require_unlocked_at;
 use crate::write::{Outcome, Write, WriteError};
 
 /// How long a commit is tried while the indexer or holders do not answer.
@@ -285,6 +286,9 @@ impl Committer {
                 Ok(custodies) => return Ok(Some(custodies)),
                 Err(refusal) => refusal,
             };
+            if refusal.code == Code::Forbidden {
+                require_unlocked_at(&self.terms.indexer()).await?;
+            }
             let may_pass = matches!(refusal.code, Code::Conflict | Code::Unavailable);
             if !may_pass || Instant::now() > deadline {
                 let mut failure = self.terms.indexer_failure(refusal);

@@ -18,7 +18,7 @@ use futures::stream::BoxStream;
 use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, Refusal};
-use iono_storage_rules::undo::{earliest_time, require_unlocked};
+use iono_storage_rules::undo::earliest_time;
 use iono_time::MINUTE;
 use iono_vault::{ObjectName, UndoTime};
 use tempfile::TempDir;
@@ -49,6 +49,8 @@ pub enum Moment {
 /// A vault as it was at a moment within its undo time. It can only be read.
 pub struct PastVault {
     vault: Vault,
+    /// Says which objects may be gone, if the vault cannot vouch for that time.
+    gaps: Option<String>,
     /// It has the index of that time.
     _folder: TempDir,
 }
@@ -62,20 +64,23 @@ impl PastVault {
             Some(reader) if undo_time.is_locked => {
                 vault = Box::pin(Vault::connect(access, Pulling::Nothing, reader)).await?
             }
-            _ => require_unlocked(undo_time)?,
+            _ => undo::require_unlocked(undo_time)?,
         }
         let answers = longest_journals_first(&vault).await?;
-        match moment {
-            Moment::Time(unix_time) => require_kept(unix_time, undo_time, now())?,
-            Moment::Commit(number) => require_written(number, &answers)?,
-        }
+        let gaps = match moment {
+            Moment::Time(unix_time) => warning_of_gaps(kept_of(unix_time, undo_time, now())?),
+            Moment::Commit(number) => {
+                require_written(number, &answers)?;
+                None
+            }
+        };
         let mut failure = Code::Unavailable.because("no holder answers");
         for answer in &answers {
             let folder = tempfile::tempdir_in(&vault.cache_folder);
             let folder = folder.or_fail(ErrorKind::Setup, "cannot make a folder in the vault's cache")?;
             let past = Index::open(folder.path(), Arc::clone(&vault.index().keys)).await?;
             match Box::pin(replay(answer, &answers, &past, moment)).await {
-                Ok(()) => return Ok(Self { vault: vault.showing(past), _folder: folder }),
+                Ok(()) => return Ok(Self { vault: vault.showing(past), gaps, _folder: folder }),
                 Err(refusal) => failure = refusal,
             }
         }
@@ -132,6 +137,13 @@ impl PastVault {
         self.vault.warning()
     }
 
+    /// Says which of its objects may be gone, if it is of a time that the vault cannot vouch for. Reading one of those
+    /// fails as if its holders were away.
+    #[must_use]
+    pub fn gaps(&self) -> Option<&str> {
+        self.gaps.as_deref()
+    }
+
     /// As [`Vault::close`].
     pub async fn close(&self) {
         self.vault.close().await;
@@ -162,25 +174,47 @@ fn require_written(number: u64, answers: &[Answer]) -> Result<()> {
     }
 }
 
-fn require_kept(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<()> {
+/// How much the vault still has of an earlier state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kept {
+    All,
+    /// It lacks what was removed before this Unix time, or may do so.
+    AllSince(u64),
+}
+
+/// Refuses a time of which the vault keeps nothing but by chance.
+fn kept_of(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<Kept> {
     if unix_time > now {
         return Err(Error::new(ErrorKind::Usage, "that time is in the future").hint("times are in UTC"));
     }
-    let earliest = earliest_time(undo_time, now);
     // The caller has worked out a time such as "seven days ago" a moment before.
-    if unix_time + MINUTE < earliest {
-        let why = format!("the vault reaches back only to {}", format_timestamp(earliest * 1_000));
-        return Err(Error::new(ErrorKind::Usage, why).hint(format!(
-            "its undo time is {} days; a time that `iono storage init --undo-days` sets counts only from then on; \
-             older data may still be there, so try the number of a commit from `iono storage log`",
-            undo_time.days
-        )));
+    let wanted = unix_time + MINUTE;
+    let earliest_whole = earliest_time(undo_time, now);
+    if wanted >= earliest_whole {
+        return Ok(Kept::All);
     }
-    Ok(())
+    // A state from before the undo time was raised lacks only what was removed before the raise. And a locked vault
+    // frees nothing, however long its owner takes to read it.
+    let earliest = now.saturating_sub(undo_time.seconds());
+    if wanted >= earliest || undo_time.is_locked {
+        return Ok(Kept::AllSince(earliest_whole));
+    }
+    let why = format!("the vault reaches back only to {}", format_timestamp(earliest * 1_000));
+    Err(Error::new(ErrorKind::Usage, why).hint(format!(
+        "its undo time is {} days; older data may still be there, so try the number of a commit from `iono storage log`",
+        undo_time.days
+    )))
+}
+
+fn warning_of_gaps(kept: Kept) -> Option<String> {
+    let Kept::AllSince(unix_time) = kept else { return None };
+    let time = format_timestamp(unix_time * 1_000);
+    Some(format!("objects that were removed or replaced before {time} may be listed, but no longer be there"))
 }
 
 #[cfg(test)]
 mod tests {
+    use iono_storage_rules::undo::with_days;
     use iono_time::DAY;
 
     use super::*;
@@ -188,10 +222,26 @@ mod tests {
     #[test]
     fn only_a_time_within_the_undo_time_is_kept() {
         let month = UndoTime { days: 30, ..UndoTime::default() };
-        for (day, expected) in [(101, false), (100, true), (70, true), (69, false)] {
-            assert_eq!(require_kept(day * DAY, month, 100 * DAY).is_ok(), expected, "{day}");
+        for (day, expected) in [(101, None), (100, Some(Kept::All)), (70, Some(Kept::All)), (69, None)] {
+            assert_eq!(kept_of(day * DAY, month, 100 * DAY).ok(), expected, "{day}");
         }
-        let refusal = require_kept(69 * DAY, month, 100 * DAY).unwrap_err();
+        let refusal = kept_of(69 * DAY, month, 100 * DAY).unwrap_err();
         assert!(refusal.hint.unwrap().contains("the number of a commit"));
+    }
+
+    #[test]
+    fn a_time_before_a_raise_or_a_lock_is_read_with_a_warning() {
+        let raised_on_day_100 = with_days(UndoTime::default(), 30, 100 * DAY);
+        let locked = UndoTime { is_locked: true, ..UndoTime::default() };
+        for (undo_time, day, expected) in [
+            (raised_on_day_100, 100, Some(Kept::All)),
+            (raised_on_day_100, 99, Some(Kept::AllSince(100 * DAY))),
+            (raised_on_day_100, 90, Some(Kept::AllSince(100 * DAY))),
+            (raised_on_day_100, 89, None),
+            (locked, 113, Some(Kept::All)),
+            (locked, 50, Some(Kept::AllSince(113 * DAY))),
+        ] {
+            assert_eq!(kept_of(day * DAY, undo_time, 120 * DAY).ok(), expected, "day {day} of {undo_time:?}");
+        }
     }
 }

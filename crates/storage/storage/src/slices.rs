@@ -15,6 +15,7 @@ use crate::holders::Holders;
 use crate::journal::Journal;
 use crate::silence::Silence;
 use crate::terms::CurrentTerms;
+use crate::undo::LOCKED_HINT;
 
 /// Moves the bytes of slices between this machine and the holders.
 pub(crate) struct SliceStore {
@@ -90,6 +91,8 @@ impl SliceStore {
         };
         read.map_err(|refusal| match refusal.code {
             Code::Unpaid => refusal.into(),
+            // Holders forbid the vault's own key nothing else.
+            Code::Forbidden => Error::from(refusal).hint(LOCKED_HINT),
             _ => Error::from(refusal).hint("try again later; `iono storage status` shows the holders"),
         })
     }
