@@ -1,5 +1,6 @@
 //! `iono storage put`, `sync` and `get` as a backup tool.
 
+mod continuations;
 mod large;
 
 use std::path::PathBuf;

@@ -32,6 +32,7 @@ mod census;
 mod checkpoints;
 mod commit;
 mod compact;
+mod continuations;
 mod credential;
 mod database;
 mod draft;

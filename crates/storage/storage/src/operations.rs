@@ -29,7 +29,7 @@ use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
 use crate::write::{Write, WriteError};
-use crate::{checkpoints, compact, recover};
+use crate::{checkpoints, compact, continuations, recover};
 
 impl Access {
     /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
@@ -111,16 +111,19 @@ impl Vault {
     /// a move applies to the objects that use the slice at its commit.
     pub async fn compact(self: &Arc<Self>) -> Result<usize> {
         checkpoints::remove_abandoned(self).await?;
+        Box::pin(continuations::remove_orphans(self)).await?;
         compact::compact(self).await
     }
 
     /// Merges small slices if enough have gathered, or compacts a few half-empty ones, or works on a snapshot that is
-    /// due. It also removes what uploads have left that nobody has continued for a week. Call it after writes.
+    /// due. It also removes what uploads have left that nobody has continued for a week, and frees the slices of
+    /// removed objects of more than 65,536 slices. Call it after writes.
     ///
     /// One call copies at most 4 MiB, and returns the number of slices that it has rewritten. If nothing is due, it sends
     /// no request and returns 0. A failure loses nothing, and the next call tries again.
     pub async fn tidy(self: &Arc<Self>) -> Result<usize> {
         Box::pin(checkpoints::remove_abandoned(self)).await?;
+        Box::pin(continuations::remove_orphans(self)).await?;
         Box::pin(compact::tidy(self)).await
     }
 

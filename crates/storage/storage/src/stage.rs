@@ -16,6 +16,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::continuations::{self, Continuation};
 use crate::etag::join;
 use crate::slices::SliceStore;
 use crate::write::{Tail, Write, WriteError};
@@ -29,8 +30,9 @@ const MAX_UPLOADS: usize = 3;
 const MIN_SLICE_BYTES: u32 = 2 << 20;
 /// Fewer bytes than these are a tail, which shares a slice with the tails of other objects.
 const MIN_OWN_SLICE_BYTES: usize = 1 << 20;
-/// The record of an object with so many slices takes 2.5 MB, and has to fit one commit.
-const MAX_SLICES: u64 = 1 << 16;
+/// Largest number of slices in one object. Its writer and its readers keep 40 bytes of each in memory, and a reader goes
+/// through all of them for each window. No format sets this limit.
+const MAX_SLICES: u64 = 1 << 20;
 const TOO_LARGE: &str = "an object that is written at once has at most 5 GiB";
 
 /// An object that is encrypted, and in no commit yet. If it is dropped, its slices expire and are never billed.
@@ -64,6 +66,15 @@ impl Staged {
     /// The number of slices that the object has, or is uploading.
     pub(crate) fn slice_count(&self) -> usize {
         self.object.extents().count() + self.uploads.len()
+    }
+
+    /// Shortens a record with more than `max_slices`. Commit the result before the object.
+    pub(crate) fn split_off_continuations(&mut self, max_slices: usize) -> Vec<Continuation> {
+        if self.slice_count() <= max_slices {
+            return Vec::new();
+        }
+        let committed_slices = self.object.extents().count() - self.slices.len();
+        continuations::split_off(&mut self.object, committed_slices, max_slices)
     }
 
     /// The part that the new slices belong to. Those before it are from an earlier upload.
@@ -179,6 +190,11 @@ impl Staging<'_> {
     /// The plain bytes since the last cut.
     pub(crate) fn uncut_bytes(&self) -> u64 {
         self.plain_bytes() - self.cut_bytes
+    }
+
+    /// The number of slices since the last cut.
+    pub(crate) fn uncut_slices(&self) -> usize {
+        self.staged.slices.len() + self.staged.uploads.len()
     }
 
     /// Encrypts the data of one slice, and starts its upload. Returns whether the data may have more.

@@ -21,6 +21,7 @@ use tokio::io::AsyncRead;
 use crate::access::{Access, CredentialAccess, Found};
 use crate::alarm::{Alarm, hint_without_holders};
 use crate::commit::Committer;
+use crate::continuations;
 use crate::index::Index;
 use crate::journal::{Journal, Pulling};
 use crate::listing::{self, Entry, Listing, Page};
@@ -208,7 +209,7 @@ impl Vault {
         let Some(object) = self.object(name).await? else {
             return Err(self.missing(name));
         };
-        Ok(self.reader.read(object, range))
+        Ok(continuations::read(&self.reader, object, range))
     }
 
     /// The bytes of a record that are in the range, also if its name gets another record meanwhile. Dropping the
@@ -219,7 +220,7 @@ impl Vault {
         object: Object,
         range: Range<u64>,
     ) -> BoxStream<'static, Result<Bytes>> {
-        self.reader.read(object, range)
+        continuations::read(&self.reader, object, range)
     }
 
     /// Encrypts an object and uploads its slices, for [`Write::put`].

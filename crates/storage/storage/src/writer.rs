@@ -6,15 +6,15 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::KnownUndoTime;
-use iono_storage_rules::undo::require_unlocked;
 use iono_vault::{Change, ObjectName};
 use tokio::io::AsyncRead;
 use tokio_util::sync::CancellationToken;
 
 use crate::checkpoints::{Resumed, Run, superseded};
+use crate::continuations::{Continuation, MAX_RECORD_SLICES};
 use crate::limit::Growth;
 use crate::stage::Staged;
+use crate::undo::require_unlocked_at;
 use crate::vault::Vault;
 use crate::write::{Write, WriteError};
 
@@ -26,15 +26,20 @@ const BATCH_SLICES: usize = 64;
 const BATCH_TAIL_BYTES: usize = 15 << 20;
 /// A program that is killed loses about this much of its work.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(15);
-/// A checkpoint adds at least this part of the bytes before it, so that the largest object has about a thousand.
+/// A checkpoint adds at least this part of the bytes before it, so that an object of 1 TiB has under a thousand.
 const MIN_CHECKPOINT_PART: u64 = 100;
-const TOO_LARGE: &str = "an object has at most 65,536 slices, which is almost 1 TiB with slices of 16 MiB";
+/// So many slices always get a checkpoint. They are half of the 16 GiB that a holder takes without a commit.
+pub(crate) const MAX_UNCOMMITTED_SLICES: usize = 512;
+const TOO_LARGE: &str =
+    "an object has at most 1,048,576 slices, which is almost 16 TiB with slices of 16 MiB";
 
 /// Writes objects. They are durable when [`Writer::flush`] has returned. After an error it is dropped.
 pub struct Writer {
     vault: Arc<Vault>,
     batch: Batch,
     growth: Growth,
+    /// An object with more slices gets continuations.
+    max_record_slices: usize,
 }
 
 /// An object whose bytes are still to be read.
@@ -81,14 +86,24 @@ impl Writer {
     /// Fails at once if the vault's indexer cannot be reached, since no write would succeed.
     pub async fn new(vault: Arc<Vault>) -> Result<Self> {
         let indexer = vault.indexer();
-        let (providers, undo_time) =
-            tokio::join!(vault.terms.writable_providers(), Box::pin(indexer.undo_time()));
+        let (providers, unlocked) =
+            tokio::join!(vault.terms.writable_providers(), require_unlocked_at(&indexer));
         providers?;
         // Holders refuse a locked vault in the middle of an upload, which looks like a broken connection.
-        if let Ok(Some(KnownUndoTime { signed: Some(signed) })) = undo_time {
-            require_unlocked(signed.time)?;
-        }
-        Ok(Self { vault, batch: Batch::default(), growth: Growth::default() })
+        unlocked?;
+        Ok(Self {
+            vault,
+            batch: Batch::default(),
+            growth: Growth::default(),
+            max_record_slices: MAX_RECORD_SLICES,
+        })
+    }
+
+    /// Lets a test store a few megabytes in the way of an object of terabytes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_max_record_slices(self, max_record_slices: usize) -> Self {
+        Self { max_record_slices, ..self }
     }
 
     /// Adds or replaces an object, and returns its size. `progress` gets the bytes of each block.
@@ -121,6 +136,7 @@ impl Writer {
         let run = Run::new(&name, resumed_bytes);
         let mut checkpoints = resumed.used;
         let mut checkpoint_at = Instant::now();
+        let max_uncut_slices = MAX_UNCOMMITTED_SLICES.min(self.max_record_slices);
         let mut staging = vault.stager.begin(None);
         while staging.add_slice(&mut data, progress).await? {
             let bytes = staging.plain_bytes();
@@ -130,7 +146,8 @@ impl Writer {
             let is_stopped = stop.is_cancelled();
             let is_due =
                 is_checkpoint_due(checkpoint_at.elapsed(), staging.uncut_bytes(), resumed_bytes + bytes);
-            if is_stopped || is_due {
+            let is_full = staging.uncut_slices() >= max_uncut_slices;
+            if is_stopped || is_due || is_full {
                 for old in superseded(&vault, &name, &checkpoints).await? {
                     self.delete(old).await?;
                 }
@@ -149,6 +166,9 @@ impl Writer {
         let mut staged = staging.finish(resumed.parts);
         staged.object.headers = headers;
         let hash = staged.object.hash;
+        for Continuation { name, record } in staged.split_off_continuations(self.max_record_slices) {
+            Box::pin(vault.commit(&[], &[Change::Put(name, record)])).await?;
+        }
         self.add_object(name, staged).await?;
         // The object comes first, or its slices would be freed.
         for checkpoint in checkpoints {
@@ -183,7 +203,7 @@ impl Writer {
     async fn add_object(&mut self, name: ObjectName, mut staged: Staged) -> Result<()> {
         // Writers that keep memory while they wait for more could block each other. The batch has its own limit.
         let tail_bytes = staged.release_tail_memory();
-        // The record of the largest object leaves no room in its commit for a batch of others.
+        // The record of a large object leaves no room in its commit for a batch of others.
         if staged.slice_count() >= BATCH_SLICES {
             self.flush().await?;
         }
@@ -209,7 +229,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_upload_of_the_largest_object_has_few_checkpoints() {
+    fn a_slow_upload_of_a_tebibyte_has_few_checkpoints() {
         let slice_bytes = 16 << 20;
         let mut checkpoints = 0;
         let mut new_bytes = 0;

@@ -15,6 +15,7 @@ use super::names::{ESCAPED_HEADER, unescape};
 use super::restore::{self, Folder};
 use super::selection::{Purpose, Selection, select};
 use super::tally::{Fetched, Tally};
+use crate::continuations;
 use crate::listing::Entry;
 use crate::progress::{Progress, ProgressCounter};
 use crate::vault::Vault;
@@ -238,7 +239,7 @@ async fn copy(
     progress: &(dyn Fn(u64) + Sync),
 ) -> Result<()> {
     let cannot_write = format!("cannot write the data of {name}");
-    let mut chunks = vault.reader.read(object, 0..u64::MAX);
+    let mut chunks = continuations::read(&vault.reader, object, 0..u64::MAX);
     while let Some(chunk) = chunks.try_next().await? {
         to.write_all(&chunk).await.or_fail(ErrorKind::Failed, &cannot_write)?;
         progress(chunk.len() as u64);
