@@ -103,6 +103,7 @@ fn outcome(status: &Status, version: &str) -> Option<Result<()>> {
         RuleState::VersionFailed | RuleState::RolledBack => ErrorKind::Workload,
         // Going back is itself a replacement, which is the more important state meanwhile.
         _ if status.also.contains(&RuleState::RolledBack) => ErrorKind::Workload,
+        RuleState::HandoverFails => ErrorKind::Failed,
         RuleState::LimitReached | RuleState::NoFunds | RuleState::OutOfEther => ErrorKind::Funds,
         RuleState::KeyRevoked | RuleState::KeyExpired | RuleState::Superseded | RuleState::Ended => {
             ErrorKind::Refused
@@ -158,6 +159,7 @@ mod tests {
             (status(RuleState::Idle, 0, &[]), Some(Ok(()))),
             (status(RuleState::NoCapacity, 1, &[]), None),
             (status(RuleState::RolledBack, 1, &[old]), Some(Err(ErrorKind::Workload))),
+            (status(RuleState::HandoverFails, 1, &[old]), Some(Err(ErrorKind::Failed))),
             (status(RuleState::LimitReached, 2, &[new]), Some(Err(ErrorKind::Funds))),
             (status(RuleState::LimitReached, 1, &[new]), Some(Ok(()))),
             (status(RuleState::KeyRevoked, 1, &[]), Some(Err(ErrorKind::Refused))),

@@ -182,6 +182,7 @@ impl Controller {
         let has_volumes = self.description.snapshots.is_some();
         let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
         self.data.observe(self.replicas.members(self.decision.as_ref()), start_timeout);
+        self.memory.note_awaited_handovers(&self.data.awaited_handovers());
         if let Some(observation) = self.observe() {
             let mut decision = decide(&self.settings(), &observation, &mut self.memory);
             if has_volumes {

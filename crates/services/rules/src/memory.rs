@@ -70,6 +70,14 @@ impl Memory {
         }
     }
 
+    /// Notes which replicas wait for the volumes of a primary that serves. If one of them fails, its version is not to
+    /// blame, and nothing is lost by waiting before the next order.
+    pub fn note_awaited_handovers(&mut self, waiting: &[ReplicaId]) {
+        for (id, track) in &mut self.tracks {
+            track.recent.awaits_handover = waiting.contains(id);
+        }
+    }
+
     /// Learns what does not depend on the chain: the time, the settings, and an order that was not placed.
     pub(crate) fn begin(&mut self, settings: &Settings, observation: &Observation) -> Tick {
         let tick = self.clock.tick(observation.now, observation.chain.is_some());
@@ -193,7 +201,18 @@ impl Memory {
         self.learn_failure(settings, &failure, &track);
     }
 
+    /// The provider may be the one that does not take the data, so the next replica goes to another.
+    fn learn_failed_handover(&mut self, failure: &Failure) {
+        self.pace.note_failed_handover();
+        if let Some(provider) = failure.provider {
+            self.strikes.add(provider, Offence::Unavailable);
+        }
+    }
+
     fn learn_failure(&mut self, settings: &Settings, failure: &Failure, track: &Track) {
+        if track.recent.awaits_handover {
+            return self.learn_failed_handover(failure);
+        }
         self.has_outage = true;
         if track.is_established {
             self.pace.note_loss();

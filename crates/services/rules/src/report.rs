@@ -67,7 +67,9 @@ pub(crate) fn troubles(
     key_secs_left: u64,
 ) -> BTreeSet<State> {
     let is_rejected = memory.trials.trial == Trial::Rejected;
+    let is_stuck_at_old_replica = fleet.count_in(Condition::Serving) > 0 && !fleet.is_complete();
     let troubles = [
+        (State::HandoverFails, is_stuck_at_old_replica && memory.pace.do_handovers_keep_failing()),
         (State::Blind, fleet.sight.is_blind_for(settings.times.grace_secs)),
         (State::VersionFailed, fleet.version.is_none()),
         (State::RolledBack, is_rejected && fleet.version.is_some()),

@@ -30,6 +30,8 @@ pub enum State {
     NoCapacity,
     /// Orders cannot be sent.
     OrdersFail,
+    /// New replicas keep failing because the data of the one that serves does not reach them.
+    HandoverFails,
     /// New replicas keep failing, and the controller tries again after pauses.
     StartsFail,
     /// The wanted version is rejected, and the one before it runs.
@@ -60,7 +62,7 @@ pub enum State {
 
 impl State {
     /// All states, the most important one first.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 26] = [
         Self::Ended,
         Self::Superseded,
         Self::KeyRevoked,
@@ -73,6 +75,7 @@ impl State {
         Self::NoFunds,
         Self::NoCapacity,
         Self::OrdersFail,
+        Self::HandoverFails,
         Self::StartsFail,
         Self::RolledBack,
         Self::Replacing,
@@ -104,6 +107,7 @@ impl State {
             Self::NoFunds => "no_funds",
             Self::NoCapacity => "no_capacity",
             Self::OrdersFail => "orders_fail",
+            Self::HandoverFails => "handover_fails",
             Self::StartsFail => "starts_fail",
             Self::RolledBack => "rolled_back",
             Self::Replacing => "replacing",
@@ -148,6 +152,10 @@ impl State {
             }
             Self::NoCapacity => "No provider takes the order for a replica. The controller keeps trying.",
             Self::OrdersFail => "The order for a replica cannot be placed. The controller keeps trying.",
+            Self::HandoverFails => {
+                "The data cannot be moved to a new replica, so the old one goes on. Each attempt is billed, so the \
+                 controller waits from an hour up to a day before the next."
+            }
             Self::StartsFail => {
                 "New replicas keep failing. The controller tries again after longer and longer pauses."
             }
@@ -194,6 +202,7 @@ impl State {
             Self::NoCapacity => {
                 format!("{up} --max-rate PER_HOUR` offers more; or ask for a smaller machine")
             }
+            Self::HandoverFails => format!("mend the cause, and run {up}`, which tries again at once"),
             Self::OrdersFail | Self::StartsFail => format!("{logs} --controller` tells why"),
             Self::Ended
             | Self::Replacing
@@ -220,6 +229,7 @@ impl State {
                 | Self::VersionFailed
                 | Self::LimitReached
                 | Self::NoFunds
+                | Self::HandoverFails
                 | Self::RolledBack
                 | Self::LowEther
                 | Self::KeyExpiring

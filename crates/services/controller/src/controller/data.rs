@@ -55,6 +55,8 @@ pub(super) struct Data {
     handover_time: Duration,
     handovers: Option<Handovers>,
     parting_snapshot: Option<PartingSnapshot>,
+    /// Why the last handover has failed. It outlasts the setback, which the next snapshot ends.
+    handover_failure: Option<String>,
 }
 
 /// The snapshot that the last handover has taken.
@@ -182,6 +184,7 @@ impl Data {
         if let Some(Step::HandOver(_, successor)) = task.step {
             let count = self.handovers_to(successor).map_or(1, |earlier| earlier.count + 1);
             self.handovers = Some(Handovers { successor, count, last_ended: now });
+            self.handover_failure = outcome.failure.as_ref().map(|failure| failure.message.clone());
         }
         match (task.step, outcome.failure) {
             (None, failure) => {
@@ -231,7 +234,7 @@ impl Data {
         if self.is_excused(replica.id) {
             lease.health = Health::Serving;
         } else if self.waits_in_vain(replica.id) {
-            // The rules then blame its provider, and not the version.
+            // The rules then give it up, and do not blame the version.
             lease.health = Health::Unreachable;
         } else if lease.health == Health::Serving
             && self.roles().is_some_and(|roles| roles.primary != Some(replica.id))
@@ -256,6 +259,21 @@ impl Data {
                 strays.map(|stray| Action::Close { replica: stray.id, reason: CloseReason::Surplus }),
             );
         }
+    }
+
+    /// The replicas that wait for the volumes of a primary that serves.
+    pub(super) fn awaited_handovers(&self) -> Vec<u64> {
+        let serves = |id: u64| self.is_excused(id) || self.activity_of(id) == Some(Activity::Serving);
+        if !self.primary().is_some_and(serves) {
+            return Vec::new();
+        }
+        let waiting = self.members.iter().filter(|member| member.activity == Activity::AwaitingRestore);
+        waiting.map(|member| member.id).collect()
+    }
+
+    /// Why new replicas get no data.
+    pub(super) fn handover_obstacle(&self) -> Option<String> {
+        self.vault_failure.clone().or_else(|| self.handover_failure.clone())
     }
 
     /// The time that does not count against the start of a new replica.

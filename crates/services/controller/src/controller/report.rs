@@ -84,6 +84,7 @@ fn cause(controller: &Controller, state: RuleState) -> Option<String> {
     let causes = &controller.causes;
     match state {
         RuleState::ChainAway => causes.chain.clone(),
+        RuleState::HandoverFails => controller.data.handover_obstacle(),
         RuleState::NoCapacity | RuleState::OrdersFail => causes.order.clone(),
         RuleState::VersionFailed | RuleState::RolledBack | RuleState::StartsFail => {
             let judged = controller.decision.as_ref().and_then(|decision| decision.status.problem);

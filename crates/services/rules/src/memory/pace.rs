@@ -1,6 +1,6 @@
 //! The pauses between orders that lead to nothing, each of which costs gas and may cost a match fee.
 
-use iono_time::{HOUR, MINUTE};
+use iono_time::{DAY, HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 
 use super::track::PROOF_SECS;
@@ -17,6 +17,12 @@ const MAX_UNPLACED_PAUSE_SECS: u64 = 2 * MINUTE;
 const SEARCH_PAUSE_SECS: u64 = 15;
 /// Time between two replacements that a blind controller orders.
 const BLIND_PAUSE_SECS: u64 = HOUR;
+/// The first replica that gets no data may be at a bad provider. After so many, the cause is likely to be elsewhere.
+const FAILED_HANDOVERS_BEFORE_PAUSE: u32 = 2;
+/// A replica that waits for data costs a lease, stops of the primary and copies in the vault, so these pauses are long.
+/// Each is twice as long as the one before.
+const FIRST_HANDOVER_PAUSE_SECS: u64 = HOUR;
+const MAX_HANDOVER_PAUSE_SECS: u64 = DAY;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -31,6 +37,10 @@ pub(crate) struct Pace {
     pause_secs: u64,
     /// Seconds until the next order if the controller is blind.
     blind_pause_secs: u64,
+    /// Number of new replicas that were given up while they waited for data, since the service was last complete.
+    failed_handovers: u32,
+    /// Seconds until the next order if a replica serves.
+    handover_pause_secs: u64,
     /// Seconds for which the service has been complete.
     complete_secs: u64,
     /// The reason for the last pause, until an order overcomes it.
@@ -41,10 +51,29 @@ impl Pace {
     pub(crate) fn pass(&mut self, secs: u64) {
         self.pause_secs = self.pause_secs.saturating_sub(secs);
         self.blind_pause_secs = self.blind_pause_secs.saturating_sub(secs);
+        self.handover_pause_secs = self.handover_pause_secs.saturating_sub(secs);
     }
 
     pub(crate) fn is_paused(&self, is_blind: bool) -> bool {
         self.pause_secs > 0 || (is_blind && self.blind_pause_secs > 0)
+    }
+
+    /// Whether a replica that serves is left in its place for now.
+    pub(crate) fn is_handover_paused(&self) -> bool {
+        self.handover_pause_secs > 0
+    }
+
+    pub(crate) fn do_handovers_keep_failing(&self) -> bool {
+        self.failed_handovers >= FAILED_HANDOVERS_BEFORE_PAUSE
+    }
+
+    pub(crate) fn note_failed_handover(&mut self) {
+        self.failed_handovers = self.failed_handovers.saturating_add(1);
+        let Some(doublings) = self.failed_handovers.checked_sub(FAILED_HANDOVERS_BEFORE_PAUSE) else {
+            return;
+        };
+        let secs = FIRST_HANDOVER_PAUSE_SECS.saturating_mul(2u64.saturating_pow(doublings));
+        self.handover_pause_secs = secs.min(MAX_HANDOVER_PAUSE_SECS);
     }
 
     pub(crate) fn note_void_order(&mut self) {
@@ -94,6 +123,8 @@ impl Pace {
             return;
         }
         self.obstacle = None;
+        self.failed_handovers = 0;
+        self.handover_pause_secs = 0;
         self.complete_secs += watched_secs;
         if self.complete_secs >= PROOF_SECS {
             *self = Self::default();

@@ -68,6 +68,8 @@ pub(crate) struct Recent {
     pub(crate) closing: Option<CloseReason>,
     /// For how long its lease has run, if the controller has been blind since before that. It cannot have its manifest.
     pub(crate) empty_secs: Option<u64>,
+    /// Whether it waits for the volumes of a primary that serves.
+    pub(crate) awaits_handover: bool,
 }
 
 impl Track {

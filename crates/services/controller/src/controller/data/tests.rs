@@ -105,3 +105,18 @@ fn the_first_snapshot_does_not_wait_for_a_long_interval() {
     data.end_task(outcome);
     assert_eq!(begin(&mut data), Some(Step::Snapshot(1)));
 }
+
+#[test]
+fn a_failed_handover_is_blamed_on_the_data_only_while_the_primary_serves() {
+    let mut data = with_primary(1);
+    observe(&mut data, &[(1, Activity::Serving), (2, Activity::AwaitingRestore)]);
+    assert_eq!(begin(&mut data), Some(Step::HandOver(LastSnapshot::Required(1), 2)));
+    observe(&mut data, &[(1, Activity::NotServing), (2, Activity::AwaitingRestore)]);
+    assert_eq!(data.awaited_handovers(), [2], "the primary stands still for its snapshot");
+
+    let failure = iono_client::Error::new(iono_client::ErrorKind::Provider, "it broke off");
+    data.end_task(DataOutcome { failure: Some(failure), ..found(Some(1)) });
+    assert_eq!(data.handover_obstacle().as_deref(), Some("it broke off"));
+    observe(&mut data, &[(1, Activity::Unreachable), (2, Activity::AwaitingRestore)]);
+    assert!(data.awaited_handovers().is_empty());
+}
