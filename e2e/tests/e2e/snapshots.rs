@@ -301,3 +301,48 @@ async fn a_hosted_service_keeps_its_data_in_a_vault_of_its_own_and_reports_failu
     assert_eq!(inside(owner, second, "cat /data/dump").await.trim(), "saved");
     run(owner, "service down notes").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_that_cannot_be_copied_pauses_an_update_and_is_saved_without_its_record() {
+    let mut storage =
+        StorageNetwork::with_usual_prices(Network::start().await.unwrap(), 3_600).await.unwrap();
+    hello::build(storage.network.engine).await.unwrap();
+    let _matchmaker = storage.network.matchmaker("matchmaker").await.unwrap();
+    let owner = &storage.owner;
+    let file = notes_file(&storage.network, "data", "5m");
+    let options = format!(
+        "{file} --daily-limit 20 --deposit 50 --max-rate 0.3 --grace 10s --snapshot-every 1h \
+         --vault-indexer {} --vault-deposit 10",
+        storage.indexer.endpoint
+    );
+    let service = TestService::up(owner, "notes", &words(&options)).await.unwrap();
+    let primary = service.serving().await.unwrap().remove(0).lease;
+    let more_often = owner.output(&words("service up notes --snapshot-every 1m")).await.unwrap();
+    let notes = String::from_utf8_lossy(&more_often.stderr);
+    assert!(notes.contains("raised the daily limit of the vault service-notes"), "{notes}");
+
+    // A snapshot may have only twice the size of the volumes.
+    inside(owner, primary, "echo 'buy milk' > /data/todo; truncate -s 1G /data/endless").await;
+    let update =
+        format!("service up notes {} --snapshot-every 1h", notes_file(&storage.network, "data", "6m"));
+    assert_refused(owner, &update, "sends far more than").await;
+    let is_paused = |status: &Value| status["replicas"].as_array().unwrap().len() == 1;
+    let paused = until(owner, "service status notes", is_paused).await;
+    assert_eq!(paused["state"], "handover_fails", "{paused:#}");
+    assert_eq!(paused["snapshots"]["primary"], primary);
+
+    inside(owner, primary, "rm /data/endless").await;
+    service.kill_controller().await.unwrap();
+    run(owner, "storage --vault service-notes rm snapshots/notes/roles.json").await;
+    a_signer_cannot_end_a_service_with_data(&storage, service.wallet).await;
+    std::fs::remove_dir_all(owner.home().join("services/notes")).unwrap();
+    service.down().await.unwrap();
+    let copy = run(owner, &format!("deploy {file} --from notes --vault service-notes")).await;
+    assert_eq!(inside(owner, number(&copy, "/lease").unwrap(), "cat /data/todo").await.trim(), "buy milk");
+}
+
+async fn a_signer_cannot_end_a_service_with_data(storage: &StorageNetwork, wallet: u64) {
+    let secret = std::fs::read_to_string(storage.owner.home().join("services/notes/signer")).unwrap();
+    let machine = storage.network.user("signer", Some(&secret.trim().parse().unwrap())).await.unwrap();
+    assert_refused(&machine, &format!("service down notes --wallet {wallet}"), "with the owner's key").await;
+}

@@ -3,7 +3,7 @@
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::vault::{self, Primary};
 use iono_controller::{Description, ServiceKey};
-use iono_storage::InitOptions;
+use iono_storage::{Access, InitOptions};
 
 use crate::args::service::up::Up;
 use crate::commands::byte_count::progress;
@@ -17,7 +17,25 @@ pub(super) async fn provide(context: &Context, args: &Up, description: &mut Desc
         token: args.money.token.clone(),
         ..InitOptions::default()
     };
-    Box::pin(vault::provide(description, &access, &options, &|text| context.output.note(text))).await
+    Box::pin(vault::provide(description, &access, &options, &|text| context.output.note(text))).await?;
+    if !context.global.dry_run {
+        fit_daily_limit(context, description, &access).await;
+    }
+    Ok(())
+}
+
+/// A service has to start also while its vault is away, so a failure is a warning.
+async fn fit_daily_limit(context: &Context, description: &Description, access: &Access) {
+    let vault = &access.name;
+    match Box::pin(vault::fit_daily_limit(description, access)).await {
+        Ok(Some(limit)) => context.output.note(&format!(
+            "raised the daily limit of the vault {vault} to {limit}, to fit the snapshots of full volumes"
+        )),
+        Ok(None) => {}
+        Err(failure) => context.output.warn(&format!(
+            "the daily limit of the vault {vault} may be too low for the snapshots until you repeat this: {failure}"
+        )),
+    }
 }
 
 /// A machine without the service's description, or with that of an earlier service of this name, would otherwise
@@ -47,6 +65,11 @@ pub(super) async fn require_no_data(
 /// Takes the last snapshot, if the service has a replica with data.
 pub(super) async fn save(context: &Context, service: &ServiceKey) -> Result<Option<Primary>> {
     let name = &service.name;
+    let access = context.vault_access(vault::name(name)).await?;
+    vault::require_owners_key(service, &access).await.map_err(|failure| {
+        Error::new(failure.kind, format!("cannot take a last snapshot: {failure}"))
+            .hint("the leases go on: repeat the command with the owner's key; --no-snapshot gives up the latest writes")
+    })?;
     let saved = async {
         let Some(primary) = primary(context, service).await? else { return Ok(None) };
         let last = match primary.save(context.client().await?, &progress(&context.output, "stored")).await {

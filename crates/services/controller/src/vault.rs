@@ -4,14 +4,18 @@
 use std::sync::Arc;
 
 use futures::TryStreamExt as _;
-use iono_client::{Client, Error, ErrorKind, Result};
-use iono_service_rules::succession::Roles;
+use futures::future::join_all;
+use iono_client::lease::awaits_restore;
+use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
+use iono_service_rules::succession::{Roles, Volumes, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
 use iono_storage::{Access, InitOptions, Vault};
-use iono_time::unix_now;
+use iono_time::{DAY, unix_now};
 use serde::{Deserialize, Serialize};
 
-use crate::description::Description;
+use crate::description::{Description, Snapshots};
+use crate::groups;
+use crate::orders::Stage;
 use crate::service_key::ServiceKey;
 
 const ROLES_FILE: &str = "roles.json";
@@ -29,8 +33,12 @@ pub(crate) struct StoredRoles {
 
 impl StoredRoles {
     pub(crate) async fn read(series: &Series) -> Result<Self> {
+        Ok(Self::read_if_there(series).await?.unwrap_or_default())
+    }
+
+    async fn read_if_there(series: &Series) -> Result<Option<Self>> {
         series.vault().catch_up().await?;
-        Ok(series.read_document(ROLES_FILE).await?.unwrap_or_default())
+        series.read_document(ROLES_FILE).await
     }
 
     pub(crate) async fn write(series: &Series, roles: Roles, loss: Option<String>) -> Result<Self> {
@@ -85,6 +93,25 @@ pub async fn provide(
     Ok(())
 }
 
+/// Raises the vault's daily limit to fit the snapshots of full volumes, since the controller cannot do that when they
+/// have piled up. Returns the new limit. One that the owner has named stays.
+pub async fn fit_daily_limit(description: &Description, access: &Access) -> Result<Option<Amount>> {
+    let Some(snapshots) = &description.snapshots else { return Ok(None) };
+    let volumes = declared_volumes(&description.workload.manifest.lease.services)?;
+    let volume_bytes = volumes.iter().map(|volume| volume.bytes).sum();
+    let vault = Vault::open(access).await?;
+    let undo_secs = u64::from(vault.undo_status().await?.days) * DAY;
+    vault.fit_daily_limit_to(most_billed_bytes(volume_bytes, snapshots, undo_secs)).await
+}
+
+/// Each snapshot is a full copy, and a pruned one is billed for the vault's undo time.
+fn most_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
+    // A new snapshot is stored before the oldest one is pruned.
+    let stored = u64::from(snapshots.keep.get()) + 1;
+    let pruned = undo_secs.div_ceil(snapshots.every_secs.max(1));
+    volume_bytes.saturating_mul(stored + pruned)
+}
+
 async fn require_nothing_else(series: &Series, vault_name: &str) -> Result<()> {
     let mut entries = series.vault().entries("");
     while let Some(entry) = entries.try_next().await? {
@@ -128,9 +155,78 @@ pub async fn primary(service: &ServiceKey, access: &Access) -> Result<Option<Pri
         Err(error) if error.kind == ErrorKind::NotFound => return Ok(None),
         opened => Series::new(Arc::new(opened?), &service.name)?,
     };
-    let recorded = StoredRoles::read(&series).await?.roles.primary;
+    let found = find_lease_with_data(service, &series).await;
     series.vault().close().await;
-    let Some(lease) = recorded else { return Ok(None) };
+    let Some(lease) = found? else { return Ok(None) };
     let is_open = service.status_on_chain().await?.replicas.iter().any(|replica| replica.lease == lease);
     Ok(Some(Primary { is_open, lease, series }))
+}
+
+/// Fails if the service may have data, and `access` has not the key that opens its vault.
+pub async fn require_owners_key(service: &ServiceKey, access: &Access) -> Result<()> {
+    let owner = service.key.owner();
+    if owner == access.wallet.address() || access.client.chain().book.usage_book.is_none() {
+        return Ok(());
+    }
+    if !access.exists_for(owner).await? || running_leases(service).await?.is_empty() {
+        return Ok(());
+    }
+    Err(Error::new(ErrorKind::Usage, format!("only the key of {owner} opens the vault {}", access.name)))
+}
+
+async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<u64>> {
+    let recorded = StoredRoles::read_if_there(series).await?.map(|stored| stored.roles);
+    let leases = running_leases(service).await?;
+    // No provider has to be asked in the usual case.
+    if let Some(primary) = recorded.and_then(|roles| roles.primary).filter(|id| leases.contains(id)) {
+        return Ok(Some(primary));
+    }
+    let saved = series.latest().await?.map(|latest| latest.lease);
+    let ask = async |id: u64| (id, volumes_of(&service.client.lease(id)).await);
+    let questions: Vec<_> = leases.into_iter().map(ask).collect();
+    Ok(lease_with_data(recorded, &join_all(questions).await, saved))
+}
+
+async fn running_leases(service: &ServiceKey) -> Result<Vec<u64>> {
+    let orders = service.open_orders(groups::replicas(&service.name)).await?;
+    let running = orders.iter().filter(|order| matches!(order.stage, Stage::Running(_)));
+    Ok(running.map(|order| order.id).collect())
+}
+
+async fn volumes_of(lease: &Lease) -> Volumes {
+    let manifest = match lease.provider_manifest().await {
+        Ok(manifest) => manifest,
+        Err(error) if error.kind == ErrorKind::NotFound => return Volumes::Without,
+        Err(_) => return Volumes::Unknown,
+    };
+    // The vault may be that of an earlier service of this name.
+    if declared_volumes(&manifest.manifest().services).is_err() {
+        return Volumes::Without;
+    }
+    match lease.services().await {
+        Ok(services) if awaits_restore(&services) => Volumes::Without,
+        Ok(_) => Volumes::InUse,
+        Err(_) => Volumes::Unknown,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::NonZeroU32;
+
+    use iono_time::{HOUR, WEEK};
+
+    use super::*;
+
+    #[test]
+    fn a_vault_is_billed_for_the_kept_snapshots_and_for_those_of_its_undo_time() {
+        for (every_secs, keep, undo_secs, copies) in
+            [(6 * HOUR, 7, WEEK, 36), (DAY, 1, 30 * DAY, 32), (30 * DAY, 2, WEEK, 4)]
+        {
+            let keep = NonZeroU32::new(keep).unwrap();
+            let snapshots = Snapshots { every_secs, keep, hook: None, credential: String::new() };
+            assert_eq!(most_billed_bytes(100, &snapshots, undo_secs), copies * 100, "every {every_secs} s");
+            assert_eq!(most_billed_bytes(u64::MAX, &snapshots, undo_secs), u64::MAX);
+        }
+    }
 }

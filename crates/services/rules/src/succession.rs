@@ -69,6 +69,49 @@ pub enum LastSnapshot {
     Impossible(ReplicaId),
 }
 
+/// What a provider says of the volumes of a running lease.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Volumes {
+    /// The workload has started with them.
+    InUse,
+    /// The lease has none, or still waits for them.
+    Without,
+    /// The provider does not answer.
+    Unknown,
+}
+
+/// The lease of which a service that ends takes its last snapshot. `running` is sorted by number, and the latest
+/// snapshot is of the lease `saved`.
+///
+/// The owner may have removed the record, or restored an earlier one. A close deletes volumes, so a lease that seems to
+/// have data counts for more than a record that does not know it.
+#[must_use]
+pub fn lease_with_data(
+    recorded: Option<Roles>,
+    running: &[(ReplicaId, Volumes)],
+    saved: Option<ReplicaId>,
+) -> Option<ReplicaId> {
+    let roles = recorded.unwrap_or_default();
+    // A former primary runs until its close.
+    let is_current = |id: ReplicaId| roles.primary.is_none_or(|primary| id >= primary);
+    let running: Vec<_> = running.iter().filter(|(id, _)| is_current(*id)).collect();
+    let is_running = |id: &ReplicaId| running.iter().any(|(other, _)| other == id);
+    // Only a primary gets into a snapshot.
+    if let Some(primary) = roles.primary.filter(is_running).or(saved.filter(is_running)) {
+        return Some(primary);
+    }
+    // A successor has had no request, and a failed version may have damaged its copy.
+    let oldest_with = |wanted: Volumes| {
+        let found = running.iter().find(|(id, volumes)| *volumes == wanted && Some(*id) != roles.successor);
+        found.map(|(id, _)| *id)
+    };
+    let started = oldest_with(Volumes::InUse);
+    match recorded {
+        Some(roles) => started.or(roles.primary),
+        None => started.or(oldest_with(Volumes::Unknown)),
+    }
+}
+
 fn find(id: Option<ReplicaId>, members: &[Member]) -> Option<&Member> {
     members.iter().find(|member| Some(member.id) == id)
 }

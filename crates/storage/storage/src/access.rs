@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy::primitives::{Address, B256};
 use futures::FutureExt as _;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_storage_api::{Dialer, FundView, Market};
@@ -73,6 +73,13 @@ impl Access {
         Box::pin(self.of_fund(fund)).await
     }
 
+    /// Whether an account has ever created a vault of this name. The chain tells that without its key.
+    pub async fn exists_for(&self, owner: Address) -> Result<bool> {
+        let possible = self.possible_funds(owner).await?;
+        let funds = UsageBook::of(&self.client)?.funds_of(owner).await?;
+        Ok(funds.iter().any(|id| possible.contains(id)))
+    }
+
     /// The salt of the fund, if the vault is named by its name.
     pub(crate) fn salt(&self) -> B256 {
         salt_of(&self.name)
@@ -86,9 +93,7 @@ impl Access {
     /// The id of the vault's fund, in whichever token. It is also the vault's id.
     pub(crate) async fn find_fund(&self) -> Result<Option<B256>> {
         let owner = self.wallet.address();
-        let tokens = self.client.tokens().await?;
-        let possible: Vec<B256> =
-            tokens.0.iter().map(|token| fund_id(owner, token.id, self.salt())).collect();
+        let possible = self.possible_funds(owner).await?;
         let book = UsageBook::of(&self.client)?;
         let funds = book.funds_of(owner).await?;
         if let Some(named) = funds.iter().find(|id| possible.contains(id)) {
@@ -101,6 +106,12 @@ impl Access {
         let id = book.find(&self.name).await?;
         let view = Market::of(&self.client)?.fund(id).await?;
         Ok(may_be_vault(&view).then_some(id))
+    }
+
+    /// The ids that the fund of this owner's vault would have, one for each token.
+    async fn possible_funds(&self, owner: Address) -> Result<Vec<B256>> {
+        let tokens = self.client.tokens().await?;
+        Ok(tokens.0.iter().map(|token| fund_id(owner, token.id, self.salt())).collect())
     }
 
     async fn existing_fund(&self) -> Result<B256> {

@@ -13,20 +13,25 @@ use crate::vault::Vault;
 
 /// Returns the new limit, if this call has raised it, or an upload since the last call.
 pub(crate) async fn fit_daily_limit(vault: &Vault) -> Result<Option<Amount>> {
-    raise_if_low(vault).await?;
+    fit_daily_limit_to(vault, 0).await
+}
+
+/// [`fit_daily_limit`] for a vault that has at least `expected_bytes`, now or later.
+pub(crate) async fn fit_daily_limit_to(vault: &Vault, expected_bytes: u64) -> Result<Option<Amount>> {
+    raise_if_low(vault, expected_bytes).await?;
     Ok(vault.raised_limit.lock().take())
 }
 
-async fn raise_if_low(vault: &Vault) -> Result<()> {
+async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
     // If the limit becomes too low, the vault's alarm tells the owner.
     if !vault.has_wallet {
         return Ok(());
     }
-    let bytes = billed_bytes(&vault.index().pool, unix_now()).await?;
+    let present_bytes = billed_bytes(&vault.index().pool, unix_now()).await?;
     let terms = vault.terms.get();
     let descriptor = &terms.signed.descriptor;
     let stored = Stored {
-        bytes,
+        bytes: present_bytes.max(expected_bytes),
         replicas: descriptor.replicas,
         is_coded: descriptor.is_coded,
         ceiling: descriptor.ceiling.storage,
@@ -73,7 +78,7 @@ impl Growth {
         if self.written_bytes > 2 * self.fitted_at_bytes {
             self.fitted_at_bytes = self.written_bytes;
             // The objects are stored, so a failure is not theirs. A limit that stays too low raises an alarm.
-            let _ = Box::pin(raise_if_low(vault)).await;
+            let _ = Box::pin(raise_if_low(vault, 0)).await;
         }
     }
 }

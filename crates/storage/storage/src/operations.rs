@@ -14,7 +14,7 @@ use crate::census::Effort;
 use crate::credential::Credential;
 use crate::files::{self, Transferred, UploadOptions, Uploaded};
 use crate::filter::Filter;
-use crate::limit::fit_daily_limit;
+use crate::limit::{fit_daily_limit, fit_daily_limit_to};
 use crate::listing::Listing;
 use crate::pay::{self, Debt};
 use crate::progress::Progress;
@@ -99,6 +99,12 @@ impl Vault {
     /// [`Writer`](crate::Writer) does that by itself. Call it now and then if you use [`Vault::write`].
     pub async fn fit_daily_limit(&self) -> Result<Option<Amount>> {
         fit_daily_limit(self).await
+    }
+
+    /// [`Vault::fit_daily_limit`] for a vault that will be billed for so many bytes. Call it before a credential stores
+    /// them, since that cannot raise the limit.
+    pub async fn fit_daily_limit_to(&self, expected_bytes: u64) -> Result<Option<Amount>> {
+        fit_daily_limit_to(self, expected_bytes).await
     }
 
     /// The debts at holders that refuse to work. It pays the smallest first, up to `most` whole tokens in all.

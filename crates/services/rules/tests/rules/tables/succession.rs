@@ -2,11 +2,11 @@
 
 use iono_service_rules::succession::Activity::{self, AwaitingRestore, NotServing, Serving, Unreachable};
 use iono_service_rules::succession::LastSnapshot::{Impossible, Needless, Required, Tried};
-use iono_service_rules::succession::{Member, Roles, Step};
-use iono_service_rules::{CloseReason, Health};
-use iono_time::HOUR;
+use iono_service_rules::succession::{Member, Roles, Step, Volumes, lease_with_data};
+use iono_service_rules::{CloseReason, EndCause, Health, State, Trial};
+use iono_time::{DAY, HOUR, MINUTE};
 
-use super::scene::{Scene, closed, extended};
+use super::scene::{HANGS, NEW, Scene, closed, extended};
 
 const FIRST: Roles = Roles { primary: Some(1), successor: None, is_lossy: false };
 const PASSING: Roles = Roles { primary: Some(1), successor: Some(2), is_lossy: false };
@@ -138,5 +138,81 @@ fn only_a_record_from_before_the_known_primary_is_corrected() {
         (third, third),
     ] {
         assert_eq!(recorded.with_known_primary(2), corrected, "{recorded:?}");
+    }
+}
+
+#[test]
+fn an_ending_service_finds_its_data_without_a_true_record() {
+    use Volumes::{InUse, Unknown, Without};
+    let retired = Some(Roles::default());
+    let first_start = Some(Roles { successor: Some(2), ..Roles::default() });
+    for (what, recorded, running, saved, expected) in [
+        ("a true record", Some(SECOND), &[(1, InUse), (2, Unknown)][..], Some(1), Some(2)),
+        ("an ended primary", Some(FIRST), &[(2, Without), (3, Unknown)], Some(1), Some(1)),
+        ("a former primary", Some(SECOND), &[(1, InUse)], Some(1), Some(2)),
+        ("a successor has had no request", Some(PASSING), &[(2, InUse)], Some(1), Some(1)),
+        ("nor has the first replica", first_start, &[(2, InUse)], None, None),
+        ("no record", None, &[(1, Without), (2, InUse), (3, InUse)], None, Some(2)),
+        ("no record after a handover", None, &[(2, InUse)], Some(1), Some(2)),
+        ("no record, and a silent provider", None, &[(2, Unknown)], Some(1), Some(2)),
+        ("no record, and nothing has started", None, &[(2, Without)], Some(1), None),
+        ("an old record", Some(FIRST), &[(3, InUse)], Some(1), Some(3)),
+        ("an old record, and a later snapshot", Some(PASSING), &[(2, Unknown)], Some(2), Some(2)),
+        ("a record from before the start", retired, &[(2, InUse)], Some(1), Some(2)),
+        ("the vault of an earlier service", retired, &[(2, Without), (3, Unknown)], Some(1), None),
+    ] {
+        assert_eq!(lease_with_data(recorded, running, saved), expected, "{what}");
+    }
+}
+
+/// A service whose only replica serves, and is to be updated.
+fn updating() -> Scene {
+    let mut scene = Scene::steady(1, 1);
+    scene.settings.wanted = NEW;
+    scene
+}
+
+/// A new replica waits for the data until it is closed.
+fn fail_handover(scene: &mut Scene, health: Health) {
+    let id = scene.add(NEW, 2, health);
+    scene.decide();
+    scene.memory.note_awaited_handovers(&[id]);
+    scene.secs_until_close(2 * HOUR).expect("it is given up");
+    scene.end(id, EndCause::Other);
+}
+
+#[test]
+fn replicas_that_get_no_data_are_ordered_less_and_less_often() {
+    // A replica counts as unreachable once it has had all its handovers. If none begins, its start times out.
+    for health in [Health::Unreachable, HANGS] {
+        let mut scene = updating();
+        for pause_hours in [0, 1, 2, 4, 8, 16, 24, 24] {
+            fail_handover(&mut scene, health);
+            scene.restart();
+            let status = scene.decide().status;
+            assert_eq!(status.state, if pause_hours == 0 { State::Updating } else { State::HandoverFails });
+            assert_eq!(status.trial, Trial::Untried, "the version has never run");
+            assert_eq!(scene.secs_until_order(2 * DAY), Some(pause_hours * HOUR));
+        }
+    }
+}
+
+#[test]
+fn the_pause_after_failed_handovers_ends_with_another_up_or_with_the_primary() {
+    type Change = fn(&mut Scene);
+    let changes: [Change; 3] = [
+        |scene| scene.settings.attempt += 1,
+        |scene| scene.lease(1).health = HANGS,
+        |scene| scene.end(1, EndCause::Other),
+    ];
+    for change in changes {
+        let mut scene = updating();
+        for _ in 0..3 {
+            fail_handover(&mut scene, Health::Unreachable);
+        }
+        assert_eq!(scene.secs_until_order(MINUTE), None);
+        change(&mut scene);
+        assert!(scene.secs_until_order(MINUTE).is_some());
+        assert_ne!(scene.state(), State::HandoverFails);
     }
 }
