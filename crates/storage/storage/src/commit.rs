@@ -27,10 +27,10 @@ use self::promises::Promises;
 use self::signatures::require_majority;
 use crate::draft::Draft;
 use crate::journal::Journal;
+use crate::lock::require_unlocked_at;
 use crate::refresh::Refresher;
 use crate::slices::SliceStore;
 use crate::terms::CurrentTerms;
-use crate::undo::require_unlocked_at;
 use crate::write::{Outcome, Write, WriteError};
 
 /// How long a commit is tried while the indexer or holders do not answer.

@@ -20,7 +20,7 @@ use iono_vault::Change;
 use self::plan::{NewSlice, OldSlice, Promisers, Step};
 use crate::vault::Vault;
 use crate::write::Write;
-use crate::{snapshot, undo};
+use crate::{continuations, snapshot, undo};
 
 /// A short step writes so many pages of a snapshot, which are about 4 MiB. The next one continues it.
 const SHORT_STEP_PAGES: usize = 16;
@@ -60,6 +60,15 @@ pub(crate) async fn tidy(vault: &Arc<Vault>) -> Result<usize> {
         snapshot::make_if_due(vault, SHORT_STEP_PAGES).await?;
     }
     rewritten
+}
+
+/// Removes the continuations of objects that are gone, which ends the rent of their slices.
+pub(crate) async fn remove_orphans(vault: &Vault) -> Result<()> {
+    for name in continuations::orphans(vault.index()).await? {
+        // One commit could not free the slices of all.
+        vault.commit(&[], &[Change::Delete(name)]).await?;
+    }
+    Ok(())
 }
 
 async fn rewrite_if_due(vault: &Arc<Vault>) -> Result<usize> {

@@ -17,12 +17,11 @@ use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryFutureExt as _};
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::Refusal;
-use iono_vault::{Change, Extent, Object, ObjectName, Part, PartCipher};
+use iono_vault::{Extent, Object, ObjectName, Part, PartCipher};
 
 use crate::index::Index;
 use crate::listing;
 use crate::reader::Reader;
-use crate::vault::Vault;
 
 /// The record of an object with so many slices takes 2.5 MB. That leaves room in its commit for the slices that it adds.
 pub(crate) const MAX_RECORD_SLICES: usize = 1 << 16;
@@ -124,16 +123,8 @@ fn put_back(mut object: Object, moved: Vec<Extent>) -> Option<Object> {
     extents.next().is_none().then_some(object)
 }
 
-/// Removes the continuations of objects that are gone, which ends the rent of their slices.
-pub(crate) async fn remove_orphans(vault: &Vault) -> Result<()> {
-    for name in orphans(vault.index()).await? {
-        // One commit could not free the slices of all.
-        vault.commit(&[], &[Change::Delete(name)]).await?;
-    }
-    Ok(())
-}
-
-async fn orphans(index: &Index) -> Result<Vec<ObjectName>> {
+/// The continuations of objects that are gone.
+pub(crate) async fn orphans(index: &Index) -> Result<Vec<ObjectName>> {
     let mut orphans = Vec::new();
     for name in names_in(index, &format!("{FOLDER}/")).await? {
         let Some((hash, anchor)) = hash_and_anchor(&name) else { continue };

@@ -47,6 +47,7 @@ mod index;
 mod journal;
 mod limit;
 mod listing;
+mod lock;
 mod naming;
 mod operations;
 mod past;

@@ -29,7 +29,7 @@ use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
 use crate::write::{Write, WriteError};
-use crate::{checkpoints, compact, continuations, recover};
+use crate::{checkpoints, compact, recover};
 
 impl Access {
     /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
@@ -117,7 +117,7 @@ impl Vault {
     /// a move applies to the objects that use the slice at its commit.
     pub async fn compact(self: &Arc<Self>) -> Result<usize> {
         checkpoints::remove_abandoned(self).await?;
-        Box::pin(continuations::remove_orphans(self)).await?;
+        Box::pin(compact::remove_orphans(self)).await?;
         compact::compact(self).await
     }
 
@@ -129,7 +129,7 @@ impl Vault {
     /// no request and returns 0. A failure loses nothing, and the next call tries again.
     pub async fn tidy(self: &Arc<Self>) -> Result<usize> {
         Box::pin(checkpoints::remove_abandoned(self)).await?;
-        Box::pin(continuations::remove_orphans(self)).await?;
+        Box::pin(compact::remove_orphans(self)).await?;
         Box::pin(compact::tidy(self)).await
     }
 

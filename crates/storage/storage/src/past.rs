@@ -32,6 +32,7 @@ use crate::holders::Answer;
 use crate::index::Index;
 use crate::journal::Pulling;
 use crate::listing::Entry;
+use crate::lock::require_unlocked;
 use crate::progress::Progress;
 use crate::stage::now;
 use crate::undo;
@@ -64,7 +65,7 @@ impl PastVault {
             Some(reader) if undo_time.is_locked => {
                 vault = Box::pin(Vault::connect(access, Pulling::Nothing, reader)).await?
             }
-            _ => undo::require_unlocked(undo_time)?,
+            _ => require_unlocked(undo_time)?,
         }
         let answers = longest_journals_first(&vault).await?;
         let gaps = match moment {

@@ -13,9 +13,9 @@ use tokio::time::Instant;
 
 use crate::holders::Holders;
 use crate::journal::Journal;
+use crate::lock::LOCKED_HINT;
 use crate::silence::Silence;
 use crate::terms::CurrentTerms;
-use crate::undo::LOCKED_HINT;
 
 /// Moves the bytes of slices between this machine and the holders.
 pub(crate) struct SliceStore {

@@ -4,7 +4,7 @@ pub(crate) mod notices;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Indexer, KnownUndoTime, Refusal};
+use iono_storage_api::{Code, Indexer, Refusal};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
 use iono_time::{DAY, unix_now};
@@ -18,10 +18,6 @@ use crate::journal::Journal;
 use crate::terms::indexer_failure;
 use crate::vault::Vault;
 use crate::versions;
-
-/// What to do about a request that has failed because the vault is locked.
-pub(crate) const LOCKED_HINT: &str = "a lock lasts until the vault's owner runs `iono storage unlock`, which also lets \
-    its credential in again; until then, only the owner's key reads it, with `iono storage get --at 0s`";
 
 /// How far back a vault can be read.
 #[derive(Debug, Clone, Serialize)]
@@ -79,22 +75,6 @@ impl Survey {
 
     fn time(&self) -> UndoTime {
         self.latest.as_ref().map(|signed| signed.time).unwrap_or_default()
-    }
-}
-
-/// Fails while the owner has locked the vault.
-pub(crate) fn require_unlocked(time: UndoTime) -> Result<()> {
-    if time.is_locked {
-        return Err(Error::new(ErrorKind::Provider, "the vault is locked").hint(LOCKED_HINT));
-    }
-    Ok(())
-}
-
-/// [`require_unlocked`] by the indexer's word. It passes if the indexer does not answer.
-pub(crate) async fn require_unlocked_at(indexer: &Indexer) -> Result<()> {
-    match Box::pin(indexer.undo_time()).await {
-        Ok(Some(KnownUndoTime { signed: Some(signed) })) => require_unlocked(signed.time),
-        _ => Ok(()),
     }
 }
 

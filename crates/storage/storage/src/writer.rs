@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 use crate::checkpoints::{Resumed, Run, superseded};
 use crate::continuations::{Continuation, MAX_RECORD_SLICES};
 use crate::limit::Growth;
+use crate::lock::require_unlocked_at;
 use crate::stage::Staged;
-use crate::undo::require_unlocked_at;
 use crate::vault::Vault;
 use crate::write::{Write, WriteError};
 

@@ -1,6 +1,6 @@
 use alloy::primitives::{Address, U256};
 use iono_client::PrivateKeySigner;
-use iono_vault::{BLOCK_BYTES, Commit, Piece, SEALED_BLOCK_BYTES, SHARDS, Slice, VaultKeys};
+use iono_vault::{BLOCK_BYTES, Change, Commit, Piece, SEALED_BLOCK_BYTES, SHARDS, Slice, VaultKeys};
 
 use super::*;
 use crate::commit::prepare::prepare;

@@ -1,0 +1,25 @@
+//! The error of a vault that its owner has locked, against which no retry helps.
+
+use iono_client::{Error, ErrorKind, Result};
+use iono_storage_api::{Indexer, KnownUndoTime};
+use iono_vault::UndoTime;
+
+/// What to do about a request that has failed because the vault is locked.
+pub(crate) const LOCKED_HINT: &str = "a lock lasts until the vault's owner runs `iono storage unlock`, which also lets \
+    its credential in again; until then, only the owner's key reads it, with `iono storage get --at 0s`";
+
+/// Fails while the owner has locked the vault.
+pub(crate) fn require_unlocked(time: UndoTime) -> Result<()> {
+    if time.is_locked {
+        return Err(Error::new(ErrorKind::Provider, "the vault is locked").hint(LOCKED_HINT));
+    }
+    Ok(())
+}
+
+/// [`require_unlocked`] by the indexer's word. It passes if the indexer does not answer.
+pub(crate) async fn require_unlocked_at(indexer: &Indexer) -> Result<()> {
+    match Box::pin(indexer.undo_time()).await {
+        Ok(Some(KnownUndoTime { signed: Some(signed) })) => require_unlocked(signed.time),
+        _ => Ok(()),
+    }
+}
