@@ -311,7 +311,7 @@ async fn data_that_cannot_be_copied_pauses_an_update_and_is_saved_without_its_re
     let owner = &storage.owner;
     let file = notes_file(&storage.network, "data", "5m");
     let options = format!(
-        "{file} --daily-limit 20 --deposit 50 --max-rate 0.3 --grace 10s --snapshot-every 1h \
+        "{file} --daily-limit 20 --deposit 50 --max-rate 0.3 --snapshot-every 1h \
          --vault-indexer {} --vault-deposit 10",
         storage.indexer.endpoint
     );
