@@ -1,13 +1,11 @@
 //! Keystore files for Ethereum keys (Web3 Secret Storage version 3), with mode 0600 and never overwritten.
 //! Encryption and decryption take a large part of a second, so they run on the thread pool for blocking tasks.
 
-use std::io::Write as _;
-use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, B256};
 use alloy::signers::k256::elliptic_curve::rand_core::OsRng;
-use alloy::signers::local::{LocalSignerError, PrivateKeySigner};
+use alloy::signers::local::PrivateKeySigner;
 use zeroize::Zeroizing;
 
 use crate::keystore_file::KeystoreFile;
@@ -132,26 +130,16 @@ pub(crate) async fn seal(
 /// Decrypts the 32 bytes of a keystore, which must be a number below the order of secp256k1.
 pub(crate) async fn unseal(path: &Path, passphrase: &Passphrase) -> Result<PrivateKeySigner, IdentityError> {
     private_file::warn_if_shared(path);
-    let (file, secret) = (path.to_owned(), passphrase.clone());
-    blocking(move || {
-        let sealed = KeystoreFile::read(&file)?.canonical()?;
-        decrypt(&sealed.to_string(), &secret)
-            .map_err(|why| IdentityError::Decrypt { path: file.display().to_string(), why })
-    })
-    .await
+    let path = path.to_owned();
+    let passphrase = passphrase.clone();
+    blocking(move || decrypt(&path, &passphrase)).await
 }
 
-/// The library accepts only a path, so it gets the text through a pipe. This needs no writable folder.
-fn decrypt(sealed: &str, passphrase: &Passphrase) -> Result<PrivateKeySigner, String> {
-    let (reader, mut writer) = std::io::pipe().map_err(|error| error.to_string())?;
-    // Does not block: a checked keystore is far smaller than a pipe's buffer.
-    writer.write_all(sealed.as_bytes()).map_err(|error| error.to_string())?;
-    drop(writer);
-    let path = format!("/proc/self/fd/{}", reader.as_raw_fd());
-    PrivateKeySigner::decrypt_keystore(path, passphrase.expose()).map_err(|error| match error {
-        LocalSignerError::EthKeystoreError(_) => "the passphrase is wrong, or the file is damaged".to_owned(),
-        _ => "it holds no key".to_owned(),
-    })
+fn decrypt(path: &Path, passphrase: &Passphrase) -> Result<PrivateKeySigner, IdentityError> {
+    let failure = |why: String| IdentityError::Decrypt { path: path.display().to_string(), why };
+    let sealed = KeystoreFile::read(path)?.sealed_key()?;
+    let secret = sealed.decrypt(passphrase).map_err(|error| failure(error.to_string()))?;
+    PrivateKeySigner::from_slice(secret.as_slice()).map_err(|_| failure("it holds no key".to_owned()))
 }
 
 /// The library accepts only a folder to write to, so it gets a temporary one.
@@ -297,6 +285,13 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_changed_ciphertext_is_noticed() {
+        let (_folder, path) = file(&ETHERS.replace("9ecbfa65", "9ecbfa66"));
+        let error = unseal(&path, &Passphrase::new("correct horse")).await.unwrap_err();
+        assert!(matches!(error, IdentityError::Decrypt { .. }), "{error}");
+    }
+
+    #[tokio::test]
     async fn other_files_are_refused_without_their_words() {
         let key = "0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d";
         for (text, told) in [
@@ -307,6 +302,7 @@ mod tests {
             (ETHERS.replace("1024", "1000"), "power of two"),
             (ETHERS.replace("1024", "1073741824"), "memory"),
             (ETHERS.replace("1024", &format!("\"{key}\"")), "`n`"),
+            (ETHERS.replace("1024", "65536").replace("\"r\": 8", "\"r\": 1"), "do not fit together"),
             (ETHERS.replace("91d015e7", ""), "`iv`"),
             (ETHERS.replace("aes-128-ctr", "aes-128-cbc"), "aes-128-ctr"),
             (ETHERS.replace("scrypt", "argon2id"), "neither"),

@@ -1,18 +1,24 @@
-//! Normalises keystore files of other tools for the library that decrypts them: ethers writes `Crypto`, some tools
-//! prefix hex with `0x` or omit the id. Errors never quote the file, since a wrong file may contain a key in clear
-//! text.
+//! Reads keystore files in the spellings of other tools: ethers writes `Crypto`, some tools prefix hex with `0x` or
+//! omit the id. Errors never quote the file, since a wrong file may contain a key in clear text.
 
+use std::num::NonZeroU32;
 use std::path::Path;
 
 use alloy::hex;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
+use crate::sealed_key::{DERIVED_KEY_BYTES, Derivation, SealedKey};
 use crate::{IdentityError, private_file};
 
 /// Maximum memory for deriving a key, in bytes. Common tools use up to 256 MiB.
 const MAX_MEMORY: u64 = 1 << 30;
 /// Maximum number of rounds for deriving a key. Common tools use a quarter of a million.
-const MAX_ROUNDS: u64 = 1 << 24;
+const MAX_ROUNDS: u32 = 1 << 24;
+/// Maximum of scrypt's memory times its number of passes, in bytes. The time of a derivation grows with it.
+const MAX_SCRYPT_WORK: u64 = 16 * MAX_MEMORY;
+/// Scrypt fills `n` times `r` blocks of this size (RFC 7914).
+const SCRYPT_BLOCK_BYTES: u64 = 128;
+const TOO_COSTLY: &str = "deriving its key takes more memory or time than any known tool asks for";
 
 /// The fields of a keystore, with names in lower case.
 pub(crate) struct KeystoreFile {
@@ -39,12 +45,12 @@ impl KeystoreFile {
         self.field(field)?.as_str()
     }
 
-    /// The keystore in the form that the library accepts.
-    pub(crate) fn canonical(&self) -> Result<Value, IdentityError> {
+    /// The encrypted key, with all that its decryption needs.
+    pub(crate) fn sealed_key(&self) -> Result<SealedKey, IdentityError> {
         self.checked().map_err(|why| IdentityError::invalid(&self.what, why))
     }
 
-    fn checked(&self) -> Result<Value, String> {
+    fn checked(&self) -> Result<SealedKey, String> {
         let version = self.fields.get("version");
         if version.and_then(number) != Some(3) {
             return Err("it is no keystore of version 3 (Web3 secret storage)".to_owned());
@@ -54,52 +60,51 @@ impl KeystoreFile {
         if text_field(crypto, "cipher")? != "aes-128-ctr" {
             return Err("its cipher is not aes-128-ctr".to_owned());
         }
-        let salt = hex_field(params, "salt", None)?;
-        let kdf = text_field(crypto, "kdf")?;
-        let (kdf_params, affordable) = match kdf.as_str() {
-            "scrypt" => {
-                let [n, r, p] = [
-                    positive_field(params, "n")?,
-                    positive_field(params, "r")?,
-                    positive_field(params, "p")?,
-                ];
-                if !n.is_power_of_two() {
-                    return Err("its scrypt parameter `n` is no power of two".to_owned());
-                }
-                let memory = n.saturating_mul(r).saturating_mul(128);
-                let affordable = memory <= MAX_MEMORY && memory.saturating_mul(p) <= 16 * MAX_MEMORY;
-                (json!({ "dklen": 32, "n": n, "r": r, "p": p, "salt": salt }), affordable)
-            }
-            "pbkdf2" => {
-                if text_field(params, "prf")? != "hmac-sha256" {
-                    return Err("its pbkdf2 does not use hmac-sha256".to_owned());
-                }
-                let rounds = positive_field(params, "c")?;
-                let params = json!({ "dklen": 32, "c": rounds, "prf": "hmac-sha256", "salt": salt });
-                (params, rounds <= MAX_ROUNDS)
-            }
+        let salt = hex_field(params, "salt")?;
+        let derivation = match text_field(crypto, "kdf")?.as_str() {
+            "scrypt" => scrypt_derivation(params)?,
+            "pbkdf2" => pbkdf2_derivation(params)?,
             _ => return Err("its key is derived neither by scrypt nor by pbkdf2".to_owned()),
         };
-        if positive_field(params, "dklen")? != 32 {
-            return Err("its derived key has not 32 bytes".to_owned());
+        if positive_field(params, "dklen")?.get() as usize != DERIVED_KEY_BYTES {
+            return Err(format!("its derived key has not {DERIVED_KEY_BYTES} bytes"));
         }
-        if !affordable {
-            return Err("deriving its key takes more memory or time than any known tool asks for".to_owned());
-        }
-        Ok(json!({
-            "version": 3,
-            // Required by the library, but not used.
-            "id": "00000000-0000-0000-0000-000000000000",
-            "crypto": {
-                "cipher": "aes-128-ctr",
-                "cipherparams": { "iv": hex_field(object_field(crypto, "cipherparams")?, "iv", Some(16))? },
-                "ciphertext": hex_field(crypto, "ciphertext", Some(32))?,
-                "kdf": kdf,
-                "kdfparams": kdf_params,
-                "mac": hex_field(crypto, "mac", Some(32))?,
-            },
-        }))
+        Ok(SealedKey {
+            derivation,
+            salt,
+            iv: array_field(object_field(crypto, "cipherparams")?, "iv")?,
+            ciphertext: array_field(crypto, "ciphertext")?,
+            mac: array_field(crypto, "mac")?,
+        })
     }
+}
+
+fn scrypt_derivation(params: &Map<String, Value>) -> Result<Derivation, String> {
+    let cost = positive_field(params, "n")?.get();
+    let block_size = positive_field(params, "r")?.get();
+    let passes = positive_field(params, "p")?.get();
+    if !cost.is_power_of_two() {
+        return Err("its scrypt parameter `n` is no power of two".to_owned());
+    }
+    let blocks = u64::from(cost) * u64::from(block_size);
+    let memory = blocks.saturating_mul(SCRYPT_BLOCK_BYTES);
+    let work = memory.saturating_mul(u64::from(passes));
+    if memory > MAX_MEMORY || work > MAX_SCRYPT_WORK {
+        return Err(TOO_COSTLY.to_owned());
+    }
+    let params = scrypt::Params::new(cost.ilog2() as u8, block_size, passes);
+    params.map(Derivation::Scrypt).map_err(|_| "its scrypt parameters do not fit together".to_owned())
+}
+
+fn pbkdf2_derivation(params: &Map<String, Value>) -> Result<Derivation, String> {
+    if text_field(params, "prf")? != "hmac-sha256" {
+        return Err("its pbkdf2 does not use hmac-sha256".to_owned());
+    }
+    let rounds = positive_field(params, "c")?;
+    if rounds.get() > MAX_ROUNDS {
+        return Err(TOO_COSTLY.to_owned());
+    }
+    Ok(Derivation::Pbkdf2 { rounds })
 }
 
 /// Converts all field names to lower case, at any depth.
@@ -133,16 +138,18 @@ fn number(value: &Value) -> Option<u64> {
     text.trim().trim_end_matches(".0").parse().ok()
 }
 
-fn positive_field(fields: &Map<String, Value>, name: &str) -> Result<u64, String> {
+fn positive_field(fields: &Map<String, Value>, name: &str) -> Result<NonZeroU32, String> {
     let found = fields.get(name).and_then(number);
-    found.filter(|count| (1..=u64::from(u32::MAX)).contains(count)).ok_or_else(|| invalid_field(name))
+    let fitting = found.and_then(|count| u32::try_from(count).ok());
+    fitting.and_then(NonZeroU32::new).ok_or_else(|| invalid_field(name))
 }
 
 /// Reads a hex field, with or without `0x`.
-fn hex_field(fields: &Map<String, Value>, name: &str, length: Option<usize>) -> Result<String, String> {
-    let found = hex::decode(text_field(fields, name)?).map_err(|_| invalid_field(name))?;
-    if length.is_some_and(|length| length != found.len()) {
-        return Err(invalid_field(name));
-    }
-    Ok(hex::encode(found))
+fn hex_field(fields: &Map<String, Value>, name: &str) -> Result<Vec<u8>, String> {
+    hex::decode(text_field(fields, name)?).map_err(|_| invalid_field(name))
+}
+
+/// Reads a hex field of a fixed length.
+fn array_field<const BYTES: usize>(fields: &Map<String, Value>, name: &str) -> Result<[u8; BYTES], String> {
+    hex_field(fields, name)?.try_into().map_err(|_| invalid_field(name))
 }

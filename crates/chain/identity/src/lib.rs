@@ -20,6 +20,7 @@ pub mod passphrase;
 pub mod pin;
 mod private_file;
 pub mod refusal;
+mod sealed_key;
 pub mod server;
 pub mod session;
 pub mod tls;
@@ -69,7 +70,7 @@ pub enum IdentityError {
     Decrypt {
         /// The keystore.
         path: String,
-        /// The library's reason.
+        /// The reason.
         why: String,
     },
     /// A blocking task was cancelled, as at shutdown.

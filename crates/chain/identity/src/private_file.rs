@@ -98,9 +98,9 @@ fn text(path: &Path, bytes: &[u8]) -> Result<Zeroizing<String>, IdentityError> {
 /// secrets. Group access is allowed for files of another user, since Kubernetes mounts secrets into pods like
 /// that.
 pub(crate) fn warn_if_shared(path: &Path) {
-    let me = std::fs::metadata("/proc/self").map(|meta| meta.uid()).ok();
+    let me = nix::unistd::geteuid().as_raw();
     let others = |meta: &std::fs::Metadata| {
-        let group = if Some(meta.uid()) == me { 0o070 } else { 0 };
+        let group = if meta.uid() == me { 0o070 } else { 0 };
         meta.permissions().mode() & (0o007 | group) != 0
     };
     if std::fs::metadata(path).is_ok_and(|meta| others(&meta)) {
