@@ -18,6 +18,7 @@ const LOG_POLL_PAUSE: Duration = Duration::from_millis(250);
 /// It reads no configuration, so it also works beside one that is broken.
 pub(crate) async fn run(global: &Global, output: &Output, args: &Args) -> Result<Report> {
     refuse_unused_options(global, args)?;
+    iono_devnet::require_system()?;
     let home = Home::find(global.home.as_deref())?;
     let devnet = home.devnet();
     match &args.command {

@@ -38,6 +38,7 @@ mod tenant;
 pub use devnet::{Devnet, Progress};
 pub use image::{IMAGE, manifest};
 pub use logs::{LogLine, Logs};
+pub use machine::require_system;
 pub use request::{Service, Services};
 pub use role::Role;
 pub use summary::{DaemonHealth, Health, Summary};

@@ -1,5 +1,7 @@
 //! Checks that this machine has all that a devnet needs, and names all that it lacks at once.
 
+use std::path::Path;
+
 use iono_client::{Error, ErrorKind, Result};
 
 use crate::docker::{self, Engine};
@@ -11,6 +13,30 @@ use crate::{image, services};
 mod tests;
 
 const MARKET_PROGRAMS: [&str; 2] = ["provider", "matchmaker"];
+
+/// Checks that this system can have a devnet at all. Call it before any work with a [`Devnet`](crate::Devnet).
+///
+/// # Errors
+/// On another system than Linux, and without `/proc`.
+pub fn require_system() -> Result<()> {
+    let has_proc = Path::new("/proc/self").exists();
+    judge_system(cfg!(target_os = "linux"), has_proc)
+}
+
+fn judge_system(is_linux: bool, has_proc: bool) -> Result<()> {
+    if !is_linux {
+        let why =
+            "a devnet runs only on Linux: its providers need that system's containers, networks and mounts";
+        let hint =
+            "run it in a virtual machine with Linux, or join a network that others run with `iono init`";
+        return Err(Error::new(ErrorKind::Setup, why).hint(hint));
+    }
+    if !has_proc {
+        let why = "a devnet finds its processes in /proc, which is not mounted";
+        return Err(Error::new(ErrorKind::Setup, why).hint("mount it with `mount -t proc proc /proc`"));
+    }
+    Ok(())
+}
 
 /// Returns warnings about what will work less well than on a real provider.
 pub(crate) async fn check(services: &Services) -> Result<Vec<String>> {

@@ -10,8 +10,9 @@ use std::net::Ipv4Addr;
 use std::process::Command;
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use nix::sched::{CloneFlags, setns, unshare};
 use tokio::net::{TcpListener, TcpStream};
+
+mod namespace;
 
 /// The address in the namespace.
 pub(crate) const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 2);
@@ -43,7 +44,7 @@ impl Outside {
         }
         // A socket stays in the namespace in which it was opened.
         let bound = on_own_thread(|| {
-            setns(&self.namespace, CloneFlags::CLONE_NEWNET)?;
+            namespace::enter(&self.namespace)?;
             let listener = std::net::TcpListener::bind((ADDRESS, port))?;
             listener.set_nonblocking(true)?;
             Ok(listener)
@@ -64,12 +65,12 @@ impl Outside {
 
 /// Moves this thread into a new namespace, whose link has its other end in the namespace of the process.
 fn enter_new_namespace() -> io::Result<File> {
-    unshare(CloneFlags::CLONE_NEWNET)?;
+    let namespace = namespace::enter_new()?;
     ip(&format!("link add inside type veth peer name {LINK} netns {}", std::process::id()))?;
     ip(&format!("address add {ADDRESS}/30 dev inside"))?;
     ip("link set inside up")?;
     ip(&format!("route add default via {MACHINE_ADDRESS}"))?;
-    File::open("/proc/thread-self/ns/net")
+    Ok(namespace)
 }
 
 /// A thread that has changed its namespace must not do other work afterwards.

@@ -105,8 +105,14 @@ pub fn existing_folder(path: &Path) -> &Path {
 /// When the folder does not exist or cannot be read.
 pub fn total_and_free_bytes(folder: &Path) -> std::io::Result<(u64, u64)> {
     let stat = nix::sys::statvfs::statvfs(folder)?;
-    let block = stat.fragment_size();
-    Ok((stat.blocks().saturating_mul(block), stat.blocks_available().saturating_mul(block)))
+    let total = bytes_of(stat.blocks(), stat.fragment_size());
+    let free = bytes_of(stat.blocks_available(), stat.fragment_size());
+    Ok((total, free))
+}
+
+/// Linux counts blocks in 64 bits, and macOS in 32.
+fn bytes_of(blocks: impl Into<u64>, block_bytes: u64) -> u64 {
+    blocks.into().saturating_mul(block_bytes)
 }
 
 /// Class of a device by its number, through partitions and mapped devices down to the disks.

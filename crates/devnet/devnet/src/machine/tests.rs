@@ -18,3 +18,10 @@ fn only_a_user_who_is_not_root_is_told_of_dockers_group() {
     assert!(docker_remedy(false).contains("usermod -aG docker"));
     assert!(!docker_remedy(true).contains("usermod"));
 }
+
+#[test]
+fn a_devnet_needs_linux_with_proc() {
+    assert!(judge_system(true, true).is_ok());
+    assert!(judge_system(false, false).is_err_and(|error| error.message.contains("only on Linux")));
+    assert!(judge_system(true, false).is_err_and(|error| error.message.contains("/proc")));
+}

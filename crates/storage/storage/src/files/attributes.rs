@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 
 use iono_vault::Object;
 use nix::fcntl::AtFlags;
-use nix::sys::stat::{Mode, UtimensatFlags, fchmod, fstat, futimens, utimensat};
+use nix::sys::stat::{Mode, SFlag, UtimensatFlags, fchmod, fstat, futimens, mode_t, utimensat};
 use nix::sys::time::TimeSpec;
 use nix::unistd::{fchown, fchownat};
 
@@ -15,7 +15,6 @@ use nix::unistd::{fchown, fchownat};
 pub(super) const HEADER: &str = "x-amz-meta-iono-attributes";
 
 const KIND_BITS: u32 = 0o170_000;
-const FOLDER_KIND: u32 = 0o040_000;
 const LINK_KIND: u32 = 0o120_000;
 /// A program with one of these bits runs with the rights of its owner or its group.
 const SET_ID_BITS: u32 = 0o6_000;
@@ -76,8 +75,9 @@ impl Attributes {
     pub(super) fn apply(self, file: impl AsFd) -> io::Result<()> {
         // Only root can give a file away. This comes first, since it clears bits of the mode.
         let has_owner = fchown(&file, Some(self.user_id.into()), Some(self.group_id.into())).is_ok();
-        let is_folder = fstat(&file)?.st_mode & KIND_BITS == FOLDER_KIND;
-        fchmod(&file, Mode::from_bits_truncate(self.permissions(has_owner || is_folder)))?;
+        let kind = SFlag::from_bits_truncate(fstat(&file)?.st_mode);
+        let is_folder = kind == SFlag::S_IFDIR;
+        fchmod(&file, system_mode(self.permissions(has_owner || is_folder)))?;
         Ok(futimens(&file, &TimeSpec::UTIME_OMIT, &self.modified())?)
     }
 
@@ -109,6 +109,11 @@ impl Attributes {
         let permissions = self.mode & !KIND_BITS;
         if may_set_ids { permissions } else { permissions & !SET_ID_BITS }
     }
+}
+
+/// Permissions as system calls take them: in 32 bits on Linux, and in 16 on macOS. They need only twelve.
+pub(super) fn system_mode(permissions: u32) -> Mode {
+    Mode::from_bits_truncate(permissions as mode_t)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use nix::fcntl::{AT_FDCWD, AtFlags, OFlag, open, openat, renameat};
 use nix::sys::stat::{Mode, fchmod, fstat, mkdirat};
 use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 
-use super::attributes::Attributes;
+use super::attributes::{Attributes, system_mode};
 
 /// The mode of a folder before the process's mask is applied.
 const USUAL_FOLDER_MODE: u32 = 0o777;
@@ -23,6 +23,7 @@ const USUAL_FOLDER_MODE: u32 = 0o777;
 const PRIVATE_FOLDER_MODE: u32 = 0o700;
 const PRIVATE_FILE_MODE: Mode = Mode::S_IRUSR.union(Mode::S_IWUSR);
 const OPEN_FOLDER: OFlag = OFlag::O_DIRECTORY.union(OFlag::O_CLOEXEC);
+const WRITE_FILE: OFlag = OFlag::O_WRONLY.union(OFlag::O_CLOEXEC);
 /// Only through this folder can an ordinary user give a name to a file that has none.
 const OPEN_FILES: &str = "/proc/self/fd";
 
@@ -49,7 +50,7 @@ impl Folder {
         let mut path = target.to_owned();
         for name in folder.strip_prefix(target).map_err(io::Error::other)? {
             path.push(name);
-            match mkdirat(&opened, name, Mode::from_bits_truncate(mode)) {
+            match mkdirat(&opened, name, system_mode(mode)) {
                 Ok(()) | Err(Errno::EEXIST) => {}
                 Err(error) => return Err(error.into()),
             }
@@ -69,16 +70,25 @@ impl Folder {
 
     pub(super) fn create_file(&self) -> io::Result<(Unnamed<'_>, File)> {
         let name = temporary_name();
-        let flags = OFlag::O_WRONLY | OFlag::O_CLOEXEC;
-        // A file without any name leaves nothing behind if the program is killed. Not all file systems have such files.
-        if Path::new(OPEN_FILES).exists()
-            && let Ok(file) = openat(&self.0, ".", flags | OFlag::O_TMPFILE, PRIVATE_FILE_MODE)
-        {
+        if let Some(file) = self.create_anonymous_file() {
             let anonymous = Some(file.try_clone()?);
             return Ok((Unnamed { folder: self, temporary_name: name, anonymous }, file.into()));
         }
-        let file = openat(&self.0, name.as_str(), flags | OFlag::O_CREAT | OFlag::O_EXCL, PRIVATE_FILE_MODE)?;
+        let flags = WRITE_FILE | OFlag::O_CREAT | OFlag::O_EXCL;
+        let file = openat(&self.0, name.as_str(), flags, PRIVATE_FILE_MODE)?;
         Ok((Unnamed { folder: self, temporary_name: name, anonymous: None }, file.into()))
+    }
+
+    /// A file without any name leaves nothing behind if the program is killed. Only Linux has such files, and not on
+    /// all file systems.
+    fn create_anonymous_file(&self) -> Option<OwnedFd> {
+        if !Path::new(OPEN_FILES).exists() {
+            return None;
+        }
+        cfg_select! {
+            target_os = "linux" => openat(&self.0, ".", WRITE_FILE | OFlag::O_TMPFILE, PRIVATE_FILE_MODE).ok(),
+            _ => None,
+        }
     }
 
     pub(super) fn create_link(&self, link_target: &[u8], attributes: Attributes) -> io::Result<Unnamed<'_>> {
