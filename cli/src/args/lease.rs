@@ -209,7 +209,10 @@ pub(crate) struct Shell {
 /// provider cannot tell such a lease from others before. The service keeps running, but should be idle: what it uses
 /// itself seems to be missing. If it has GPUs, `slark-gpu-runner` measures their speeds too.
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  iono check 12\n  iono check 12 --service web --percent 80 --json")]
+#[command(after_help = "Examples:
+  iono check 12
+  iono check 12 --service web --percent 80 --json
+  iono check 12 --runners runners")]
 pub(crate) struct Check {
     /// The lease, by number or name
     pub(crate) lease: String,
@@ -222,6 +225,10 @@ pub(crate) struct Check {
     /// Share of the memory and disk that the test may use; the service needs the rest
     #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u8).range(1..=95))]
     pub(crate) percent: u8,
+    /// Folder with the runners for Linux on the lease's processor, and their libraries; needed on macOS, and on
+    /// another processor than the lease's [default: the folder of iono]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) runners: Option<PathBuf>,
 }
 
 /// Copy a file or folder into or out of a service

@@ -13,7 +13,10 @@ pub(crate) async fn run(context: &Context, args: &Check) -> Result<Report> {
     let options =
         CheckOptions { service: args.service.clone(), replica: args.replica, percent: args.percent };
     let progress = context.output.progress();
-    let checked = lease.check(&options).await?;
+    let checked = match &args.runners {
+        Some(folder) => lease.check_with_runners(&options, folder).await?,
+        None => lease.check(&options).await?,
+    };
     drop(progress);
 
     let service = &checked.service;

@@ -102,3 +102,37 @@ async fn a_tenant_sees_which_resources_are_missing() {
     assert!(code == 12 && error.contains("does not get all that it pays for: cpu"), "{code}: {error}");
     market.close(lease).await.unwrap();
 }
+
+/// A tenant on macOS, or on another processor than the lease's, has no runner installed that would work there.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tenant_checks_with_runners_from_a_folder() {
+    /// The place of the processor's number in a program, as in elf(5).
+    const ELF_MACHINE_OFFSET: usize = 18;
+    const ELF_MACHINE_ARM64: u8 = 183;
+
+    let market = Market::open().await.unwrap();
+    let sizes = [("size: 64Mi", "size: 192Mi"), ("size: 128Mi", "size: 256Mi")];
+    let manifest = iono_e2e::examples::adapt(market.network.dir(), "hello", "checked", &sizes).unwrap();
+    let deployed = market.tenant.json(&["deploy", &manifest, "--token", "1"]).await.unwrap();
+    let lease = number(&deployed, "/lease").unwrap();
+    let id = lease.to_string();
+
+    let folder = tempfile::tempdir().unwrap();
+    let built = iono_testkit::paths::binary("slark-runner").unwrap();
+    let mut files = iono_files::shared_libraries(&built).unwrap();
+    files.push(built);
+    for file in files {
+        std::fs::copy(&file, folder.path().join(file.file_name().unwrap())).unwrap();
+    }
+    let check = ["check", &id, "--percent", "90", "--runners", folder.path().to_str().unwrap()];
+    let proven = market.tenant.json(&check).await.unwrap();
+    assert_eq!(proven["proven"], serde_json::json!(["cpu", "memory", "disk"]), "{proven:#}");
+
+    let runner = folder.path().join("slark-runner");
+    let mut program = std::fs::read(&runner).unwrap();
+    program[ELF_MACHINE_OFFSET] = ELF_MACHINE_ARM64;
+    std::fs::write(&runner, program).unwrap();
+    let (_, error) = market.tenant.expect_failure(&check).await.unwrap();
+    assert!(error.contains("the lease runs on amd64") && error.contains("is built for arm64"), "{error}");
+    market.close(lease).await.unwrap();
+}

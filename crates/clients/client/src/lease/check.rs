@@ -2,18 +2,22 @@
 //! ordinary lease shows whether a provider serves its tenants as it serves the operators.
 
 mod gpus;
+mod local_program;
 mod runner;
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use iono_lease_api::SaltedManifest;
 use iono_manifest::{Service, ServiceResources};
+use iono_primitives::platform::Platform;
 use iono_puzzle::{Findings, Puzzle, Size, VERSION, resource};
 use iono_puzzle_client::{Proof, RunnerError, ask_until_proven, solve};
 use serde::Serialize;
 
 pub use self::gpus::CheckedGpus;
 use self::gpus::LeasedCards;
+use self::local_program::ProgramSource;
 use self::runner::{CopiedProgram, Runner};
 use super::Lease;
 use crate::error::{Error, ErrorKind, Result};
@@ -85,7 +89,19 @@ impl Checked {
 impl Lease {
     /// Copies the program `slark-runner` from the folder of this program into a service, and has it solve a puzzle.
     /// The service should be idle: what it uses itself seems to be missing. Then `slark-gpu-runner` measures its GPUs.
+    ///
+    /// This machine must have Linux and the lease's processor. Others use [`Lease::check_with_runners`].
     pub async fn check(&self, options: &CheckOptions) -> Result<Checked> {
+        self.check_from(ProgramSource::installed()?, options).await
+    }
+
+    /// Like [`Lease::check`], with the two programs from `folder`. They must be built for Linux and the lease's
+    /// processor. If the folder has their loader and libraries, they run with those, and otherwise with the image's.
+    pub async fn check_with_runners(&self, options: &CheckOptions, folder: &Path) -> Result<Checked> {
+        self.check_from(ProgramSource::Folder(folder), options).await
+    }
+
+    async fn check_from(&self, source: ProgramSource<'_>, options: &CheckOptions) -> Result<Checked> {
         let CheckOptions { service, replica, percent } = options.clone();
         if !(1..=MAX_PERCENT).contains(&percent) {
             let why = format!("a check can use 1 to {MAX_PERCENT} percent, not {percent}");
@@ -99,15 +115,18 @@ impl Lease {
         let manifest = self.provider_manifest().await?;
         let resources = find(&manifest, &service)?;
         let size = size_of(resources, percent)?;
+        let local_program = source.find(PROGRAM, |_| Ok(Vec::new()))?;
+        let hosting = self.hosting().await?;
+        local_program.require_fit(&Platform::stated_in(&hosting.features))?;
 
         self.client.emit(Event::CopyingRunner);
-        let program = CopiedProgram::copy(self, &service, replica, PROGRAM, |_| Ok(Vec::new())).await?;
+        let program = CopiedProgram::copy(self, &service, replica, &local_program).await?;
         let mut runner = program.start(self, &["--disk", &program.folder]).await?;
         self.client.emit(Event::Filling { asked: describe(size) });
         let proven = prove(&mut runner, size).await;
         let said = runner.finish().await;
         let Proof { findings, missing, response } = proven.map_err(|error| failure(&error, &said))?;
-        let gpus = LeasedCards { lease: self, provider, service: &service, replica }
+        let gpus = LeasedCards { lease: self, provider, service: &service, replica, source }
             .measure(resources, percent)
             .await;
         Ok(Checked {
@@ -189,7 +208,10 @@ fn failure(error: &RunnerError, said: &str) -> Error {
         RunnerError::Refused(why) => Error::new(ErrorKind::Workload, format!("the service has no proof: {why}")),
         _ if said.is_empty() => Error::new(ErrorKind::Provider, format!("the test ended early: {error}")),
         _ => Error::new(ErrorKind::Provider, format!("the test ended early: {said}"))
-            .hint("the image must have a folder /tmp from which programs can run, and the processor type of this machine"),
+            .hint(
+                "the image must have a folder /tmp from which programs can run. `slark-runner` must be built for the \
+                 lease's processor: --runners names a folder with another one, and with its libraries",
+            ),
     }
 }
 

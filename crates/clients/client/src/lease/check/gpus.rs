@@ -7,6 +7,7 @@ use iono_puzzle_gpu::client::{CardTask, MeasuredCard, REPLY_TIMEOUT, RemoteCard,
 use iono_puzzle_gpu::{PHASE_TIME, Speed};
 use serde::Serialize;
 
+use super::local_program::ProgramSource;
 use super::runner::{CopiedProgram, Runner};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
@@ -36,6 +37,7 @@ pub(super) struct LeasedCards<'a> {
     pub(super) provider: u32,
     pub(super) service: &'a str,
     pub(super) replica: u32,
+    pub(super) source: ProgramSource<'a>,
 }
 
 impl LeasedCards<'_> {
@@ -59,14 +61,8 @@ impl LeasedCards<'_> {
         let client = &self.lease.client;
         let model = Provider::load(client.chain(), self.provider).await?.gpu_model();
         client.emit(Event::MeasuringGpus);
-        let program = CopiedProgram::copy(
-            self.lease,
-            self.service,
-            self.replica,
-            PROGRAM,
-            iono_files::opencl_libraries,
-        )
-        .await?;
+        let local_program = self.source.find(PROGRAM, iono_files::opencl_libraries)?;
+        let program = CopiedProgram::copy(self.lease, self.service, self.replica, &local_program).await?;
         let mut runners = Vec::new();
         for _ in 0..count {
             runners.push(program.start(self.lease, &[]).await?);

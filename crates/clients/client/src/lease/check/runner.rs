@@ -1,6 +1,6 @@
 //! A program in a service: copied there with its libraries, so that any image will do.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -9,6 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream, 
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
+use super::local_program::{LOADER_PREFIX, LocalProgram};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::lease::Lease;
 
@@ -40,23 +41,20 @@ pub(super) struct CopiedProgram {
 }
 
 impl CopiedProgram {
-    /// Copies a program from the folder of this one. `loaded` finds the libraries that it loads at run time.
+    /// Copies a program of this machine into a replica.
     pub(super) async fn copy(
         lease: &Lease,
         service: &str,
         replica: u32,
-        name: &str,
-        loaded: fn(&Path) -> std::io::Result<Vec<PathBuf>>,
+        program: &LocalProgram,
     ) -> Result<Self> {
-        let program = find(name)?;
         let folder = tempfile::tempdir().or_fail(ErrorKind::Failed, "cannot create a temporary folder")?;
-        let libraries = loaded(&program)
-            .and_then(|loaded| gather(&program, loaded, folder.path()))
-            .or_fail(ErrorKind::Failed, format_args!("cannot copy {}", program.display()))?;
+        let libraries = gather(program, folder.path())
+            .or_fail(ErrorKind::Failed, format_args!("cannot copy {}", program.path.display()))?;
         let path = format!("{FOLDER}/ionosphere-check-{:08x}", rand::random::<u32>());
         let to = FilePath { service: service.to_owned(), replica: Some(replica), path };
         lease.upload(folder.path(), &to).await?;
-        let command = command(&to.path, name, &libraries);
+        let command = command(&to.path, program.name, &libraries);
         let request = ShellRequest { service: to.service, replica: Some(replica), command, tty: None };
         Ok(Self { folder: to.path, request })
     }
@@ -84,24 +82,13 @@ impl Runner {
     }
 }
 
-/// The program beside this one, as packages install it.
-fn find(name: &str) -> Result<PathBuf> {
-    let own = std::env::current_exe().or_fail(ErrorKind::Failed, "cannot find this program's folder")?;
-    let program = own.with_file_name(name);
-    if program.is_file() {
-        return Ok(program);
-    }
-    Err(Error::new(ErrorKind::Setup, format!("there is no {}", program.display()))
-        .hint("install the package ionosphere-slark-runner, or put that program beside this one"))
-}
-
 /// Copies a program and its libraries to a folder, and returns the libraries' names.
-fn gather(program: &Path, loaded: Vec<PathBuf>, folder: &Path) -> std::io::Result<Vec<String>> {
-    std::fs::copy(program, folder.join(program.file_name().unwrap_or_default()))?;
+fn gather(program: &LocalProgram, folder: &Path) -> std::io::Result<Vec<String>> {
+    std::fs::copy(&program.path, folder.join(program.name))?;
     let mut names = Vec::new();
-    for library in iono_files::shared_libraries(program)?.into_iter().chain(loaded) {
+    for library in &program.libraries {
         let name = library.file_name().unwrap_or_default();
-        std::fs::copy(&library, folder.join(name))?;
+        std::fs::copy(library, folder.join(name))?;
         names.push(name.to_string_lossy().into_owned());
     }
     Ok(names)
@@ -109,7 +96,7 @@ fn gather(program: &Path, loaded: Vec<PathBuf>, folder: &Path) -> std::io::Resul
 
 /// Starts the program with its own loader, since the image may have none or another one.
 fn command(folder: &str, name: &str, libraries: &[String]) -> Vec<String> {
-    let loader = libraries.iter().find(|name| name.starts_with("ld-"));
+    let loader = libraries.iter().find(|name| name.starts_with(LOADER_PREFIX));
     let loader =
         loader.map(|loader| [&format!("{folder}/{loader}"), "--library-path", folder].map(str::to_owned));
     let program = format!("{folder}/{name}");
