@@ -148,6 +148,13 @@ pub(crate) struct Global {
     )]
     pub(crate) unsigned_file: PathBuf,
     /// Folder of configuration, keystore and leases [default: ~/.config/iono]
+    #[cfg_attr(
+        target_os = "macos",
+        arg(
+            help = "Folder of configuration, keystore and leases [default: ~/.config/iono if it exists, or \
+                    ~/Library/Application Support/iono]"
+        )
+    )]
     #[arg(long, global = true, env = "IONO_HOME", value_name = "DIR", hide_env_values = true)]
     pub(crate) home: Option<PathBuf>,
     /// Use the devnet and its funded key, instead of the configured network

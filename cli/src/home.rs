@@ -12,6 +12,10 @@ use iono_client::{AddressBook, Error, ErrorContext, ErrorKind, Result, files};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
+/// The default homes, below the user's folder.
+const ROOT_ON_LINUX: &str = ".config/iono";
+const ROOT_ON_MACOS: &str = "Library/Application Support/iono";
+
 /// `config.toml`. Unknown keys are refused, so that a typing error is reported.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -61,21 +65,32 @@ fn uses_devnet(choice: NetworkChoice, has_configuration: bool, has_devnet: bool)
     }
 }
 
+/// `$XDG_CONFIG_HOME/iono`, or the system's place for a program's files in the user's folder.
+fn default_root() -> Result<PathBuf> {
+    let config_folder = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from);
+    if let Some(folder) = config_folder.filter(|folder| folder.is_absolute()) {
+        return Ok(folder.join("iono"));
+    }
+    let Some(user_folder) = std::env::home_dir() else {
+        return Err(
+            Error::new(ErrorKind::Setup, "no home folder is known").hint("set IONO_HOME or give --home")
+        );
+    };
+    Ok(root_in(&user_folder, cfg!(target_os = "macos")))
+}
+
+/// A home at the place of Linux counts on macOS too, so that keys which came along with a user's files are found.
+fn root_in(user_folder: &Path, is_macos: bool) -> PathBuf {
+    let as_on_linux = user_folder.join(ROOT_ON_LINUX);
+    if is_macos && !as_on_linux.exists() { user_folder.join(ROOT_ON_MACOS) } else { as_on_linux }
+}
+
 impl Home {
-    /// The given folder, or `$XDG_CONFIG_HOME/iono`, or `~/.config/iono`.
+    /// The given folder, or the default one.
     pub(crate) fn find(given: Option<&Path>) -> Result<Self> {
         let root = match given {
             Some(path) => path.to_owned(),
-            None => {
-                let base =
-                    std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-                let base = base.or_else(|| std::env::home_dir().map(|home| home.join(".config")));
-                base.ok_or_else(|| {
-                    Error::new(ErrorKind::Setup, "no home folder is known")
-                        .hint("set IONO_HOME or give --home")
-                })?
-                .join("iono")
-            }
+            None => default_root()?,
         };
         let root = std::path::absolute(&root).or_fail(ErrorKind::Setup, "cannot find IONO_HOME")?;
         Ok(Self { own_root: root.clone(), root })
@@ -209,6 +224,18 @@ impl Home {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn macos_has_its_own_place_unless_there_is_a_home_from_linux() {
+        let user_folder = tempfile::tempdir().unwrap();
+        let user_folder = user_folder.path();
+        let on_linux = user_folder.join(".config/iono");
+        assert_eq!(root_in(user_folder, false), on_linux);
+        assert_eq!(root_in(user_folder, true), user_folder.join("Library/Application Support/iono"));
+
+        std::fs::create_dir_all(&on_linux).unwrap();
+        assert_eq!(root_in(user_folder, true), on_linux);
+    }
 
     #[test]
     fn a_saved_configuration_is_read_back() {

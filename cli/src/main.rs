@@ -23,12 +23,16 @@ use crate::output::{Output, Report};
 
 /// Exit status when iono itself fails in a command that passes on another's status, as with Docker.
 const OWN_FAILURE: u8 = 125;
+/// The limit of open files that Linux gives a program, and with which the commands are tested. macOS gives 256.
+const USUAL_OPEN_FILES: u64 = 1_024;
 
 fn main() -> ExitCode {
     #[cfg(feature = "devnet")]
     if let Some(role) = iono_devnet::Role::of_this_process() {
         return role.run();
     }
+    // Most commands need far fewer, so a refusal must not stop them.
+    let _ = rlimit::increase_nofile_limit(USUAL_OPEN_FILES);
     let cli = Cli::read();
     let output = Output::new(cli.global.json, cli.global.quiet).with_details(cli.global.verbose);
     let passes_status = cli.program.passes_status();

@@ -1,21 +1,22 @@
 //! Opens the portal's link in the browser.
 
-use std::process::Stdio;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use iono_client::files;
-use tokio::process::Command;
 
 use crate::context::Context;
 
 /// How long the file is kept for the browser to read it.
 const FILE_LIFETIME: Duration = Duration::from_secs(60);
+/// An opener that has not failed within this time counts as working. Some end only with the browser.
+const OPENER_PATIENCE: Duration = Duration::from_secs(2);
+/// One of these is set under X11, under Wayland, and in WSL, which uses the browser of Windows.
+const SCREEN_VARIABLES: [&str; 3] = ["DISPLAY", "WAYLAND_DISPLAY", "WSL_DISTRO_NAME"];
 
 /// Opens a link. Its key goes through a file that only the owner can read: other users see a program's arguments.
 pub(crate) async fn open(context: &Context, link: &str) {
-    let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].into_iter().any(|name| std::env::var_os(name).is_some());
-    let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    if !has_screen && !cfg!(target_os = "macos") {
+    if !has_screen() {
         return;
     }
     let file = context.home.portal_link();
@@ -23,14 +24,25 @@ pub(crate) async fn open(context: &Context, link: &str) {
     if files::write_private(&file, page.as_bytes()).is_err() {
         return;
     }
-    let silent = || Stdio::null();
-    let opened =
-        Command::new(opener).arg(&file).stdin(silent()).stdout(silent()).stderr(silent()).status().await;
-    if !opened.is_ok_and(|status| status.success()) {
+    if !open_file(file.clone()).await {
         context.output.note("no browser was opened: open the link yourself");
     }
     tokio::spawn(async move {
         tokio::time::sleep(FILE_LIFETIME).await;
         let _ = std::fs::remove_file(file);
     });
+}
+
+/// Without a screen, the system might start a browser for text in this terminal.
+fn has_screen() -> bool {
+    cfg!(target_os = "macos") || SCREEN_VARIABLES.into_iter().any(|name| std::env::var_os(name).is_some())
+}
+
+/// Hands a file to the program that the system has for it. Returns whether that has worked.
+async fn open_file(file: PathBuf) -> bool {
+    let opening = tokio::task::spawn_blocking(move || ::open::that(file));
+    match tokio::time::timeout(OPENER_PATIENCE, opening).await {
+        Ok(ended) => ended.is_ok_and(|opened| opened.is_ok()),
+        Err(_still_runs) => true,
+    }
 }

@@ -47,7 +47,10 @@ pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
 
     let mut exit_status = 0;
     if args.no_start {
-        output.note(&format!("`iono service run --folder {}` runs the controller", folder.path().display()));
+        let path = folder.path().to_string_lossy();
+        // The default home of macOS has a space in its path.
+        let shell_word = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
+        output.note(&format!("`iono service run --folder {shell_word}` runs the controller"));
     } else {
         output.note(&runs_in_background(&args.name));
         exit_status = waiting::until_settled(context, &folder, &draft.description, &args.waiting).await;

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_gateway::Gateway;
 use iono_telemetry::{Process, Shutdown, TelemetryConfig};
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::time::MissedTickBehavior;
 
 use super::claim::Claim;
@@ -113,8 +112,7 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
 
 /// With the usual 1,024, visitors without an API key could leave no descriptor for a connection to a replica.
 fn raise_limit_of_open_files() {
-    let limits = getrlimit(Resource::RLIMIT_NOFILE);
-    if let Err(error) = limits.and_then(|(_, hard)| setrlimit(Resource::RLIMIT_NOFILE, hard, hard)) {
+    if let Err(error) = rlimit::increase_nofile_limit(u64::MAX) {
         tracing::warn!(%error, "cannot raise the limit of open files");
     }
 }
