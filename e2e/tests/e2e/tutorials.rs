@@ -1,6 +1,7 @@
 //! The tutorials of a web service, of its replicas and of a training job, from an empty home and with `iono devnet`.
 
 use iono_testkit::guide::Guide;
+use iono_testkit::paths;
 
 async fn open(page: &str) -> Guide {
     let mut guide = Guide::open(page).unwrap();
@@ -14,14 +15,32 @@ fn value_of<'a>(label: &str, printed: &'a str) -> &'a str {
     value.unwrap_or_else(|| panic!("no line begins with {label:?} in\n{printed}")).trim()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_web_service_is_deployed_changed_and_closed() {
-    let mut guide = open("docs/start/web-service.md").await;
+async fn follow_web_service(guide: &mut Guide) {
     guide.run_section("Start a network").await.unwrap();
     guide.run_section("Describe the service").await.unwrap();
     let deployed = guide.run_section("Deploy it").await.unwrap();
     guide.value("YOUR_URL", value_of("url", &deployed)).unwrap();
     guide.run_all().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_web_service_is_deployed_changed_and_closed() {
+    let mut guide = open("docs/start/web-service.md").await;
+    follow_web_service(&mut guide).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tenant_needs_no_proc() {
+    let mut guide = open("docs/start/web-service.md").await;
+    let wrapper = paths::repo_root().unwrap().join("e2e/tests/e2e/iono_without_proc.sh");
+    guide.program("iono", &wrapper).unwrap();
+    guide.env("REAL_IONO", paths::binary("iono").unwrap());
+
+    // `ls` takes the place of `iono`, to show what that gets to see.
+    let seen_in_proc = guide.check("REAL_IONO=ls iono -A /proc").await.unwrap();
+    assert_eq!(seen_in_proc.trim(), "");
+
+    follow_web_service(&mut guide).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
