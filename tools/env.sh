@@ -5,7 +5,9 @@ IONO_CACHE=${IONO_CACHE:-$HOME/.cache/ionosphere}
 export ROOT IONO_CACHE
 # Outside the clone, so that a fresh clone reuses earlier builds.
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$IONO_CACHE/target}
-for tool in forge anvil cast; do PATH=$ROOT/node_modules/@foundry-rs/$tool-linux-amd64/bin:$PATH; done
+# This machine, as the names of Foundry's packages have it: linux-amd64, darwin-arm64 and so on.
+PLATFORM=$(uname -sm | tr '[:upper:] ' '[:lower:]-' | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+for tool in forge anvil cast; do PATH=$ROOT/node_modules/@foundry-rs/$tool-$PLATFORM/bin:$PATH; done
 export PATH=$IONO_CACHE/venv/bin:$IONO_CACHE/proofs/bin:$IONO_CACHE/bin:$HOME/.cargo/bin:$PATH
 # Docker and Kubernetes are Go programs: they collect garbage less often, for some more memory.
 export GOGC=${GOGC:-300}

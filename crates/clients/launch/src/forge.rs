@@ -55,9 +55,10 @@ impl Project {
 
 /// The forge that npm has installed in a checkout, else that in `PATH`.
 pub(crate) fn find_program(checkout: Option<&Path>) -> PathBuf {
+    let system = if cfg!(target_os = "macos") { "darwin" } else { "linux" };
     let arch = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
     let installed =
-        checkout.map(|root| root.join(format!("node_modules/@foundry-rs/forge-linux-{arch}/bin/forge")));
+        checkout.map(|root| root.join(format!("node_modules/@foundry-rs/forge-{system}-{arch}/bin/forge")));
     installed.filter(|program| program.is_file()).unwrap_or_else(|| "forge".into())
 }
 

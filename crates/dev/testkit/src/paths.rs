@@ -22,7 +22,8 @@ pub fn repo_root() -> Result<PathBuf> {
 /// # Errors
 /// When npm's packages are not installed.
 pub fn foundry(tool: &str) -> Result<PathBuf> {
-    let path = repo_root()?.join(format!("node_modules/@foundry-rs/{tool}-linux-amd64/bin/{tool}"));
+    let arch = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
+    let path = repo_root()?.join(format!("node_modules/@foundry-rs/{tool}-linux-{arch}/bin/{tool}"));
     ensure!(path.is_file(), "{} is missing: run `npm ci` in the repository's root", path.display());
     Ok(path)
 }
