@@ -26,7 +26,8 @@ fn find_in(folder: &Path) -> Result<LocalProgram> {
 fn the_processor_is_read_from_the_header() {
     assert_eq!(architecture_in(&elf_header(ELF_MACHINE_AMD64)), Some("amd64"));
     assert_eq!(architecture_in(&elf_header(ELF_MACHINE_ARM64)), Some("arm64"));
-    for other in [&elf_header(ELF_MACHINE_RISCV), MACH_O_START, ELF_START, b"#!/bin/sh\n", b""] {
+    let for_riscv = elf_header(ELF_MACHINE_RISCV);
+    for other in [for_riscv.as_slice(), MACH_O_START, ELF_START, b"#!/bin/sh\n", b""] {
         assert_eq!(architecture_in(other), None, "{other:?}");
     }
 }
