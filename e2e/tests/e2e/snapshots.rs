@@ -317,8 +317,9 @@ async fn data_that_cannot_be_copied_pauses_an_update_and_is_saved_without_its_re
     );
     let service = TestService::up(owner, "notes", &words(&options)).await.unwrap();
     let primary = service.serving().await.unwrap().remove(0).lease;
-    let more_often = owner.output(&words("service up notes --snapshot-every 1m")).await.unwrap();
-    let notes = String::from_utf8_lossy(&more_often.stderr);
+    let more_kept =
+        owner.output(&words("service up notes --snapshot-every 1m --snapshot-keep 10000")).await.unwrap();
+    let notes = String::from_utf8_lossy(&more_kept.stderr);
     assert!(notes.contains("raised the daily limit of the vault service-notes"), "{notes}");
 
     // A snapshot may have only twice the size of the volumes.

@@ -7,10 +7,10 @@ use futures::TryStreamExt as _;
 use futures::future::join_all;
 use iono_client::lease::awaits_restore;
 use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
-use iono_service_rules::succession::{Roles, Volumes, lease_with_data};
+use iono_service_rules::succession::{Roles, Volumes, is_known_to_vault, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
 use iono_storage::{Access, InitOptions, Vault};
-use iono_time::{DAY, unix_now};
+use iono_time::{DAY, HOUR, unix_now};
 use serde::{Deserialize, Serialize};
 
 use crate::description::{Description, Snapshots};
@@ -108,7 +108,8 @@ pub async fn fit_daily_limit(description: &Description, access: &Access) -> Resu
 fn most_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
     // A new snapshot is stored before the oldest one is pruned.
     let stored = u64::from(snapshots.keep.get()) + 1;
-    let pruned = undo_secs.div_ceil(snapshots.every_secs.max(1));
+    // A dishonest indexer can take the limit each day, so it does not follow an interval of minutes.
+    let pruned = undo_secs.div_ceil(snapshots.every_secs.max(HOUR));
     volume_bytes.saturating_mul(stored + pruned)
 }
 
@@ -131,12 +132,22 @@ pub struct Primary {
     /// Whether it runs. Otherwise its provider may still keep its volumes.
     pub is_open: bool,
     lease: u64,
+    /// Whether the vault knows this lease, and not only its provider says that it has data.
+    is_known: bool,
     series: Series,
 }
 
 impl Primary {
     /// Takes the last snapshot of a service that ends. `progress` gets the bytes of each stored block.
     pub async fn save(&self, client: &Client, progress: &(dyn Fn(u64) + Sync)) -> Result<Snapshot> {
+        if !self.is_known {
+            let lease = self.lease;
+            let why = format!(
+                "lease {lease} seems to have data, but the vault does not know it; if that data is the service's, \
+                 save it with `iono snapshot`"
+            );
+            return Err(Error::new(ErrorKind::Refused, why));
+        }
         Ok(Box::pin(take(&self.series, &client.lease(self.lease), &Method::Stop, progress)).await?)
     }
 
@@ -157,9 +168,9 @@ pub async fn primary(service: &ServiceKey, access: &Access) -> Result<Option<Pri
     };
     let found = find_lease_with_data(service, &series).await;
     series.vault().close().await;
-    let Some(lease) = found? else { return Ok(None) };
+    let Some((lease, is_known)) = found? else { return Ok(None) };
     let is_open = service.status_on_chain().await?.replicas.iter().any(|replica| replica.lease == lease);
-    Ok(Some(Primary { is_open, lease, series }))
+    Ok(Some(Primary { is_open, lease, is_known, series }))
 }
 
 /// Fails if the service may have data, and `access` has not the key that opens its vault.
@@ -174,17 +185,19 @@ pub async fn require_owners_key(service: &ServiceKey, access: &Access) -> Result
     Err(Error::new(ErrorKind::Usage, format!("only the key of {owner} opens the vault {}", access.name)))
 }
 
-async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<u64>> {
+/// The lease, and whether the vault knows it.
+async fn find_lease_with_data(service: &ServiceKey, series: &Series) -> Result<Option<(u64, bool)>> {
     let recorded = StoredRoles::read_if_there(series).await?.map(|stored| stored.roles);
     let leases = running_leases(service).await?;
     // No provider has to be asked in the usual case.
     if let Some(primary) = recorded.and_then(|roles| roles.primary).filter(|id| leases.contains(id)) {
-        return Ok(Some(primary));
+        return Ok(Some((primary, true)));
     }
     let saved = series.latest().await?.map(|latest| latest.lease);
     let ask = async |id: u64| (id, volumes_of(&service.client.lease(id)).await);
     let questions: Vec<_> = leases.into_iter().map(ask).collect();
-    Ok(lease_with_data(recorded, &join_all(questions).await, saved))
+    let found = lease_with_data(recorded, &join_all(questions).await, saved);
+    Ok(found.map(|lease| (lease, is_known_to_vault(lease, recorded, saved))))
 }
 
 async fn running_leases(service: &ServiceKey) -> Result<Vec<u64>> {
@@ -214,14 +227,14 @@ async fn volumes_of(lease: &Lease) -> Volumes {
 mod tests {
     use std::num::NonZeroU32;
 
-    use iono_time::{HOUR, WEEK};
+    use iono_time::{MINUTE, WEEK};
 
     use super::*;
 
     #[test]
     fn a_vault_is_billed_for_the_kept_snapshots_and_for_those_of_its_undo_time() {
         for (every_secs, keep, undo_secs, copies) in
-            [(6 * HOUR, 7, WEEK, 36), (DAY, 1, 30 * DAY, 32), (30 * DAY, 2, WEEK, 4)]
+            [(6 * HOUR, 7, WEEK, 36), (DAY, 1, 30 * DAY, 32), (30 * DAY, 2, WEEK, 4), (MINUTE, 1, WEEK, 170)]
         {
             let keep = NonZeroU32::new(keep).unwrap();
             let snapshots = Snapshots { every_secs, keep, hook: None, credential: String::new() };

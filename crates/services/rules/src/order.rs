@@ -40,8 +40,12 @@ pub(crate) fn is_due(settings: &Settings, fleet: &Fleet, memory: &Memory, last_o
     let is_ordering = last_order == LastOrder::Underway
         || fleet.members.iter().any(|member| member.replica.phase == Phase::Ordered);
     let is_within_surge = fleet.count(Member::is_alive) < fleet.target + settings.surge as usize;
-    // A primary that is down is replaced from the latest snapshot, which needs no copy of its volumes.
-    let is_handover_paused = memory.pace.is_handover_paused() && fleet.count_in(Condition::Serving) > 0;
+    // A primary that is down is replaced from the latest snapshot, which needs no copy of its volumes. One whose
+    // lease cannot be extended would take its latest writes with it while the pause lasts.
+    let can_wait = |member: &Member| {
+        member.condition == Condition::Serving && member.replica.lease().is_some_and(|lease| lease.can_extend)
+    };
+    let is_handover_paused = memory.pace.is_handover_paused() && fleet.count(can_wait) > 0;
     let is_paused = is_handover_paused || memory.pace.is_paused(fleet.sight.is_blind());
     !is_ordering && is_within_surge && !is_paused
 }

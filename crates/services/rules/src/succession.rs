@@ -112,6 +112,14 @@ pub fn lease_with_data(
     }
 }
 
+/// Whether a lease's volumes may become the latest snapshot. Any provider can say that its lease has data, and would
+/// then replace the service's by its own. So the vault has to know the lease, unless it has nothing to lose.
+#[must_use]
+pub fn is_known_to_vault(lease: ReplicaId, recorded: Option<Roles>, saved: Option<ReplicaId>) -> bool {
+    let is_empty = recorded.is_none() && saved.is_none();
+    is_empty || saved == Some(lease) || recorded.is_some_and(|roles| roles.primary == Some(lease))
+}
+
 fn find(id: Option<ReplicaId>, members: &[Member]) -> Option<&Member> {
     members.iter().find(|member| Some(member.id) == id)
 }

@@ -2,7 +2,7 @@
 
 use iono_service_rules::succession::Activity::{self, AwaitingRestore, NotServing, Serving, Unreachable};
 use iono_service_rules::succession::LastSnapshot::{Impossible, Needless, Required, Tried};
-use iono_service_rules::succession::{Member, Roles, Step, Volumes, lease_with_data};
+use iono_service_rules::succession::{Member, Roles, Step, Volumes, is_known_to_vault, lease_with_data};
 use iono_service_rules::{CloseReason, EndCause, Health, State, Trial};
 use iono_time::{DAY, HOUR, MINUTE};
 
@@ -214,5 +214,31 @@ fn the_pause_after_failed_handovers_ends_with_another_up_or_with_the_primary() {
         change(&mut scene);
         assert!(scene.secs_until_order(MINUTE).is_some());
         assert_ne!(scene.state(), State::HandoverFails);
+    }
+}
+
+#[test]
+fn the_pause_after_failed_handovers_does_not_let_the_primary_run_out() {
+    let mut scene = updating();
+    for _ in 0..3 {
+        fail_handover(&mut scene, Health::Unreachable);
+    }
+    assert_eq!(scene.secs_until_order(MINUTE), None);
+    scene.lease(1).can_extend = false;
+    assert!(scene.secs_until_order(MINUTE).is_some());
+}
+
+#[test]
+fn only_a_lease_that_the_vault_knows_gives_the_last_snapshot() {
+    let with_primary = |id| Some(Roles { primary: Some(id), ..Roles::default() });
+    for (recorded, saved, expected) in [
+        (with_primary(2), Some(1), true),
+        (with_primary(1), Some(2), true),
+        (None, None, true),
+        (with_primary(1), Some(1), false),
+        (Some(Roles::default()), Some(1), false),
+        (None, Some(1), false),
+    ] {
+        assert_eq!(is_known_to_vault(2, recorded, saved), expected, "{recorded:?} {saved:?}");
     }
 }
